@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include <sluice/change/headers.hpp>
+
 #include "runtime/changes/records.hpp"
 #include "runtime/transform/fields/field_watch.hpp"
 
@@ -31,6 +33,29 @@ void mark_failed_step(Event& event, std::string_view step, Arena& arena) {
   metadata.set(arena, "headers", headers);
 }
 
+// Returns nothing unless every path has the form after.NAME or before.NAME.
+std::vector<std::string> row_columns_of(std::span<const std::shared_ptr<FieldWatch>> watches) {
+  std::vector<std::string> columns;
+  for (const auto& watch : watches) {
+    const std::string& path = watch->path();
+    const std::string& name = columns.emplace_back(path.substr(path.find('.') + 1));
+    const bool is_in_row = path.starts_with("after.") || path.starts_with("before.");
+    if (!is_in_row || name.find_first_of(".[\"\\") != std::string::npos) return {};
+  }
+  return columns;
+}
+
+// A step cannot be applied to the rows that a bulk change describes. The marker alone makes a mirror request a snapshot.
+void withhold_bulk_change(Event& event, std::span<const std::string> row_columns, Arena& arena) {
+  const auto change = event.source->headers.find(cdc::kBulkHeader);
+  const auto is_mentioned = [&](const std::string& column) { return as_text(*change).contains('"' + column + '"'); };
+  if (!change || (!row_columns.empty() && std::ranges::none_of(row_columns, is_mentioned))) return;
+  Value* const headers = event.metadata(arena).find("headers");
+  for (std::size_t i = headers == nullptr ? 0 : headers->fields().size(); i-- > 0;) {
+    if (headers->fields()[i].name == cdc::kBulkHeader) headers->erase(i);
+  }
+}
+
 }  // namespace
 
 Stage Stage::read(Options& options, std::size_t index, const ChainOptions& chain) {
@@ -49,6 +74,7 @@ Stage Stage::read(Options& options, std::size_t index, const ChainOptions& chain
   // A step that only edits the tested field leaves an unchanged TOAST value alone, whatever the test says.
   const auto is_first = [&](const auto& watch) { return watch->path() == watches.front()->path(); };
   if (stage.when && watches.size() > condition_paths && std::ranges::all_of(watches, is_first)) stage.when->accept_unchanged();
+  if (stage.hides && watches.size() > condition_paths) stage.row_columns = row_columns_of(watches);
   if (options.flag("warn_missing")) stage.watches = watches;
   return stage;
 }
@@ -67,6 +93,7 @@ Result<void> Stage::run(Event& event, const Result<bool>& selected, Arena& arena
                         std::vector<ToleratedFailure>& tolerated) const {
   if (changes::is_marker(*event.source)) {
     // A route that needs the payload leaves the marker in its topic.
+    if (markers != MarkerRule::kRoute) withhold_bulk_change(event, row_columns, arena);
     const bool routed = selected.value_or(false) && step->apply(event, arena, out);
     if (!routed && markers != MarkerRule::kDrop) out.push_back(event);
     return {};

@@ -22,6 +22,7 @@ struct Stage {
   FailureRule on_error = FailureRule::kFail;
   bool hides = false;                                  // the step hides sensitive data
   std::vector<std::shared_ptr<FieldWatch>> watches{};  // of the paths in the step and in `when`
+  std::vector<std::string> row_columns{};              // the only columns of a change event that the step uses; empty if unknown
 
   // Reads transforms[index], and reports errors through the options.
   [[nodiscard]] static Stage read(Options& options, std::size_t index, const ChainOptions& chain);

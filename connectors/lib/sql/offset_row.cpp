@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/cutover/actions.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
@@ -20,8 +21,9 @@ OffsetHistory OffsetRow::history(Session& sql, const Dialect& dialect, std::stri
                                  const Assignment& part) {
   sql.create_offsets_table_if_missing();
   OffsetHistory found;
-  for (const auto& row : sql.query(fmt::format("SELECT cluster_id, applied FROM {} WHERE {} ORDER BY updated_at",
-                                               quote(table, dialect.name_quote), partition_filter(sql, dialect, connector, part)))) {
+  for (const auto& row : sql.query(fmt::format("SELECT cluster_id, applied FROM {} WHERE ({}) OR ({}) ORDER BY updated_at",
+                                               quote(table, dialect.name_quote), partition_filter(sql, dialect, connector, part),
+                                               partition_filter(sql, dialect, cutover::retired_name(connector), part)))) {
     found.last_job = job_of(row[0]);
     if (found.last_job != job_of(part.cluster_id())) continue;
     found.is_new = false;
@@ -31,11 +33,15 @@ OffsetHistory OffsetRow::history(Session& sql, const Dialect& dialect, std::stri
 }
 
 OffsetRow::OffsetRow(Session& sql, const Dialect& dialect, std::string_view table, std::string_view connector, const Assignment& part)
-    : dialect_(&dialect), table_(quote(table, dialect.name_quote)), stream_(part.stream()), topic_(part.topic()) {
+    : dialect_(&dialect), table_(quote(table, dialect.name_quote)), stream_(part.stream()), topic_(part.topic()), connector_(connector) {
   sql.create_offsets_table_if_missing();
   const std::string topic = sql.literal(stream_ + '/' + topic_);
   const std::string partition = partition_filter(sql, dialect, connector, part);
   where_ = fmt::format("{} AND cluster_id = '{}'", partition, part.cluster_id());
+  if (was_cut_over(sql)) {
+    committed_ = part.committed_next();
+    return;
+  }
   // A restored log shares the first half of its id with the original. It has other offsets, but the same source positions.
   const auto original =
       sql.query(fmt::format("SELECT applied FROM {} WHERE {} AND cluster_id LIKE '{:.16}%' ORDER BY updated_at DESC LIMIT 1", table_,
@@ -50,8 +56,19 @@ OffsetRow::OffsetRow(Session& sql, const Dialect& dialect, std::string_view tabl
   committed_ = lock(sql).next_offset;
 }
 
+bool OffsetRow::was_cut_over(Session& sql) const {
+  return !sql.query(fmt::format("SELECT 1 FROM {} WHERE connector = {} LIMIT 1", table_, sql.literal(cutover::retired_name(connector_))))
+              .empty();
+}
+
 Progress OffsetRow::lock(Session& sql) const {
   const auto rows = sql.query(fmt::format("SELECT next_offset, applied FROM {} WHERE {} FOR UPDATE", table_, where_));
+  if (rows.empty() && was_cut_over(sql)) {
+    throw FatalError(std::string(dialect_->offset_error), "the target was cut over, so the sink no longer writes to it",
+                     {.hint = fmt::format("Remove the connector. To mirror again, which can overwrite the application's writes, run "
+                                          "UPDATE {} SET connector = {} WHERE connector = {} on the target, and restart the sink.",
+                                          table_, sql.literal(connector_), sql.literal(cutover::retired_name(connector_)))});
+  }
   if (rows.empty() || std::stoull(rows[0][0]) < committed_) {
     const std::string text = fmt::format(fmt::runtime(rows.empty() ? dialect_->offset_missing : dialect_->offset_went_back),
                                          fmt::arg("stream", stream_), fmt::arg("topic", topic_), fmt::arg("table", table_),

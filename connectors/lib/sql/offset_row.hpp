@@ -37,10 +37,13 @@ class OffsetRow {
   [[nodiscard]] std::uint64_t committed() const { return committed_; }
 
  private:
+  [[nodiscard]] bool was_cut_over(Session& sql) const;
+
   const Dialect* dialect_;  // outlives the row
   std::string table_;
   std::string stream_;
   std::string topic_;
+  std::string connector_;
   std::string where_;
   std::uint64_t committed_ = 0;
 };

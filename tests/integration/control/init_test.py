@@ -80,7 +80,7 @@ class Init(unittest.TestCase):
             with self.subTest(source=source_name, sink=sink_name):
                 source, sink = self.job(source_name, sink_name)
                 is_sql = sink_name in ("postgres", "mysql")
-                self.assertLessEqual((own | {"mirror_protocol": 2, "large_events": "split"}).items(), source["plugin_config"].items())
+                self.assertLessEqual((own | {"mirror_protocol": 3, "large_events": "split"}).items(), source["plugin_config"].items())
                 self.assertEqual(source["plugin_config"].get("whole_transactions", False), is_sql)
                 self.assertEqual(sink["streams"], [{"stream": "shop", **({"topic": "capture"} if is_sql else {"topic_pattern": "*.*"})}])
                 self.assertTrue(sink["request_snapshots"])
@@ -88,11 +88,12 @@ class Init(unittest.TestCase):
 
     def test_a_third_party_sink_that_can_be_verified_is_a_mirror(self):
         source, sink = self.job("postgres_cdc", Path(BUILD, "templates/mirror_template/mirror_template.so").resolve())
-        self.assertEqual((source["plugin_config"]["mirror_protocol"], sink["request_snapshots"]), (2, True))
+        self.assertEqual((source["plugin_config"]["mirror_protocol"], sink["request_snapshots"]), (3, True))
 
-    def test_each_job_has_its_own_slot(self):
-        first, second = (self.job("postgres_cdc", sink)[0]["plugin_config"]["slot"] for sink in ("postgres", "null"))
-        self.assertNotEqual(first, second)
+    def test_each_job_has_its_own_slot_and_publication(self):
+        first, second = (self.job("postgres_cdc", sink)[0]["plugin_config"] for sink in ("postgres", "null"))
+        self.assertNotEqual(first["slot"], second["slot"])
+        self.assertNotEqual(first["publication"], second["publication"])
 
     def test_mistakes_write_nothing(self):
         self.assertRegex(self.init("null_sink", "null", code=1), "not an installed source plugin; choose one of .*file_source")

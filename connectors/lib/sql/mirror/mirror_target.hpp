@@ -36,6 +36,9 @@ class MirrorTarget : public mirror::Target {
   // `table` is the configured table, or else the event's. Accepts any name; inspect rejects the bad ones.
   [[nodiscard]] virtual TargetName target_of(std::string_view schema, std::string_view table) = 0;
 
+  // Runs last in a transaction of the engine.
+  virtual void before_commit() {}
+
   void start_attempt() final { debezium_writers_.reset(); }
   [[nodiscard]] TargetName name_of(const mirror::SourceName& source) final {
     return target_of(source.schema, sink_settings_.table_or(source.table));

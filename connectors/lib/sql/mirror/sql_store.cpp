@@ -25,6 +25,7 @@ void SqlStore::begin() {
 }
 
 void SqlStore::commit(const std::optional<Progress>& progress) {
+  if (MirrorTarget* const target = sql_.mirror()) target->before_commit();
   if (progress) return offsets_->commit(sql_, *progress);
   sql_.query("COMMIT");
 }

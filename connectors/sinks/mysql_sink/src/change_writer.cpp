@@ -66,7 +66,8 @@ void ChangeWriter::prepare(const Table& table, RowChange& change) {
   auto& fits = fits_[&table];
   auto fit = fits.find(change.source_columns);
   if (fit == fits.end()) {
-    warn_about_collation(table);
+    // A MySQL source usually has the same collation, and a collision holds the table.
+    if (change.source_columns.find(cdc::kMysqlTypePrefix) == std::string_view::npos) warn_about_collation(table);
     fit = fits.try_emplace(std::string(change.source_columns), table, change.source_columns, exact_collation_).first;
   }
   fit->second.apply(change);

@@ -18,7 +18,7 @@ void DdlConnection::end_transaction() {
 }
 
 void DdlConnection::require_first_use(const std::string& table) {
-  if (first_uses_.try_emplace(table, record_).first->second != record_) throw sql::CommitFirst();
+  if (!is_first_use(table)) throw sql::CommitFirst();
 }
 
 void DdlConnection::acquire(const std::string& table) {

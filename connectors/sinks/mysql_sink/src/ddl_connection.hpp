@@ -26,6 +26,7 @@ class DdlConnection {
   void note_use(const std::string& table) { first_uses_.try_emplace(table, record_); }
   void set_lock_wait(int seconds) { lock_wait_seconds_ = seconds; }
 
+  [[nodiscard]] bool is_first_use(const std::string& table) { return first_uses_.try_emplace(table, record_).first->second == record_; }
   // Throws CommitFirst if an earlier record has used the table.
   void require_first_use(const std::string& table);
   // Call before altering a table. Includes require_first_use. Waits for the DDL of a killed instance, which the

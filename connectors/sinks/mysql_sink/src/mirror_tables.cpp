@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "bulk_dialect.hpp"
 #include "schema_follower.hpp"
 #include "sink_session.hpp"
 
@@ -51,6 +52,7 @@ void MirrorTables::shorten_lock_waits() {
 
 void MirrorTables::committed() {
   staging_.clean_up();
+  indexes_.create_pending();
   ddl_.end_transaction();
 }
 
@@ -131,6 +133,7 @@ sql::TargetState MirrorTables::inspect(const TargetName& target) {
   if (std::exchange(revisions_[target.table], revision) != revision) {
     writer_.flush();
     writer_.forget();
+    indexes_.forget(target.table);
     warn_about_triggers(target.table);
   }
   return {.identity = state ? "table" : "", .revision = revision};
@@ -174,6 +177,15 @@ std::string MirrorTables::follow(const sql::SchemaChange& change) {
   }
 }
 
+std::vector<std::string> MirrorTables::missing_generated(const TargetName& target, const std::vector<cdc::GeneratedColumn>& columns) {
+  std::vector<std::string> names = MirrorTarget::missing_generated(target, columns);
+  std::erase_if(names, [&](const std::string& name) {
+    const Column* const column = writer_.table(target.table).find(name);
+    return column != nullptr && column->generated;
+  });
+  return names;
+}
+
 void MirrorTables::rename(const TargetName& from, const TargetName& to) {
   writer_.flush();
   writer_.forget();
@@ -200,9 +212,35 @@ void MirrorTables::drop_staging(const TargetName& target) {
 
 void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptions options) {
   if (options.staging) return staging_.write(target, change);
+  if (change.match_whole_row && settings_.create_tables && !change.match.empty()) {
+    std::vector<std::string> columns;
+    for (const Field& field : change.match) columns.emplace_back(field.name);
+    indexes_.require(target.table, std::move(columns));
+  }
   const Table& table = writer_.table(target.table);
   writer_.prepare(table, change);
   writer_.write(table, change);
+}
+
+bool MirrorTables::write_bulk(const mirror::BulkOperation& operation, WriteOptions options) {
+  writer_.flush();
+  const TargetName& target = operation.tables.at(0)->target;
+  std::vector<std::string> lookup;
+  for (const sql::LookupColumn& column : sql::lookup_columns(operation)) {
+    if (!column.folded) lookup.push_back(column.name);
+  }
+  if (settings_.create_tables && !options.staging) indexes_.require(target.table, std::move(lookup));
+  for (const sql::TrackedTable* const table : operation.tables) ddl_.note_use(table->target.table);
+  mirror::BulkOperation written = operation;
+  std::erase_if(written.change.values, [&](const cdc::ColumnValue& value) {
+    const Column* const column = writer_.table(target.table).find(value.column);
+    return column == nullptr ? settings_.ignore_unknown_fields : column->generated;
+  });
+  if (written.change.values.empty() && !operation.change.values.empty()) return true;
+  MysqlBulkDialect dialect(sql_, writer_, written, quote_name(options.staging ? sql::staging_table(target) : target.table));
+  const auto statement = sql::bulk_statement(written, dialect);
+  if (statement) sql_.query(*statement);
+  return statement.has_value();
 }
 
 }  // namespace sluice::mysql_sink

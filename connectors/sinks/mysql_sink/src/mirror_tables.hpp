@@ -7,6 +7,7 @@
 #include "change_writer.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "ddl_connection.hpp"
+#include "lookup_indexes.hpp"
 #include "staging.hpp"
 
 namespace sluice::mysql_sink {
@@ -37,12 +38,15 @@ class MirrorTables final : public sql::MirrorTarget {
   void check_is_not_source(const TargetName& target, const cdc::TableInfo& info) override;
 
   [[nodiscard]] std::string follow(const sql::SchemaChange& change) override;
+  [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target,
+                                                           const std::vector<cdc::GeneratedColumn>& columns) override;
   void rename(const TargetName& from, const TargetName& to) override;
 
   void begin_staging(const sql::TrackedTable& table) override;
   void finish_staging(const sql::TrackedTable& table) override;
   void drop_staging(const TargetName& target) override;
   void write(const TargetName& target, RowChange& change, WriteOptions options) override;
+  [[nodiscard]] bool write_bulk(const mirror::BulkOperation& operation, WriteOptions options) override;
 
  private:
   void set_lock_wait(int seconds);
@@ -54,6 +58,7 @@ class MirrorTables final : public sql::MirrorTarget {
   ChangeWriter& writer_;
   DdlConnection ddl_{sql_, settings_, context_};
   Staging staging_{sql_, ddl_, writer_, context_};
+  LookupIndexes indexes_{sql_, ddl_, context_};
   std::string database_;  // as a source would name it in TableInfo::publication
   int lock_wait_seconds_ = 0;
   std::map<std::string, std::string> revisions_;

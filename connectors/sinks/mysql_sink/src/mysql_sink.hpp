@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <sluice/compare/actions.hpp>
+#include "connectors/lib/cutover/actions.hpp"
 #include "connectors/lib/sql/sql_sink.hpp"
 #include "sink_session.hpp"
 
@@ -12,7 +12,7 @@ class MysqlSink final : public sql::SqlSink {
   using Config = Settings;
   static constexpr Descriptor kDescriptor =
       describe("mysql_sink", "Inserts, upserts or applies change events in MySQL or MariaDB, exactly once.");
-  static constexpr auto kActions = compare::kSinkActions;
+  static constexpr auto kActions = cutover::kSinkActions;
 
   MysqlSink(const Config& config, Context& context) : SqlSink(std::type_identity<SinkSession>(), kDialect, config, context) {}
   static std::string act_detached(const Config& config, Context& context, const ActionRequest& request);

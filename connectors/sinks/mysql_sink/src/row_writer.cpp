@@ -51,7 +51,7 @@ void RowWriter::write(const Table& table, const RowChange& change, std::string_v
   std::string statement = (update ? "UPDATE " : "DELETE FROM ") + table.quoted();
   for (const Field& cell : change.values) {
     statement.append(&cell == change.values.data() ? " SET " : ", ").append(cell.column->quoted).append(" = ");
-    append_value(sql_, change, cell, statement);
+    append_value(sql_, table, change, cell, statement);
   }
   if (change.operation != ChangeOperation::kTruncate) append_where(table, change, statement);
   sql_.query(statement);
@@ -65,7 +65,7 @@ void RowWriter::append_where(const Table& table, const RowChange& change, std::s
   for (const Field& cell : change.match) {
     const ColumnKind kind = cell.column->kind;
     std::string value;
-    append_value(sql_, change, cell, value);
+    append_value(sql_, table, change, cell, value);
     if (kind == ColumnKind::kFloat) value = fmt::format("CAST({} AS FLOAT)", value);
     if (table.definition(cell.column->name)->type.base == "json") value = fmt::format("CAST({} AS JSON)", value);
     if (kind == ColumnKind::kChar) value = fmt::format("RTRIM({})", value);
@@ -82,7 +82,7 @@ void RowWriter::insert(const Table& table, const RowChange& change) {
   row_ = '(';
   for (const Field& cell : change.values) {
     if (row_.size() > 1) row_ += ',';
-    append_value(sql_, change, cell, row_);
+    append_value(sql_, table, change, cell, row_);
   }
   row_ += ')';
   const bool fits = statement_.size() + row_.size() + suffix_.size() < std::min(kStatementBytes, sql_.max_statement_bytes());

@@ -7,6 +7,8 @@
 
 #include <sluice/change/fingerprint.hpp>
 
+#include "lookup_indexes.hpp"
+
 namespace sluice::mysql_sink {
 namespace {
 
@@ -38,6 +40,18 @@ SchemaFollower::SchemaFollower(Connection& sql, DdlConnection& ddl, const Settin
     columns.add(column.id).add(column.name).add(column.type).add(column.modifier).add(column.key ? 1 : 0);
   }
   note_ = {.from = fmt::format("{:x}", cdc::Fingerprint().add(change.revision).value()), .to = fmt::format("{:x}", columns.value())};
+  JsonDocument document;
+  for (const cdc::ColumnValue& initial : change.initial_values != nullptr ? *change.initial_values : std::vector<cdc::ColumnValue>()) {
+    const JsonValue value = document.parse(initial.value);
+    const auto column = std::ranges::find(change.after, initial.column, &sql::TrackedColumn::name);
+    const TypeKind kind = column == change.after.end() ? TypeKind::kUnknown : column->exact_type().kind;
+    if (!settings.create_tables || value.is_null()) continue;
+    if (const auto flag = value.as_bool()) {
+      options_.initial_values[initial.column] = *flag ? "1" : "0";
+    } else if (value.kind() == JsonKind::kNumber || kind == TypeKind::kDecimal || kind == TypeKind::kString) {
+      options_.initial_values[initial.column] = sql.literal(value.text());
+    }
+  }
 }
 
 std::string SchemaFollower::run() {
@@ -70,7 +84,29 @@ bool SchemaFollower::alter(const TableState& state) {
   const SchemaPlan plan(table, settings_, change_, repeated ? unknown : change_.before, options_);
   if (!plan.clauses().empty() && !locked_) return execute("", "");
   lost_ = change_.refills ? "" : find_loss(state, plan);
-  return plan.clauses().empty() || execute(fmt::format("ALTER TABLE {} {},", table_, plan.clauses()), state.comment);
+  if (plan.clauses().empty()) return true;
+  const std::string drops = plan.retypes() ? drop_lookup_indexes() : "";
+  if (!execute(fmt::format("ALTER TABLE {} {}{},", table_, drops, plan.clauses()), state.comment)) return false;
+  note_filled(plan);
+  return true;
+}
+
+void SchemaFollower::note_filled(const SchemaPlan& plan) {
+  for (const std::string& column : plan.filled()) {
+    ddl_.query(fmt::format("ALTER TABLE {} ALTER COLUMN {} SET DEFAULT NULL", table_, quote_name(column)));
+    std::erase_if(*change_.initial_values, [&](const cdc::ColumnValue& initial) { return initial.column == column; });
+  }
+}
+
+// Such an index may not suit a column's new type. The next change that needs it adds it again.
+std::string SchemaFollower::drop_lookup_indexes() {
+  std::string clauses;
+  for (const auto& index : ddl_.query("SELECT DISTINCT index_name FROM information_schema.statistics WHERE table_schema = DATABASE() AND "
+                                      "table_name = " +
+                                      sql_.literal(change_.target.table))) {
+    if (is_lookup_index(index.at(0))) clauses += fmt::format("DROP INDEX {}, ", quote_name(index[0]));
+  }
+  return clauses;
 }
 
 std::string SchemaFollower::find_loss(const TableState& state, const SchemaPlan& plan) {

@@ -25,6 +25,8 @@ class SchemaFollower {
   [[nodiscard]] bool alter(const TableState& state);
   [[nodiscard]] bool execute(const std::string& statement, std::string comment);
 
+  void note_filled(const SchemaPlan& plan);
+  [[nodiscard]] std::string drop_lookup_indexes();
   [[nodiscard]] std::string find_loss(const TableState& state, const SchemaPlan& plan);
   [[nodiscard]] bool has_row(const std::string& condition);
 

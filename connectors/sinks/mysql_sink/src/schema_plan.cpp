@@ -121,7 +121,15 @@ void SchemaPlan::add_column(const Tracked& column, const std::string& type) {
   // The source reads a table again if a new column has values in existing rows.
   if (old != nullptr || before_.empty()) lost_ = fmt::format("column {} was added to the target without its values", name);
   refusal_loses_values_ = refusal_loses_values_ || old != nullptr;
-  add_clause(fmt::format("ADD COLUMN {} {}", name, define_type(type, column.key, options_.collation)), settings_.create_tables,
+  std::string definition = define_type(type, column.key, options_.collation);
+  // The server may convert the default of another type, or copy the table for it.
+  const ColumnType parsed = ColumnType::parse(type);
+  const bool takes_default = parsed.integer_bits() != 0 || parsed.base == "decimal" || parsed.base == "varchar";
+  if (options_.initial_values.contains(column.name) && takes_default && !column.key && !options_.invalid_defaults.contains(column.name)) {
+    definition += " DEFAULT " + options_.initial_values.at(column.name);
+    filled_.push_back(column.name);
+  }
+  add_clause(fmt::format("ADD COLUMN {} {}", name, definition), settings_.create_tables,
              fmt::format("table {} has no column {}", table_.quoted(), name));
 }
 
@@ -158,6 +166,7 @@ void SchemaPlan::change_column(const Tracked& column, const Definition& target, 
                                         .type = mysql::ColumnType::parse(type),
                                         .leaves_key = !column.key && previous(column)->key,
                                         .drops_default = options_.invalid_defaults.contains(column.name)};
+  retypes_ = true;
   const std::string definition = redefine_type(table_, target, change, column.key, options_.collation);
   if (options_.discards_values && !column.key && !target.is_indexed) {
     add_clause(fmt::format("DROP COLUMN {}, ADD COLUMN {} {}", target.column.quoted, name, definition));

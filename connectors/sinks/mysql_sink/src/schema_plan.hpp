@@ -19,9 +19,10 @@ class SchemaPlan {
  public:
   struct Options {
     std::string_view collation = {};
-    bool narrow_rows = false;                     // see map_types
-    bool discards_values = false;                 // a retyped column is dropped and added
-    std::set<std::string> invalid_defaults = {};  // the columns whose new type cannot store their default
+    bool narrow_rows = false;                                // see map_types
+    bool discards_values = false;                            // a retyped column is dropped and added
+    std::set<std::string> invalid_defaults = {};             // the columns whose new type cannot store their default
+    std::map<std::string, std::string> initial_values = {};  // literals, for the columns that may be added with one as their default
   };
   // A column that someone else has changed. Its values show whether it can be right.
   struct Doubt {
@@ -37,6 +38,10 @@ class SchemaPlan {
   [[nodiscard]] const std::string& clauses() const { return clauses_; }
   // Why existing rows lack values afterwards, or an empty text.
   [[nodiscard]] const std::string& lost() const { return lost_; }
+  // Whether a column changes its type.
+  [[nodiscard]] bool retypes() const { return retypes_; }
+  // The columns that are added with their initial value as the default.
+  [[nodiscard]] const std::vector<std::string>& filled() const { return filled_; }
   [[nodiscard]] const std::vector<Doubt>& doubts() const { return doubts_; }
 
  private:
@@ -67,8 +72,10 @@ class SchemaPlan {
   std::string clauses_;
   std::string refusal_;
   bool refusal_loses_values_ = false;
+  bool retypes_ = false;
   std::string lost_;
   std::vector<Doubt> doubts_;
+  std::vector<std::string> filled_;
 };
 
 // The quoted names of the key columns, separated by commas.

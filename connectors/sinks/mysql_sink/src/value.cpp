@@ -10,6 +10,7 @@
 #include <sluice/utf8.hpp>
 
 #include "connectors/lib/sql/binary_values.hpp"
+#include "json_literal.hpp"
 #include "value.hpp"
 
 namespace sluice::mysql_sink {
@@ -56,9 +57,15 @@ void append_binary(bool from_postgres, std::string_view text, std::string& sql) 
   sql += '\'';
 }
 
+void append_json_literal(const Connection& connection, std::string_view text, std::string& sql) {
+  const std::string numbers = exact_number_arguments(text, [&](std::string_view path) { return connection.literal(path); });
+  if (numbers.empty()) return connection.append_literal(text, sql);
+  sql += fmt::format("JSON_REPLACE({}{})", connection.literal(text), numbers);
+}
+
 }  // namespace
 
-void append_value(const Connection& connection, const RowChange& change, const Field& cell, std::string& sql) {
+void append_value(const Connection& connection, const Table& table, const RowChange& change, const Field& cell, std::string& sql) {
   const JsonKind json = cell.value.kind();
   const ColumnKind kind = cell.column->kind;
   std::string_view text = json == JsonKind::kMissing ? cell.bytes : cell.value.text();
@@ -75,6 +82,8 @@ void append_value(const Connection& connection, const RowChange& change, const F
     append_binary((change.has_postgres_text || !change.source_columns.empty()) && !cell.is_payload, text, sql);
   } else if (json == JsonKind::kMissing && !is_utf8(text)) {
     reject_record(fmt::format("the value for column {} is not UTF-8; use a BLOB column for binary data", cell.column->quoted));
+  } else if (kind == ColumnKind::kOther && table.definition(cell.column->name)->type.name == "json") {
+    append_json_literal(connection, text, sql);
   } else if (kind != ColumnKind::kDateTime) {
     connection.append_literal(text, sql);
   } else if (json == JsonKind::kNumber) {

@@ -33,6 +33,13 @@ constexpr const char* kTransformTemplate = R"(
 #fields = { env = "prod" }
 )";
 
+constexpr const char* kChangeRetention = R"(# Events that every sink has committed are deleted after a day, or once a topic exceeds 64 MiB.
+# The Kafka back end would delete undelivered events too, so remove these limits before using it.
+retention.age = "1d"
+retention.bytes = "64MiB"
+segment_bytes = "16MiB"
+)";
+
 std::string text_assignment(std::string_view key, std::string_view text) {
   return toml_assignment(key, json::string(text));
 }
@@ -73,16 +80,21 @@ std::string daemon_file_text(const std::vector<std::filesystem::path>& plugin_pa
 
 std::string source_file_text(JobConnector source, const JobConnector& sink, const client::TopicName& topic) {
   json::object& settings = source.preset.plugin_config;
-  for (const auto& member : is_mirror_job(source, sink) ? source.preset.for_mirror : json::object())
-    settings[member.key()] = member.value();
+  for (const json::object& added : {source.preset.for_mirror, sink.preset.for_source}) {
+    for (const auto& member : is_mirror_job(source, sink) ? added : json::object()) settings[member.key()] = member.value();
+  }
   // Default names come from the connector's key, which is the same in every job.
-  if (!source.preset.unique_name.empty()) settings[source.preset.unique_name] = fmt::format("sluice_{:08x}", std::random_device()());
+  const std::string unique = fmt::format("sluice_{:08x}", std::random_device()());
+  for (const std::string& setting : source.preset.unique_names) settings[setting] = unique;
   if (shares_one_topic(source, sink)) settings["whole_transactions"] = true;
-  const char* purpose = source.preset.change_topics.empty() || shares_one_topic(source, sink)
-                            ? "The topic that this source writes. By default it keeps the newest 10 GiB of each partition."
+  const bool captures_changes = !source.preset.change_topics.empty();
+  const char* purpose = !captures_changes ? "The topic that this source writes. By default it keeps the newest 10 GiB of each partition."
+                        : shares_one_topic(source, sink)
+                            ? "The topic that this source writes."
                             : "This topic holds the source's position. Each table gets its own topic in the same stream.";
   return job_connector_text(source, toml_comment(purpose) + "[[streams]]\n" + text_assignment("stream", topic.stream) +
-                                        text_assignment("topic", topic.topic) + "#retention.age = \"7d\"\n");
+                                        text_assignment("topic", topic.topic) +
+                                        (captures_changes ? kChangeRetention : "#retention.age = \"7d\"\n"));
 }
 
 std::string sink_file_text(JobConnector sink, const JobConnector& source, const client::TopicName& topic) {

@@ -49,14 +49,18 @@ Result<Preset> find_preset(std::string_view connector) {
     SLUICE_TRY(found, read_preset_file(connector));
   }
   const auto text = [&](std::string_view key) { return value_field(found, key).is_string() ? text_field(found, key) : ""; };
+  std::vector<std::string> unique_names;
+  if (const json::value names = value_field(found, "unique_names"); names.is_array())
+    unique_names = json::value_to<std::vector<std::string>>(names);
   return Preset{.plugin_config = without_references(value_field(found, "plugin_config")),
                 .batching = without_references(value_field(found, "batching")),
                 .for_change_events = without_references(value_field(found, "for_change_events")),
                 .for_mirror = without_references(value_field(found, "for_mirror")),
+                .for_source = without_references(value_field(found, "for_source")),
                 .mirrors = value_field(found, "mirrors") == true,
                 .whole_transactions = value_field(found, "whole_transactions") == true,
                 .change_topics = text("change_topics"),
-                .unique_name = text("unique_name"),
+                .unique_names = std::move(unique_names),
                 .directory = text("directory"),
                 .ordering = text("ordering")};
 }

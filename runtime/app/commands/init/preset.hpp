@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <boost/json/object.hpp>
 
@@ -16,10 +17,11 @@ struct Preset {
   boost::json::object batching{};
   boost::json::object for_change_events{};  // sinks: added to plugin_config if the source has change_topics
   boost::json::object for_mirror{};         // sources: added to plugin_config if the sink mirrors
+  boost::json::object for_source{};         // mirror sinks: overrides the source's for_mirror
   bool mirrors = false;                     // sinks: runs the mirror engine on change events
   bool whole_transactions = false;          // sinks: commits several tables together, so all events use one topic
   std::string change_topics{};              // sources: glob of the topics that receive change events
-  std::string unique_name{};                // a setting that names something on the server, which no other job may use
+  std::vector<std::string> unique_names{};  // settings that name something on the server, which no other job may use
   std::string directory{};                  // created beside sluice.toml
   std::string ordering{};
 };

@@ -95,12 +95,23 @@ class Target {
   virtual void note_marker(const cdc::TableInfo& /*info*/, cdc::Marker::Kind /*kind*/, const std::vector<TrackedColumn>& /*columns*/) {}
   // The table keeps its rows through a truncate event or the start of a snapshot.
   virtual void note_ignored_truncate(const TrackedTable& /*table*/, std::uint64_t /*offset*/) {}
+  // The engine has just set TrackedTable::incomplete to kMissedBulkChange.
+  virtual void note_missed_change(const TrackedTable& /*table*/) {}
   // The source has dropped or renamed the table, and its target is no longer written.
   virtual void note_abandoned(const TrackedTable& /*table*/) {}
 
   // Creates or alters the target so that it stores every value of `after` exactly, or throws an error that names the needed migration.
   // Returns why existing rows now lack values, or an empty text.
   [[nodiscard]] virtual std::string follow(const SchemaChange& change) = 0;
+  // The names of those of the source's generated columns that the target does not compute. The events lack them all. Runs after follow, in
+  // each transaction that writes such a table.
+  [[nodiscard]] virtual std::vector<std::string> missing_generated(const TargetName& /*target*/,
+                                                                   const std::vector<cdc::GeneratedColumn>& columns) {
+    std::vector<std::string> names;
+    names.reserve(columns.size());
+    for (const cdc::GeneratedColumn& column : columns) names.push_back(column.name);
+    return names;
+  }
   // `from` exists and `to` does not.
   virtual void rename(const TargetName& from, const TargetName& to) = 0;
 

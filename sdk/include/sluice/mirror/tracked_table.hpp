@@ -11,8 +11,9 @@
 
 namespace sluice::mirror {
 
-// A TrackedTable::incomplete that a reload under way does not cure.
+// Values of TrackedTable::incomplete that a reload under way does not cure.
 inline constexpr const char* kLostInFailover = "it has changes that the source lost in a failover";
+inline constexpr const char* kMissedBulkChange = "the sink could not find the rows of a cascade or migration";
 
 struct TargetName {
   std::string schema = {};  // empty if the database has none
@@ -33,12 +34,14 @@ struct TrackedColumn {
   std::string alias = {};      // the target column's name, if the target's owner has renamed it
   std::string base_type = {};  // of a domain
   std::string base_modifier = {};
+  bool generated = false;  // the source computes it
 
   [[nodiscard]] const std::string& target_name() const { return alias.empty() ? name : alias; }
 
   [[nodiscard]] Type exact_type() const;
   [[nodiscard]] bool same_source(const TrackedColumn& other) const {
-    return id == other.id && name == other.name && type == other.type && modifier == other.modifier && key == other.key;
+    return id == other.id && name == other.name && type == other.type && modifier == other.modifier && key == other.key &&
+           generated == other.generated;
   }
 };
 
@@ -76,10 +79,12 @@ struct TrackedTable {
   bool loading = false;           // snapshot rows go to the target table, and an end marker follows them
   bool frozen = false;            // the target table takes no changes until the reload ends
   std::string incomplete = {};    // why the table differs from its source until a new snapshot
+  std::string uncomputed = {};    // the source's generated columns that the target lacks, separated by commas
   std::string held = {};          // the error for which its events wait in the queue
   std::string hint = {};          // the cure for `held`
   std::int64_t queued_bytes = 0;  // since it was held; -1 once its queue has been discarded
 
+  [[nodiscard]] bool needs_another_reload() const { return incomplete == kLostInFailover || incomplete == kMissedBulkChange; }
   [[nodiscard]] bool is_foreign_to(std::string_view own_job) const { return !job.empty() && job != own_job; }
   [[nodiscard]] std::string encode() const;
   // Throws RecordError.

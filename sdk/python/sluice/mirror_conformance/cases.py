@@ -40,6 +40,7 @@ _TOUCH = "UPDATE $t SET n = n + 10 WHERE id = 1;"
 _FILL_BIG = "INSERT INTO $t VALUES (1, repeat('a ', 3000), 0), (2, repeat('b ', 3000), 0), (3, repeat('c ', 3000), 0);"
 _BIG = _each("CREATE TABLE $t (id int PRIMARY KEY, big text, n int); ALTER TABLE $t ALTER big SET STORAGE EXTERNAL;" + _FILL_BIG,
              "CREATE TABLE $t (id int PRIMARY KEY, big longtext, n int);" + _FILL_BIG)
+_DAYS = "INSERT INTO $t VALUES (1, '2023-12-31'), (2, '2024-01-31'), (3, '2024-02-01'), (4, '2025-01-01');"
 _TWINS = "INSERT INTO $t VALUES ('twin', 1), ('twin', 1), ('twin', 1), ('other', NULL), ('other', NULL), ('Twin', 2);"
 
 _TYPES = """CREATE TABLE $t (id int PRIMARY KEY, ok boolean, small smallint, big bigint, price decimal(30, 2), ratio double precision,
@@ -62,15 +63,37 @@ CASES = (
          """BEGIN; UPDATE $t SET id = 1 WHERE id = 2; UPDATE $t SET id = 2 WHERE id = 3; UPDATE $t SET id = 3, n = 1 WHERE id = 1;
             INSERT INTO $t VALUES (4, repeat('d ', 3000), 0); UPDATE $t SET id = 5 WHERE id = 4; COMMIT;"""),
     Case("truncated", _THREE, "INSERT INTO $t VALUES (4, 'd', 4); TRUNCATE $t; INSERT INTO $t VALUES (2, 'after', 0);", "TRUNCATE $t;"),
-    # Neither server logs the rows of a dropped partition, so the source takes a snapshot.
+    # Neither server logs the rows of a partition. No condition describes those of a hash partition, so the source takes a snapshot.
     Case("missed_deletes",
-         _each("""CREATE TABLE $t (id int PRIMARY KEY, v varchar(20), n int) PARTITION BY RANGE (id);
-                  CREATE TABLE part_low PARTITION OF $t FOR VALUES FROM (0) TO (3); CREATE TABLE part_high PARTITION OF $t DEFAULT;""" + _rows(5),
-               """CREATE TABLE $t (id int PRIMARY KEY, v varchar(20), n int)
-                  PARTITION BY RANGE (id) (PARTITION low VALUES LESS THAN (3), PARTITION high VALUES LESS THAN MAXVALUE);""" + _rows(5)),
-         _each("DROP TABLE part_low;", "ALTER TABLE $t DROP PARTITION low;"), "UPDATE $t SET n = 0 WHERE id = 4;"),
+         _each("""CREATE TABLE $t (id int PRIMARY KEY, v varchar(20), n int) PARTITION BY HASH (id);
+                  CREATE TABLE part_0 PARTITION OF $t FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+                  CREATE TABLE part_1 PARTITION OF $t FOR VALUES WITH (MODULUS 2, REMAINDER 1);""" + _rows(5),
+               "CREATE TABLE $t (id int PRIMARY KEY, v varchar(20), n int) PARTITION BY HASH (id) PARTITIONS 2;" + _rows(5)),
+         _each("DROP TABLE part_1;", "ALTER TABLE $t TRUNCATE PARTITION p1;"), "UPDATE $t SET n = 0;"),
+    Case("old_partition",
+         _each("""CREATE TABLE $t (id int, day date, PRIMARY KEY (id, day)) PARTITION BY RANGE (day);
+                  CREATE TABLE part_old PARTITION OF $t FOR VALUES FROM (MINVALUE) TO ('2024-02-01');
+                  CREATE TABLE part_new PARTITION OF $t FOR VALUES FROM ('2024-02-01') TO (MAXVALUE);""" + _DAYS,
+               """CREATE TABLE $t (id int, day date, PRIMARY KEY (id, day)) PARTITION BY RANGE COLUMNS (day)
+                  (PARTITION part_old VALUES LESS THAN ('2024-02-01'), PARTITION part_new VALUES LESS THAN (MAXVALUE));""" + _DAYS),
+         _each("DROP TABLE part_old;", "ALTER TABLE $t DROP PARTITION part_old;"), "DELETE FROM $t WHERE id = 4;"),
+    # MySQL does not log the rows that a foreign key changes.
+    Case("foreign_keys",
+         """CREATE TABLE owners (id int PRIMARY KEY); INSERT INTO owners VALUES (1), (2), (3), (4);
+            CREATE TABLE $t (owner int, id int, editor int, PRIMARY KEY (owner, id),
+                             FOREIGN KEY (owner) REFERENCES owners (id) ON DELETE CASCADE ON UPDATE CASCADE,
+                             FOREIGN KEY (editor) REFERENCES owners (id) ON DELETE SET NULL);
+            INSERT INTO $t VALUES (1, 1, 3), (1, 2, NULL), (2, 1, 1), (2, 2, 3), (4, 1, 1);""",
+         "DELETE FROM owners WHERE id = 1; UPDATE owners SET id = 1 WHERE id = 2;", "DELETE FROM owners WHERE id = 3;"),
+    Case("self_reference",
+         """CREATE TABLE $t (id int PRIMARY KEY, parent int, FOREIGN KEY (parent) REFERENCES $t (id) ON DELETE CASCADE);
+            INSERT INTO $t VALUES (1, NULL), (2, 1), (3, 2), (4, 3), (5, NULL), (6, 5), (7, 6);""",
+         "DELETE FROM $t WHERE id = 1;", "DELETE FROM $t WHERE id = 6;"),
     Case("add_column", _THREE, "ALTER TABLE $t ADD w varchar(20); INSERT INTO $t VALUES (4, 'd', 4, 'new');", "UPDATE $t SET w = 'set' WHERE id = 1;"),
-    Case("add_with_default", _TABLE + _rows(3000), "ALTER TABLE $t ADD active int NOT NULL DEFAULT 7;", _TOUCH, keeps_rows=True),
+    Case("add_with_default", _TABLE + _rows(1500), "ALTER TABLE $t ADD active int NOT NULL DEFAULT 7, ADD note varchar(20) DEFAULT 'it''s';",
+         _TOUCH, keeps_rows=True),
+    Case("add_computed", _TABLE + _rows(3000),
+         _each("ALTER TABLE $t ADD luck int DEFAULT floor(9 * random());", "ALTER TABLE $t ADD luck int DEFAULT (n + 1);"), _TOUCH, keeps_rows=True),
     Case("widen", _THREE,
          _each("ALTER TABLE $t ALTER n TYPE bigint, ALTER v TYPE varchar(200);", "ALTER TABLE $t MODIFY n bigint, MODIFY v varchar(200);"),
          "INSERT INTO $t VALUES (4, repeat('w', 200), 9007199254740993);", keeps_rows=True),

@@ -64,6 +64,7 @@ void MirrorStatus::show(const std::string& key, const TrackedTable& table, const
     const auto named = [&](const auto& other) { return other.first != key && other.second.status.name == shown.status.name; };
     if (std::ranges::none_of(shown_, named)) context_.remove_table(shown.status.name);
   }
+  if (shown.table.uncomputed != (visible ? table.uncomputed : "")) show_uncomputed(key, visible ? table : TrackedTable());
   if (!visible) {
     if (!shown.code.empty()) context_.clear_condition(shown.code, key);
     shown_.erase(key);
@@ -76,6 +77,15 @@ void MirrorStatus::show(const std::string& key, const TrackedTable& table, const
   shown.fills = activity.fills;
   shown.at_ns = context_.monotonic_ns();
   publish(key, shown, activity.event_time_us > 0 ? std::max<std::int64_t>(0, (context_.wall_us() - activity.event_time_us) / 1000) : 0);
+}
+
+void MirrorStatus::show_uncomputed(const std::string& key, const TrackedTable& table) const {
+  if (table.uncomputed.empty()) return context_.clear_condition("mirror.generated", key);
+  context_.set_condition({.code = "mirror.generated",
+                          .subject = key,
+                          .text = fmt::format("the copy of table {} lacks generated columns, which the source does not publish: {}",
+                                              table.source, table.uncomputed),
+                          .hint = "Add them to the target table as generated columns, or to the source's `exclude_columns`."});
 }
 
 void MirrorStatus::publish(const std::string& key, Shown& shown, std::int64_t lag_ms) {

@@ -48,6 +48,7 @@ class MirrorStatus {
   };
 
   [[nodiscard]] Condition condition_of(const std::string& key, const Shown& shown, const std::string& incomplete) const;
+  void show_uncomputed(const std::string& key, const TrackedTable& table) const;
   void publish(const std::string& key, Shown& shown, std::int64_t lag_ms);
 
   const Context& context_;

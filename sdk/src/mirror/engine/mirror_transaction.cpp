@@ -39,6 +39,15 @@ SourceName source_name(const cdc::TableInfo& info, std::string_view topic) {
       .stream = topic.substr(0, slash), .topic = topic.substr(slash + 1), .database = database, .schema = info.schema, .table = info.name};
 }
 
+// A snapshot makes up for a change that is missing or cannot be read.
+std::optional<cdc::BulkChange> read_bulk_change(const Record& record) {
+  try {
+    return cdc::BulkChange::decode(header_or_empty(record, cdc::kBulkHeader));
+  } catch (const RecordError&) {
+    return std::nullopt;
+  }
+}
+
 // The ids of another source table mean nothing, so columns are matched by name.
 void match_columns_by_name(std::vector<TrackedColumn>& columns, const std::vector<TrackedColumn>& current) {
   for (TrackedColumn& column : columns) {
@@ -84,6 +93,8 @@ const EventSource* MirrorTransaction::source_of(const Record& record) {
   }
   source.info.has_column_ids = source.info.has_column_ids && source.info.column_ids.size() == source.columns.size();
   for (std::size_t i = 0; source.info.has_column_ids && i < source.columns.size(); ++i) source.columns[i].id = source.info.column_ids[i];
+  for (TrackedColumn& column : source.columns)
+    column.generated = std::ranges::count(source.info.generated, column.name, &cdc::GeneratedColumn::name) > 0;
   return last_source_ = &sources_.emplace(source_key_, std::move(source)).first->second;
 }
 
@@ -148,8 +159,10 @@ void MirrorTransaction::decode(const Record& record, const EventSource* source, 
   if (!retrying_ && cdc::follow_failover(record, info, applied)) note_failover(info, topic);
   Event event{.record = record, .topic = topic, .source = *source, .marker = marker.kind};
   if (record.is_tombstone()) {
-    const bool known = marker.kind == MarkerKind::kEnd || marker.kind == MarkerKind::kSchema || marker.kind == MarkerKind::kGone;
+    const bool is_bulk = marker.kind == MarkerKind::kBulk && !info.covered;
+    const bool known = is_bulk || marker.kind == MarkerKind::kEnd || marker.kind == MarkerKind::kSchema || marker.kind == MarkerKind::kGone;
     if (!known || !applied.advance(header_or_empty(record, cdc::kGenerationHeader), marker.commit, marker.index)) return;
+    if (is_bulk) event.bulk = read_bulk_change(record);
   } else {
     try {
       if (record.payload_or_empty().empty()) {
@@ -209,7 +222,7 @@ void MirrorTransaction::route_marker(const Event& event) {
 }
 
 void MirrorTransaction::route(const Event& event) {
-  if (event.change == nullptr && !event.error) return route_marker(event);
+  if (event.change == nullptr && !event.bulk && !event.error) return route_marker(event);
   const cdc::TableInfo& info = event.source.info;
   const auto owned = [&](const TrackedTable& table) { return table.id == info.id && table.origin == info.origin; };
   const Route& found = find_route(event);
@@ -359,9 +372,19 @@ void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, co
                            .fills = reads && !info.marks_ends && info.phase == cdc::Phase::kSnapshot};
   if (begins) return mirror_.begin(table, *previous, event.source, event.record.offset());
   if (event.marker == MarkerKind::kEnd) return mirror_.end(table, event.source);
+  if (event.marker == MarkerKind::kBulk) return mirror_.apply_bulk(table, event.source, bulk_event(event));
   if (event.marker != MarkerKind::kGone) return mirror_.apply(table, event.source, event.change);
   if (!table.refused) target_.note_abandoned(table);
   mirror_.release(table);
+}
+
+BulkEvent MirrorTransaction::bulk_event(const Event& event) const {
+  const Record& record = event.record;
+  return {.change = event.bulk,
+          .source_columns = header_or_empty(record, cdc::kColumnsHeader),
+          .id = fmt::format("{} {}", header_or_empty(record, cdc::kGenerationHeader), header_or_empty(record, cdc::kMarkerHeader)),
+          .offset = record.offset(),
+          .was_queued = retrying_};
 }
 
 // An endless queue would fill the target's disk and stop every table.

@@ -80,6 +80,7 @@ class MirrorTransaction {
     const EventSource& source;
     cdc::Marker::Kind marker;
     RowChange* change = nullptr;
+    std::optional<cdc::BulkChange> bulk = {};
     std::optional<Outcome> error = {};  // the payload cannot be decoded
 
     [[nodiscard]] bool truncates() const { return change != nullptr && change->operation == ChangeOperation::kTruncate; }
@@ -97,6 +98,7 @@ class MirrorTransaction {
   [[nodiscard]] bool claim(TrackedTable& table, const TargetName& target, const Event& event);
   void dispatch(const std::string& key, TrackedTable& table, const TrackedTable* previous, const Event& event);
   [[nodiscard]] std::string key_of(const TargetName& target, const cdc::TableInfo& info) const;
+  [[nodiscard]] BulkEvent bulk_event(const Event& event) const;
   void hold(const std::string& key, TrackedTable& table, const Event& event);
   void start_run(Run run);
 

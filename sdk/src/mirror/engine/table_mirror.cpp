@@ -25,12 +25,14 @@ void track_orphans(TrackedTable& table, const std::vector<TrackedColumn>& before
 }  // namespace
 
 // Finds the target tables that the same source table had under earlier names.
-void TableMirror::take_over_old_name(TrackedTable& table) {
+void TableMirror::take_over_old_name(TrackedTable& table, bool was_swapped) {
   for (const auto& [key, listed] : tables_.current(table.id)) {
     if (listed.id != table.id || listed.origin != table.origin || listed.connector != table.connector || listed.retired) continue;
     TrackedTable& old = tables_.lock(key);
     if (&old == &table || old.id != table.id || (old.version >= table.version && !old.refused)) continue;
-    bool movable = !old.refused && target_.inspect(table.target).identity.empty() && !target_.inspect(old.target).identity.empty();
+    // After a swap, the views and grants on the old target belong to the table that has its name now.
+    bool movable =
+        !old.refused && !was_swapped && target_.inspect(table.target).identity.empty() && !target_.inspect(old.target).identity.empty();
     if (movable && !options_.rename_tables && options_.holds_renamed_tables) {
       throw ConnectorError("mirror.renamed", fmt::format("the source renamed {} to {}", old.source, table.source),
                            {.hint = fmt::format("Rename table {} to {}.", old.target.label(), table.target.label())});
@@ -84,7 +86,7 @@ void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const
         repeats ? "it has no key and `apply_truncates` is off, so the last snapshot repeated its rows; empty the target first" : "";
     return;
   }
-  take_over_old_name(table);
+  take_over_old_name(table, source.info.swapped);
   stop_staging(table);
   follow(table, source, /*refills=*/true);
   table.incomplete.clear();
@@ -108,7 +110,7 @@ void TableMirror::end(TrackedTable& table, const EventSource& source) {
   table.identity = target_.inspect(table.target).identity;  // the staging table may have taken its place
   table.reloading = false;
   table.frozen = false;
-  if (table.incomplete != kLostInFailover) table.incomplete.clear();
+  if (!table.needs_another_reload()) table.incomplete.clear();
 }
 
 void TableMirror::release(TrackedTable& table) {
@@ -125,8 +127,7 @@ void TableMirror::stop_staging(TrackedTable& table) {
   if (std::exchange(table.reloading, false)) target_.drop_staging(table.target);
 }
 
-void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChange* change) {
-  const cdc::TableInfo& info = source.info;
+void TableMirror::note_phase(TrackedTable& table, const cdc::TableInfo& info) {
   if (info.phase == Phase::kPending && replaces(info) && !info.has_column_ids) table.frozen = true;
   if (info.phase == Phase::kStreaming) table.loading = false;
   if (info.phase == Phase::kStreaming && (table.frozen || table.reloading)) {
@@ -134,6 +135,43 @@ void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChang
     table.frozen = false;
     table.incomplete = "the sink did not receive the end of its last snapshot";
   }
+}
+
+void TableMirror::apply_bulk(TrackedTable& table, const EventSource& source, BulkEvent event) {
+  note_phase(table, source.info);
+  if (write_bulk(table, source, std::move(event)) || source.info.phase == Phase::kPending) return;
+  table.incomplete = kMissedBulkChange;
+  target_.note_missed_change(table);
+}
+
+bool TableMirror::write_bulk(TrackedTable& table, const EventSource& source, BulkEvent event) {
+  const bool staged = table.reloading && source.info.phase == Phase::kReload;
+  const bool live = !table.frozen && (!staged || std::ranges::any_of(source.columns, &TrackedColumn::key));
+  if (!live && !staged) return true;
+  if (!event.change || (!replaces(source.info) && merges(table))) return false;
+  cdc::BulkChange& change = *event.change;
+  const bool fills = change.kind == cdc::BulkChange::Kind::kUpdate && change.selects_every_row();
+  follow(table, source, /*refills=*/false, fills && !staged ? &change.values : nullptr);
+  if (fills && change.values.empty()) return true;
+  if (change.kind == cdc::BulkChange::Kind::kTruncate && !options_.apply_truncates) {
+    target_.note_ignored_truncate(table, event.offset);
+    return true;
+  }
+  auto operation = bulk_planner_.plan(table, std::move(change), event.was_queued);
+  if (!operation) return false;
+  operation->source_columns = event.source_columns;
+  operation->id = std::move(event.id);
+  operation->offset = event.offset;
+  const auto write = [&](bool staging) {
+    return target_.write_bulk(*operation, {.staging = staging, .optimistic = optimistic_, .atomic = source.info.atomic});
+  };
+  // The staged rows may be selected through the live ones.
+  return (!staged || write(/*staging=*/true)) && (!live || write(/*staging=*/false));
+}
+
+void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChange* change) {
+  const cdc::TableInfo& info = source.info;
+  note_phase(table, info);
   const bool staged = table.reloading && info.phase == Phase::kReload;
   // Rows without a key cannot be matched with the old ones, so those tables change only when the reload ends.
   const bool only_staged =
@@ -189,10 +227,18 @@ bool TableMirror::merges(const TrackedTable& table) {
   return std::ranges::any_of(tables_.writers_of(table.target), is_other);
 }
 
-void TableMirror::follow(TrackedTable& table, const EventSource& source, bool refills) {
+void TableMirror::follow(TrackedTable& table, const EventSource& source, bool refills, std::vector<cdc::ColumnValue>* initial_values) {
   const EventSource*& followed = followed_[&table];
   if (followed == &source && !refills) return;
   followed = &source;
+  follow_columns(table, source, refills, initial_values);
+  std::vector<cdc::GeneratedColumn> unsent = source.info.generated;
+  std::erase_if(unsent, [&](const auto& column) { return std::ranges::count(source.columns, column.name, &TrackedColumn::name) > 0; });
+  table.uncomputed = unsent.empty() ? "" : fmt::format("{}", fmt::join(target_.missing_generated(table.target, unsent), ", "));
+}
+
+void TableMirror::follow_columns(TrackedTable& table, const EventSource& source, bool refills,
+                                 std::vector<cdc::ColumnValue>* initial_values) {
   const TargetState state = target_.inspect(table.target);
   const bool replaced = state.identity != table.identity;
   const bool same_columns = std::ranges::equal(table.columns, source.columns, &TrackedColumn::same_source);
@@ -214,7 +260,8 @@ void TableMirror::follow(TrackedTable& table, const EventSource& source, bool re
                                            .had_snapshot = source.info.version != 0 && replaces(source.info),
                                            .table = &table,
                                            .merges = !replaces(source.info) && merges(table),
-                                           .has_column_ids = source.info.has_column_ids});
+                                           .has_column_ids = source.info.has_column_ids,
+                                           .initial_values = initial_values});
   target_.check_is_not_source(table.target, source.info);
   if (!lost.empty() && !refills) table.incomplete = lost;
   if (replaced && !refills && !table.identity.empty() && target_.is_empty(table.target)) {

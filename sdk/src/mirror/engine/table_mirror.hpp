@@ -6,6 +6,7 @@
 
 #include <sluice/mirror/engine.hpp>
 
+#include "bulk_plan.hpp"
 #include "record_queues.hpp"
 #include "table_store.hpp"
 
@@ -15,6 +16,14 @@ namespace sluice::mirror {
 struct EventSource {
   cdc::TableInfo info;
   std::vector<TrackedColumn> columns;  // with ids by position unless info.has_column_ids
+};
+
+struct BulkEvent {
+  std::optional<cdc::BulkChange> change;  // absent if it was too large, or has passed a transform
+  std::string_view source_columns;
+  std::string id;
+  std::uint64_t offset = 0;
+  bool was_queued = false;
 };
 
 // Applies events to target tables within one transaction, and keeps their TrackedTable in step.
@@ -32,13 +41,18 @@ class TableMirror {
   void release(TrackedTable& table);
   // `change` is null for a schema marker.
   void apply(TrackedTable& table, const EventSource& source, RowChange* change);
+  void apply_bulk(TrackedTable& table, const EventSource& source, BulkEvent event);
 
  private:
-  void take_over_old_name(TrackedTable& table);
+  void take_over_old_name(TrackedTable& table, bool was_swapped);
   void release_old_name(const TrackedTable& table);
   // Whether another source table has the same target.
   [[nodiscard]] bool merges(const TrackedTable& table);
-  void follow(TrackedTable& table, const EventSource& source, bool refills);
+  void note_phase(TrackedTable& table, const cdc::TableInfo& info);
+  // Returns false if the target may now differ from its source.
+  [[nodiscard]] bool write_bulk(TrackedTable& table, const EventSource& source, BulkEvent event);
+  void follow(TrackedTable& table, const EventSource& source, bool refills, std::vector<cdc::ColumnValue>* initial_values = nullptr);
+  void follow_columns(TrackedTable& table, const EventSource& source, bool refills, std::vector<cdc::ColumnValue>* initial_values);
   void stop_staging(TrackedTable& table);
   void write(const TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging);
 
@@ -47,6 +61,7 @@ class TableMirror {
   TableStore& tables_;
   RecordQueues& queues_;
   const bool optimistic_;
+  BulkPlanner bulk_planner_{tables_};
   std::map<const TrackedTable*, const EventSource*> followed_;
 };
 

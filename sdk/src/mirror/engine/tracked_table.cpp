@@ -25,6 +25,7 @@ constexpr auto kTrackedTexts = std::to_array<std::pair<std::string_view, std::st
     {"identity", &TrackedTable::identity},
     {"revision", &TrackedTable::revision},
     {"incomplete", &TrackedTable::incomplete},
+    {"uncomputed", &TrackedTable::uncomputed},
     {"held", &TrackedTable::held},
     {"hint", &TrackedTable::hint},
 });
@@ -64,8 +65,9 @@ std::string encode_columns(const std::vector<TrackedColumn>& columns) {
         c.base_type.empty() ? ""
                             : fmt::format(R"(,"base_type":{},"base_modifier":{})", json_quote(c.base_type), json_quote(c.base_modifier));
     if (!list.empty()) list += ',';
-    list += fmt::format(R"({{"id":{},"name":{},"type":{},"modifier":{},"key":{},"number":{},"alias":{}{}}})", c.id, json_quote(c.name),
-                        json_quote(c.type), json_quote(c.modifier), c.key, c.number, json_quote(c.alias), base);
+    list += fmt::format(R"({{"id":{},"name":{},"type":{},"modifier":{},"key":{},"number":{},"alias":{}{}{}}})", c.id, json_quote(c.name),
+                        json_quote(c.type), json_quote(c.modifier), c.key, c.number, json_quote(c.alias), base,
+                        c.generated ? R"(,"generated":true)" : "");
   }
   return '[' + list + ']';
 }
@@ -81,7 +83,8 @@ std::vector<TrackedColumn> decode_columns(JsonValue array) {
                        .number = column["number"].as_int64().value_or(0),
                        .alias = std::string(column["alias"].text()),
                        .base_type = std::string(column["base_type"].text()),
-                       .base_modifier = std::string(column["base_modifier"].text())});
+                       .base_modifier = std::string(column["base_modifier"].text()),
+                       .generated = column["generated"].as_bool().value_or(false)});
   }
   return columns;
 }

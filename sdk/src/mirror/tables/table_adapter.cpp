@@ -7,6 +7,8 @@
 
 #include <sluice/change/fingerprint.hpp>
 
+#include "bulk_writer.hpp"
+
 namespace sluice::mirror {
 namespace {
 
@@ -78,7 +80,9 @@ void TableAdapter::note_marker(const cdc::TableInfo& info, cdc::Marker::Kind kin
   if (!adopted) return;
   const std::string seen = adopted->substr(adopted->find(' ') + 1);
   const Copy copy{.source = info.label(), .connector = info.connector};
-  if (kind == cdc::Marker::Kind::kGone) {
+  if (kind == cdc::Marker::Kind::kBulk) {
+    if (seen.empty()) work_.marks.add(Marks::incomplete(copy, kMissedBulkChange));
+  } else if (kind == cdc::Marker::Kind::kGone) {
     work_.state.set(key, std::nullopt);
     if (!seen.empty()) return;
     work_.marks.add(dropped_mark(copy));
@@ -178,6 +182,14 @@ std::string TableAdapter::follow(const SchemaChange& change) {
   return "";
 }
 
+// A column that the target's owner has added is taken to be computed.
+std::vector<std::string> TableAdapter::missing_generated(const TargetName& target, const std::vector<cdc::GeneratedColumn>& columns) {
+  std::vector<std::string> names = Target::missing_generated(target, columns);
+  const auto present = definitions_.inspect(target.table).value_or(TableFacts()).columns.value_or(std::vector<std::string>());
+  std::erase_if(names, [&](const std::string& name) { return std::ranges::count(present, name) > 0; });
+  return names;
+}
+
 bool TableAdapter::was_moved(const TargetName& target) {
   const std::string to = work_.layouts.get(target.table).moved_to;
   return !to.empty() && !definitions_.inspect(target.table) && definitions_.inspect(to);
@@ -193,12 +205,21 @@ void TableAdapter::finish_staging(const TrackedTable& table) {
   definitions_.check_staging(table.target.table);
   // A repeated call publishes nothing, so it must keep the marks that are newer than the first.
   const bool publishes = work_.layouts.get(table.target.table).has_staging && work_.inspect(work_.layouts.staging(table.target.table).name);
-  if (publishes && table.incomplete != kLostInFailover) {
+  if (publishes && !table.needs_another_reload()) {
     work_.marks.clear(copy_of(table), /*at_once=*/work_.atomicity != Atomicity::kTransaction);
     work_.marks.before_commit();
     work_.checkpoint();
   }
   definitions_.publish(table.target.table);
+}
+
+bool TableAdapter::write_bulk(const BulkOperation& operation, WriteOptions options) {
+  const auto is_outdated = [&](const TrackedTable* table) { return work_.layouts.get(table->target.table).is_outdated; };
+  const auto lacks_rows = [&](const TrackedTable* table) { return is_outdated(table) || work_.marks.find_incomplete(copy_of(*table)); };
+  if (std::ranges::any_of(std::span(operation.tables).subspan(1), lacks_rows)) return false;
+  const std::string& name = operation.tables.at(0)->target.table;
+  if (options.staging) return write_bulk_rows(work_, work_.layouts.staging(name), operation);
+  return is_outdated(operation.tables[0]) || write_bulk_rows(work_, work_.layouts.live(name), operation);
 }
 
 void TableAdapter::write(const TargetName& target, RowChange& change, WriteOptions options) {

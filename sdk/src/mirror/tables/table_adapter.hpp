@@ -29,9 +29,12 @@ class TableAdapter final : public Target {
   [[nodiscard]] bool was_loaded(const TrackedTable& table) override;
   void note_marker(const cdc::TableInfo& info, cdc::Marker::Kind kind, const std::vector<TrackedColumn>& columns) override;
   void note_ignored_truncate(const TrackedTable& table, std::uint64_t offset) override { ignore_truncate(copy_of(table), offset); }
+  void note_missed_change(const TrackedTable& table) override { work_.marks.add(Marks::incomplete(copy_of(table), table.incomplete)); }
   void note_abandoned(const TrackedTable& table) override;
 
   [[nodiscard]] std::string follow(const SchemaChange& change) override;
+  [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target,
+                                                           const std::vector<cdc::GeneratedColumn>& columns) override;
   void rename(const TargetName& from, const TargetName& to) override;
   [[nodiscard]] bool was_moved(const TargetName& target) override;
   void begin_staging(const TrackedTable& table) override { definitions_.begin_staging(table.target.table); }
@@ -39,6 +42,7 @@ class TableAdapter final : public Target {
   void drop_staging(const TargetName& target) override { definitions_.drop_staging(target.table); }
 
   void write(const TargetName& target, RowChange& change, WriteOptions options) override;
+  [[nodiscard]] bool write_bulk(const BulkOperation& operation, WriteOptions options) override;
   void flush() override { work_.flush(); }
   void apply_untracked(const Record& record, std::string_view topic, AppliedChanges& applied, bool optimistic) override;
 

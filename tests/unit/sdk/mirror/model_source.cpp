@@ -78,7 +78,8 @@ LogRecord ModelSource::describe(const SourceTable& table) const {
                       .has_column_ids = true,
                       .atomic = in_transaction_,
                       .covered = table.phase == Phase::kPending && table.covers,
-                      .marks_ends = true};
+                      .marks_ends = true,
+                      .swapped = table.swapped};
   std::string columns;
   for (const Column& column : table.columns) {
     info.column_ids.push_back(column.id);
@@ -87,9 +88,10 @@ LogRecord ModelSource::describe(const SourceTable& table) const {
   return {.headers = {{cdc::kColumnsHeader, '{' + columns + '}'}, {cdc::kGenerationHeader, "g"}, {cdc::kTableHeader, info.encode()}}};
 }
 
-void ModelSource::mark(const SourceTable& table, MarkerKind kind) {
+void ModelSource::mark(const SourceTable& table, MarkerKind kind, const std::string& bulk) {
   LogRecord record = describe(table);
   record.headers.emplace_back(cdc::kMarkerHeader, cdc::Marker{.kind = kind, .commit = commit_, .index = ++index_}.encode());
+  if (!bulk.empty()) record.headers.emplace_back(cdc::kBulkHeader, bulk);
   append(topic_of(table), std::move(record));
 }
 
@@ -208,6 +210,7 @@ void ModelSource::drop_table(int id) {
 void ModelSource::migrate_with_snapshot(SourceTable& table) {
   const std::size_t kind = pick(4);
   if (kind == 0) return rename_table(table);
+  if (kind == 1 && has_bulk_changes && table.phase == Phase::kStreaming) return add_column_with_default(table);
   if (kind == 1) {
     table.columns.push_back({++table.last_column, fmt::format("d{}", table.last_column)});
     for (Values& row : table.rows) row[table.last_column] = "\"default\"";
@@ -285,7 +288,9 @@ void ModelSource::step() {
   if (kind < 26) return migrate_with_snapshot(table);
   if (table.phase != Phase::kStreaming && kind < 75) return advance_snapshot(table);
   in_transaction_ = whole_transactions_;
-  for (std::size_t count = 1 + pick(6); count > 0; --count) change(any_table());
+  for (std::size_t count = 1 + pick(6); count > 0; --count) {
+    has_bulk_changes&& pick(5) == 0 ? change_in_bulk(any_table()) : change(any_table());
+  }
   in_transaction_ = false;
   if (whole_transactions_)
     append("all", {.headers = {{cdc::kMarkerHeader, cdc::Marker{.kind = MarkerKind::kCommit, .commit = commit_}.encode()}}});

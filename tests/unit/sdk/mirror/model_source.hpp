@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include <sluice/change/bulk_change.hpp>
 #include <sluice/change/table_info.hpp>
 
 #include "tests/unit/sdk/mirror/memory_target.hpp"
@@ -47,6 +48,7 @@ class ModelSource {
     bool covers = true;                 // mirrors skip the changes while it is pending
     std::set<std::string> unread = {};  // the keys that the snapshot has yet to send
     bool is_reading = false;
+    bool swapped = false;
     // Its first row never changes, so no reload may hide it once the sink has the first snapshot.
     bool has_anchor = false;
     std::optional<std::pair<std::string, std::size_t>> loaded_at = {};  // topic and offset after the first snapshot
@@ -65,7 +67,9 @@ class ModelSource {
   void rename_table(SourceTable& table);
   void drop_table(int id);
   // Announces the columns.
-  void mark(const SourceTable& table, cdc::Marker::Kind kind);
+  void mark(const SourceTable& table, cdc::Marker::Kind kind, const std::string& bulk = {});
+  void emit_bulk(const SourceTable& table, const cdc::BulkChange& change);
+  void advance_snapshot(SourceTable& table);
 
   [[nodiscard]] std::multiset<std::string> rows_of(const SourceTable& table) const;
   [[nodiscard]] static std::string anchor_of(const SourceTable& table) { return "\"anchor " + std::to_string(table.id) + '"'; }
@@ -74,6 +78,7 @@ class ModelSource {
   std::set<std::string> dropped;  // the names of tables whose copies may remain
   Topics topics;
   bool has_poison = false;
+  bool has_bulk_changes = false;
   std::vector<std::string> history;
 
  private:
@@ -84,8 +89,9 @@ class ModelSource {
   void update(SourceTable& table, Values& row);
   void migrate(SourceTable& table);
   void migrate_with_snapshot(SourceTable& table);
+  void add_column_with_default(SourceTable& table);
+  void change_in_bulk(SourceTable& table);
   void reread(SourceTable& table);
-  void advance_snapshot(SourceTable& table);
   void repeat_last_records();
 
   struct Event {

@@ -22,6 +22,7 @@ class Simulation {
     db_.swaps_tables = pick(2) == 0;
     db_.retypes = pick(4) > 0;
     db_.rejects_poison = source_.has_poison = pick(3) == 0;
+    source_.has_bulk_changes = pick(3) > 0;
     db_.fault_point = [this] { fault_point(); };
   }
 
@@ -147,6 +148,8 @@ class Simulation {
           condition.code == "mirror.dropped" || condition.code == "mirror.reloading" || condition.code == "mirror.open_transaction" ||
           condition.code == "mirror.stale" ||
           (condition.code == "mirror.held" && (source_.has_poison || condition.text.find("being renamed") != std::string::npos));
+      const bool may_miss_bulk = source_.has_poison || db_.atomicity == Atomicity::kPerTable;
+      if (may_miss_bulk && condition.text.find(kMissedBulkChange) != std::string::npos) continue;
       if (!is_expected) throw std::logic_error("a false alarm: " + condition.text);
     }
   }
