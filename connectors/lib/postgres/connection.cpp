@@ -27,6 +27,28 @@ constexpr const char* kSessionSettings =
                        {.hint = "Check that the server is running, and check `connection`, `password` and pg_hba.conf."});
 }
 
+// A verbose message has the SQLSTATE before each text, and a line with the place in the server's source.
+// A daemon retries a refused login, because a password may be rotating. A one-off job fails.
+[[noreturn]] void throw_login_error(PGconn* connection, bool is_one_off) {
+  std::string reason = PQerrorMessage(connection);
+  bool is_refused = PQconnectionNeedsPassword(connection) == 1;
+  for (std::size_t at = 0; (at = reason.find(":  ", at)) != std::string::npos;) {
+    at += 3;
+    const std::string state = reason.substr(at, 7);
+    if (state.find_first_not_of("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") != 5 || !state.ends_with(": ")) continue;
+    // Invalid authorization, or a missing database.
+    is_refused = is_refused || state.starts_with("28") || state.starts_with("3D000");
+    reason.erase(at, state.size());
+  }
+  for (std::size_t at = 0; (at = reason.find("\nLOCATION:", at)) != std::string::npos;) reason.erase(at, reason.find('\n', at + 1) - at);
+  try {
+    throw_connection_error(std::move(reason));
+  } catch (const ConnectorError& error) {
+    if (!is_refused || !is_one_off) throw;
+    throw FatalError(error.outcome().code, error.outcome().text, {.hint = error.outcome().hint});
+  }
+}
+
 }  // namespace
 
 void ConnectionConfig::validate_connection() const {
@@ -49,7 +71,12 @@ void Rows::check() const {
   if (sqlstate.empty()) throw_connection_error(PQresultErrorMessage(get()));
   std::string message = fmt::format("PostgreSQL error {}: {}", sqlstate, field(PG_DIAG_MESSAGE_PRIMARY));
   if (const std::string detail = field(PG_DIAG_MESSAGE_DETAIL); !detail.empty()) append_item(message, detail, ". ");
-  throw SqlError(sqlstate, message, field(PG_DIAG_MESSAGE_HINT));
+  throw SqlError(sqlstate, message, field(PG_DIAG_MESSAGE_HINT),
+                 {.schema = field(PG_DIAG_SCHEMA_NAME),
+                  .table = field(PG_DIAG_TABLE_NAME),
+                  .column = field(PG_DIAG_COLUMN_NAME),
+                  .type = field(PG_DIAG_DATATYPE_NAME),
+                  .constraint = field(PG_DIAG_CONSTRAINT_NAME)});
 }
 
 Connection::Connection(const ConnectionConfig& config, const Context& context, Kind kind, Options options, std::stop_token stop)
@@ -92,10 +119,11 @@ bool Connection::connect(const ConnectionConfig& config, const Options& options)
   connection_.reset(PQconnectStartParams(names.data(), values.data(), /*expand_dbname=*/1));
   require(PQstatus(get()) != CONNECTION_BAD);
   PQsetNoticeProcessor(get(), [](void*, const char*) {}, nullptr);
+  PQsetErrorVerbosity(get(), PQERRORS_VERBOSE);
   std::string host;
   std::uint64_t deadline = 0;
   for (auto step = PGRES_POLLING_WRITING; step != PGRES_POLLING_OK; step = PQconnectPoll(get())) {
-    require(step != PGRES_POLLING_FAILED);
+    if (step == PGRES_POLLING_FAILED) throw_login_error(get(), context_.is_one_off());
     socket_ = PQsocket(get());
     if (const std::string current = fmt::format("{}:{}", PQhost(get()), PQport(get())); std::exchange(host, current) != current) {
       deadline = deadline_after(context_, config.connect_timeout);
@@ -104,6 +132,7 @@ bool Connection::connect(const ConnectionConfig& config, const Options& options)
       if (context_.monotonic_ns() >= deadline) return false;
     }
   }
+  PQsetErrorVerbosity(get(), PQERRORS_DEFAULT);
   return true;
 }
 

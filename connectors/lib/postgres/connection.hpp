@@ -53,12 +53,25 @@ struct ConnectionConfig {
 // An error response from the server. The daemon retries it unless the connector attributes it to a record.
 class SqlError : public ConnectorError {
  public:
-  SqlError(std::string sqlstate, std::string text, std::string hint)
-      : ConnectorError("postgres.sql", std::move(text), {.hint = std::move(hint)}), sqlstate_(std::move(sqlstate)) {}
+  // What a constraint violation concerns. The names are unquoted, and empty where they do not apply.
+  struct Object {
+    std::string schema;
+    std::string table;
+    std::string column;
+    std::string type;
+    std::string constraint;
+  };
+
+  SqlError(std::string sqlstate, std::string text, std::string hint, Object object)
+      : ConnectorError("postgres.sql", std::move(text), {.hint = std::move(hint)}),
+        sqlstate_(std::move(sqlstate)),
+        object_(std::move(object)) {}
+  [[nodiscard]] const Object& object() const { return object_; }
   [[nodiscard]] const std::string& sqlstate() const { return sqlstate_; }
 
  private:
   std::string sqlstate_;
+  Object object_;
 };
 
 // Owns one PGresult, or none.

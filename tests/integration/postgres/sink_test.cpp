@@ -226,5 +226,82 @@ TEST(PostgresSink, ReadmeListsTheSettings) {
   expect_documented<SinkConfig>("sinks/postgres_sink");
 }
 
+TEST(PostgresSink, RejectsATimeOfDayForADescribedDate) {
+  const Client db = fresh_database("SELECT 1");
+  const auto day = [](std::string_view text) {
+    return testing::TestRecord{.payload = fmt::format(R"({{"d":"{}"}})", text), .headers = {{"sluice.types", "struct<d: date>"}}};
+  };
+  EXPECT_EQ(Writer(R"("table": "t", "create_tables": true)")
+                .write({day("2024-01-01"), day("2024-01-02T10:00:00Z"), day("2024-01-03T00:00:00.000+02:00"), day("2024-01-04+02:00")}),
+            Lines{R"({"d":"2024-01-02T10:00:00Z"})"});
+  EXPECT_EQ(db("SELECT d FROM t ORDER BY d"), (Lines{"2024-01-01", "2024-01-03", "2024-01-04"}));
+}
+
+// The records of one table of a change source.
+struct MirroredTable {
+  std::string name;
+  std::string columns;  // the members of the header
+  std::string ids;
+  int index = 0;
+
+  [[nodiscard]] testing::TestRecord record() const {
+    return {.headers = {{"postgres.generation", "a"},
+                        {"postgres.columns", '{' + columns + '}'},
+                        {"sluice.table", fmt::format(R"({{"connector":"c","origin":"o","id":"1","schema":"public","name":"{}",)"
+                                                     R"("phase":"streaming","columns":[{}]}})",
+                                                     name, ids)}}};
+  }
+  testing::TestRecord insert(int id, std::string_view members) {
+    testing::TestRecord event = record();
+    event.key = fmt::format(R"({{"id":{}}})", id);
+    event.payload =
+        fmt::format(R"({{"op":"c","after":{{"id":{},{}}},"source":{{"schema":"public","table":"{}","commit_lsn":9,"index":{}}}}})", id,
+                    members, name, ++index);
+    return event;
+  }
+  testing::TestRecord bulk(std::string_view kind, std::string_view set, std::string_view where) {
+    testing::TestRecord marker = record();
+    marker.headers.push_back({"sluice.marker", fmt::format("bulk 9 {}", ++index)});
+    marker.headers.push_back({"sluice.bulk", fmt::format(R"({{"kind":"{}","set":{{{}}},"path":[],"where":[{}]}})", kind, set, where)});
+    return marker;
+  }
+};
+
+TEST(PostgresSink, AppliesBulkChangesWithoutRewritingOrScanning) {
+  const Client db = fresh_database("SELECT 1");
+  Writer writer(R"("mode": "cdc", "create_tables": true)");
+  MirroredTable table{.name = "t", .columns = R"("id":[23,-1,1],"parent":[23,-1,0],"code":[25,-1,0])", .ids = "1,2,3"};
+  writer.write({table.insert(1, R"("parent":1,"code":"É")"), table.insert(2, R"("parent":2,"code":"Ab")"),
+                table.insert(3, R"("parent":3,"code":"é")")});
+  const Lines versions = db("SELECT concat(xmin, ctid, pg_relation_filenode('t')) FROM t");
+  table.columns += R"(,"b":[17,-1,0],"f":[16,-1,0],"d":[1082,-1,0],"j":[3802,-1,0])";
+  table.ids += ",4,5,6,7";
+  writer.write({table.bulk("update", R"("b":"\\x00ff","f":true,"d":"0000-00-00","j":"\"it's\"")", "")});
+  EXPECT_EQ(db("SELECT DISTINCT concat_ws(' ', b, f, d, j) FROM t"), Lines{R"(\x00ff t -infinity "it's")"});
+  EXPECT_EQ(db("SELECT concat(xmin, ctid, pg_relation_filenode('t')) FROM t"), versions);
+  EXPECT_EQ(db("SELECT count(*) FROM pg_attrdef WHERE adrelid = 't'::regclass"), Lines{"0"});
+
+  writer.write({table.bulk("update", R"("parent":null)", R"({"column":"parent","test":"=","value":1})"),
+                table.bulk("delete", "", R"({"column":"parent","test":"=","value":9})"),
+                table.bulk("delete", "", R"({"column":"id","test":"=","value":9})"),
+                table.bulk("delete", "", R"({"column":"code","test":"~","value":"aB"})"),
+                table.bulk("delete", "", R"({"column":"code","test":"~","value":"é"})")});
+  EXPECT_EQ(db("SELECT concat(id, parent, code) FROM t"), Lines{"1É"});
+  EXPECT_EQ(db("SELECT pg_get_indexdef(oid, 1, true) FROM pg_class WHERE relname LIKE 'sluice_index_%' ORDER BY oid"),
+            (Lines{"parent", R"(lower(code COLLATE "C"))"}));
+}
+
+TEST(PostgresSink, MirrorsLongNamesAndNulCharacters) {
+  const Client db = fresh_database("SELECT 1");
+  Writer writer(R"("mode": "cdc", "create_tables": true, "replace_nul": true)");
+  const std::string column = std::string(62, 'c') + "é";
+  MirroredTable table{
+      .name = std::string(64, 't'), .columns = fmt::format(R"("id":[23,-1,1],"{}":[25,-1,0],"j":[3802,-1,0])", column), .ids = "1,2,3"};
+  writer.write({table.insert(1, fmt::format(R"("{}":"a\u0000\\u0000","j":"[\"\\u0000\",\"\\\\u0000\"]")", column))});
+  EXPECT_EQ(db(fmt::format("SELECT {} || j FROM {}", column, table.name)), Lines{R"(a␀\u0000["␀", "\\u0000"])"});
+  writer.write({table.bulk("delete", "", fmt::format(R"({{"column":"{}","test":"=","value":"a\u0000\\u0000"}})", column))});
+  EXPECT_EQ(db("SELECT count(*) FROM " + table.name), Lines{"0"});
+}
+
 }  // namespace
 }  // namespace sluice::postgres

@@ -21,6 +21,33 @@ void check_fields(const std::vector<Field>& fields) {
   }
 }
 
+// JsonDocument bounds the depth of the recursion.
+bool has_time_of_day(JsonValue value) {
+  if (value.kind() == JsonKind::kArray) {
+    bool found = false;
+    for (const JsonValue item : value) found = found || has_time_of_day(item);
+    return found;
+  }
+  const std::string_view text = value.text();
+  const std::size_t colon = text.find(':');
+  if (colon == std::string_view::npos) return false;
+  const std::size_t before = text.find_last_not_of("0123456789:", colon);
+  if (before != std::string_view::npos && (text[before] == '+' || text[before] == '-')) return false;  // only a time zone
+  const std::string_view time = text.substr(before + 1, text.find_first_not_of("0123456789:.", colon) - (before + 1));
+  return time.find_first_of("123456789") != std::string_view::npos;
+}
+
+// A described type may have chosen the column, and the server would drop the time silently.
+void check_dates(const TargetTable& table, const Statement& statement, const RowChange& change) {
+  for (const std::size_t position : statement.date_values()) {
+    const Field& field = change.values[position];
+    if (!has_time_of_day(field.value)) continue;
+    throw RecordError("postgres.record", fmt::format("the value for the date column {} has a time of day", quote(field.name)),
+                      {.hint = fmt::format("Run ALTER TABLE {} ALTER {} TYPE timestamptz{}, and redrive the record.", table.sql_name(),
+                                           quote(field.name), field.value.kind() == JsonKind::kArray ? "[]" : "")});
+  }
+}
+
 }  // namespace
 
 void ChangeWriter::write(RowChange& change, const Options& options) {
@@ -41,7 +68,16 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     sql_.query("TRUNCATE " + table("", options.staging).sql_name());
     return;
   }
-  const auto& [target, chosen] = statement(change, options.staging, options.described);
+  const Cached* cached = &statement(change, options, "");
+  const bool finds_row = change.operation == ChangeOperation::kUpdate || change.operation == ChangeOperation::kDelete;
+  RowLocators::Locator* locator = nullptr;
+  if (options.locates && change.match_whole_row && finds_row) {
+    sets_.send();
+    locator = locators_.use(*cached->table, change);
+    if (locator != nullptr) cached = &statement(change, options, locator->name);
+  }
+  const auto& [target, chosen] = *cached;
+  if (options.described != nullptr) check_dates(*target, chosen, change);
   if (change.needs_value_check) fit_debezium_values(table(change.schema, change.table), config_.allow_rounding, change, fitted_);
   chosen.bind(change, row_, scratch_);
   if (!change.has_postgres_text && change.source_columns.empty()) {
@@ -55,7 +91,7 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     return;
   }
   sets_.send();
-  writer_.write(chosen, row_, is_new, needs_row);
+  writer_.write(chosen, row_, is_new, needs_row, locator == nullptr ? nullptr : &locator->scans);
 }
 
 void ChangeWriter::finish() {
@@ -75,11 +111,12 @@ TargetTable& ChangeWriter::table(std::string_view schema, std::string_view name)
   return tables_.try_emplace(key, sql_, config_, schema, name).first->second;
 }
 
-const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, std::string_view staging, const TableSchema* described) {
+const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, const Options& options, std::string_view locator) {
+  const std::string_view staging = options.staging;
   // The separators never occur in UTF-8.
   const bool fields_are_text = config_.mode == Mode::kCdc || change.has_postgres_text || !change.source_columns.empty();
   shape_ = {static_cast<char>(change.operation), static_cast<char>(change.match_whole_row), static_cast<char>(change.changes_key),
-            static_cast<char>(fields_are_text), static_cast<char>(staging.empty())};
+            static_cast<char>(fields_are_text),  static_cast<char>(staging.empty()),        static_cast<char>(locator.empty())};
   shape_.append(change.schema).append("\xFF").append(change.table);
   for (const Field& field : change.values) shape_.append("\xFF").append(field.name);
   for (const Field& field : change.match) shape_.append("\xFE").append(field.name);
@@ -89,14 +126,13 @@ const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, std
   finish();
   sets_.clear();
   TargetTable* target = &table(change.schema, change.table);
-  target->adapt(change, described);
+  target->adapt(change, options.described);
   if (!staging.empty()) {
     TargetTable& staged = table("", staging);
     staged.adapt_like(*target, change);
     target = &staged;
   }
-  return statements_
-      .try_emplace(shape_, Cached{.table = target, .statement = {*target, change, fields_are_text, config_.mode == Mode::kCdc}})
+  return statements_.try_emplace(shape_, Cached{.table = target, .statement = {*target, change, fields_are_text, config_, locator}})
       .first->second;
 }
 
@@ -106,6 +142,11 @@ void ChangeWriter::forget() {
   writer_.forget_statements();
   statements_.clear();
   tables_.clear();
+  locators_.forget();
+}
+
+void ChangeWriter::drop_unused_locators() {
+  if (locators_.drop_unused()) forget();
 }
 
 }  // namespace sluice::postgres

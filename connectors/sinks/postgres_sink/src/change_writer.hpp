@@ -7,6 +7,7 @@
 #include <unordered_map>
 
 #include "connectors/lib/sql/binary_values.hpp"
+#include "row_locator.hpp"
 #include "set_writer.hpp"
 
 namespace sluice::postgres {
@@ -20,11 +21,12 @@ class ChangeWriter {
     std::string_view source_slot = {};  // see TargetTable::truncate
     bool atomic = false;
     bool in_sets = false;                    // the caller needs to know only whether a change failed, and not which
+    bool locates = false;                    // use RowLocators; the caller calls drop_unused_locators regularly
     const TableSchema* described = nullptr;  // see TargetTable::adapt
   };
 
   ChangeWriter(Connection& sql, const SinkConfig& config, const Context& context)
-      : sql_(sql), config_(config), base64_(context, "postgres.base64") {}
+      : sql_(sql), config_(config), base64_(context, "postgres.base64"), locators_(sql, writer_, context) {}
 
   // Errors surface in a later write or in finish.
   void write(RowChange& change, const Options& options);
@@ -37,6 +39,8 @@ class ChangeWriter {
   [[nodiscard]] TargetTable& table(std::string_view schema, std::string_view name);
   // Call after finish, when a table's definition may have changed.
   void forget();
+  // Call outside a transaction.
+  void drop_unused_locators();
 
  private:
   struct Cached {
@@ -44,13 +48,14 @@ class ChangeWriter {
     Statement statement;
   };
 
-  [[nodiscard]] const Cached& statement(const RowChange& change, std::string_view staging, const TableSchema* described);
+  [[nodiscard]] const Cached& statement(const RowChange& change, const Options& options, std::string_view locator);
 
   Connection& sql_;
   const SinkConfig& config_;
   sql::Base64Warning base64_;
   RowWriter writer_{sql_};
   SetWriter sets_{writer_};
+  RowLocators locators_;
   std::map<std::pair<std::string, std::string>, TargetTable> tables_;
   std::unordered_map<std::string, Cached> statements_;
 

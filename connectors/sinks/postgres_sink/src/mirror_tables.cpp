@@ -6,6 +6,9 @@
 
 #include <fmt/format.h>
 
+#include "bulk_writer.hpp"
+#include "connectors/lib/postgres/stored_text.hpp"
+#include "cures.hpp"
 #include "schema_follower.hpp"
 #include "sink_session.hpp"
 
@@ -13,18 +16,19 @@ namespace sluice::postgres {
 namespace {
 
 std::string qualified(const TargetName& name) {
-  return checked_name(name.schema) + '.' + checked_name(name.table);
+  return checked_name(stored_name(name.schema)) + '.' + checked_name(stored_name(name.table));
 }
 
 }  // namespace
 
 MirrorTables::MirrorTables(sql::Session& session, Connection& sql, const SinkConfig& config, const Context& context, ChangeWriter& writer)
-    : MirrorTarget(session, kDialect, config), sql_(sql), config_(config), context_(context), writer_(writer) {
+    : MirrorTarget(session, kDialect, config), sql_(sql), config_(config), context_(context), writer_(writer), foreign_keys_(sql, context) {
   if (config.mode != Mode::kCdc) return;
   // With row_security off, a policy causes an error instead of hiding rows. A table that stays locked is held.
   const Rows facts = query(
-      "SET row_security = off; SET lock_timeout = '10s'; SET statement_timeout = 0;"
-      "SELECT coalesce(current_schema(), 'public'), system_identifier || '/' || current_database() FROM pg_control_system()");
+      fmt::format("SET row_security = off; SET lock_timeout = '{}'; SET statement_timeout = 0;"
+                  "SELECT coalesce(current_schema(), 'public'), system_identifier || '/' || current_database() FROM pg_control_system()",
+                  kMirrorLockTimeout));
   current_schema_ = facts.text(0, 0);
   origin_ = facts.text(0, 1);
   try {
@@ -33,6 +37,7 @@ MirrorTables::MirrorTables(sql::Session& session, Connection& sql, const SinkCon
     if (error.sqlstate() != "42501") throw;
   }
   is_replica_ = query("SHOW session_replication_role").view(0, 0) == "replica";
+  lifts_foreign_keys_ = !is_replica_ && !config.fire_triggers && config.create_tables;
 }
 
 Rows MirrorTables::query(const std::string& statement, const Connection::Parameters& parameters) {
@@ -43,6 +48,44 @@ Rows MirrorTables::query(const std::string& statement, const Connection::Paramet
 // The source checks a deferrable constraint after each statement at the earliest, and the sink applies one row at a time.
 void MirrorTables::start_transaction() {
   if (config_.mode == Mode::kCdc && !is_replica_) query("SET CONSTRAINTS ALL DEFERRED");
+  foreign_keys_.start_transaction();
+  // The repeated attempt only has to find out which table is locked.
+  is_impatient_ = false;
+  if (std::exchange(lock_timed_out_, false)) shorten_lock_waits();
+}
+
+void MirrorTables::shorten_lock_waits() {
+  query("SET LOCAL lock_timeout = '200ms'");
+  is_impatient_ = true;
+}
+
+void MirrorTables::before_commit() {
+  restore_foreign_keys();
+}
+
+void MirrorTables::restore_foreign_keys() {
+  foreign_keys_.restore([this] { before_ddl(); });
+}
+
+void MirrorTables::committed() {
+  foreign_keys_.committed();
+  tidy();
+}
+
+void MirrorTables::tidy() {
+  writer_.drop_unused_locators();
+  if (has_tracked_ && config_.create_tables) foreign_keys_.validate();
+}
+
+void MirrorTables::before_write(const TargetName& target) {
+  if (written_ != target) written_ = target;
+  if (!foreign_keys_.has_violations() || !foreign_keys_.concerns(qualified(target))) return;
+  writer_.finish();
+  foreign_keys_.lift(qualified(target), [this] { before_ddl(); });
+}
+
+TargetTable& MirrorTables::table(const TargetName& target) {
+  return writer_.table(stored_name(target.schema), stored_name(target.table));
 }
 
 // PostgreSQL refuses to alter or truncate a table that has deferred checks pending.
@@ -83,6 +126,8 @@ bool MirrorTables::is_table_fault(const OutcomeError& error) const {
     const Outcome& outcome = error.outcome();
     return outcome.scope == OutcomeScope::kRecord || outcome.code == "postgres.setup" || outcome.code == "mirror.renamed";
   }
+  lock_timed_out_ = response->sqlstate() == "55P03" && !is_impatient_;
+  if (response->sqlstate() == "23503" && lifts_foreign_keys_) foreign_keys_.note_violation(*response);
   // Connection, transaction state and rollback, resources, operator intervention and system errors concern every table. A configured limit
   // such as temp_file_limit does not.
   if (response->sqlstate() == "53400") return true;
@@ -93,18 +138,23 @@ bool MirrorTables::is_table_fault(const OutcomeError& error) const {
 std::string MirrorTables::cure(const OutcomeError& error) const {
   const auto* const response = dynamic_cast<const SqlError*>(&error);
   if (response == nullptr) return "";
-  const std::string user = quote(PQuser(sql_.get()));
-  if (response->sqlstate() == "55P03") return "End the transaction that has locked the target table.";
-  if (response->sqlstate() == "22008") return "Correct the date at the source, or change the column to text at the target.";
-  if (response->sqlstate() != "42501" || !error.outcome().hint.empty()) return "";
-  return std::string_view(error.what()).find("row-level") != std::string_view::npos
-             ? fmt::format("Run ALTER ROLE {} BYPASSRLS on the target.", user)
-             : fmt::format("Give {} that privilege on the target with GRANT. Following a migration needs the table's ownership.", user);
+  return cure_for(*response, quote(written_.schema) + '.' + quote(written_.table), quote(PQuser(sql_.get())));
 }
 
 TargetName MirrorTables::target_of(std::string_view schema, std::string_view table) {
   const std::string_view chosen = !config_.schema.empty() ? config_.schema : schema.empty() ? current_schema_ : schema;
-  return {.schema = std::string(chosen), .table = std::string(table)};
+  TargetName whole{.schema = std::string(chosen), .table = std::string(table)};
+  TargetName stored{.schema = std::string(stored_name(chosen)), .table = std::string(stored_name(table))};
+  return stored == whole || is_tracked_in_full(whole) ? whole : stored;
+}
+
+// Earlier releases held a table with a long name. It keeps that name in the mirror's state, so that new events follow the queued ones.
+bool MirrorTables::is_tracked_in_full(const TargetName& target) {
+  if (const auto known = long_names_.find(target); known != long_names_.end()) return known->second;
+  const std::string state(sql::kTablesTable);
+  const bool is_tracked = !query("SELECT to_regclass($1)", {state}).is_null(0, 0) &&
+                          !query(fmt::format("SELECT FROM {} WHERE target = $1", state), {target.label()}).empty();
+  return long_names_[target] = is_tracked;
 }
 
 sql::TargetState MirrorTables::inspect(const TargetName& target) {
@@ -117,6 +167,7 @@ sql::TargetState MirrorTables::inspect(const TargetName& target) {
         (SELECT min(CASE WHEN tgisinternal THEN 'a foreign key' ELSE format('trigger %I', tgname) END)
          FROM pg_trigger WHERE tgrelid = c.oid AND tgenabled = 'O' AND (NOT tgisinternal OR tgconstrrelid <> 0))
       FROM pg_class c WHERE oid = to_regclass($1))";
+  has_tracked_ = true;
   const Rows rows = writer_.query_prepared(kState, qualified(target));
   sql::TargetState state;
   if (!rows.empty()) state = {.identity = rows.text(0, 0), .revision = rows.text(0, 1)};
@@ -126,6 +177,16 @@ sql::TargetState MirrorTables::inspect(const TargetName& target) {
     writer_.forget();
   }
   return state;
+}
+
+// The sink runs no SQL that a record carries, so it does not add them.
+std::vector<std::string> MirrorTables::missing_generated(const TargetName& target, const std::vector<cdc::GeneratedColumn>& columns) {
+  std::vector<std::string> missing;
+  for (const cdc::GeneratedColumn& column : columns) {
+    const Column* const present = table(target).column_in_any_case(column.name);
+    if (present == nullptr || !present->generated) missing.push_back(column.name);
+  }
+  return missing;
 }
 
 void MirrorTables::warn_about_triggers(const TargetName& target, std::string_view trigger) {
@@ -153,6 +214,8 @@ void MirrorTables::check_is_not_source(const TargetName& target, const cdc::Tabl
 
 std::string MirrorTables::follow(const sql::SchemaChange& change) {
   static_cast<void>(table(change.target));  // rejects reserved names
+  written_ = change.target;
+  restore_foreign_keys();
   before_ddl();
   std::string lost = SchemaFollower(sql_, config_, change).run();
   writer_.forget();
@@ -160,17 +223,18 @@ std::string MirrorTables::follow(const sql::SchemaChange& change) {
 }
 
 void MirrorTables::rename(const TargetName& from, const TargetName& to) {
+  restore_foreign_keys();
   before_ddl();
   TargetName now = from;
   if (from.schema != to.schema) {
     // The old name may be taken in the new schema, and the new name in the old schema.
     now.table = sql::staging_table(from) + "_moving";
     if (query("SELECT to_regnamespace($1)", {quote(to.schema)}).is_null(0, 0)) query("CREATE SCHEMA " + checked_name(to.schema));
-    query(fmt::format("ALTER TABLE {} RENAME TO {}; ALTER TABLE {} SET SCHEMA {}", qualified(from), quote(now.table), qualified(now),
-                      quote(to.schema)));
+    run_ddl(sql_, fmt::format("ALTER TABLE {} RENAME TO {}; ALTER TABLE {} SET SCHEMA {}", qualified(from), quote(now.table),
+                              qualified(now), quote(to.schema)));
     now.schema = to.schema;
   }
-  query(fmt::format("ALTER TABLE {} RENAME TO {}", qualified(now), checked_name(to.table)));
+  run_ddl(sql_, fmt::format("ALTER TABLE {} RENAME TO {}", qualified(now), checked_name(stored_name(to.table))));
   writer_.forget();
 }
 
@@ -182,7 +246,7 @@ std::string MirrorTables::staging_name(const TargetName& target) const {
 void MirrorTables::begin_staging(const sql::TrackedTable& tracked) {
   std::string key;
   for (const sql::TrackedColumn& column : tracked.columns) {
-    if (column.key) append_item(key, checked_name(column.target_name()));
+    if (column.key) append_item(key, checked_name(stored_name(column.target_name())));
   }
   drop_staging(tracked.target);
   query(fmt::format("CREATE TABLE {0} AS SELECT {1} FROM {2} WITH NO DATA; ALTER TABLE {0} {3}", staging_name(tracked.target), key,
@@ -190,6 +254,7 @@ void MirrorTables::begin_staging(const sql::TrackedTable& tracked) {
 }
 
 void MirrorTables::finish_staging(const sql::TrackedTable& tracked) {
+  before_write(tracked.target);
   writer_.finish();
   TargetTable& staged = writer_.table("", sql::staging_table(tracked.target));
   const TargetTable& live = table(tracked.target);
@@ -247,9 +312,23 @@ void MirrorTables::drop_staging(const TargetName& target) {
 }
 
 void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptions options) {
+  before_write(target);
   if (change.operation == ChangeOperation::kTruncate && !options.atomic) before_ddl();
+  change.schema = stored_name(change.schema);
+  change.table = stored_name(change.table);
+  for (auto* const fields : {&change.values, &change.match}) {
+    for (Field& field : *fields) field.name = stored_name(field.name);
+  }
   const std::string staging = options.staging ? sql::staging_table(target) : "";
-  writer_.write(change, {.optimistic = options.optimistic, .staging = staging, .atomic = options.atomic, .in_sets = options.optimistic});
+  writer_.write(
+      change,
+      {.optimistic = options.optimistic, .staging = staging, .atomic = options.atomic, .in_sets = options.optimistic, .locates = true});
+}
+
+bool MirrorTables::write_bulk(const sql::BulkOperation& operation, WriteOptions options) {
+  const TargetName& target = operation.tables.at(0)->target;
+  before_write(target);
+  return BulkWriter(sql_, config_, writer_, operation, options.staging ? sql::staging_table(target) : "").run([this] { before_ddl(); });
 }
 
 }  // namespace sluice::postgres

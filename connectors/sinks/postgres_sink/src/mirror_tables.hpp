@@ -6,7 +6,9 @@
 #include <string>
 
 #include "change_writer.hpp"
+#include "connectors/lib/sql/mirror/bulk_sql.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
+#include "foreign_keys.hpp"
 
 namespace sluice::postgres {
 
@@ -18,11 +20,15 @@ class MirrorTables final : public sql::MirrorTarget {
   MirrorTables(sql::Session& session, Connection& sql, const SinkConfig& config, const Context& context, ChangeWriter& writer);
 
   void start_transaction();
+  // Runs after each transaction, and therefore also in an idle mirror, which checks its tables regularly.
+  void tidy();
+  void before_commit() override;
+  void committed() override;
 
   [[nodiscard]] bool prepare_tracking() override;
   [[nodiscard]] std::string bytes_literal(std::string_view bytes) const override;
   [[nodiscard]] std::string hex_of(std::string_view column) const override;
-  void shorten_lock_waits() override { query("SET LOCAL lock_timeout = '200ms'"); }
+  void shorten_lock_waits() override;
   void check_deferred_constraints() override { query("SET CONSTRAINTS ALL IMMEDIATE; SET CONSTRAINTS ALL DEFERRED"); }
   [[nodiscard]] bool is_table_fault(const OutcomeError& error) const override;
   [[nodiscard]] std::string cure(const OutcomeError& error) const override;
@@ -34,6 +40,8 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] bool is_origin(const cdc::TableInfo& info) const { return info.origin == origin_; }
   void check_is_not_source(const TargetName& target, const cdc::TableInfo& info) override;
 
+  [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target,
+                                                           const std::vector<cdc::GeneratedColumn>& columns) override;
   [[nodiscard]] std::string follow(const sql::SchemaChange& change) override;
   void rename(const TargetName& from, const TargetName& to) override;
 
@@ -41,12 +49,16 @@ class MirrorTables final : public sql::MirrorTarget {
   void finish_staging(const sql::TrackedTable& table) override;
   void drop_staging(const TargetName& target) override;
   void write(const TargetName& target, RowChange& change, WriteOptions options) override;
+  [[nodiscard]] bool write_bulk(const sql::BulkOperation& operation, WriteOptions options) override;
 
  private:
   Rows query(const std::string& statement, const Connection::Parameters& parameters = {});
-  [[nodiscard]] TargetTable& table(const TargetName& target) { return writer_.table(target.schema, target.table); }
+  [[nodiscard]] TargetTable& table(const TargetName& target);
   [[nodiscard]] std::string staging_name(const TargetName& target) const;
   void before_ddl();
+  void before_write(const TargetName& target);
+  void restore_foreign_keys();
+  [[nodiscard]] bool is_tracked_in_full(const TargetName& target);
   void warn_about_triggers(const TargetName& target, std::string_view trigger);
 
   Connection& sql_;
@@ -57,6 +69,15 @@ class MirrorTables final : public sql::MirrorTarget {
   std::string current_schema_;
   std::string origin_;  // as a source in this database would write it
   std::map<TargetName, std::string> revisions_;
+  std::map<TargetName, bool> long_names_;  // see is_tracked_in_full
+  TargetName written_;                     // the last table that was written or altered
+  bool lifts_foreign_keys_ = false;
+  bool has_tracked_ = false;   // the tables of the mirror's state exist
+  bool is_impatient_ = false;  // the transaction has short lock waits
+
+  // is_table_fault notes what the next attempt must do differently.
+  mutable bool lock_timed_out_ = false;
+  mutable ForeignKeys foreign_keys_;
 };
 
 }  // namespace sluice::postgres

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <sluice/compare/actions.hpp>
+#include "connectors/lib/cutover/actions.hpp"
 #include "connectors/lib/sql/sql_sink.hpp"
 #include "sink_session.hpp"
 
@@ -12,7 +12,7 @@ class PostgresSink final : public sql::SqlSink {
   using Config = SinkConfig;
   static constexpr Descriptor kDescriptor =
       describe("postgres_sink", "Inserts, upserts or applies change events in PostgreSQL, exactly once.");
-  static constexpr auto kActions = compare::kSinkActions;
+  static constexpr auto kActions = cutover::kSinkActions;
 
   PostgresSink(const Config& config, Context& context) : SqlSink(std::type_identity<SinkSession>(), kDialect, config, context) {}
   static std::string act_detached(const Config& config, Context& context, const ActionRequest& request);

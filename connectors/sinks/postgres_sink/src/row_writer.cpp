@@ -35,14 +35,14 @@ void append_copy_escaped(std::string_view text, std::string& out) {
 
 }  // namespace
 
-void RowWriter::write(const Statement& statement, const Tuple& row, bool may_copy, bool needs_row) {
+void RowWriter::write(const Statement& statement, const Tuple& row, bool may_copy, bool needs_row, std::size_t* scans) {
   if (!may_copy || &statement != run_ || statement.copy_sql().empty()) {
     if (mode_ == Mode::kCopy) finish();
     run_ = &statement;
     run_length_ = 0;
   }
   if (++run_length_ <= kRunBeforeCopy) {
-    send_prepared(statement, row, needs_row);
+    send_prepared(statement, row, {.rows_needed = needs_row ? 1U : 0U, .scans = scans});
     return;
   }
   if (mode_ != Mode::kCopy) {
@@ -66,7 +66,7 @@ void RowWriter::write_set(const std::string& statement, const std::vector<std::s
   const std::vector<int> binary(parameters.size(), 1);
   sql_.require(PQsendQueryParams(sql_.get(), statement.c_str(), static_cast<int>(sizes.size()), nullptr, pointers_.data(), sizes.data(),
                                  binary.data(), 0) == 1);
-  rows_needed_.push_back(rows_needed);
+  pipeline_.push_back({.rows_needed = rows_needed});
   sql_.flush();
 }
 
@@ -76,20 +76,20 @@ void RowWriter::enter_pipeline() {
   mode_ = Mode::kPipeline;
 }
 
-void RowWriter::send_prepared(const Statement& statement, const Tuple& row, bool needs_row) {
+void RowWriter::send_prepared(const Statement& statement, const Tuple& row, Command command) {
   enter_pipeline();
   std::string& name = prepared_[&statement];
   if (name.empty()) {
     name = fmt::format("s{}", prepared_.size());
     sql_.require(PQsendPrepare(sql_.get(), name.c_str(), statement.sql().c_str(), 0, nullptr) == 1);
-    rows_needed_.push_back(0);
+    pipeline_.emplace_back();
   }
   values_.resize(row.size());
   pointers_.resize(row.size());
   for (std::size_t i = 0; i < row.size(); ++i)
     pointers_[i] = row[i].kind == Cell::Kind::kText ? values_[i].assign(row[i].text).c_str() : nullptr;
   sql_.require(PQsendQueryPrepared(sql_.get(), name.c_str(), static_cast<int>(row.size()), pointers_.data(), nullptr, nullptr, 0) == 1);
-  rows_needed_.push_back(needs_row ? 1 : 0);
+  pipeline_.push_back(command);
 }
 
 void RowWriter::append_copy_row(const Tuple& row) {
@@ -126,10 +126,11 @@ void RowWriter::finish_pipeline() {
   sql_.flush();
   Rows error;
   bool row_missing = false;
-  for (const std::size_t needed : std::exchange(rows_needed_, {})) {
+  for (const auto [needed, scans] : std::exchange(pipeline_, {})) {
     Rows result = sql_.next_result();
     sql_.require(result && !sql_.next_result());
     if (needed > 0 && std::strtoull(PQcmdTuples(result.get()), nullptr, 10) < needed) row_missing = true;
+    if (scans != nullptr && !result.empty() && result.flag(0, 0)) ++*scans;
     if (!error && result.status() == PGRES_FATAL_ERROR) error = std::move(result);
   }
   sql_.require(sql_.next_result().status() == PGRES_PIPELINE_SYNC && PQexitPipelineMode(sql_.get()) == 1);

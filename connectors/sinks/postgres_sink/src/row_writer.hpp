@@ -15,8 +15,8 @@ class RowWriter {
  public:
   explicit RowWriter(Connection& sql) : sql_(sql) {}
 
-  // With `needs_row`, a statement that finds no row is an error.
-  void write(const Statement& statement, const Tuple& row, bool may_copy, bool needs_row);
+  // With `needs_row`, a statement that finds no row is an error. If the statement has a locator and scans, finish increments `scans`.
+  void write(const Statement& statement, const Tuple& row, bool may_copy, bool needs_row, std::size_t* scans = nullptr);
   // Sends a statement whose parameters are in binary format. It is an error if it finds fewer rows than `rows_needed`.
   void write_set(const std::string& statement, const std::vector<std::string>& parameters, std::size_t rows_needed);
   // Waits for everything written. The connection then takes ordinary queries again, even if a row failed.
@@ -28,9 +28,13 @@ class RowWriter {
 
  private:
   enum class Mode : std::uint8_t { kIdle, kPipeline, kCopy };
+  struct Command {
+    std::size_t rows_needed = 0;
+    std::size_t* scans = nullptr;
+  };
 
   void enter_pipeline();
-  void send_prepared(const Statement& statement, const Tuple& row, bool needs_row);
+  void send_prepared(const Statement& statement, const Tuple& row, Command command);
   void append_copy_row(const Tuple& row);
   void send_copy_data();
   void finish_pipeline();
@@ -41,7 +45,7 @@ class RowWriter {
   std::size_t run_length_ = 0;
   std::unordered_map<const Statement*, std::string> prepared_;
   std::unordered_map<const char*, std::string> prepared_queries_;
-  std::vector<std::size_t> rows_needed_;  // for each command in the pipeline
+  std::vector<Command> pipeline_;
   std::string copy_data_;
   std::vector<std::string> values_;
   std::vector<const char*> pointers_;

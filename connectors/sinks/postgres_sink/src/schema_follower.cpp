@@ -7,6 +7,9 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/postgres/stored_text.hpp"
+#include "dependent_views.hpp"
+#include "statement.hpp"
 #include "type_fit.hpp"
 
 namespace sluice::postgres {
@@ -24,16 +27,36 @@ std::string key_list(const std::vector<sql::TrackedColumn>& columns) {
   return list;
 }
 
+constexpr std::size_t kScriptBytesMax = 1700;  // the daemon cuts a hint at 2048 bytes
+
+// The actions that give column $2 of table $1 back what a change to type $3 resets or rejects. PostgreSQL converts a default only by an
+// assignment cast.
+constexpr const char* kKeptAttributes = R"(
+    SELECT CASE WHEN recasts THEN format('ALTER %I DROP DEFAULT, ', attname) END,
+      concat(
+        CASE WHEN recasts THEN format(', ALTER %I SET DEFAULT (%s)::%s', attname, pg_get_expr(adbin, adrelid), $3::text) END,
+        CASE WHEN attstorage <> old.typstorage AND new.typstorage <> 'p' THEN format(', ALTER %I SET STORAGE %s', attname,
+          CASE attstorage WHEN 'p' THEN 'PLAIN' WHEN 'e' THEN 'EXTERNAL' WHEN 'm' THEN 'MAIN' ELSE 'EXTENDED' END) END,
+        CASE WHEN compression IN ('l', 'p') AND new.typstorage <> 'p' THEN format(', ALTER %I SET COMPRESSION %s', attname,
+          CASE compression WHEN 'l' THEN 'lz4' ELSE 'pglz' END) END)
+    FROM pg_attribute a JOIN pg_type old ON old.oid = atttypid JOIN pg_type new ON new.oid = to_regtype($3)
+      LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum,
+      LATERAL (SELECT to_jsonb(a)->>'attcompression' AS compression,
+        adbin IS NOT NULL AND old.oid <> new.oid AND new.typcategory <> 'S'
+          AND NOT EXISTS (SELECT FROM pg_cast WHERE castsource = old.oid AND casttarget = new.oid AND castcontext <> 'e') AS recasts) facts
+    WHERE attrelid = $1::regclass AND attname = $2)";
+
 }  // namespace
 
 SchemaFollower::SchemaFollower(Connection& sql, const SinkConfig& config, const sql::SchemaChange& change)
     : sql_(sql),
       config_(config),
       change_(change),
-      table_(checked_name(change.target.schema) + '.' + checked_name(change.target.table)),
+      table_(checked_name(stored_name(change.target.schema)) + '.' + checked_name(stored_name(change.target.table))),
       before_(change.before) {}
 
 std::string SchemaFollower::run() {
+  shorten_names();
   if (!load()) {
     create();
     before_.clear();
@@ -50,7 +73,8 @@ std::string SchemaFollower::run() {
   for (Tracked& column : change_.after) {
     const auto found = attributes_.find(column.target_name());
     column.number = found == attributes_.end() ? 0 : found->second.number;
-    if (column.number == 0 || found->second.generated) continue;
+    if (column.number != 0 && found->second.generated) follow_expression(column);
+    if (column.number == 0 || attributes_[column.target_name()].generated) continue;
     if (const Tracked* const old = previous(column); old != nullptr && old->number != column.number && !(renumber && old->number == 0)) {
       lost_ = fmt::format("column {} was added to the target without its values", quote(column.name));
     }
@@ -97,7 +121,7 @@ void SchemaFollower::create() {
   }
   std::string columns;
   for (const Tracked& column : change_.after) {
-    append_item(columns, checked_name(column.name) + ' ' + type_of(sql_, column));
+    append_item(columns, checked_name(column.target_name()) + ' ' + type_of(sql_, column));
   }
   if (const std::string key = key_list(change_.after); !key.empty()) append_item(columns, fmt::format("PRIMARY KEY ({})", key));
   // Workers that race to create a schema would get a unique violation.
@@ -119,7 +143,7 @@ std::string SchemaFollower::name_at_target(const Tracked& previous) const {
 }
 
 void SchemaFollower::alter(const std::string& action) {
-  sql_.query(fmt::format("ALTER TABLE {} {}", table_, action));
+  run_ddl(sql_, fmt::format("ALTER TABLE {} {}", table_, action));
   static_cast<void>(load());
 }
 
@@ -148,6 +172,12 @@ void SchemaFollower::drop_columns() {
     const std::string name = name_at_target(old);
     if (!config_.create_tables || name.empty() || std::ranges::count(change_.after, old.id, &Tracked::id) > 0) continue;
     if (config_.drop_columns && !change_.shared) {
+      if (const auto views = DependentViews::of(sql_, table_, name); !views.names.empty()) {
+        throw ConnectorError(
+            "postgres.setup", fmt::format("the source dropped column {}, on which these views depend: {}", quote(name), views.names),
+            {.hint =
+                 fmt::format("Change the views, or set `drop_columns = false` to keep the column, or run {}on the target.", views.drop)});
+      }
       alter("DROP COLUMN " + quote(name));
     } else if (!old.key && !attributes_[name].identity) {
       alter(fmt::format("ALTER {} DROP NOT NULL", quote(name)));
@@ -160,18 +190,19 @@ void SchemaFollower::rename_columns() {
   for (Tracked& column : change_.after) {
     const Tracked* const old = previous(column);
     const std::string name = old == nullptr ? "" : name_at_target(*old);
-    if (name.empty() || name == column.name) continue;
+    const std::string wanted(stored_name(column.name));
+    if (name.empty() || name == wanted) continue;
     // The target's migration can be ahead of the events.
-    if (old->name == column.name || (name != old->name && !config_.create_tables)) {
+    if (old->name == column.name || (name != stored_name(old->name) && !config_.create_tables)) {
       column.alias = name;
       continue;
     }
     if (!config_.create_tables || change_.shared) {
-      if (change_.refills && attributes_.contains(column.name)) continue;
+      if (change_.refills && attributes_.contains(wanted)) continue;
       demand(fmt::format("the source renamed column {} to {}", quote(old->name), quote(column.name)),
-             fmt::format("RENAME {} TO {}", quote(name), quote(column.name)));
+             fmt::format("RENAME {} TO {}", quote(name), quote(wanted)));
     }
-    renames.emplace_back(name, column.name);
+    renames.emplace_back(name, wanted);
   }
   // Temporary names let columns exchange theirs.
   for (std::size_t i = 0; i < renames.size(); ++i) alter(fmt::format("RENAME {} TO sluice_renamed_{}", quote(renames[i].first), i));
@@ -181,14 +212,15 @@ void SchemaFollower::rename_columns() {
 // DDL without quotes, such as pgloader's, turns firstName into firstname.
 void SchemaFollower::match_other_case(Tracked& column) {
   if (attributes_.contains(column.target_name())) return;
+  bool is_matched = false;
   for (const auto& [name, attribute] : attributes_) {
-    if (!sql::same_ignoring_case(name, column.name) || std::ranges::count(change_.after, name, &Tracked::target_name) > 0 ||
+    if (!sql::same_ignoring_case(name, stored_name(column.name)) || std::ranges::count(change_.after, name, &Tracked::target_name) > 0 ||
         std::ranges::count(before_, attribute.number, &Tracked::number) > 0)
       continue;
     const auto competes = [&](const Tracked& other) {
       return &other != &column && sql::same_ignoring_case(other.name, column.name) && !attributes_.contains(other.target_name());
     };
-    if (!column.alias.empty() || std::ranges::any_of(change_.after, competes)) {
+    if (std::exchange(is_matched, true) || std::ranges::any_of(change_.after, competes)) {
       throw ConnectorError(
           "postgres.setup",
           fmt::format("column {} has no unique match in table {}: several names differ only by case", quote(column.name), table_),
@@ -198,16 +230,59 @@ void SchemaFollower::match_other_case(Tracked& column) {
   }
 }
 
+void SchemaFollower::shorten_names() {
+  std::map<std::string_view, std::string_view> taken;
+  for (Tracked& column : change_.after) {
+    const std::string_view stored = stored_name(column.name);
+    if (stored != column.name) column.alias = stored;
+    const auto [other, is_free] = taken.emplace(stored, column.name);
+    if (is_free) continue;
+    throw ConnectorError(
+        "postgres.setup",
+        fmt::format("columns {} and {} differ only after PostgreSQL's limit of 63 bytes", quote(other->second), quote(column.name)),
+        {.hint = "Rename or exclude one of them at the source, and request a snapshot."});
+  }
+}
+
 void SchemaFollower::add_columns() {
   for (const Tracked& column : change_.after) {
     if (attributes_.contains(column.target_name())) continue;
-    const std::string action = fmt::format("ADD {} {}", checked_name(column.name), type_of(sql_, column));
+    const std::string type = type_of(sql_, column);
+    const std::string action = fmt::format("ADD {} {}", checked_name(column.target_name()), type);
     if (config_.create_tables) {
-      alter(action);
+      add_column(column, type);
     } else if (!before_.empty() && previous(column) == nullptr && !config_.ignore_unknown_fields) {
       demand(fmt::format("table {} has no column {}", table_, quote(column.name)), action);
     }
   }
+}
+
+// The server stores the default of a new column once, for all existing rows.
+void SchemaFollower::add_column(const Tracked& column, const std::string& type) {
+  const std::string name = checked_name(column.target_name());
+  std::vector<cdc::ColumnValue> none;
+  std::vector<cdc::ColumnValue>& values = change_.initial_values != nullptr ? *change_.initial_values : none;
+  const auto initial = std::ranges::find(values, column.name, &cdc::ColumnValue::column);
+  if (initial == values.end()) return alter(fmt::format("ADD {} {}", name, type));
+  const Rows output = sql_.query("SELECT typoutput::text FROM pg_type WHERE oid = to_regtype($1)", {type});
+  const Column added{.name = column.name, .quoted = name, .kind = kind_of(output.view(0, 0)), .base_type = type};
+  alter(fmt::format("ADD {} {} DEFAULT {}", name, type, value_literal(initial->value, added, config_)));
+  alter(fmt::format("ALTER {} DROP DEFAULT", name));
+  values.erase(initial);
+}
+
+// Only a PostgreSQL source tells which of its columns are generated.
+void SchemaFollower::follow_expression(const Tracked& column) {
+  if (column.generated || column.type.starts_with(cdc::kMysqlTypePrefix) || !change_.has_column_ids) return;
+  const Tracked* const old = previous(column);
+  // The target's owner may compute a column that the source's application fills.
+  const bool was_generated = old == nullptr ? !before_.empty() : old->generated;
+  if (!was_generated) return;
+  const std::string action = fmt::format("ALTER {} DROP EXPRESSION", quote(column.target_name()));
+  if (!config_.create_tables) {
+    demand(fmt::format("column {} is generated in table {}, but not at the source", quote(column.target_name()), table_), action);
+  }
+  alter(action);
 }
 
 void SchemaFollower::retype_column(const Tracked& column) {
@@ -230,14 +305,41 @@ void SchemaFollower::retype_column(const Tracked& column) {
   if (!followed && (!rounds || config_.allow_rounding)) return;
   const std::string collate = source.flag(0, 1) && !target.collation.empty() ? " COLLATE " + target.collation : "";
   const std::string action = fmt::format("ALTER {} TYPE {}{}", quote(column.target_name()), wanted, collate);
-  if (!config_.create_tables) {
-    demand(fmt::format("column {} is {} at the source, but {} in table {}", quote(column.target_name()), wanted, target.type, table_) +
-               (followed ? "" : ", which would round values (see `allow_rounding`)"),
-           action);
-  }
   if (!followed)
     lost_ = fmt::format("column {} was {} at the target, which rounds the source's values", quote(column.target_name()), target.type);
-  alter_or_empty(fmt::format("{} USING {}::{}", action, quote(column.target_name()), wanted), action + " USING NULL");
+  change_type(column.target_name(), wanted, action,
+              fmt::format("column {} is {} at the source, but {} in table {}", quote(column.target_name()), wanted, target.type, table_) +
+                  (followed ? "" : ", which would round values (see `allow_rounding`)"));
+}
+
+void SchemaFollower::change_type(const std::string& name, const std::string& type, const std::string& action, const std::string& reason) {
+  const auto views = DependentViews::of(sql_, table_, name);
+  if (!config_.create_tables && views.names.empty()) demand(reason, action);
+  const Rows kept = sql_.query(kKeptAttributes, {table_, name, type});
+  const auto converting = [&](std::string_view value) {
+    return fmt::format("{}{} USING {}{}", kept.view(0, 0), action, value, kept.view(0, 1));
+  };
+  const std::string actions = converting(fmt::format("{}::{}", quote(name), type));
+  std::string script = fmt::format("BEGIN; {}ALTER TABLE {} {}; {}COMMIT;", views.drop, table_, actions, views.create);
+  if (script.size() > kScriptBytesMax) {
+    script =
+        fmt::format("ALTER TABLE {} {}; Before it, save the views with pg_dump and drop them. After it, restore them.", table_, actions);
+  }
+  if (!config_.create_tables || !views.are_replaceable) {
+    throw ConnectorError("postgres.setup", fmt::format("{}, and these views depend on it: {}", reason, views.names),
+                         {.hint = "Run this on the target: " + script});
+  }
+  try {
+    if (!views.names.empty()) run_ddl(sql_, views.drop);
+    alter_or_empty(actions, converting("NULL"));
+    if (!views.names.empty()) sql_.query(views.create);
+  } catch (const SqlError& error) {
+    // Another object depends on the column or on a view, or a definition does not suit the new type.
+    const std::string& state = error.sqlstate();
+    if (state != "0A000" && state != "2BP01" && (!state.starts_with("42") || (state == "42501" && views.names.empty()))) throw;
+    throw ConnectorError("postgres.setup", fmt::format("{}, and the sink cannot change it: {}", reason, error.what()),
+                         {.hint = "Change or drop the object that the error concerns, or adapt and run this on the target: " + script});
+  }
 }
 
 void SchemaFollower::follow_key() {

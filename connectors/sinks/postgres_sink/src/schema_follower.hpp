@@ -34,8 +34,13 @@ class SchemaFollower {
   void drop_columns();
   void rename_columns();
   void match_other_case(Tracked& column);
+  void shorten_names();
   void add_columns();
+  void add_column(const Tracked& column, const std::string& type);
+  void follow_expression(const Tracked& column);
   void retype_column(const Tracked& column);
+  // Changes the type, and keeps the column's attributes and views. `reason` explains a hold.
+  void change_type(const std::string& name, const std::string& type, const std::string& action, const std::string& reason);
   void follow_key();
   [[nodiscard]] const Tracked* previous(const Tracked& column) const;
   // The present name of the target column that held this source column. Empty if there is none.

@@ -156,6 +156,7 @@ void SinkSession::rollback(bool /*first_attempt*/) {
   }
   sql_.query("ROLLBACK");
   writer_.forget();  // the transaction may have contained DDL
+  mirror_.tidy();
 }
 
 }  // namespace sluice::postgres

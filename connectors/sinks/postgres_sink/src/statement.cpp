@@ -5,10 +5,13 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/binary_values.hpp"
 
 namespace sluice::postgres {
 namespace {
+
+constexpr std::string_view kScanned = "NOT EXISTS (TABLE sluice_located)";
 
 // JsonDocument bounds the depth of the recursion.
 void append_array_literal(JsonValue array, std::string& out) {
@@ -63,6 +66,27 @@ bool is_mysql_zero_date(const RowChange& change, const Field& field) {
          (change.is_from_mysql || change.source_columns.find(fmt::format("[\"{}", cdc::kMysqlTypePrefix)) != std::string_view::npos);
 }
 
+// Replaces or rejects NUL characters. `text` may point into `scratch`.
+std::string_view without_nul(std::string_view text, std::string_view column, bool is_jsonb, bool replaces, std::string& scratch) {
+  constexpr std::string_view kEscapedNul = "\\u0000";
+  const bool has_escape = replaces && is_jsonb && text.find(kEscapedNul) != std::string_view::npos;
+  if (!has_escape && text.find('\0') == std::string_view::npos) return text;
+  if (!replaces) {
+    throw RecordError("postgres.record",
+                      fmt::format("the value for column {} contains a NUL character, which PostgreSQL cannot store", quote(column)),
+                      {.hint = "Set `replace_nul = true` to store U+2400 for each NUL character."});
+  }
+  std::string replaced;
+  while (!text.empty()) {
+    const bool is_escape = is_jsonb && text.starts_with(kEscapedNul);
+    const std::size_t size = is_escape ? kEscapedNul.size() : is_jsonb && text.starts_with(R"(\\)") ? 2 : 1;
+    replaced += is_escape || text[0] == '\0' ? kNulSymbol : text.substr(0, size);
+    text.remove_prefix(size);
+  }
+  scratch = std::move(replaced);
+  return scratch;
+}
+
 const Column* writable_column(const TargetTable& table, const Field& field) {
   const Column* const column = table.column(field.name);
   return column == nullptr || column->generated ? nullptr : column;
@@ -85,9 +109,25 @@ bool needs_merge(const TargetTable& table, const RowChange& change) {
 
 }  // namespace
 
-Statement::Statement(const TargetTable& table, const RowChange& change, bool fields_are_text, bool mirrors)
-    : fields_are_text_(fields_are_text) {
-  if (mirrors && needs_merge(table, change)) {
+std::string value_literal(std::string_view json, const Column& column, const SinkConfig& config) {
+  JsonDocument document;
+  const Field field{.name = column.name, .value = document.parse(json)};
+  if (field.value.is_null()) return "NULL";
+  // Only MySQL has zero dates.
+  if (column.kind == ColumnKind::kDateTime && sql::is_zero_date(field.value.text())) return "'-infinity'";
+  std::string scratch;
+  const std::string_view text = field_as_text(field, column.kind, /*is_text=*/true, scratch);
+  return string_literal(without_nul(text, column.name, column.base_type == "jsonb", config.replace_nul, scratch));
+}
+
+std::string row_hash(std::string_view texts) {
+  return fmt::format(R"(hashtextextended(ROW({})::text COLLATE "C", 0))", texts);
+}
+
+Statement::Statement(const TargetTable& table, const RowChange& change, bool fields_are_text, const SinkConfig& config,
+                     std::string_view locator)
+    : fields_are_text_(fields_are_text), replace_nul_(config.replace_nul), locator_(locator) {
+  if (config.mode == Mode::kCdc && needs_merge(table, change)) {
     build_merge(table, change);
     is_plain_ = false;
   } else if (change.operation == ChangeOperation::kDelete) {
@@ -95,17 +135,29 @@ Statement::Statement(const TargetTable& table, const RowChange& change, bool fie
     needs_row_ = change.match_whole_row;
   } else if (change.operation == ChangeOperation::kUpdate) {
     const std::string set = assignments(table, change);
-    sql_ = set.empty() ? fmt::format("SELECT FROM {}", table.own_rows()) : fmt::format("UPDATE {} SET {}", table.own_rows(), set);
+    sql_ = set.empty() ? select(table) : fmt::format("UPDATE {} SET {}", table.own_rows(), set);
     sql_.append(" WHERE ").append(condition(table, change));
     is_plain_ = !set.empty();
     needs_row_ = true;
   } else {
     build_insert(table, change);
   }
+  if (locate_.empty()) return;
+  constexpr std::string_view kWith = "WITH ";
+  if (is_plain_) {
+    sql_ = fmt::format("WITH {} {} RETURNING {}", locate_, sql_, kScanned);
+  } else if (sql_.starts_with(kWith)) {
+    sql_ = fmt::format("WITH {}, {}", locate_, sql_.substr(kWith.size()));
+  } else {
+    sql_ = fmt::format("WITH {} {}", locate_, sql_);
+  }
+  is_plain_ = false;
 }
 
 std::string Statement::parameter(bool from_match, std::size_t field, const Column& column) {
-  parameters_.push_back({.from_match = from_match, .field = field, .kind = column.kind, .column = column.name});
+  parameters_.push_back(
+      {.from_match = from_match, .field = field, .kind = column.kind, .is_jsonb = column.base_type == "jsonb", .column = column.name});
+  if (!from_match && (column.base_type == "date" || column.base_type == "date[]")) date_values_.push_back(field);
   if (!from_match && column.kind == ColumnKind::kBinary) binary_values_.push_back(field);
   return fmt::format("${}", parameters_.size());
 }
@@ -159,10 +211,14 @@ void Statement::build_merge(const TargetTable& table, const RowChange& change) {
   sql_ = fmt::format("WITH removed AS (DELETE FROM {} WHERE {} AND NOT ({}) RETURNING *), ", table.own_rows(), row, same_identity);
   sql_ += fmt::format("replaced AS ({} ({}) OVERRIDING SYSTEM VALUE SELECT {} FROM removed)", insert, all_names, all_values);
   if (!set.empty()) sql_ += fmt::format(", updated AS (UPDATE {} SET {} WHERE {} AND {})", table.own_rows(), set, row, same_identity);
-  const std::string find = fmt::format("SELECT FROM {} WHERE {}", table.own_rows(), row);
+  const std::string find = fmt::format("{} WHERE {}", select(table), row);
   needs_row_ = change.operation == ChangeOperation::kUpdate;
   sql_ += needs_row_ ? ' ' + find
                      : fmt::format(" {} ({}) OVERRIDING SYSTEM VALUE SELECT {} WHERE NOT EXISTS ({})", insert, names, values, find);
+}
+
+std::string Statement::select(const TargetTable& table) const {
+  return fmt::format("SELECT {} FROM {}", locator_.empty() ? "" : kScanned, table.own_rows());
 }
 
 std::string Statement::assignments(const TargetTable& table, const RowChange& change) {
@@ -177,10 +233,12 @@ std::string Statement::assignments(const TargetTable& table, const RowChange& ch
 
 std::string Statement::condition(const TargetTable& table, const RowChange& change) {
   std::string terms;
+  std::string texts;
   for (std::size_t i = 0; i < change.match.size(); ++i) {
     const Column* const column = table.column(change.match[i].name);
     if (column == nullptr) continue;
     const std::string value = parameter(/*from_match=*/true, i, *column);
+    append_item(texts, fmt::format("{}::{}::text", value, column->type));
     // Whole rows are compared as text: json and point have no equality, and 1.0 must not match 1.00.
     append_item(terms,
                 change.match_whole_row ? fmt::format("{}::text IS NOT DISTINCT FROM {}::{}::text", column->quoted, value, column->type)
@@ -190,7 +248,15 @@ std::string Statement::condition(const TargetTable& table, const RowChange& chan
   if (terms.empty()) reject_record("the record has no fields that identify a row");
   if (!change.match_whole_row) return terms;
   // One event changes only one of several identical rows.
-  return fmt::format("(tableoid, ctid) = (SELECT tableoid, ctid FROM {} WHERE {} LIMIT 1)", table.own_rows(), terms);
+  const std::string scan = fmt::format("(SELECT tableoid, ctid FROM {} WHERE {} LIMIT 1)", table.own_rows(), terms);
+  if (locator_.empty()) return "(tableoid, ctid) = " + scan;
+  // ORDER BY makes the planner use the locator's index, and OFFSET keeps it from joining the whole table.
+  locate_ = fmt::format(
+      "sluice_located AS (DELETE FROM {0} WHERE ctid = (SELECT ctid FROM {0} sluice_entry WHERE hash = {1} AND EXISTS (SELECT FROM {2} "
+      "WHERE tableoid = sluice_entry.relation AND ctid = sluice_entry.place AND {3} OFFSET 0) ORDER BY hash, relation, place LIMIT 1) "
+      "RETURNING relation, place)",
+      locator_, row_hash(texts), table.own_rows(), terms);
+  return fmt::format("(tableoid, ctid) = (TABLE sluice_located UNION ALL {} LIMIT 1)", scan);
 }
 
 void Statement::bind(const RowChange& change, Tuple& row, std::vector<std::string>& scratch) const {
@@ -202,9 +268,7 @@ void Statement::bind(const RowChange& change, Tuple& row, std::vector<std::strin
     if (field.value.is_null()) continue;
     row[i] = {.kind = Cell::Kind::kText, .text = field_as_text(field, source.kind, fields_are_text_, scratch[i])};
     if (source.kind == ColumnKind::kDateTime && is_mysql_zero_date(change, field)) row[i].text = "-infinity";
-    if (row[i].text.find('\0') != std::string_view::npos) {
-      reject_record(fmt::format("the value for column {} contains a NUL character, which PostgreSQL cannot store", quote(field.name)));
-    }
+    row[i].text = without_nul(row[i].text, field.name, source.is_jsonb, replace_nul_, scratch[i]);
   }
 }
 

@@ -6,17 +6,11 @@
 #include <fmt/format.h>
 #include <sluice/change/postgres_oids.hpp>
 
+#include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 
 namespace sluice::postgres {
 namespace {
-
-ColumnKind kind_of(std::string_view output_function) {
-  if (output_function == "json_out" || output_function == "jsonb_out") return ColumnKind::kJson;
-  if (output_function == "date_out" || output_function.starts_with("timestamp")) return ColumnKind::kDateTime;
-  if (output_function == "byteaout") return ColumnKind::kBinary;
-  return output_function == "array_out" ? ColumnKind::kArray : ColumnKind::kOther;
-}
 
 std::string_view inferred_type(JsonValue value) {
   switch (value.kind()) {
@@ -65,6 +59,21 @@ std::vector<std::string> source_key(const std::vector<ColumnDescription>& source
 }
 
 }  // namespace
+
+ColumnKind kind_of(std::string_view output_function) {
+  if (output_function == "json_out" || output_function == "jsonb_out") return ColumnKind::kJson;
+  if (output_function == "date_out" || output_function.starts_with("timestamp")) return ColumnKind::kDateTime;
+  if (output_function == "byteaout") return ColumnKind::kBinary;
+  return output_function == "array_out" ? ColumnKind::kArray : ColumnKind::kOther;
+}
+
+// Two seconds outlast `deadlock_timeout`, after which the server cancels an autovacuum that is in the way.
+void run_ddl(Connection& sql, const std::string& statement) {
+  const bool shortens = sql.query("SHOW lock_timeout").view(0, 0) == kMirrorLockTimeout;
+  if (shortens) sql.query("SET LOCAL lock_timeout = '2s'");
+  sql.query(statement);
+  if (shortens) sql.query(fmt::format("SET LOCAL lock_timeout = '{}'", kMirrorLockTimeout));
+}
 
 std::string checked_name(std::string_view name) {
   if (!is_identifier(name)) reject_record(fmt::format("{} is not a PostgreSQL name of 1 to 63 bytes", cdc::json_quote(name)));
@@ -116,11 +125,14 @@ void TargetTable::load() {
         (WITH RECURSIVE base(type, modifier, depth) AS (
            SELECT atttypid, atttypmod, 0
            UNION ALL SELECT typbasetype, typtypmod, depth + 1 FROM base JOIN pg_type d ON d.oid = type AND d.typtype = 'd')
-         SELECT format_type(type, modifier) FROM base ORDER BY depth DESC LIMIT 1)
+         SELECT format_type(type, modifier) FROM base ORDER BY depth DESC LIMIT 1),
+        typinput::text LIKE '%citextin' OR (SELECT NOT collisdeterministic FROM pg_collation l WHERE l.oid = attcollation)
       FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = $1 AND attnum > 0)",
                                {table.text(0, 0)});
   columns_.clear();
+  loose_columns_.clear();
   for (int i = 0; i < rows.size(); ++i) {
+    if (rows.flag(i, 6)) loose_columns_.insert(rows.text(i, 0));
     columns_[rows.text(i, 0)] = {.name = rows.text(i, 0),
                                  .quoted = quote(rows.view(i, 0)),
                                  .type = rows.text(i, 1),
@@ -252,7 +264,7 @@ void TargetTable::truncate(const RowChange& change, std::string_view source_slot
                                 {sql_name_, std::string(source_slot), schema_, name_});
   if (facts.flag(0, 0)) refuse_source_table(sql_name_);
   if (!config_.apply_truncates) return;
-  sql_.query(fmt::format("{} {}", atomic || facts.flag(0, 1) ? "DELETE FROM" : "TRUNCATE", own_rows_));
+  run_ddl(sql_, fmt::format("{} {}", atomic || facts.flag(0, 1) ? "DELETE FROM" : "TRUNCATE", own_rows_));
   if (config_.create_tables && primary_key_.empty() && !change.source_columns.empty()) add_source_key(change);
 }
 
@@ -263,7 +275,7 @@ void TargetTable::add_source_key(const RowChange& change) {
   std::string key;
   for (const ColumnDescription& source : source_columns) {
     if (!source.key) continue;
-    const Column* const present = column_in_any_case(source.name);
+    const Column* const present = column_in_any_case(stored_name(source.name));
     if (present != nullptr && std::ranges::count(source_columns, present->name, &ColumnDescription::name) == 0) {
       append_item(key, present->quoted);
       continue;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,11 @@ using sql::Column, sql::ColumnKind, sql::Field, sql::RowChange;
 [[nodiscard]] std::string resolve_type(Connection& sql, const std::string& native_type, const std::string& native_modifier,
                                        const std::string& base_type = {}, const std::string& base_modifier = {});
 [[noreturn]] void refuse_source_table(std::string_view sql_name);
+[[nodiscard]] ColumnKind kind_of(std::string_view output_function);
+
+inline constexpr std::string_view kMirrorLockTimeout = "10s";
+// Runs a statement that needs a strong lock. A mirror waits only briefly, because the table's readers and all other tables wait meanwhile.
+void run_ddl(Connection& sql, const std::string& statement);
 
 // The definition of one target table, and the DDL that adapts it to records.
 class TargetTable {
@@ -41,6 +47,9 @@ class TargetTable {
   // `source_slot` is the value of kSlotHeader. With `atomic`, concurrent readers keep seeing the old rows until the commit.
   void truncate(const RowChange& change, std::string_view source_slot, bool atomic);
 
+  // Returns false if this definition has seen the same lookup before.
+  [[nodiscard]] bool note_lookup(const std::string& expressions) { return lookups_.insert(expressions).second; }
+
   // Null if there is no such column.
   [[nodiscard]] const Column* column(std::string_view name) const;
   // Like column, but falls back to the only column that differs by case.
@@ -50,6 +59,8 @@ class TargetTable {
   // The name for UPDATE, DELETE and TRUNCATE. It covers partitions, but not tables that inherit from this one.
   [[nodiscard]] const std::string& own_rows() const { return own_rows_; }
   [[nodiscard]] const std::map<std::string, Column, std::less<>>& columns() const { return columns_; }
+  // Whether = can find different texts in the column equal.
+  [[nodiscard]] bool compares_loosely(const Column& column) const { return loose_columns_.contains(column.name); }
   [[nodiscard]] bool has_deferrable_key() const { return has_deferrable_key_; }
   [[nodiscard]] bool supports_copy() const { return supports_copy_; }
 
@@ -71,6 +82,8 @@ class TargetTable {
   bool has_deferrable_key_ = false;
   std::map<std::string, Column, std::less<>> columns_;
   std::vector<std::string> primary_key_;
+  std::set<std::string> lookups_;
+  std::set<std::string> loose_columns_;
 };
 
 }  // namespace sluice::postgres
