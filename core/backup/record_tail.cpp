@@ -16,7 +16,11 @@ Result<std::optional<entry::EntryDraft>> RecordTail::keep(const entry::EntryView
     // Later states of this source belong to an epoch that the backup does not have.
     if (const auto* begin = std::get_if<partition::BeginSource>(&op))
       settled_sources_.erase(std::string(partition::key_of(begin->connector)));
-    return std::nullopt;
+    // The state of a later batch may be a patch to this one. The copy has no request number, because its neighbours are left out.
+    const auto* stored = std::get_if<partition::StateEnvelope>(&op);
+    if (stored == nullptr || !settled_sources_.contains(partition::key_of(stored->state.connector))) return std::nullopt;
+    SLUICE_TRY(entry::EntryDraft state, entry::EntryDraft::operation(header.kind, view.body()));
+    return state;
   }
   const Bytes state = view.body().subspan(header.messages_bytes);
   if (header.kind != entry::EntryKind::kMessages || state.empty()) return entry::EntryDraft::copy_of(view);

@@ -11,8 +11,8 @@
 
 namespace sluice::backup {
 
-// Selects what a backup keeps of the entries between PartitionCut::positions and PartitionCut::records: every record at its offset, no
-// operation, and only the states of settled sources.
+// Selects what a backup keeps of the entries between PartitionCut::positions and PartitionCut::records: every record at its offset, the
+// states of settled sources, and no other state or operation.
 class RecordTail {
  public:
   explicit RecordTail(std::set<std::string, std::less<>> settled_sources) : settled_sources_(std::move(settled_sources)) {}

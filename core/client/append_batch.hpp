@@ -26,9 +26,10 @@ class AppendBatch {
   [[nodiscard]] Result<void> add(const RecordView& record) { return builder_.add(record); }
   // The source's state after these records, stored in the same entry. `epoch` is that of begin_source(). A batch without records may carry
   // state alone. Errors: kStateTooLarge, and names that are too long; the batch is unchanged then.
-  [[nodiscard]] Result<void> set_state(partition::SourceState state, Epoch epoch) {
+  // See partition::StateEnvelope for `base_sequence`.
+  [[nodiscard]] Result<void> set_state(partition::SourceState state, Epoch epoch, std::uint64_t base_sequence = 0) {
     SLUICE_CHECK(partition::validate(state));
-    state_ = partition::StateEnvelope{epoch, std::move(state)};
+    state_ = partition::StateEnvelope{epoch, std::move(state), base_sequence};
     return {};
   }
   // For a source's batch that carries no state: it is refused with kFenced unless `epoch` is the source's current one.

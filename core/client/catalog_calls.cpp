@@ -222,6 +222,21 @@ Result<std::vector<TopicInfo>> Client::list_topics() {
   return impl_->describe(topics);
 }
 
+Result<std::map<TopicName, Incarnation>> Client::topic_incarnations() {
+  return Answer<std::map<TopicName, Incarnation>>::wait(kOperationDeadline, [&](auto done) {
+    impl_->node.inspect_catalog([done = std::move(done)](Result<const metadata::Catalog*> catalog) mutable {
+      if (!catalog) return done(fail(std::move(catalog).error()));
+      std::map<TopicName, Incarnation> topics;
+      for (const auto& [name, topic] : (*catalog)->topics()) topics.emplace_hint(topics.end(), topic.name, topic.incarnation);
+      done(std::move(topics));
+    });
+  });
+}
+
+bool Client::accepts_state_patches() const {
+  return impl_->node.feature_level() >= metadata::FeatureLevel::kStatePatches;
+}
+
 Result<void> Client::set_paused(const std::string& connector, bool paused) {
   return Answer<void>::wait(kOperationDeadline,
                             [&](auto done) { impl_->node.propose(metadata::SetPaused{connector, paused}, std::move(done)); });

@@ -41,8 +41,7 @@ void Client::append(PartitionRef partition, AppendBatch batch, Completion<Append
   std::optional<node::SourceClaim> claim;
   if (batch.state_) {
     section = partition::encode_envelope(*batch.state_);
-    partition::SourceState& state = batch.state_->state;
-    claim = node::SourceClaim{std::move(state.connector), batch.state_->epoch, state.sequence, state.bytes.size()};
+    claim = node::SourceClaim::of(*batch.state_);
   } else if (batch.fence_) {
     claim = node::SourceClaim{.connector = std::move(batch.fence_->first), .epoch = batch.fence_->second, .fence_only = true};
   }

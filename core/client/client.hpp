@@ -47,6 +47,8 @@ class Client {
   [[nodiscard]] Result<TopicInfo> describe_topic(const TopicName& name);
   // Includes the topics of metadata::kInternalStream.
   [[nodiscard]] Result<std::vector<TopicInfo>> list_topics();
+  // As list_topics(), from the catalog alone: no partition is asked.
+  [[nodiscard]] Result<std::map<TopicName, Incarnation>> topic_incarnations();
   // Paused connectors survive a restart: the set is part of the catalog.
   [[nodiscard]] Result<void> set_paused(const std::string& connector, bool paused);
   [[nodiscard]] Result<std::set<std::string>> paused_connectors();
@@ -106,6 +108,9 @@ class Client {
   [[nodiscard]] Codec compression(PartitionRef partition) const;
   // The partition count and partitioner of the partition's topic. Nothing if it was deleted. Does not block.
   [[nodiscard]] std::optional<KeyLayout> key_layout(PartitionRef partition) const;
+
+  // Whether the feature level allows a source state that is a patch. Does not block.
+  [[nodiscard]] bool accepts_state_patches() const;
 
   // Whether the partition is in the catalog, served or not. Does not block.
   [[nodiscard]] bool is_there(PartitionRef partition) const;

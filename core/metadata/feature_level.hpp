@@ -10,10 +10,11 @@
 namespace sluice::metadata {
 
 enum class FeatureLevel : std::uint16_t {
-  kInitial = 1,     // release 0.1, and every catalog that has no level
-  kNegotiated = 2,  // release 0.2: the catalog and the member file store a level
+  kInitial = 1,       // release 0.1, and every catalog that has no level
+  kNegotiated = 2,    // release 0.2: the catalog and the member file store a level
+  kStatePatches = 3,  // release 0.3: a source state may be a patch to the previous one
 };
-inline constexpr FeatureLevel kNewestFeatureLevel = FeatureLevel::kNegotiated;
+inline constexpr FeatureLevel kNewestFeatureLevel = FeatureLevel::kStatePatches;
 
 [[nodiscard]] constexpr std::uint16_t format_as(FeatureLevel level) {
   return static_cast<std::uint16_t>(level);

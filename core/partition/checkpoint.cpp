@@ -60,6 +60,7 @@ Result<std::pair<std::string, SourcePosition>> decode_source(ByteReader& reader,
     if (!section) return malformed_checkpoint("a source state is truncated");
     SLUICE_TRY(StateEnvelope envelope, decode_envelope(*section));
     if (envelope.state.connector != out.first) return malformed_checkpoint("a source has the state of another one");
+    if (envelope.base_sequence != 0) return malformed_checkpoint("a source state is a patch");
     out.second.state = std::move(envelope.state);
   }
   if ((*flags & kHasForgotten) != 0) {

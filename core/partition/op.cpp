@@ -5,6 +5,7 @@
 
 #include "core/base/overload.hpp"
 #include "core/partition/errc.hpp"
+#include "core/partition/state_patch.hpp"
 
 namespace sluice::partition {
 namespace {
@@ -22,6 +23,7 @@ enum class OpKind : std::uint16_t {
 };
 
 constexpr std::uint16_t kFirstVersionWithPlacement = 5;
+constexpr std::uint16_t kPatchEnvelopeVersion = 3;
 
 std::unexpected<Error> malformed_op(std::string_view what) {
   return fail(Errc::kMalformed, fmt::format("partition op: {}", what));
@@ -224,12 +226,16 @@ Result<void> validate(const SourceState& state) {
   return {};
 }
 
+std::size_t StateEnvelope::state_bytes() const {
+  return base_sequence == 0 ? state.bytes.size() : patched_size(state.bytes).value_or(0);
+}
+
 ByteVector encode_envelope(const StateEnvelope& envelope) {
   const SourceState& state = envelope.state;
   ByteVector out;
   out.reserve(128 + state.connector.size() + state.writer_version.size() + state.bytes.size());
   ByteWriter writer(out);
-  writer.put(version_for(state.connector));
+  writer.put(envelope.base_sequence != 0 ? kPatchEnvelopeVersion : version_for(state.connector));
   writer.put(envelope.epoch.value());
   writer.put_sized(state.connector);
   writer.put(state.state_version);
@@ -237,6 +243,7 @@ ByteVector encode_envelope(const StateEnvelope& envelope) {
   writer.put(state.sequence);
   writer.put(state.in);
   encode(writer, state.accounting);
+  if (envelope.base_sequence != 0) writer.put(envelope.base_sequence);
   writer.put_sized(state.bytes);
   return out;
 }
@@ -253,8 +260,12 @@ Result<StateEnvelope> decode_envelope(Bytes bytes) {
   const auto sequence = reader.get<std::uint64_t>();
   const auto in = reader.get<std::uint64_t>();
   const auto accounting = decode_accounting(reader);
+  const bool is_patch = *version == kPatchEnvelopeVersion;
+  const std::uint64_t base_sequence = is_patch ? reader.get<std::uint64_t>().value_or(0) : 0;
   const auto opaque = reader.get_sized();
   if (!opaque || !reader.finished()) return fail(Errc::kMalformed, "source state: truncated, or bytes left over at the end");
+  if (is_patch && (base_sequence == 0 || patched_size(*opaque).value_or(SIZE_MAX) > kSourceStateBytesMax))
+    return fail(Errc::kMalformed, "source state: the patch is invalid");
   SourceState state{.connector = *std::move(connector),
                     .state_version = *state_version,
                     .writer_version = *std::move(writer_version),
@@ -263,7 +274,7 @@ Result<StateEnvelope> decode_envelope(Bytes bytes) {
                     .in = *in,
                     .bytes = ByteVector(opaque->begin(), opaque->end())};
   if (const auto valid = validate(state); !valid) return fail(Errc::kMalformed, "source state: " + valid.error().message());
-  return StateEnvelope{Epoch(*epoch), std::move(state)};
+  return StateEnvelope{Epoch(*epoch), std::move(state), base_sequence};
 }
 
 }  // namespace sluice::partition

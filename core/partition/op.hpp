@@ -18,7 +18,7 @@ namespace sluice::partition {
 // version 3 to forget one, version 4 to move a consumer group, version 5 for a placement or to forget a connector,
 // version 6 to register a consumer group and for the ops of compacted_prefix.hpp.
 inline constexpr std::uint16_t kOpVersion = 6;
-inline constexpr std::uint16_t kEnvelopeVersion = 2;
+inline constexpr std::uint16_t kEnvelopeVersion = 3;  // 3 is written only for a patch
 
 // Raises the epoch of a consumer group. `start` is used if the group is new here.
 struct BeginAssignment {
@@ -72,6 +72,11 @@ struct Trim {
 struct StateEnvelope {
   Epoch epoch{};
   SourceState state{};
+  // Unless it is 0, `state.bytes` is a patch to the stored state, which must have this sequence. Needs feature level 3.
+  std::uint64_t base_sequence = 0;
+
+  // The size of the plugin state, after any patch.
+  [[nodiscard]] std::size_t state_bytes() const;
   friend bool operator==(const StateEnvelope&, const StateEnvelope&) = default;
 };
 using PartitionOp =

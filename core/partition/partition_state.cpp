@@ -9,6 +9,7 @@
 #include "core/base/mutation.hpp"
 #include "core/partition/epoch.hpp"
 #include "core/partition/errc.hpp"
+#include "core/partition/state_patch.hpp"
 
 namespace sluice::partition {
 namespace {
@@ -142,6 +143,11 @@ Result<void> PartitionState::check_state(const StateEnvelope& envelope) const {
     return fail(Errc::kStateSequence, fmt::format("source '{}': a state of sequence {}, the stored one has {}", connector,
                                                   envelope.state.sequence, position->state->sequence));
   }
+  if (const std::uint64_t stored = position->state ? position->state->sequence : 0;
+      envelope.base_sequence != 0 && envelope.base_sequence != stored) {
+    return fail(Errc::kStateSequence,
+                fmt::format("source '{}': a patch to state {}, the stored one is {}", connector, envelope.base_sequence, stored));
+  }
   return {};
 }
 
@@ -219,7 +225,16 @@ Result<Epoch> PartitionState::apply_body(const entry::EntryView& entry) {
 
 Result<void> PartitionState::store_state(StateEnvelope envelope) {
   SLUICE_CHECK(check_state(envelope));
-  sources_.find(envelope.state.connector)->second.state = std::move(envelope.state);
+  std::optional<SourceState>& stored = sources_.find(envelope.state.connector)->second.state;
+  if (stored && envelope.base_sequence != 0) {
+    auto patched = apply_patch(stored->bytes, envelope.state.bytes);
+    if (!patched) {
+      return fail(Errc::kStateSequence,
+                  fmt::format("source '{}': a patch does not fit the stored state {}", stored->connector, stored->sequence));
+    }
+    envelope.state.bytes = *std::move(patched);
+  }
+  stored = std::move(envelope.state);
   return {};
 }
 

@@ -19,6 +19,13 @@ Result<client::TopicInfo> TopicAdmin::configure_topic(const client::TopicName&, 
   return fail(sluice::Errc::kInvalidArgument, "this back end cannot change a topic's options; use the back end's own tools");
 }
 
+Result<std::map<client::TopicName, Incarnation>> TopicAdmin::topic_incarnations() {
+  SLUICE_TRY(const auto topics, list_topics());
+  std::map<client::TopicName, Incarnation> incarnations;
+  for (const client::TopicInfo& topic : topics) incarnations.emplace(topic.name, topic.incarnation);
+  return incarnations;
+}
+
 void RecordWriter::append_transaction(std::vector<PartitionBatch> batches, Completion<client::AppendResult> done) {
   SLUICE_ASSERT(batches.size() == 1, "this back end has no transactions");
   append_async(batches.front().partition, std::move(batches.front().batch), std::move(done));

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -40,6 +41,8 @@ class TopicAdmin {
   // Errors: kTopicNotFound.
   [[nodiscard]] virtual Result<client::TopicInfo> describe_topic(const client::TopicName& name) = 0;
   [[nodiscard]] virtual Result<std::vector<client::TopicInfo>> list_topics() = 0;
+  // The topics of list_topics(), without the cost of describing their partitions if the back end can avoid it.
+  [[nodiscard]] virtual Result<std::map<client::TopicName, Incarnation>> topic_incarnations();
   // Returns the current layout of the partition's topic, or nothing if it is unknown. Cheap enough to poll; may lag by some seconds.
   [[nodiscard]] virtual std::optional<client::KeyLayout> key_layout(PartitionRef /*partition*/) { return std::nullopt; }
   // Whether the back end removes records that a later one with the same key replaces.
@@ -65,6 +68,9 @@ class RecordWriter {
 
   // Optional: does the compression of a later append now, while the caller would otherwise wait.
   virtual void compress_ahead(PartitionRef /*partition*/, client::AppendBatch& /*batch*/) {}
+
+  // Whether a batch's state may be a patch; see client::AppendBatch::set_state(). Once true, it stays true.
+  [[nodiscard]] virtual bool accepts_state_patches() const { return false; }
 
   [[nodiscard]] virtual bool has_transactions() const { return false; }
   // Stores one source's batches atomically. Only the last may have a state. Several batches require has_transactions().

@@ -15,9 +15,15 @@ void execute_append(PartitionHost& host, const PrimaryRequest& request, Completi
   const auto entry = entry::EntryView::verify(request.body.bytes);
   if (!entry) return done(fail(entry.error()));
   if (entry->header().kind != entry::EntryKind::kMessages || !request.number) return done(unsupported(request));
+  std::optional<SourceClaim> source = request.source;
+  if (const Bytes section = entry->body().subspan(entry->header().messages_bytes); source && !section.empty()) {
+    const auto envelope = partition::decode_envelope(section);
+    if (!envelope) return done(fail(envelope.error()));
+    source->base_sequence = envelope->base_sequence;
+  }
   auto draft = entry::EntryDraft::copy_of(*entry);
   draft.set_request(request.number->client, request.number->number);
-  host.append({std::move(draft), request.source}, [done = std::move(done)](Result<Proposed> result) mutable {
+  host.append({std::move(draft), std::move(source)}, [done = std::move(done)](Result<Proposed> result) mutable {
     if (!result) return done(fail(std::move(result).error()));
     done(Committed{.entry = *result});
   });

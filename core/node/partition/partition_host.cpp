@@ -131,11 +131,17 @@ std::optional<Error> PartitionHost::no_room_for(const partition::PartitionOp& op
   return options_.room == nullptr || makes_room ? std::nullopt : options_.room->refuses_operations();
 }
 
+SourceClaim SourceClaim::of(const partition::StateEnvelope& envelope) {
+  return {.connector = envelope.state.connector,
+          .epoch = envelope.epoch,
+          .sequence = envelope.state.sequence,
+          .state_bytes = envelope.state_bytes(),
+          .base_sequence = envelope.base_sequence};
+}
+
 Result<void> PartitionHost::admit(const partition::PartitionOp& op) {
   if (const auto* begin = std::get_if<partition::BeginSource>(&op)) return admit_source_begin(*begin);
-  if (const auto* envelope = std::get_if<partition::StateEnvelope>(&op)) {
-    return admit_source({envelope->state.connector, envelope->epoch, envelope->state.sequence, envelope->state.bytes.size()});
-  }
+  if (const auto* envelope = std::get_if<partition::StateEnvelope>(&op)) return admit_source(SourceClaim::of(*envelope));
   if (const auto* forget = std::get_if<partition::ForgetSplit>(&op)) return admit_forget(*forget);
   if (const auto* forget = std::get_if<partition::ForgetConnector>(&op)) return admit_forget(*forget);
   return state_.check(op);
@@ -156,6 +162,10 @@ Result<void> PartitionHost::admit_source(const SourceClaim& claim) {
   if (tenure.sequence && claim.sequence <= *tenure.sequence) {
     return fail(partition::Errc::kStateSequence, fmt::format("{}: source '{}' appends state {}, the newest is {}", options_.name,
                                                              claim.connector, claim.sequence, *tenure.sequence));
+  }
+  if (claim.base_sequence != 0 && claim.base_sequence != tenure.sequence) {
+    return fail(partition::Errc::kStateSequence, fmt::format("{}: source '{}' appends a patch to state {}, the newest is {}", options_.name,
+                                                             claim.connector, claim.base_sequence, tenure.sequence.value_or(0)));
   }
   const std::size_t together = states_bytes_ - tenure.state_bytes + claim.state_bytes;
   if (together > partition::kSourceStatesBytesMax) {

@@ -45,7 +45,10 @@ struct SourceClaim {
   Epoch epoch;
   std::uint64_t sequence = 0;
   std::size_t state_bytes = 0;
-  bool fence_only = false;  // the batch carries no state: only the epoch is checked
+  bool fence_only = false;          // the batch carries no state: only the epoch is checked
+  std::uint64_t base_sequence = 0;  // of a patch; a forwarded request has it only in its entry
+
+  [[nodiscard]] static SourceClaim of(const partition::StateEnvelope& envelope);
 };
 struct AppendRequest {
   entry::EntryDraft draft;

@@ -8,12 +8,17 @@ namespace sluice::pipeline {
 
 client::SourceState SourceWorker::next_state(Polled& polled, const SourceSplit& split) const {
   const PolledRecords& records = polled.records;
-  client::SourceState next = split.state;
-  next.sequence = split.sequence_tried + 1;
-  next.writer_version = descriptor_.version.substr(0, partition::kWriterVersionMax);
+  client::SourceState next{.connector = split.state.connector,
+                           .state_version = split.state.state_version,
+                           .writer_version = descriptor_.version.substr(0, partition::kWriterVersionMax),
+                           .sequence = split.sequence_tried + 1,
+                           .accounting = split.state.accounting,
+                           .in = split.state.in};
   if (polled.report.state) {
     next.bytes = *std::move(polled.report.state);
     next.state_version = descriptor_.state_version;
+  } else {
+    next.bytes = split.state.bytes;
   }
   next.accounting.delivered += records.records;
   next.accounting.skipped += records.skipped;
@@ -58,7 +63,7 @@ Result<void> SourceWorker::append_all(Polled& polled) {
 
   client::SourceState next = next_state(polled, split);
   PolledRecords::Part& last = parts.back();
-  SLUICE_CHECK(last.batch.set_state(next, split.epochs[last.place]));
+  SLUICE_CHECK(split.patcher.set_state(last.batch, last.to, split.epochs[last.place], split.state, next));
   split.sequence_tried = next.sequence;
   with_state.push_back({last.to, std::move(last.batch)});
   context_.store->writer.append_transaction(std::move(with_state), counted());
@@ -68,8 +73,10 @@ Result<void> SourceWorker::append_all(Polled& polled) {
   }
   const auto appended = await_appends();
   if (!appended && appended.error().is(client::Errc::kPartitionLimit)) split.refused = appended.error();
+  if (!appended) split.patcher = {};
   SLUICE_CHECK(appended);
-  split.state = std::move(next);
+  client::SourceState replaced = std::exchange(split.state, std::move(next));
+  if (context_.store->writer.accepts_state_patches()) split.patcher.stored(last.to, std::move(replaced));
   return {};
 }
 

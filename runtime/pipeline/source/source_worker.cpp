@@ -266,6 +266,8 @@ void SourceWorker::deliver(Polled& polled) {
     outcome.outcome_class = plugin::OutcomeClass::kTransient;
     context_.roster->report_no_room();
   }
+  // The partition lacks the base of a patch, for example after it lost unsynced entries. A new session reads what it has.
+  if (appended.error().is(client::Errc::kStateSequence)) return fail_session(outcome, /*restartable=*/true);
   if (stops_connector(outcome)) return fail_session(outcome, /*restartable=*/false);
   if (partition_is_gone(appended.error())) return fail_session(outcome, /*restartable=*/true);
   poll_failed(outcome);

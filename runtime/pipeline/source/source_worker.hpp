@@ -15,6 +15,7 @@
 #include "runtime/pipeline/source/rejection_ratio.hpp"
 #include "runtime/pipeline/source/source_transforms.hpp"
 #include "runtime/pipeline/source/split_roster.hpp"
+#include "runtime/pipeline/source/state_patcher.hpp"
 #include "runtime/pipeline/worker.hpp"
 
 namespace sluice::pipeline {
@@ -29,6 +30,7 @@ struct SourceSplit {
   std::vector<Epoch> epochs;                            // by place of the partition, see SourceBatch
   std::map<client::PartitionRef, Epoch> routed_epochs;  // of routed partitions, begun on first use
   std::optional<Error> refused;                         // why a state of it had no room: from then on, room is looked for first
+  StatePatcher patcher;
 
   [[nodiscard]] std::optional<plugin::SavedState> saved() const {
     if (state.state_version == 0) return std::nullopt;  // the source has never set one, only the counts are there

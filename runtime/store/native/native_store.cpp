@@ -56,12 +56,18 @@ class NativeStore final : public TopicAdmin,
     std::erase_if(topics, [](const client::TopicInfo& topic) { return topic.name.stream == client::kInternalStream; });
     return topics;
   }
+  Result<std::map<client::TopicName, Incarnation>> topic_incarnations() override {
+    SLUICE_TRY(auto topics, client_.topic_incarnations());
+    std::erase_if(topics, [](const auto& topic) { return topic.first.stream == client::kInternalStream; });
+    return topics;
+  }
   std::optional<client::KeyLayout> key_layout(PartitionRef partition) override { return client_.key_layout(partition); }
   [[nodiscard]] bool has_retention_holds() const override { return true; }
 
   void append_async(PartitionRef partition, client::AppendBatch batch, Completion<client::AppendResult> done) override {
     client_.append(partition, std::move(batch), std::move(done));
   }
+  [[nodiscard]] bool accepts_state_patches() const override { return client_.accepts_state_patches(); }
   void compress_ahead(PartitionRef partition, client::AppendBatch& batch) override { batch.compress_ahead(client_.compression(partition)); }
   void send(PartitionRef partition, std::span<const RecordView> records, Completion<client::AppendResult> done) override {
     producers_.of(partition)->send(records, std::move(done));

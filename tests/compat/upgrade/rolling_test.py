@@ -87,9 +87,9 @@ class RollingUpgrade(ClusterTest):
 
     def raise_level(self, node):
         def raised():  # an election leaves the outcome unknown
-            return node.post("cluster/upgrade")["feature_level"] == 2
+            return node.post("cluster/upgrade")["feature_level"] == 3
         eventually(raised, "the new feature level")
-        self.await_level(2)
+        self.await_level(3)
 
     def await_level(self, level):
         for node in self.cluster.others(None):
@@ -139,7 +139,7 @@ class FromAeaeaf7(RollingUpgrade):
         refusal = n1.cli("cluster", "upgrade", "--yes", code=1)
         self.assertIn("node 'n2' supports only level 1", refusal)
         self.assertIn("node 'n3' supports only level 1", refusal)
-        self.assertIn("different releases (n1 up to 2, n2 up to 1, n3 up to 1)", status_text(n1))
+        self.assertIn("different releases (n1 up to 3, n2 up to 1, n3 up to 1)", status_text(n1))
         self.assertIn("sluice cluster upgrade", n1.cli("connector", "move", "gen", "n1", code=1))
         self.assertIn("n2: skipped", n1.cli("reload"))
         # A refusal is confirmed whichever release leads the partition.
@@ -158,18 +158,18 @@ class FromAeaeaf7(RollingUpgrade):
         self.assertIn("node 'n3' is unreachable", n1.cli("cluster", "upgrade", "--yes", code=1))
         self.install(n3, NEW)
         self.cluster.start()
-        self.assertIn("feature level 1; `sluice cluster upgrade` raises it to 2", status_text(n3))
+        self.assertIn("feature level 1; `sluice cluster upgrade` raises it to 3", status_text(n3))
         self.assertIn("Nothing was changed", n3.cli("cluster", "upgrade", code=1))
         self.await_level(1)
 
         self.raise_level(n3)
-        self.assertIn("already 2", n3.cli("cluster", "upgrade", "--yes"))
-        self.assertIn("sluice_cluster_feature_level 2", n2.request("GET", "/metrics"))
+        self.assertIn("already 3", n3.cli("cluster", "upgrade", "--yes"))
+        self.assertIn("sluice_cluster_feature_level 3", n2.request("GET", "/metrics"))
         self.cluster.kill_all()
         self.cluster.start()
-        self.await_level(2)
+        self.await_level(3)
         self.roll(n2, NEW, wipe=True)
-        self.await_level(2)
+        self.await_level(3)
 
         self.check_load()
         self.assertEqual(n2.get("connectors/stored")["state"], "paused")
@@ -191,7 +191,7 @@ class FromAeaeaf7(RollingUpgrade):
         n1, n2, n3 = self.nodes
         self.form(NEW)
         n1.produce("s/t", ["kept"])
-        self.await_level(2)
+        self.await_level(3)
 
         n3.stop()
         before = stored_bytes(n3)
@@ -213,7 +213,7 @@ class FromAeaeaf7(RollingUpgrade):
         n3.kill()
         self.install(n3, NEW)
         self.cluster.start()
-        self.await_level(2)
+        self.await_level(3)
         self.assert_everywhere("s/t", ["kept"])
 
         # The level stays with the data when a member becomes a standalone node.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/client/answer.hpp"
 #include "core/client/client.hpp"
+#include "core/partition/state_patch.hpp"
 #include "tests/unit/core/client/client_fixture.hpp"
 
 namespace sluice::client {
@@ -129,6 +130,28 @@ TEST_F(ClientPositionsTest, ABatchOfAnOlderTenureIsFencedAndLeavesNoRecord) {
   ASSERT_FALSE(repeated.has_value());
   EXPECT_TRUE(repeated.error().is(Errc::kStateSequence));
   EXPECT_EQ(read_all(partition).size(), 1U);
+}
+
+TEST_F(ClientPositionsTest, APatchToAnotherStateIsRefusedAndLeavesNoRecord) {
+  const PartitionRef partition = create("a").partitions.front().ref;
+  const Epoch epoch = client_->begin_source(partition, "files")->epoch;
+  AppendBatch whole = batch_of({"line"});
+  ASSERT_TRUE(whole.set_state(files_state(2, "cursor 1"), epoch));
+  ASSERT_TRUE(client_->append(partition, std::move(whole)));
+  const auto append_patch = [&](std::uint64_t base_sequence) {
+    SourceState state = files_state(3);
+    state.bytes = partition::make_patch(as_bytes(std::string_view("cursor 1")), as_bytes(std::string_view("cursor 22")));
+    AppendBatch batch = batch_of({"line"});
+    EXPECT_TRUE(batch.set_state(state, epoch, base_sequence));
+    return client_->append(partition, std::move(batch));
+  };
+  const auto refused = append_patch(1);
+  ASSERT_FALSE(refused);
+  EXPECT_TRUE(refused.error().is(Errc::kStateSequence));
+  EXPECT_EQ(read_all(partition).size(), 1U);
+  ASSERT_TRUE(append_patch(2));
+  EXPECT_EQ(client_->source_state(partition, "files").value(), files_state(3, "cursor 22"));
+  EXPECT_EQ(client_->source_load(partition)->state_bytes, 9U);
 }
 
 }  // namespace

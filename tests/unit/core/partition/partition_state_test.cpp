@@ -9,6 +9,7 @@
 #include "core/base/random.hpp"
 #include "core/entry/batch.hpp"
 #include "core/partition/errc.hpp"
+#include "core/partition/state_patch.hpp"
 
 namespace sluice::partition {
 namespace {
@@ -58,6 +59,25 @@ TEST(PartitionState, BeginAssignmentRaisesTheEpochAndKeepsThePosition) {
   ASSERT_TRUE(history.op(CommitOffset{"g", Epoch(1), Offset(6), {.delivered = 2}}));
   ASSERT_TRUE(history.op(BeginAssignment{"g", Offset(0)}));
   EXPECT_EQ(*history.state.consumer("g"), (GroupPosition{Epoch(2), Offset(4), Offset(6), {.delivered = 2}}));
+}
+
+TEST(PartitionState, APatchAppliesOnlyToItsBaseAndIsCheckpointedWhole) {
+  const auto patch = [](std::uint64_t sequence, std::uint64_t base_sequence, std::string_view base, std::string_view target) {
+    StateEnvelope patched = envelope(1, sequence);
+    patched.state.bytes = make_patch(as_bytes(base), as_bytes(target));
+    patched.base_sequence = base_sequence;
+    return patched;
+  };
+  PartitionHistory history;
+  ASSERT_TRUE(history.op(BeginSource{"files"}));
+  EXPECT_TRUE(history.op(patch(2, 1, "", "a")).error().is(Errc::kStateSequence));
+  ASSERT_TRUE(history.op(envelope(1, 1)));
+  ASSERT_TRUE(history.op(patch(2, 1, "\7", "first")));
+  EXPECT_TRUE(history.messages(1, patch(3, 1, "first", "other base")).error().is(Errc::kStateSequence));
+  EXPECT_TRUE(history.messages(1, patch(3, 2, "longer", "other size")).error().is(Errc::kStateSequence));
+  ASSERT_TRUE(history.messages(1, patch(3, 2, "first", "fist")));
+  EXPECT_EQ(as_text(history.state.source("files")->state->bytes), "fist");
+  EXPECT_EQ(PartitionState::decode_checkpoint(history.state.encode_checkpoint()).value(), history.state);
 }
 
 TEST(PartitionState, GapsAreCheckpointedUntilTheyAreTrimmed) {
