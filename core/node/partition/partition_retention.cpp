@@ -213,7 +213,9 @@ void PartitionHost::drop_segments() {
   // A restart or a backup must find the list of blocks wherever it does not find the original records.
   const bool is_covered = state_.prefix().published_op <= group_.log().checkpoint_op();
   const Released released = released_by(state_.prefix(), state_.floor_offset());
-  if (is_covered && released.offset > Offset(0)) group_.drop_before(released.offset, released.op);
+  // A source that routes all its records elsewhere writes only states here, and no trim ever raises the floor.
+  const bool has_only_ops = state_.next_offset() == Offset(0) && !group_.log().sealed_segments().empty();
+  if (is_covered && (released.offset > Offset(0) || has_only_ops)) group_.drop_before(released.offset, released.op);
   if (released_floor_ > Offset(0) && released_op_ >= group_.log().first_op()) group_.drop_before(released_floor_, released_op_);
 }
 

@@ -43,6 +43,21 @@ TEST_F(PartitionRetention, AQuietPartitionExpires) {
   EXPECT_TRUE(warnings_.empty());
 }
 
+TEST_F(PartitionRetention, APartitionOfStatesAloneDropsCheckpointedSegments) {
+  const auto propose = [&](const partition::PartitionOp& op) {
+    host_->propose(op, [](const Result<PartitionView>& outcome) { EXPECT_TRUE(outcome.has_value()); });
+    queue_.run_all();
+  };
+  propose(partition::BeginSource{"in"});
+  for (std::uint64_t sequence = 1; sequence <= 3; ++sequence) {
+    clock_.advance(hours(2));
+    propose(partition::StateEnvelope{Epoch(1), {.connector = "in", .sequence = sequence}});
+  }
+  EXPECT_FALSE(has_segment(1));
+  open();
+  EXPECT_EQ(host_->inspect()->state->source("in")->state->sequence, 3U);
+}
+
 TEST_F(PartitionRetention, AClusterNodeDoesNotTrimByOutdatedSettings) {
   int asked = 0;
   confirm_retention_ = [&] { ++asked; };
