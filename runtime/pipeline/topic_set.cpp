@@ -30,6 +30,11 @@ bool topic_matches(const client::TopicName& pattern, const client::TopicName& to
 
 }  // namespace
 
+bool is_read_by_pattern(const config::ConnectorConfig& config, const client::TopicName& topic) {
+  const auto matches = [&](const config::StreamConfig& stream) { return topic_matches(stream.name, topic); };
+  return topic.stream != kDeadLetterStream && !names_topic(config, topic) && std::ranges::any_of(config.streams, matches);
+}
+
 bool KnownSink::reads(const client::TopicName& topic) const {
   return std::ranges::any_of(streams, [&](const client::TopicName& pattern) { return topic_matches(pattern, topic); });
 }
@@ -60,20 +65,13 @@ bool is_pattern(const config::StreamConfig& stream) {
   return stream.name.topic.find_first_of("*?") != std::string::npos;
 }
 
-Result<std::vector<client::TopicInfo>> matched_topics(store::TopicAdmin& topics, const config::ConnectorConfig& config) {
-  if (std::ranges::none_of(config.streams, is_pattern)) return {};
-  SLUICE_TRY(auto found, topics.list_topics());
-  std::erase_if(found, [&](const client::TopicInfo& topic) {
-    const auto matches = [&](const config::StreamConfig& stream) { return topic_matches(stream.name, topic.name); };
-    return topic.name.stream == kDeadLetterStream || names_topic(config, topic.name) || std::ranges::none_of(config.streams, matches);
-  });
-  return found;
-}
-
 Result<std::vector<client::TopicName>> sink_topics(store::TopicAdmin& topics, const config::ConnectorConfig& config) {
   std::vector<client::TopicName> names = named_topics(config);
-  SLUICE_TRY(const auto matched, matched_topics(topics, config));
-  for (const client::TopicInfo& topic : matched) names.push_back(topic.name);
+  if (std::ranges::none_of(config.streams, is_pattern)) return names;
+  SLUICE_TRY(const auto existing, topics.topic_incarnations());
+  for (const auto& [name, incarnation] : existing) {
+    if (is_read_by_pattern(config, name)) names.push_back(name);
+  }
   return names;
 }
 

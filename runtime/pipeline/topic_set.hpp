@@ -27,8 +27,8 @@ struct KnownSink {
 // A `topic_pattern` is kept in place of the topic's name, which cannot contain a wildcard.
 [[nodiscard]] bool is_pattern(const config::StreamConfig& stream);
 
-// The existing topics that a sink reads only because they match a pattern. Dead-letter topics never match.
-[[nodiscard]] Result<std::vector<client::TopicInfo>> matched_topics(store::TopicAdmin& topics, const config::ConnectorConfig& config);
+// Whether a sink reads the topic only because it matches a pattern. Dead-letter topics never match.
+[[nodiscard]] bool is_read_by_pattern(const config::ConnectorConfig& config, const client::TopicName& topic);
 
 // The named topics, followed by those that match a pattern.
 [[nodiscard]] Result<std::vector<client::TopicName>> sink_topics(store::TopicAdmin& topics, const config::ConnectorConfig& config);

@@ -17,7 +17,7 @@ constexpr std::uint64_t kRecordOverheadBytes = 64;  // a record in the log, besi
 
 }  // namespace
 
-void PartitionReader::read_ahead(Instant now, std::uint64_t bytes_max) {
+void PartitionReader::read_ahead(Instant now, std::uint64_t bytes_max, std::chrono::milliseconds wait_max) {
   if (reading_ || retry_.waiting(now)) return;
   const std::uint32_t batch_records = lane_.options().batching.records_max;
   if (lane_.fresh_records() >= batch_records || lane_.queued_bytes() >= bytes_max) return;
@@ -27,7 +27,7 @@ void PartitionReader::read_ahead(Instant now, std::uint64_t bytes_max) {
   client::ReadRequest request{.from = lane_.read_next(),
                               .records_max = std::max(batch_records, kReadRecordsMin),
                               .bytes_max = std::clamp(wanted_bytes, std::min(kReadBytesMin, bytes_max), bytes_max),
-                              .wait_max = kReadWaitMax,
+                              .wait_max = retry_.attempts() > 0 ? kReadWaitMax : wait_max,
                               .whole_entries = session_.transformer() == nullptr && !redrive_end_};
   if (redrive_end_) request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(request.records_max, *redrive_end_ - request.from));
   const auto handle = [this](Result<client::UndecodedRead> found) { on_read(std::move(found)); };

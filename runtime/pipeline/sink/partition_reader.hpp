@@ -33,8 +33,8 @@ class PartitionReader {
         redrive_end_(redrive_end),
         replaced_(std::move(replaced)) {}
 
-  // Starts a read, unless the lane holds a full batch or `bytes_max`.
-  void read_ahead(Instant now, std::uint64_t bytes_max);
+  // Starts a read, unless the lane holds a full batch or `bytes_max`. An empty partition answers after `wait_max`.
+  void read_ahead(Instant now, std::uint64_t bytes_max, std::chrono::milliseconds wait_max);
   // Discards the read in flight.
   void stop() { stopped_ = true; }
   // Drops what is remembered about records that are now committed.

@@ -2,6 +2,7 @@
 #include "runtime/pipeline/sink/pattern_watch.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "runtime/pipeline/topic_set.hpp"
 
@@ -9,12 +10,17 @@ namespace sluice::pipeline {
 namespace {
 
 constexpr std::chrono::seconds kTopicListingInterval{2};
+// A restart claims every partition again. While topics keep arriving, a session therefore lasts longer the more topics there are.
+constexpr std::chrono::milliseconds kSessionTimePerTopic{50};
+constexpr std::chrono::seconds kPostponedRestartMax{30};
 
 }  // namespace
 
 Result<void> PatternWatch::start() {
   SLUICE_TRY(matched_, list());
-  next_listing_ = session_.now() + kTopicListingInterval;
+  listed_count_ = matched_.size();
+  started_at_ = session_.now();
+  next_listing_ = started_at_ + kTopicListingInterval;
   const auto& streams = session_.config().streams;
   session_.board().update([&](ConnectorStatus& status, StateTracker&, Instant) {
     status.conditions.clear();
@@ -34,14 +40,20 @@ bool PatternWatch::changed(Instant now) {
   const auto current = list();
   next_listing_ = session_.now() + kTopicListingInterval;
   if (!current || *current == matched_) return false;
+  const bool is_growing = current->size() > std::exchange(listed_count_, current->size());
+  const Instant least = std::min<Instant>(kSessionTimePerTopic * static_cast<std::int64_t>(current->size()), kPostponedRestartMax);
+  if (is_growing && now - started_at_ < least) return false;
   session_.log().info("topic_pattern now matches {} topics; restarting", current->size());
   return true;
 }
 
 Result<std::vector<Incarnation>> PatternWatch::list() const {
-  SLUICE_TRY(const auto topics, matched_topics(session_.store().topics, session_.config()));
-  std::vector<Incarnation> incarnations(topics.size());
-  std::ranges::transform(topics, incarnations.begin(), &client::TopicInfo::incarnation);
+  if (std::ranges::none_of(session_.config().streams, is_pattern)) return {};
+  SLUICE_TRY(const auto topics, session_.store().topics.topic_incarnations());
+  std::vector<Incarnation> incarnations;
+  for (const auto& [name, incarnation] : topics) {
+    if (is_read_by_pattern(session_.config(), name)) incarnations.push_back(incarnation);
+  }
   return incarnations;
 }
 

@@ -14,7 +14,7 @@ class PatternWatch {
 
   // Remembers the current matches, and shows in the status if the sink has no topic at all. Call it before claiming partitions.
   [[nodiscard]] Result<void> start();
-  // Lists the topics if that is due. A listing that fails counts as no change.
+  // Lists the topics if that is due. A listing that fails counts as no change. A burst of new topics counts once it has ended.
   [[nodiscard]] bool changed(Instant now);
 
  private:
@@ -22,6 +22,8 @@ class PatternWatch {
 
   SinkSession& session_;
   std::vector<Incarnation> matched_;
+  std::size_t listed_count_ = 0;  // of the last listing
+  Instant started_at_{0};
   Instant next_listing_{0};
 };
 
