@@ -84,6 +84,8 @@ class Init(unittest.TestCase):
                 self.assertEqual(source["plugin_config"].get("whole_transactions", False), is_sql)
                 self.assertEqual(sink["streams"], [{"stream": "shop", **({"topic": "capture"} if is_sql else {"topic_pattern": "*.*"})}])
                 self.assertTrue(sink["request_snapshots"])
+                self.assertEqual(sink["verify"]["interval"], "1d")
+                self.assertEqual(source["streams"][0]["retention"], {"age": "1d", "bytes": "64MiB"})
                 self.assertLessEqual((dict.fromkeys(flags, True) | {"mode": "cdc"}).items(), sink["plugin_config"].items())
 
     def test_a_third_party_sink_that_can_be_verified_is_a_mirror(self):

@@ -40,6 +40,14 @@ retention.bytes = "64MiB"
 segment_bytes = "16MiB"
 )";
 
+constexpr const char* kVerifySchedule = R"(
+# Compare each table with its source once a day, and warn of a difference.
+[verify]
+interval = "1d"
+rows_per_second = 5000
+#repair = true
+)";
+
 std::string text_assignment(std::string_view key, std::string_view text) {
   return toml_assignment(key, json::string(text));
 }
@@ -104,8 +112,9 @@ std::string sink_file_text(JobConnector sink, const JobConnector& source, const 
   for (const auto& member : sink.preset.for_change_events) sink.preset.plugin_config[member.key()] = member.value();
   if (is_mirror_job(source, sink))
     streams.insert(0, "# Ask the source for the snapshots that the target lacks.\n" + toml_assignment("request_snapshots", true) + "\n");
-  if (shares_one_topic(source, sink)) return job_connector_text(sink, streams + text_assignment("topic", topic.topic));
-  return job_connector_text(sink, streams + text_assignment("topic_pattern", source.preset.change_topics));
+  streams += shares_one_topic(source, sink) ? text_assignment("topic", topic.topic)
+                                            : text_assignment("topic_pattern", source.preset.change_topics);
+  return job_connector_text(sink, is_mirror_job(source, sink) ? streams + kVerifySchedule : streams);
 }
 
 }  // namespace sluice::app
