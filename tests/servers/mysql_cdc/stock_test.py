@@ -131,6 +131,18 @@ class FilePositions(StockCase):
         self.assertEqual({(event["source"]["snapshot"], event["source"]["gtid"]) for event in job.events("notes") if event["op"] == "c"},
                          {("false", None)})
 
+    def test_a_start_at_the_begin_of_a_transaction_has_all_of_it(self):
+        job = self.job(THREE_ITEMS, snapshot=False)
+        file, offset = job.source("SHOW BINARY LOG STATUS")[0][:2]
+        job.source("INSERT INTO items VALUES (4, 'd')")
+        begin = job.source(f"SHOW BINLOG EVENTS IN '{file}' FROM {offset}")[1][1]
+        job.capture["start_position"] = f"{file}:{begin + 1}"
+        job.start().complains("position_lost")
+        with job.down():
+            job.capture["start_position"] = f"{file}:{begin}"
+        job.settle()
+        self.assertEqual([event["after"]["id"] for event in job.events("items") if event["op"] == "c"], [4])
+
     def test_a_snapshot_waits_for_a_transaction_that_is_logged_but_not_visible(self):
         job = self.mirror()
         job.source("INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so';"

@@ -152,7 +152,7 @@ void Session::fill(const PollRequest& request) {
     // More is certain to follow during the initial backlog, so wait for a full batch.
     const bool in_backlog = reader_->location() < backlog_end_ && !outbox.in_flight();
     if (!in_backlog && (!outbox.empty() || context_.monotonic_ns() >= request.wait_until_ns)) break;
-    reader_->wait(in_backlog ? deadline : std::min(deadline, request.wait_until_ns));
+    reader_->wait(in_backlog ? deadline : std::min({deadline, request.wait_until_ns, snapshots_.resumes_at_ns()}));
   }
   const bool is_due = !progress_.finished && context_.monotonic_ns() >= next_idle_ns_;
   if (is_due) {

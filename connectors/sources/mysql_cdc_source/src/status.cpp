@@ -46,10 +46,11 @@ TableStatus& add_table(CaptureStatus& status, const CaptureParts& parts, const D
   } else if (!known.reason.empty()) {
     cdc::add_condition(status.conditions, label, {"mysql.snapshot", fmt::format("table {} gets a new snapshot: {}", label, known.reason)},
                        Severity::kInfo);
-  } else if (!table.cascades.empty() && parts.settings.cascades == CascadePolicy::kHold) {
+  } else if (!table.cascades.empty() && parts.settings.cascades == CascadePolicy::kHold && !parts.settings.emits_bulk_changes()) {
     cdc::add_condition(status.conditions, label,
                        {kCascadeCode, fmt::format("table {} has a cascading foreign key, whose changes the server does not log", label),
-                        R"(The table is held when the key may have acted. Set `cascades = "snapshot"` to read it again instead.)"},
+                        "The table is held when the key may have acted. Set `mirror_protocol = 3` for a Sluice mirror, or "
+                        R"(`cascades = "snapshot"` to read it again.)"},
                        Severity::kWarning);
   }
   if (parts.settings.is_debezium()) {
@@ -79,6 +80,7 @@ void add_unmatched_entries(CaptureStatus& status, const CaptureParts& parts) {
   for (std::size_t i = 0; i < parts.settings.exclude_columns.size(); ++i) {
     const std::string& entry = parts.settings.exclude_columns[i];
     const auto has_column = [&](const Definition& table) {
+      if (table.has_hidden_columns() && parts.selection.has_exclusions({.name = table.name})) return true;
       const TableState known = shown_state(parts.progress, table.name);
       return std::ranges::any_of(table.columns,
                                  [&](const Column& column) { return parts.selection.entry_excludes(i, known, column.name); });
@@ -88,6 +90,14 @@ void add_unmatched_entries(CaptureStatus& status, const CaptureParts& parts) {
                        {"mysql.no_column", fmt::format("`{}` in `exclude_columns` matches no captured column", entry),
                         "Write table.column or database.table.column."},
                        Severity::kWarning);
+  }
+  for (const std::string& database : parts.definitions.partly_granted()) {
+    cdc::add_condition(
+        status.conditions, database + ".*",
+        {"mysql.no_table",
+         fmt::format("a pattern in `tables` may miss tables: the user may read only part of database {}", quote_name(database)),
+         fmt::format("Run GRANT SELECT ON {}.* TO {}, or name the tables in `tables`.", quote_name(database), parts.server.account())},
+        Severity::kWarning);
   }
 }
 

@@ -72,6 +72,22 @@ Bookmark check_place(Server& server, const std::string& file, std::int64_t offse
   throw_position_lost(fmt::format("the binary log {} is empty", file));
 }
 
+// Debezium's offset can name the BEGIN of a transaction that it has sent in part, which is one event after the transaction's start.
+std::int64_t transaction_start(const Server& server, const Bookmark& place) {
+  const auto replay = BinlogReplay::at(server, place.file, kFirstEventOffset);
+  std::int64_t begin = 0;
+  std::int64_t end = kFirstEventOffset;
+  while (end < place.offset) {
+    const std::optional<BinlogEvent> event = replay->next();
+    if (!event) break;
+    if (event->end == 0) continue;
+    begin = std::holds_alternative<GtidEvent>(event->content) ? event->start : 0;
+    end = event->end;
+  }
+  if (end != place.offset) throw_position_lost(fmt::format("the binary log has no event at {}:{}", place.file, place.offset));
+  return begin != 0 ? begin : end;
+}
+
 // The same file and offset mean other transactions on another server, and after a reset or a restore.
 void check_file_history(Server& server, const Position& position, const std::string& server_name) {
   const Bookmark& last = position.last;
@@ -229,7 +245,8 @@ Position first_position(Server& server, const std::string& start) {
     if (!gtids) throw_position_lost(fmt::format("the binary log has no event at {}", start));
     position.gtids = *gtids;
   } else {
-    return {.last = check_place(server, place->file, place->offset), .offset = place->offset};
+    return {.last = check_place(server, place->file, place->offset),
+            .offset = start.empty() ? place->offset : transaction_start(server, *place)};
   }
   check_history(server, position, "");
   return position;
