@@ -28,7 +28,7 @@ std::string as_in_catalog(std::string_view label) {
 bool has_same_names(const Shape& shape, const Columns& catalog) {
   std::size_t next = 0;
   for (const DeclaredColumn& column : shape.columns) {
-    if (column.name.empty()) continue;
+    if (column.is_unnamed || column.name.empty()) continue;
     if (next == catalog.size()) return false;
     const Column& other = catalog[next++];
     if (column.name != other.name || column.is_unsigned != other.is_unsigned ||
@@ -116,9 +116,9 @@ TableMap ColumnHistory::complete(const TableName& name, Lookup& lookup, std::str
 std::vector<KnownColumn> ColumnHistory::from_shape(const TableName& name, const Shape& shape, const Columns& catalog) {
   std::vector<KnownColumn> columns;
   for (const DeclaredColumn& column : shape.columns) {
+    if (column.is_unnamed || column.name.empty()) throw Undecodable("the places of its hidden columns are unknown");
     KnownColumn& known = columns.emplace_back(KnownColumn{.column = static_cast<const Column&>(column)});
-    known.column.is_unnamed = column.name.empty();
-    if (!server_.is_mariadb() || !column.is_text() || known.column.is_unnamed) continue;
+    if (!server_.is_mariadb() || !column.is_text()) continue;
     std::string charset = column.charset();
     if (charset.empty() || charset == kUnknownCollation) {
       // A wrong guess makes the length of a CHAR or VARCHAR differ, and a later conversion needs a snapshot anyway.

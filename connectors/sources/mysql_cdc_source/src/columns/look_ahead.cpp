@@ -59,8 +59,11 @@ bool LookAhead::finds_change(const TableName& name, const Bookmark& from, Locati
 void LookAhead::note(const QueryEvent& event, Location location) {
   using Kind = Effect::Kind;
   for (const Effect& effect : logged_effects(server_, event)) {
-    if (effect.kind == Kind::kWrite || effect.kind == Kind::kTruncate) continue;
-    if (effect.kind == Kind::kAlter && effect.columns.empty() && effect.rewrite.empty() && !effect.is_opaque) continue;
+    if (effect.kind == Kind::kWrite || effect.kind == Kind::kTruncate || effect.kind == Kind::kCreateTrigger ||
+        effect.kind == Kind::kDropTrigger)
+      continue;
+    if (effect.kind == Kind::kAlter && effect.columns.empty() && effect.rewrite.empty() && !effect.change.converts && !effect.is_opaque)
+      continue;
     changes_[effect.table] = location;
     if (effect.kind == Kind::kRename) changes_[effect.new_name] = location;
   }
