@@ -5,7 +5,7 @@
 #include <set>
 
 #include "binlog/event_decoder.hpp"
-#include "snapshot/snapshots.hpp"
+#include "cascades/cascade_writer.hpp"
 
 namespace sluice::mysql_cdc {
 
@@ -32,9 +32,10 @@ class RowReader {
   struct Table {
     TableName name = {};
     bool selected = false;
+    std::uint64_t id = 0;
     std::string definition = {};
     std::uint64_t revision = 0;  // of Definitions, for which the rest was resolved
-    std::vector<Definitions::Child> children = {};
+    bool has_children = false;  // a foreign key can pass its changes on
     std::optional<TableMap> map = {};
     std::string error = {};  // why there is no map
     std::optional<Layout> layout = {};
@@ -42,14 +43,15 @@ class RowReader {
   };
 
   void resolve(Table& table);
+  [[nodiscard]] bool may_read(const Table& table);
   void read_rows(Table& table, const RowsEvent& event, Stamp& stamp, bool is_xa);
-  void check_cascades(const Table& table, const RowsEvent& event, bool has_rows);
 
   const CaptureParts parts_;
   State& state_;
   TableTracker& tracker_;
   Snapshots& snapshots_;
   EventWriter& events_;
+  CascadeWriter cascades_{parts_, tracker_, snapshots_, events_};
   std::map<std::string, Table, std::less<>> tables_;
   std::vector<std::pair<std::uint64_t, Table*>> mapped_;  // by table id, in this transaction
   std::array<Row, 2> rows_;

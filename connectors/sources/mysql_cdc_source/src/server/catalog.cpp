@@ -16,28 +16,17 @@ bool is_missing_error(unsigned code) {
 }
 
 bool is_denied_error(unsigned code) {
-  return code == ER_TABLEACCESS_DENIED_ERROR || code == ER_DBACCESS_DENIED_ERROR;
+  return code == ER_TABLEACCESS_DENIED_ERROR || code == ER_DBACCESS_DENIED_ERROR || code == ER_COLUMNACCESS_DENIED_ERROR;
 }
 
-// MariaDB hides foreign keys in information_schema from a user who may only read.
-void add_cascades(Server& server, const TableName& table, std::set<Cascade>& found) {
-  const std::vector<Token> tokens = tokenize(server.sql().query("SHOW CREATE TABLE " + table.sql()).at(0).at(1));
-  Tokens in(tokens);
-  if (!in.accept("create table") || server.variable("innodb_native_foreign_keys") == "OFF") return;
-  in.take_table("");
-  for (Tokens item : in.take_group().items()) {
-    if (!item.skip_past("references")) continue;
-    Cascade cascade{.parent = server.fold(item.take_table(table.database)),
-                    .columns = {},
-                    .on_delete = item.has({"delete cascade", "delete set"}),
-                    .on_update = item.has({"update cascade", "update set"})};
-    for (Tokens column : item.take_group().items()) cascade.columns.push_back(column.take());
-    if (!(cascade.on_delete || cascade.on_update) || !found.insert(cascade).second) continue;
-    try {
-      add_cascades(server, cascade.parent, found);
-    } catch (const mysql::ServerError& error) {
-      if (!is_missing_error(error.number())) throw;
-    }
+// The query also takes the metadata lock.
+bool may_select(Server& server, std::string_view columns, const TableName& table) {
+  try {
+    server.sql().query(fmt::format("SELECT {} FROM {} LIMIT 0", columns, table.sql()));
+    return true;
+  } catch (const mysql::ServerError& error) {
+    if (is_denied_error(error.number())) return false;
+    throw;
   }
 }
 
@@ -56,12 +45,14 @@ bool is_ordered_by_text(const Column& column, std::string_view charset) {
   return std::ranges::count(kOrdered, column.type) > 0;
 }
 
-void read_columns(Server& server, const std::string& where, Definition& table) {
+void read_columns(Server& server, const std::string& where, bool has_all, Definition& table) {
   std::map<std::string, std::size_t> key;
   bool has_ranges = true;
   for (const auto& row : server.sql().query("SELECT column_name, column_type, is_nullable, column_key, character_set_name, column_default, "
-                                            "column_default IS NULL OR extra LIKE '%DEFAULT_GENERATED%' FROM information_schema.columns" +
+                                            "column_default IS NULL OR extra LIKE '%DEFAULT_GENERATED%', ordinal_position "
+                                            "FROM information_schema.columns" +
                                             where + " ORDER BY ordinal_position")) {
+    if (!has_all && !may_select(server, quote_name(row.at(0)), table.name)) continue;
     const std::vector<Token> tokens = tokenize(row.at(1));
     Tokens type(tokens);
     Column& column = table.columns.emplace_back(take_type(type));
@@ -70,6 +61,8 @@ void read_columns(Server& server, const std::string& where, Definition& table) {
       column = {.type = Type::kVarbinary, .length = static_cast<std::uint32_t>(mysql::ColumnType::parse(row[1]).length)};
     column.name = row[0];
     column.declared_type = row[1];
+    column.catalog_charset = row.at(4);
+    column.ordinal = parse_number<std::uint32_t>(row.at(7)).value_or(0);
     column.nullable = row.at(2) == "YES";
     if (row.at(6) == "0") column.default_value = constant_default(row[5], server.is_mariadb());
     if (lower_case(row[5]).starts_with("current_timestamp")) column.default_value = row[5];
@@ -91,14 +84,15 @@ void read_columns(Server& server, const std::string& where, Definition& table) {
     has_ranges = has_ranges && !parts[i][5].empty() && parts[i].at(7).empty();
   }
   if (has_ranges && !table.descending.empty()) table.key_index = parts[0][2];
+  if (!has_all) table.columns.push_back({.is_unnamed = true});
 }
 
-void read_definition(Server& server, Definition& table) {
+void read_definition(Server& server, KeyCatalog& keys, Definition& table) {
   Connection& sql = server.sql();
   const std::string name = table.name.sql();
   const std::string where =
       fmt::format(" WHERE table_schema = {} AND table_name = {}", sql.literal(table.name.database), sql.literal(table.name.table));
-  add_cascades(server, table.name, table.cascades);  // takes the metadata lock
+  table.statement = keys.statement(table.name);
   const auto facts =
       sql.query("SELECT table_type, UPPER(engine), table_rows, UNIX_TIMESTAMP(create_time) FROM information_schema.tables" + where);
   table.is_table = !facts.empty() && facts[0].at(0) != "VIEW" && facts[0].at(0) != "SEQUENCE";
@@ -108,7 +102,6 @@ void read_definition(Server& server, Definition& table) {
   table.is_innodb = engine == "INNODB";
   table.rows_estimate = parse_number(facts[0].at(2)).value_or(0);
   table.created = parse_number<std::int64_t>(facts[0].at(3)).value_or(0);
-  read_columns(server, where, table);
   const bool is_versioned = facts[0][0] == "SYSTEM VERSIONED";
   if (is_versioned || engine == "MRG_MYISAM" || engine == "FEDERATED" || engine == "CONNECT" || engine == "SPIDER") {
     table.blocked = {
@@ -118,6 +111,29 @@ void read_definition(Server& server, Definition& table) {
   } else if (!server.logs_database(table.name.database)) {
     table.blocked = {"mysql.table", fmt::format("the server does not log the changes of table {}", name),
                      "Change binlog_do_db or binlog_ignore_db, and restart the server."};
+  }
+  const bool has_all = table.blocked || may_select(server, "*", table.name);
+  if (!has_all) sql.query(fmt::format("SELECT 1 FROM {} LIMIT 0", name));
+  read_columns(server, where, has_all, table);
+  keys.add_lineage(table.name, table.cascades);
+}
+
+// Finds out which grant is missing.
+void explain_denial(Server& server, Definition& table) {
+  table.lacks_grant = true;
+  try {
+    table.is_denied = !may_select(server, "1", table.name);
+  } catch (const mysql::ServerError&) {
+    table.is_denied = true;
+  }
+  const std::string name = table.name.sql();
+  if (table.is_denied) {
+    table.unreadable.hint = fmt::format("Run GRANT SELECT ON {} TO {}.", name, server.account());
+  } else if (table.cascades.empty()) {
+    table.unreadable.hint =
+        fmt::format("Run GRANT REFERENCES ON {} TO {}. With column grants alone, MariaDB hides foreign keys.", name, server.account());
+  } else {
+    table.unreadable.hint = fmt::format("Run GRANT SELECT ON that table, from which a foreign key cascades, TO {}.", server.account());
   }
 }
 
@@ -139,19 +155,32 @@ std::map<TableName, std::string> list_tables(Server& server, const std::optional
 }
 
 Definition describe(Server& server, const TableName& name) {
+  KeyCatalog keys(server);
+  return describe(server, name, keys);
+}
+
+Definition describe(Server& server, const TableName& name, KeyCatalog& keys) {
   Definition table{.name = name};
   try {
-    read_definition(server, table);
+    read_definition(server, keys, table);
     return table;
   } catch (const mysql::ServerError& error) {
     if (is_missing_error(error.number())) return {.name = name, .is_table = false};
-    const std::string grant =
-        fmt::format("Run GRANT SELECT ON {} TO {}.", table.cascades.empty() ? name.sql() : "that table, from which a foreign key cascades,",
-                    server.account());
-    return {.name = name,
-            .cascades = table.cascades,
-            .unreadable = {"mysql.table", fmt::format("cannot read the definition of table {}: {}", name.sql(), error.what()),
-                           is_denied_error(error.number()) ? grant : "The connector retries."}};
+    table = {.name = name,
+             .cascades = table.cascades,
+             .unreadable = {"mysql.table", fmt::format("cannot read the definition of table {}: {}", name.sql(), error.what()),
+                            "The connector retries."}};
+    if (is_denied_error(error.number())) explain_denial(server, table);
+    return table;
+  }
+}
+
+// The server says that a table is missing only to a user who could read it. Unlike SHOW GRANTS, this covers roles and wildcards.
+bool may_read_database(Server& server, const std::string& database) {
+  try {
+    return may_select(server, "1", {database, "sluice_grant_check"});
+  } catch (const mysql::ServerError&) {
+    return true;
   }
 }
 

@@ -4,19 +4,10 @@
 #include <map>
 #include <set>
 
+#include "cascades/key_catalog.hpp"
 #include "server/server.hpp"
 
 namespace sluice::mysql_cdc {
-
-// A foreign key through which a change of `parent` can reach a table, directly or through other tables.
-struct Cascade {
-  TableName parent;
-  std::vector<std::string> columns;  // of the parent
-  bool on_delete = false;
-  bool on_update = false;
-
-  friend auto operator<=>(const Cascade&, const Cascade&) = default;
-};
 
 // A table as the catalog describes it at one moment.
 struct Definition {
@@ -24,19 +15,27 @@ struct Definition {
   bool is_table = true;  // false if it is missing, a view or a sequence
   bool is_sequence = false;
   bool is_innodb = false;
-  Columns columns = {};
+  Columns columns = {};  // with column grants: those that the user may read, and one with Column::is_unnamed for the others
+  std::string statement = {};  // SHOW CREATE TABLE; empty if the user may not run it
   std::string key_index = {};         // empty if the table cannot be read in ranges of its key
   std::vector<bool> descending = {};  // for each column of the key
-  std::set<Cascade> cascades = {};    // only those that the server does not log
+  std::vector<ForeignKey> cascades = {};  // of the table and its ancestors, unless the server logs their actions
   std::uint64_t rows_estimate = 0;
   std::int64_t created = 0;  // CREATE_TIME in seconds; 0 if the server has none
   Problem blocked = {};      // the log lacks its changes
   Problem unreadable = {};   // the other members are unknown
+  bool lacks_grant = false;  // on the table or an ancestor; implies `unreadable`
+  bool is_denied = false;  // the user may read none of its columns
+
+  [[nodiscard]] bool has_hidden_columns() const { return !columns.empty() && columns.back().is_unnamed; }
 };
 
 // The tables that the user can see, each with a text that most migrations change.
 [[nodiscard]] std::map<TableName, std::string> list_tables(Server& server, const std::optional<std::set<std::string>>& databases);
 // Waits briefly for a migration that is committing, so the result includes every statement that has been streamed.
 [[nodiscard]] Definition describe(Server& server, const TableName& name);
+[[nodiscard]] Definition describe(Server& server, const TableName& name, KeyCatalog& keys);
+// Whether the user may read every table that the database has or will have.
+[[nodiscard]] bool may_read_database(Server& server, const std::string& database);
 
 }  // namespace sluice::mysql_cdc

@@ -14,6 +14,8 @@ constexpr std::size_t kChunkBytesAim = 2U << 20U;
 constexpr std::size_t kChunkBytesMax = 6U << 20U;
 constexpr std::size_t kOverlaidBytesMax = 32U << 20U;
 constexpr std::size_t kKeysPerChunk = 100;
+constexpr std::uint64_t kOneReadRowsMax = 1'000'000;  // the stream pauses for them
+constexpr unsigned kLockNowaitError = 3572;  // MySQL's; MariaDB reports a timeout
 constexpr Duration kCommitWait{1'000};
 constexpr Duration kFirstRetryDelay{100};
 constexpr int kRetryDoublingsMax = 7;
@@ -25,6 +27,8 @@ constexpr std::uint64_t kRestPerReadTime = 10;
 std::optional<Snapshots::Read> Snapshots::choose() {
   const std::uint64_t revisions = state_.capture->revision + parts_.progress.stored.capture->revision + parts_.definitions.revision();
   if (revisions == idle_revisions_ && (idle_until_ns_ == UINT64_MAX || parts_.context.monotonic_ns() < idle_until_ns_)) return std::nullopt;
+  is_paused_ = parts_.context.monotonic_ns() < throttle_.next_read_ns();
+  if (is_paused_) return std::nullopt;
   idle_until_ns_ = UINT64_MAX;
   idle_revisions_ = 0;
   const auto& tables = state_.capture->tables;
@@ -38,10 +42,11 @@ std::optional<Snapshots::Read> Snapshots::choose() {
       idle_until_ns_ = std::min(idle_until_ns_, due);
       continue;
     }
+    if (known.step == Step::kWaiting && waits_for_ancestor(known.name)) continue;
     Layout layout = Layout::of(known, table->columns, parts_.selection);
     if (layout.blocked) continue;
     last_served_ = known.name;
-    const auto kind = !known.in_snapshot() ? Read::Kind::kKeys : table->key_index.empty() ? Read::Kind::kWhole : Read::Kind::kRange;
+    const auto kind = kind_of(known, *table);
     return Read{.kind = kind,
                 .table = table,
                 .attempt = tracker_.attempt(known.name),
@@ -51,6 +56,31 @@ std::optional<Snapshots::Read> Snapshots::choose() {
   idle_revisions_ = revisions;
   sql_.reset();
   return std::nullopt;
+}
+
+Snapshots::Read::Kind Snapshots::kind_of(const TableState& known, const Definition& table) {
+  if (!known.in_snapshot()) return Read::Kind::kKeys;
+  const bool prefers_one_read = known.step == Step::kWaiting && history_[known.name].prefers_one_read &&
+                                table.rows_estimate <= kOneReadRowsMax && parts_.settings.snapshot_rows_per_second == 0;
+  return table.key_index.empty() || prefers_one_read ? Read::Kind::kWhole : Read::Kind::kRange;
+}
+
+// A cascade through another table can be sent only once consumers have all rows of that table.
+bool Snapshots::waits_for_ancestor(const TableName& table) {
+  if (!parts_.settings.emits_bulk_changes() || !parts_.settings.whole_transactions) return false;
+  const KeyGraph& graph = tracker_.keys().graph();
+  return std::ranges::any_of(graph.ancestors(table), [&](const TableName& ancestor) {
+    const auto known = state_.table(ancestor);
+    return known && known->in_snapshot() && !graph.keys_of(ancestor).empty() && is_readable(ancestor) &&
+           !graph.ancestors(ancestor).contains(table);
+  });
+}
+
+bool Snapshots::is_readable(const TableName& table) const {
+  const auto entry = parts_.definitions.entries().find(table);
+  const Definitions::Pointer latest = entry == parts_.definitions.entries().end() ? nullptr : entry->second.latest;
+  return latest && latest->is_table && !latest->blocked && !latest->unreadable && failure(table) == nullptr &&
+         !Layout::of(*state_.table(table), latest->columns, parts_.selection).blocked;
 }
 
 bool Snapshots::is_valid(const Read& read) {
@@ -75,7 +105,13 @@ bool Snapshots::step(Location location) {
     if (starts) {
       if (!sql_) sql_ = parts_.server.connect();
       await_commits();
-      is_whole ? open_whole(*read_) : read_chunk(*read_);
+      if (is_whole) {
+        open_whole(*read_);
+      } else if (!history_[read_->table->name].needs_lock) {
+        read_chunk(*read_);
+      } else if (!lock_chunk(*read_)) {
+        read_.reset();
+      }
       return true;
     }
     if (is_whole && send_block(*read_)) return true;
@@ -85,6 +121,7 @@ bool Snapshots::step(Location location) {
   }
   if (!is_whole) send_chunk(*read_);
   history_[read_->table->name].failures = 0;
+  history_[read_->table->name].needs_lock = read_->saw_cascade;
   if (read_->kind != Read::Kind::kKeys && read_->last.empty()) finish(*read_);
   read_.reset();
   return true;
@@ -95,7 +132,7 @@ void Snapshots::fail(const Outcome& error) {
   History& history = history_[name];
   if (history.failures > 0) parts_.context.log(LogLevel::kWarn, fmt::format("cannot read table {}: {}", name.sql(), error.text));
   history.failure = error;
-  history.needs_lock = false;
+  history.needs_lock = history.prefers_one_read = false;
   history.retry_at_ns = net::deadline_after(parts_.context, kFirstRetryDelay * (1 << std::min(history.failures++, kRetryDoublingsMax)));
   if (read_->sending || read_->kind == Read::Kind::kKeys) tracker_.reread(name, "a read failed", TableTracker::Cause::kRequest);
   parts_.definitions.invalidate(name);
@@ -117,13 +154,38 @@ void Snapshots::await_commits() {
   sql_->query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ");
 }
 
+// The read never waits for a lock, so it cannot make another transaction the victim of a deadlock. The timeouts free the locks if this
+// process stalls.
+bool Snapshots::lock_chunk(Read& read) {
+  History& history = history_[read.table->name];
+  read.exact = read.locked = true;
+  sql_->query("SET @wait = @@wait_timeout, @write = @@net_write_timeout, wait_timeout = 10, net_write_timeout = 10");
+  sql_->query("START TRANSACTION READ ONLY");
+  bool is_read = true;
+  try {
+    read_chunk(read);
+  } catch (const mysql::ServerError& error) {
+    if (error.number() != kLockNowaitError && error.number() != ER_LOCK_WAIT_TIMEOUT) throw;
+    // A read without locks may succeed while a long transaction has a row.
+    history.needs_lock = is_read = false;
+    sql_.reset();
+  }
+  history.locked_rows = std::clamp<std::size_t>(is_read ? 2 * history.locked_rows : history.locked_rows / 2, 1, kLockedRowsMax);
+  if (sql_) sql_->query("COMMIT");
+  if (sql_) sql_->query("SET wait_timeout = @wait, net_write_timeout = @write");
+  return is_read;
+}
+
 void Snapshots::read_chunk(Read& read) {
   const auto known = state_.table(read.table->name);
   const TableQuery query(*sql_, *read.table, read.layout);
   std::size_t& chunk_rows = history_[known->name].chunk_rows;
-  const std::size_t limit = std::min(chunk_rows, static_cast<std::size_t>(parts_.settings.snapshot_chunk_rows));
+  const auto allowed = static_cast<std::size_t>(throttle_.limit(parts_.settings.snapshot_chunk_rows));
+  const std::size_t limit = std::min({chunk_rows, allowed, read.locked ? history_[known->name].locked_rows : allowed});
   if (read.kind == Read::Kind::kKeys) read.keys = std::min(kKeysPerChunk, known->keys.size());
-  sql_->open_cursor(read.keys > 0 ? query.rows_with(std::span(known->keys).first(read.keys)) : query.rows_after(known->cursor, limit));
+  std::string select = read.keys > 0 ? query.rows_with(std::span(known->keys).first(read.keys)) : query.rows_after(known->cursor, limit);
+  if (read.locked) select += sql_->is_mariadb() ? " LOCK IN SHARE MODE NOWAIT" : " FOR SHARE NOWAIT";
+  sql_->open_cursor(select);
   Row row;
   Connection::Values values = sql_->next_row();
   for (; !values.empty() && read.chunk.bytes() < kChunkBytesMax; values = sql_->next_row()) {
@@ -133,13 +195,14 @@ void Snapshots::read_chunk(Read& read) {
   read.bytes_read = read.chunk.bytes();
   const bool cut_short = !values.empty();
   if (cut_short && read.keys > 0) throw ConnectorError("mysql.snapshot", "the rows are too large to read together");
+  read.horizon = parts_.server.log_end();
+  throttle_.count(std::ssize(read.chunk.rows()), parts_.context.monotonic_ns());
   if (cut_short) sql_.reset();
   if (cdc::Tuple last; read.keys == 0 && (cut_short || read.chunk.rows().size() == limit)) {
     row.read(last);
     read.last = read.layout.key_values(last);
     chunk_rows = std::max<std::size_t>(1, kChunkBytesAim * read.chunk.rows().size() / read.chunk.bytes());
   }
-  read.horizon = parts_.server.log_end();
   // Consumers forget the changes so far, and the read has seen them all.
   if (known->step == Step::kWaiting) begin(read);
 }
@@ -177,10 +240,19 @@ void Snapshots::open_whole(Read& read) {
 void Snapshots::observe(const TableName& table, const cdc::Tuple* before, const cdc::Tuple* after, bool is_xa) {
   if (!read_ || read_->table->name != table) return;
   if (!is_valid(*read_) || read_->chunk.bytes() > read_->bytes_read + kOverlaidBytesMax) return abandon();
-  if (read_->kind != Read::Kind::kWhole) return read_->chunk.apply(read_->layout, before, after);
-  if (read_->exact && !is_xa) return;
-  if (std::exchange(history_[table].needs_lock, true)) return abandon();
-  sql_.reset();
+  if (read_->kind != Read::Kind::kWhole && !read_->exact) return read_->chunk.apply(read_->layout, before, after);
+  if (!read_->exact || is_xa) retry_with_lock();
+}
+
+void Snapshots::observe_cascade(const TableName& table, bool is_xa) {
+  if (!read_ || read_->table->name != table) return;
+  read_->saw_cascade = true;
+  if (!read_->exact || is_xa) retry_with_lock();
+}
+
+void Snapshots::retry_with_lock() {
+  if (std::exchange(history_[read_->table->name].needs_lock, true)) return abandon();
+  if (read_->kind == Read::Kind::kWhole) sql_.reset();
   read_.reset();
 }
 
@@ -197,6 +269,7 @@ void Snapshots::begin(Read& read) {
     t.untraced = false;
     t.trouble = {};
   });
+  tracker_.keys().watch(read.table->name);
   events_.truncate(read.layout, stamp, /*begins_snapshot=*/true);
 }
 
@@ -213,6 +286,7 @@ void Snapshots::send_chunk(Read& read) {
   for (const std::optional<Row>& row : read.chunk.rows()) {
     if (!row) continue;
     row->read(values);
+    tracker_.keys().observe(read.layout, values);
     events_.row(read.layout, values);
   }
   state_.update(known->name, [&](TableState& t) {
@@ -235,9 +309,12 @@ bool Snapshots::send_block(Read& read) {
     if (!more) break;
     query.convert(next, row);
     row.read(values);
+    tracker_.keys().observe(read.layout, values);
     events_.row(read.layout, values);
   }
   state_.update(read.table->name, [&](TableState& t) { t.rows += count; });
+  // The stream pauses during this read, so the next one waits instead.
+  throttle_.count(count, parts_.context.monotonic_ns());
   if (!more) sql_->query("COMMIT");
   return more;
 }
@@ -254,7 +331,7 @@ void Snapshots::finish(Read& read) {
   });
   History& history = history_[known->name];
   const std::uint64_t now = parts_.context.monotonic_ns();
-  history = {.rests_until_ns = history.began_at_ns == 0 ? now : now + (kRestPerReadTime * (now - history.began_at_ns))};
+  history = {.prefers_one_read = history.prefers_one_read && known->trouble, .rests_until_ns = history.began_at_ns == 0 ? now : now + (kRestPerReadTime * (now - history.began_at_ns))};
 }
 
 void Snapshots::repeat_cascaded(bool at_once) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "connectors/lib/cdc/throttle.hpp"
 #include "snapshot/chunk.hpp"
 #include "tables/table_tracker.hpp"
 
@@ -10,6 +11,9 @@ namespace sluice::mysql_cdc {
 //
 // A read starts once the server has committed everything that was streamed. Its rows are sent when the stream has passed the end that the
 // log had after the read. A table without a usable key is read in one statement, and the stream pauses while its rows are sent.
+//
+// Nothing tells which rows of a chunk a cascade has changed, or whether the read has seen it. Such a chunk is read again under shared row
+// locks, which make it exact at the end of the log.
 class Snapshots {
  public:
   Snapshots(const CaptureParts& parts, TableTracker& tracker, EventWriter& events)
@@ -19,15 +23,23 @@ class Snapshots {
   bool step(Location location);
   // Takes note of a streamed change.
   void observe(const TableName& table, const cdc::Tuple* before, const cdc::Tuple* after, bool is_xa);
+  // Takes note of a cascade that consumers have received, or that the table's next snapshot covers.
+  void observe_cascade(const TableName& table, bool is_xa);
+  // The table's cascades cannot be sent while consumers have only some of its rows, so its next snapshot should be one statement.
+  void prefer_one_read(const TableName& table) { history_[table].prefers_one_read = true; }
   // With `cascades = "snapshot"`, schedules the tables that a foreign key may have changed. A table rests after each read, unless
   // `at_once` is set.
   void repeat_cascaded(bool at_once = false);
 
   [[nodiscard]] bool is_reading() const { return read_.has_value(); }
+  // When the rate limit ends its pause, or UINT64_MAX if there is none.
+  [[nodiscard]] std::uint64_t resumes_at_ns() const { return is_paused_ ? throttle_.next_read_ns() : UINT64_MAX; }
   // Why the table's reads fail, or null.
   [[nodiscard]] const Outcome* failure(const TableName& table) const;
 
  private:
+  static constexpr std::size_t kLockedRowsMax = 1'000;
+
   struct Read {
     enum class Kind : std::uint8_t { kRange, kKeys, kWhole };
 
@@ -40,26 +52,34 @@ class Snapshots {
     std::size_t bytes_read = 0;
     Key last = {};         // kRange: empty if the range reaches the end of the table
     std::size_t keys = 0;  // kKeys: how many of the table's queued keys it covers
-    // kWhole
     bool exact = false;  // it sees every change of the table before the horizon
     bool locked = false;
-    bool sending = false;
+    bool saw_cascade = false;
+    bool sending = false;  // kWhole
   };
   struct History {
     Outcome failure = {};
     int failures = 0;
     std::uint64_t retry_at_ns = 0;
     std::size_t chunk_rows = 256;
+    std::size_t locked_rows = kLockedRowsMax;
     bool needs_lock = false;
+    bool prefers_one_read = false;
     std::uint64_t began_at_ns = 0;
     std::uint64_t rests_until_ns = 0;
   };
 
   [[nodiscard]] std::optional<Read> choose();
+  [[nodiscard]] Read::Kind kind_of(const TableState& known, const Definition& table);
+  [[nodiscard]] bool waits_for_ancestor(const TableName& table);
+  [[nodiscard]] bool is_readable(const TableName& table) const;
   [[nodiscard]] bool is_valid(const Read& read);
   void abandon();
+  void retry_with_lock();
   void fail(const Outcome& error);
   void await_commits();
+  // Returns false if another transaction has locked one of the rows.
+  [[nodiscard]] bool lock_chunk(Read& read);
   void read_chunk(Read& read);
   void open_whole(Read& read);
   void begin(Read& read);
@@ -72,6 +92,8 @@ class Snapshots {
   State& state_;
   TableTracker& tracker_;
   EventWriter& events_;
+  cdc::Throttle throttle_{parts_.settings.snapshot_rows_per_second};
+  bool is_paused_ = false;
   std::unique_ptr<Connection> sql_;
   std::optional<Read> read_;
   std::map<TableName, History> history_;

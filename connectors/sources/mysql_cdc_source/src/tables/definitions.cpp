@@ -1,17 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tables/definitions.hpp"
 
+#include <fmt/format.h>
+
 namespace sluice::mysql_cdc {
 
 void Definitions::list() {
   const std::map<TableName, std::string> listed = list_tables(server_, selection_.databases());
+  std::set<std::string> with_patterns;
   for (const auto& [name, text] : listed) {
-    if (selection_.selects(name) && std::exchange(entries_[name].listed_as, text) != text) invalidate(name);
+    if (!selection_.selects(name)) continue;
+    if (std::exchange(entries_[name].listed_as, text) != text) invalidate(name);
+    if (selection_.selects_by_pattern(name)) with_patterns.insert(name.database);
   }
+  check_grants(with_patterns);
   for (const auto& [name, entry] : entries_) {
     if (entry.is_current && (entry.latest->unreadable || !listed.contains(name))) invalidate(name);
   }
   refresh();
+}
+
+// A grant on a whole database is checked once, because the check is a failing statement in the server's audit log.
+void Definitions::check_grants(const std::set<std::string>& databases) {
+  std::set<std::string> partly;
+  for (const std::string& database : databases) {
+    if (!wholly_granted_.contains(database)) (may_read_database(server_, database) ? wholly_granted_ : partly).insert(database);
+  }
+  if (std::exchange(partly_granted_, partly) != partly) ++revision_;
 }
 
 void Definitions::invalidate(const TableName& name) {
@@ -23,11 +38,16 @@ void Definitions::invalidate(const TableName& name) {
 
 void Definitions::refresh() {
   if (invalid_.empty()) return;
+  KeyCatalog keys(server_);
   for (const TableName& name : invalid_) {
     Entry& entry = entries_[name];
-    entry.latest =
-        std::make_shared<Definition>(selection_.selects(name) ? describe(server_, name) : Definition{.name = name, .is_table = false});
-    entry.cascades.insert(entry.latest->cascades.begin(), entry.latest->cascades.end());
+    Definition table = selection_.selects(name) ? describe(server_, name, keys) : Definition{.name = name, .is_table = false};
+    if (table.has_hidden_columns() && !selection_.has_exclusions({.name = name})) {
+      table.unreadable = {"mysql.table", fmt::format("the user may read only some columns of table {}", name.sql()),
+                          fmt::format("Run GRANT SELECT ON {} TO {}, or add the others to `exclude_columns`.", name.sql(), server_.account())};
+    }
+    entry.latest = std::make_shared<Definition>(std::move(table));
+    if (!entry.latest->cascades.empty()) refreshed_.push_back(entry.latest);
   }
   const Location end = server_.log_end();
   if (horizons_.empty()) first_horizon_ = end;
@@ -47,7 +67,6 @@ std::vector<Definitions::Pointer> Definitions::reach(Location location) {
     Entry& entry = entries_.at(next->first);
     reached.push_back(entry.latest);
     entry.is_current = true;
-    if (!entry.latest->unreadable) entry.cascades = entry.latest->cascades;
     if (!entry.latest->is_table && !entry.latest->is_sequence) entries_.erase(next->first);
     next = horizons_.erase(next);
     ++revision_;
@@ -64,16 +83,6 @@ Definitions::Pointer Definitions::latest(const TableName& name) {
 Definitions::Pointer Definitions::current(const TableName& name) const {
   const auto found = entries_.find(name);
   return found != entries_.end() && found->second.is_current ? found->second.latest : nullptr;
-}
-
-std::vector<Definitions::Child> Definitions::children(const TableName& parent) const {
-  std::vector<Child> found;
-  for (const auto& [name, entry] : entries_) {
-    for (const Cascade& cascade : entry.cascades) {
-      if (cascade.parent == parent) found.push_back({name, cascade});
-    }
-  }
-  return found;
 }
 
 }  // namespace sluice::mysql_cdc

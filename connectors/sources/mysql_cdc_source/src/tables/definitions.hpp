@@ -18,11 +18,6 @@ class Definitions {
     Pointer latest = {};
     bool is_current = false;
     std::string listed_as = {};
-    std::set<Cascade> cascades = {};  // of every definition since the last current one
-  };
-  struct Child {
-    TableName table;
-    Cascade cascade;
   };
 
   Definitions(Server& server, const Selection& selection) : server_(server), selection_(selection) {}
@@ -40,18 +35,25 @@ class Definitions {
   // Null if the definition is not current.
   [[nodiscard]] Pointer current(const TableName& name) const;
   [[nodiscard]] const std::map<TableName, Entry>& entries() const { return entries_; }
-  // The selected tables that a change of `parent` can cascade to.
-  [[nodiscard]] std::vector<Child> children(const TableName& parent) const;
+  // The definitions with foreign keys that have been read since the last call.
+  [[nodiscard]] std::vector<Pointer> take_refreshed() { return std::exchange(refreshed_, {}); }
+  // The databases in which a pattern selects tables, and the user may read only some.
+  [[nodiscard]] const std::set<std::string>& partly_granted() const { return partly_granted_; }
   // Changes whenever any result may have changed.
   [[nodiscard]] std::uint64_t revision() const { return revision_; }
 
  private:
+  void check_grants(const std::set<std::string>& databases);
+
   Server& server_;
   const Selection& selection_;
   std::map<TableName, Entry> entries_;
   std::set<TableName> invalid_;
   std::map<TableName, Location> horizons_;
   Location first_horizon_;
+  std::vector<Pointer> refreshed_;
+  std::set<std::string> wholly_granted_;
+  std::set<std::string> partly_granted_;
   std::uint64_t revision_ = 1;
 };
 
