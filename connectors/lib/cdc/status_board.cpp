@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -34,6 +35,11 @@ void StatusBoard::show(Conditions conditions, Tables tables) {
   }
   conditions_ = std::move(conditions);
   tables_ = std::move(tables);
+}
+
+void StatusBoard::show_lag(const std::string& label, std::int64_t lag_ms) {
+  const auto found = tables_.find(label);
+  if (found != tables_.end() && std::exchange(found->second.lag_ms, lag_ms) != lag_ms) context_.set_table(found->second);
 }
 
 std::string StatusBoard::state_of(const std::string& label) const {

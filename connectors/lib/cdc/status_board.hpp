@@ -20,6 +20,8 @@ class StatusBoard {
 
   // Replaces everything that was shown.
   void show(Conditions conditions, Tables tables);
+  // Does nothing if the table is not shown.
+  void show_lag(const std::string& label, std::int64_t lag_ms);
   // Empty if the table is not shown.
   [[nodiscard]] std::string state_of(const std::string& label) const;
 

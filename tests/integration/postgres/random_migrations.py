@@ -21,9 +21,10 @@ class Run:
     def __init__(self, job, chance):
         self.job, self.chance = job, chance
         selection = chance.choice(["listed", "pattern", "schema"])
-        self.workload = Workload(job.source, chance, "all" if selection == "schema" and VERSION < 15 else selection)
+        self.workload = Workload(job.source, chance, "all" if selection == "schema" and VERSION < 15 else selection, routine=chance.random() < 0.4)
         job.capture.update({"listed": {"tables": list(SHAPES)}, "pattern": {"tables": ["public.*"]}, "schema": {"publication": "own"}}[selection])
-        job.capture.update(snapshot_chunk_rows=chance.choice([1, 3, 10, 10000]), snapshot_readers=chance.randint(1, 3))
+        job.capture.update(snapshot_chunk_rows=chance.choice([1, 3, 10, 10000]), snapshot_readers=chance.randint(1, 3),
+                           mirror_protocol=chance.choice([1, 2, 3, 3, 3]))
         job.capture_options, job.sink_options = (f"batching.max_records = {chance.choice([5, 50, 1000])}" for _ in range(2))
         settings = {name: value for name, value in job.capture.items() if name != "connection"}
         self.note(f"{settings}; source {job.capture_options}; sink {job.sink_options}")

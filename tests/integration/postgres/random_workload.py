@@ -36,10 +36,13 @@ class Table:
 
 
 class Workload:
-    """`selection` is how the source finds its tables: "listed", "pattern", "schema" or "all"."""
+    """`selection` is how the source finds its tables: "listed", "pattern", "schema" or "all".
 
-    def __init__(self, database, chance, selection):
-        self.database, self.chance, self.selection = database, chance, selection
+    With `routine`, the migrations are those that can become bulk changes, so that few snapshots hide a misplaced one.
+    """
+
+    def __init__(self, database, chance, selection, routine=False):
+        self.database, self.chance, self.selection, self.routine = database, chance, selection, routine
         self.publication = "own" if selection in ("schema", "all") else "sluice_capture"
         self.history = []
         self.numbers = itertools.count(1)
@@ -230,6 +233,19 @@ class Workload:
             if action != "detach":
                 self.run(f"ALTER TABLE {parent.name} ATTACH PARTITION {name} {bounds}")
 
+    def rotate_partition(self, _):
+        """Removes a partition. Its rows' successors go to a new partition, or to the default one."""
+        parent = self.describe("partitioned")
+        found = self.database("""SELECT relname, pg_get_expr(relpartbound, oid) FROM pg_inherits JOIN pg_class ON oid = inhrelid
+                                 WHERE inhparent = 'partitioned'::regclass ORDER BY 1""")
+        bounds = self.chance.choice(RANGES)
+        for name in [name for name, existing in found if existing == bounds]:
+            self.run(self.chance.choice([f"DROP TABLE {name}", f"ALTER TABLE partitioned DETACH PARTITION {name}"]))
+        successor = self.chance.choice([bounds, bounds, bounds, "DEFAULT", None])
+        if successor and (successor == bounds or successor not in [existing for _, existing in found]):
+            self.run(f"CREATE TABLE {self.fresh('p')} PARTITION OF partitioned {successor}")
+        self.insert(parent, RANGES.index(bounds) * 250 + self.chance.randrange(240))
+
     def leave_publication(self, table):
         alter, name = f"ALTER PUBLICATION {self.publication}", table.name
         ways = [(f"{alter} SET (publish = 'insert')", name, f"{alter} SET (publish = 'insert, update, delete, truncate')")]
@@ -254,5 +270,7 @@ class Workload:
         weights = {self.add_column: 4, self.drop_column: 2, self.rename_column: 2, self.swap_columns: 2, self.widen: 3, self.rewrite: 2,
                    self.change_key: 2, self.add_table: 1, self.drop_table: 1, self.rename_table: 2, self.swap_tables: 1,
                    self.change_partitions: 5, self.leave_publication: 2, self.vacuum: 1}
+        if self.routine:
+            weights = {self.add_column: 4, self.rename_column: 1, self.rotate_partition: 4}
         [action] = self.chance.choices(list(weights), list(weights.values()))
         action(self.describe(self.chance.choice(self.names())))

@@ -175,7 +175,7 @@ void CaptureSession::read_stream(const PollRequest& request) {
     const bool behind = state_.position.lsn < awaited_lsn();
     std::uint64_t wake = stream_share_ > 0 ? 0 : deadline;
     if (snapshots_.active() || snapshots_.waits_for_writers() || behind)
-      wake = std::min(wake, deadline_after(context_, snapshots_.active() ? kSnapshotPollInterval : kHurryInterval));
+      wake = std::min(wake, deadline_after(context_, snapshots_.is_busy() ? kSnapshotPollInterval : kHurryInterval));
     if (reader_.between_transactions() && snapshots_.pauses_stream()) {
       context_.wait_until_ns(wake);
     } else if (const auto bytes = stream_->read(wake, gather_deadline)) {
@@ -213,7 +213,7 @@ bool CaptureSession::step_one_off() {
   progress_.finished = true;
   progress_.outbox.checkpoint(state_);
   checkpoint_revision_ = state_.capture->revision;
-  next_status_ns_ = 0;
+  shown_revisions_ = {};
   show_status();
   return true;
 }
@@ -250,10 +250,13 @@ void CaptureSession::show_status() {
   const std::pair revisions(state_.capture->revision, progress_.stored.capture ? progress_.stored.capture->revision : 0);
   const bool due = context_.monotonic_ns() >= next_status_ns_;
   if (!due && revisions == shown_revisions_) return;
-  shown_revisions_ = revisions;
+  const bool only_lags = std::exchange(shown_revisions_, revisions) == revisions && snapshots_.is_idle();
   if (due) {
     next_status_ns_ = deadline_after(context_, kStatusInterval);
-    lags_ms_ = reader_.take_lags();
+    std::map<Oid, std::int64_t> changed = std::exchange(lags_ms_, reader_.take_lags());
+    for (auto& [oid, lag_ms] : changed) lag_ms = 0;
+    for (const auto& [oid, lag_ms] : lags_ms_) changed[oid] = lag_ms;
+    if (only_lags) return status_.show_lags(tracker_.latest(), changed);
   }
   status_.show(
       {.observation = tracker_.latest(), .state = state_, .stored = progress_.stored, .snapshots = &snapshots_, .lags_ms = lags_ms_});

@@ -9,6 +9,18 @@
 #include "connectors/lib/debezium/shared_topics.hpp"
 
 namespace sluice::postgres {
+namespace {
+
+Problem omission(const TableState& table, const CdcConfig& config, const std::string& command) {
+  const bool has_extra_rows = table.omitted == TableState::Omitted::kPartition;
+  return {"debezium.no_events",
+          fmt::format("table {} {}, for which Debezium's envelope has no events", table.name.label(),
+                      has_extra_rows ? "lost a partition" : "gained a column with a default"),
+          fmt::format("If consumers need that change, {}run {}.",
+                      has_extra_rows && !config.emits_truncates() ? R"(set `debezium.skipped_operations = "none"` and )" : "", command)};
+}
+
+}  // namespace
 
 TableStatus CaptureStatus::describe(const View& view, Oid oid, Conditions& conditions) const {
   const auto found = view.observation.tables.find(oid);
@@ -19,8 +31,12 @@ TableStatus CaptureStatus::describe(const View& view, Oid oid, Conditions& condi
   if (const auto stored = view.stored.table(oid); known && !known->has_work() && stored && stored->has_work()) known = stored;
   const TableName& name = table != nullptr ? table->name : view.state.table(oid)->name;
   const auto add = [&](const Problem& problem, Severity severity) { cdc::add_condition(conditions, name.sql(), problem, severity); };
-  if (known && config_.is_debezium())
-    known->losses.show(config_, {name.schema, name.name}, cdc::snapshot_command(context_.connector_key(), name.label()), conditions);
+  if (known && config_.is_debezium()) {
+    const std::string command = cdc::snapshot_command(context_.connector_key(), name.label());
+    known->losses.show(config_, {name.schema, name.name}, command, conditions);
+    if (known->omitted != TableState::Omitted::kNothing)
+      cdc::add_condition(conditions, name.label(), omission(*known, config_, command), Severity::kInfo);
+  }
   const bool needs_read = known ? known->has_work() : config_.snapshot && !view.state.table(oid);
   // Changes are captured only once the slot exists.
   const bool started = view.state.table(oid) != nullptr;
@@ -52,8 +68,16 @@ TableStatus CaptureStatus::describe(const View& view, Oid oid, Conditions& condi
   return status;
 }
 
+void CaptureStatus::show_lags(const Observation& observation, const std::map<Oid, std::int64_t>& lags_ms) {
+  for (const auto& [oid, lag_ms] : lags_ms) {
+    if (const auto table = observation.tables.find(oid); table != observation.tables.end())
+      board_.show_lag(table->second->name.label(), lag_ms);
+  }
+}
+
 void CaptureStatus::show(const View& view) {
   Conditions conditions;
+  for (const auto& [subject, problem] : view.observation.notes) cdc::add_condition(conditions, subject, problem, Severity::kInfo);
   for (const auto& [subject, problem] : view.observation.warnings) cdc::add_condition(conditions, subject, problem, Severity::kWarning);
   if (config_.is_debezium()) {
     std::vector<debezium::TableId> names;

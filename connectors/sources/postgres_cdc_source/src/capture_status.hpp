@@ -24,6 +24,8 @@ class CaptureStatus {
   CaptureStatus(const CdcConfig& config, const Context& context) : config_(config), context_(context), board_(context) {}
 
   void show(const View& view);
+  // Updates only these tables, so its cost does not depend on the number of the others.
+  void show_lags(const Observation& observation, const std::map<Oid, std::int64_t>& lags_ms);
   // Empty if the table is not shown.
   [[nodiscard]] std::string state_of(const std::string& label) const { return board_.state_of(label); }
 

@@ -47,6 +47,7 @@ void CdcConfig::validate() const {
 void CdcConfig::set_default_names(std::string_view connector_key) {
   const std::string name = std::string("sluice_").append(connector_key).substr(0, kIdentifierBytesMax);
   if (slot.empty()) slot = name;
+  has_own_publication = publication == slot && publication != name;
   if (publication.empty()) publication = name;
 }
 

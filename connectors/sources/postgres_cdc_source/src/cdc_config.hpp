@@ -14,9 +14,12 @@ struct CdcConfig : ConnectionConfig, cdc::CaptureSettings {
   std::string slot;
   bool failover_slot = false;
   std::int64_t snapshot_readers = 0;
+  bool has_own_publication = false;  // `publication` is set to the name of the slot, so no other job gets it by default
 
   static void bind(Binding<CdcConfig>& b);
   void validate() const;
+  // Whether a new column's default and a lost partition can do without a snapshot.
+  [[nodiscard]] bool avoids_snapshots() const { return emits_bulk_changes() || is_debezium(); }
   // Fills in the names that default to the connector's key.
   void set_default_names(std::string_view connector_key);
 };

@@ -6,8 +6,8 @@
 
 #include <sluice/plugin.hpp>
 
-#include <sluice/compare/actions.hpp>
 #include "capture_session.hpp"
+#include "connectors/lib/cutover/actions.hpp"
 
 namespace sluice::postgres {
 
@@ -21,7 +21,7 @@ class CdcSource final : public Source {
                                           .bulk = true,
                                           .can_wait = true,
                                           .drains = true};
-  static constexpr auto kActions = compare::kSourceActions;
+  static constexpr auto kActions = cutover::kSourceActions;
 
   CdcSource(Config config, Context& context);
 

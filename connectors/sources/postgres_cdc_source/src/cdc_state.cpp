@@ -69,9 +69,19 @@ std::string encode_shape(const Shape& shape) {
                      excluded, shape.signature, shape.basis, shape.attributes, shape.filenode, shape.newest_member, shape.members);
 }
 
-Shape decode_shape(JsonValue array) {
+// Older releases reject a longer array, so the rest of a shape is in members of its table.
+std::string encode_shape_members(const Shape& shape) {
+  std::string bounds;
+  for (const Partition& partition : shape.partitions) append_item(bounds, partition.encode(), ",");
+  std::string out = bounds.empty() ? "" : fmt::format(R"(,"bounds":[{}])", bounds);
+  if (shape.generated != 0) out += fmt::format(R"(,"generated":{})", shape.generated);
+  if (!shape.sent_generated.empty()) out += fmt::format(R"(,"sent_generated":[{}])", fmt::join(shape.sent_generated, ","));
+  return out;
+}
+
+Shape decode_shape(JsonValue table) {
   constexpr std::uint64_t kAttributesMax = 1600;
-  const auto items = state_items(array, 10);
+  const auto items = state_items(table["shape"], 10);
   Shape shape{.key = state_numbers(items[2]),
               .attribute_count = static_cast<std::int64_t>(std::min(state_number(items[0]), kAttributesMax)),
               .signature = state_number(items[4]),
@@ -79,7 +89,14 @@ Shape decode_shape(JsonValue array) {
               .attributes = state_number(items[6]),
               .filenode = static_cast<Oid>(state_number(items[7])),
               .newest_member = static_cast<Oid>(state_number(items[8])),
-              .members = state_number(items[9])};
+              .members = state_number(items[9]),
+              .sent_generated = state_numbers(table["sent_generated"]),
+              .generated = optional_number(table["generated"])};
+  for (const JsonValue entry : table["bounds"]) {
+    std::optional<Partition> partition = Partition::decode(entry);
+    if (!partition) throw_corrupt_state();
+    shape.partitions.push_back(*std::move(partition));
+  }
   const Numbers absent = state_numbers(items[1]);
   for (std::int64_t number = 1; number <= shape.attribute_count; ++number) {
     if (!std::ranges::binary_search(absent, number)) shape.columns.push_back(number);
@@ -109,7 +126,11 @@ std::string encode_table(const TableState& table) {
   if (table.marks_end) out += R"(,"marks_end":true)";
   if (table.sent_early) out += R"(,"sent_early":true)";
   if (table.truncated_by != 0) out += fmt::format(R"(,"truncated_by":{})", table.truncated_by);
-  out += table.losses.encode();
+  if (!table.filled.empty()) out += fmt::format(R"(,"filled":[{}])", fmt::join(table.filled, ","));
+  if (!table.removed.empty()) out += fmt::format(R"(,"removed":[{}])", fmt::join(table.removed, ","));
+  if (table.omitted != TableState::Omitted::kNothing) out += fmt::format(R"(,"omitted":{})", static_cast<int>(table.omitted));
+  if (table.swapped) out += R"(,"swapped":true)";
+  out += encode_shape_members(*table.shape) + table.losses.encode();
   if (const Problem& trouble = table.trouble) {
     out += fmt::format(R"(,"trouble":[{},{},{}])", cdc::json_quote(trouble.code), cdc::json_quote(trouble.text),
                        cdc::json_quote(trouble.hint));
@@ -130,7 +151,7 @@ TableState decode_table(JsonValue entry) {
   table.name.name = state_text(names[1]);
   table.entry = state_text(names[2]);
   table.version = state_number(names[3]);
-  table.shape = std::make_shared<Shape>(decode_shape(entry["shape"]));
+  table.shape = std::make_shared<Shape>(decode_shape(entry));
   if (entry["snapshot"].exists()) {
     const auto snapshot = state_items(entry["snapshot"], 6);
     if (state_number(snapshot[0]) > static_cast<std::uint64_t>(TableState::Step::kEnding)) throw_corrupt_state();
@@ -146,6 +167,10 @@ TableState decode_table(JsonValue entry) {
   table.marks_end = entry["marks_end"].as_bool().value_or(false);
   table.sent_early = entry["sent_early"].as_bool().value_or(false);
   table.truncated_by = static_cast<std::uint32_t>(entry["truncated_by"].as_int64().value_or(0));
+  table.filled = state_numbers(entry["filled"]);
+  table.removed = state_numbers(entry["removed"]);
+  table.omitted = static_cast<TableState::Omitted>(std::min<std::uint64_t>(optional_number(entry["omitted"]), 2));
+  table.swapped = entry["swapped"].as_bool().value_or(false);
   table.losses = debezium::Losses::decode(entry);
   table.unsent = static_cast<TableState::Unsent>(std::min<std::uint64_t>(optional_number(entry["unsent"]), 3));
   if (entry["trouble"].exists()) {
@@ -163,6 +188,7 @@ Capture& CdcState::edit() {
       capture.use_count() == 1 ? std::const_pointer_cast<Capture>(capture) : std::make_shared<Capture>(capture ? *capture : Capture{});
   capture = copy;
   ++copy->revision;
+  copy->encoded_tables.reset();
   return *copy;
 }
 
@@ -184,20 +210,33 @@ void CdcState::update(Oid oid, const std::function<void(TableState&)>& change) {
   put(std::move(copy));
 }
 
+void CdcState::set_excluded(Exclusions excluded) {
+  if (excluded == capture->excluded) return;
+  std::map<std::pair<std::string, bool>, std::vector<Oid>> groups;
+  for (const auto& [oid, exclusion] : excluded) groups[{exclusion.entry, exclusion.is_wanted}].push_back(oid);
+  std::string items;
+  for (const auto& [key, oids] : groups)
+    append_item(items, fmt::format("[{},{},[{}]]", cdc::json_quote(key.first), key.second, fmt::join(oids, ",")), ",");
+  Capture& edited = edit();
+  edited.excluded = std::move(excluded);
+  edited.encoded_excluded = items.empty() ? "" : fmt::format(R"(,"excluded":[{}])", items);
+}
+
 std::string CdcState::encode() const {
-  std::string tables;
-  for (const auto& [oid, table] : capture->tables) append_item(tables, table->encoded, ",");
   std::string unseen;
   for (const Transaction& t : latest->unseen) append_item(unseen, fmt::format("[{},{}]", t.xid, t.commit_lsn), ",");
   Numbers requests;
   for (const auto& [oid, revision] : latest->requests) {
     if (revision > capture->revision) requests.push_back(oid);
   }
-  return fmt::format(R"({{"slot":{},"system_id":{},"generation":{},"lsn":{},"index":{},"last_snapshot_lsn":0,"epoch":{},"fork":{},)"
-                     R"("timeline":[{},{}],"unseen":[{}],"requests":[{}],"snapshots":{{{}}}{}{}}})",
-                     cdc::json_quote(capture->slot), cdc::json_quote(capture->system_id), cdc::json_quote(capture->generation),
-                     position.lsn, position.index, capture->epoch, capture->fork, latest->timeline.id, latest->timeline.start, unseen,
-                     fmt::join(requests, ","), tables, capture->dropped.encode(), at_rest ? R"(,"at_rest":true)" : "");
+  const std::string head = fmt::format(
+      R"({{"slot":{},"system_id":{},"generation":{},"lsn":{},"index":{},"last_snapshot_lsn":0,"epoch":{},"fork":{},)"
+      R"("timeline":[{},{}],"unseen":[{}],"requests":[{}],"snapshots":{{)",
+      cdc::json_quote(capture->slot), cdc::json_quote(capture->system_id), cdc::json_quote(capture->generation), position.lsn,
+      position.index, capture->epoch, capture->fork, latest->timeline.id, latest->timeline.start, unseen, fmt::join(requests, ","));
+  const std::string tail =
+      fmt::format("}}{}{}{}}}", capture->encoded_excluded, capture->dropped.encode(), at_rest ? R"(,"at_rest":true)" : "");
+  return capture->encoded_tables.between(head, capture->tables, tail);
 }
 
 CdcState CdcState::decode(std::string_view text, Latest& latest) {
@@ -217,6 +256,13 @@ CdcState CdcState::decode(std::string_view text, Latest& latest) {
   stored.fork = optional_number(root["fork"]);
   state.at_rest = root["at_rest"].as_bool().value_or(false);
   for (const JsonValue table : root["snapshots"]) state.put(decode_table(table));
+  Exclusions excluded;
+  for (const JsonValue group : root["excluded"]) {
+    const auto items = state_items(group, 3);
+    for (const std::int64_t oid : state_numbers(items[2]))
+      excluded[static_cast<Oid>(oid)] = {.entry = state_text(items[0]), .is_wanted = items[1].as_bool().value_or(false)};
+  }
+  state.set_excluded(std::move(excluded));
   if (root["timeline"].exists()) {
     const auto timeline = state_items(root["timeline"], 2);
     latest.timeline = {.id = state_number(timeline[0]), .start = state_number(timeline[1])};

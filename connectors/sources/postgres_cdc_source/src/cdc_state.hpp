@@ -11,6 +11,7 @@
 
 #include "catalog/table_definition.hpp"
 #include "connectors/lib/cdc/emitter.hpp"
+#include "connectors/lib/cdc/encoded_tables.hpp"
 #include "connectors/lib/cdc/notices.hpp"
 #include "connectors/lib/debezium/losses.hpp"
 #include "visibility.hpp"
@@ -44,6 +45,9 @@ struct TableState {
     kLost,  // the snapshot will miss rows, which its truncate event must say
   };
 
+  // The most serious migration since the last snapshot for which Debezium's envelope has no event. The numbers are stored.
+  enum class Omitted : std::uint8_t { kNothing, kDefault, kPartition };
+
   TableName name = {};
   std::string topic = {};
   std::string entry = {};
@@ -65,6 +69,10 @@ struct TableState {
   std::uint32_t truncated_by = 0;  // the transaction of the last TRUNCATE
   Unsent unsent = Unsent::kNothing;
   std::vector<std::string> unmet_exclusions = {};  // see TableDefinition
+  Numbers filled = {};                             // new columns whose default has been sent, and which are not part of `shape` yet
+  Numbers removed = {};                            // partitions of `shape` whose removal has been sent
+  Omitted omitted = Omitted::kNothing;
+  bool swapped = false;  // see cdc::TableInfo
 
   std::string legacy_version = {};
   std::uint64_t legacy_lsn = 0;  // a snapshot of release 0.1 covers the earlier transactions
@@ -82,6 +90,15 @@ struct TableState {
   }
 };
 
+// Why a table is not captured, whatever its name is now.
+struct Exclusion {
+  std::string entry = {};  // of `exclude_tables`
+  bool is_wanted = false;  // the table has taken the name of a captured one, or one that `tables` lists
+
+  friend bool operator==(const Exclusion&, const Exclusion&) = default;
+};
+using Exclusions = std::map<Oid, Exclusion>;
+
 // The part of the state that rarely changes.
 struct Capture {
   std::string slot = {};
@@ -92,6 +109,9 @@ struct Capture {
   std::uint64_t revision = 0;   // grows with each edit; not stored
   std::map<Oid, std::shared_ptr<const TableState>> tables = {};
   cdc::DroppedTables dropped = {};
+  Exclusions excluded = {};  // set by CdcState::set_excluded
+  std::string encoded_excluded = {};
+  cdc::EncodedTables encoded_tables = {};  // of `tables`
 };
 
 struct Timeline {
@@ -120,6 +140,7 @@ struct CdcState {
   [[nodiscard]] std::shared_ptr<const TableState> table(Oid oid) const;
   void put(TableState table);
   void update(Oid oid, const std::function<void(TableState&)>& change);
+  void set_excluded(Exclusions excluded);
 
   [[nodiscard]] std::string encode() const;
   // Throws FatalError.

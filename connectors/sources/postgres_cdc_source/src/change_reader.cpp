@@ -81,7 +81,8 @@ void ChangeReader::operator()(pgoutput::Change& change) {
   Table* const table = begin_change(change.relation, change.lsn);
   // Before a partition's first change, the server describes the root and then the partition.
   const auto [root, partition] = std::exchange(last_relations_, {});
-  if (root == change.relation && partition != root) parts_.tracker.saw_partition(root, partition);
+  const bool is_from_successor = root == change.relation && partition != root &&
+                                 parts_.tracker.saw_partition(root, partition, {.xid = stamp_.xid, .commit_lsn = stamp_.position.lsn});
   if (table == nullptr) return;
   if ((change.kind == Kind::kDelete ? change.before : change.after).size() != table->relation.columns.size()) {
     pgoutput::malformed("a row does not match its relation");
@@ -89,6 +90,7 @@ void ChangeReader::operator()(pgoutput::Change& change) {
   keep_cells(change.before, table->mapping->kept);
   keep_cells(change.after, table->mapping->kept);
   if (!change.after.empty()) parts_.tracker.saw_labels(change.relation, table->mapping->enums, change.after);
+  parts_.tracker.precede({.change = &change, .stamp = stamp_, .is_from_successor = is_from_successor}, *table->mapping);
   send(*table, &change);
 }
 
@@ -98,6 +100,7 @@ void ChangeReader::operator()(const pgoutput::Truncate& truncate) {
     Table* const table = begin_change(relation, truncate.lsn);
     if (table == nullptr) continue;
     parts_.tracker.saw_truncate(relation, {.xid = stamp_.xid});
+    parts_.tracker.precede({.change = nullptr, .stamp = stamp_}, *table->mapping);
     send(*table, nullptr);
   }
 }

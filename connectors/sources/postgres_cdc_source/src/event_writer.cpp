@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "event_writer.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "catalog/catalog.hpp"
@@ -32,7 +34,18 @@ TableLayout layout_of(const TableDefinition& table, Connection& catalog) {
     columns.push_back(table.columns[i]);
     ids.push_back(table.shape.columns[i]);
   }
-  return {.name = table.name, .format = RowFormat(columns, catalog), .column_ids = std::move(ids), .columns = columns};
+  TableLayout layout{.name = table.name, .format = RowFormat(columns, catalog), .column_ids = std::move(ids), .columns = columns};
+  add_generated_columns(table, layout);
+  return layout;
+}
+
+void add_generated_columns(const TableDefinition& table, TableLayout& layout) {
+  const Numbers ids = layout.column_ids.value_or(Numbers());
+  for (const auto& [number, column] : table.generated) {
+    layout.generated.push_back(column);
+    const auto position = static_cast<std::size_t>(std::ranges::find(ids, number) - ids.begin());
+    if (position < ids.size()) layout.generated.back().name = layout.columns[position].name;
+  }
 }
 
 EventWriter::EventWriter(const CdcConfig& config, const Context& context, CdcState& state, cdc::Outbox<CdcState>& outbox,
@@ -93,7 +106,9 @@ const cdc::EventTable& EventWriter::described(TableLayout& table, const Stamp& s
                                       .column_ids = table.column_ids.value_or(Numbers()),
                                       .atomic = stamp.atomic,
                                       .fork = static_cast<std::int64_t>(capture.fork),
-                                      .covered = known && known->step == TableState::Step::kWaiting && known->drops},
+                                      .covered = known && known->step == TableState::Step::kWaiting && known->drops,
+                                      .swapped = known && known->swapped,
+                                      .generated = table.generated},
                              .snapshot = known ? known->progress() : cdc::SnapshotProgress{.waiting = config_.snapshot},
                              .generation = capture.generation,
                              .revision = capture.revision});
@@ -156,6 +171,11 @@ void EventWriter::truncate(TableLayout& table, const Stamp& stamp) {
 void EventWriter::marker(TableLayout& table, cdc::Marker::Kind kind, const Stamp& stamp) {
   emitter_.marker(described(table, stamp),
                   {kind, static_cast<std::int64_t>(stamp.position.lsn), static_cast<std::int64_t>(stamp.position.index)}, stamp.time_us);
+}
+
+void EventWriter::bulk(TableLayout& table, const cdc::BulkChange& change, const Stamp& stamp) {
+  emitter_.bulk(described(table, stamp), change, static_cast<std::int64_t>(stamp.position.lsn),
+                static_cast<std::int64_t>(stamp.position.index), stamp.time_us);
 }
 
 // No transaction commits at an odd LSN. Each stamp takes two indexes, as a change does.

@@ -28,11 +28,14 @@ struct TableLayout {
   RowFormat format;
   std::optional<Numbers> column_ids;  // absent if the attnums are unknown
   std::vector<SourceColumn> columns = {};
+  std::vector<cdc::GeneratedColumn> generated = {};
   std::shared_ptr<cdc::EventTable> events = {};  // cached by EventWriter
 };
 
 // The layout of a table's snapshot rows: its published columns without the excluded ones.
 [[nodiscard]] TableLayout layout_of(const TableDefinition& table, Connection& catalog);
+// Lists the table's generated columns in a layout, which may have older names.
+void add_generated_columns(const TableDefinition& table, TableLayout& layout);
 
 // Gives the emitter what only PostgreSQL knows about tables and changes. An event that cannot be written sets its table's `trouble`.
 class EventWriter {
@@ -53,6 +56,7 @@ class EventWriter {
   void commit() { emitter_.commit(static_cast<std::int64_t>(state_.position.lsn)); }
   void resume_transaction() { emitter_.resume_transaction(); }
   void marker(TableLayout& table, cdc::Marker::Kind kind, const Stamp& stamp);
+  void bulk(TableLayout& table, const cdc::BulkChange& change, const Stamp& stamp);
 
   // The rest is for use between transactions.
   // Follows every event so far, also those of earlier connections, and precedes the next transaction.

@@ -32,8 +32,10 @@ bool consumers_have_rows(const TableState& table) {
   return table.version != 0 || table.step == Step::kStreaming || table.reload || table.sent_early;
 }
 
-bool has_member(const TableDefinition& table, std::int64_t oid) {
-  return std::ranges::binary_search(table.members, static_cast<Oid>(oid), {}, &TableDefinition::Member::oid);
+bool has_successor(const TableName& name, const Observation& observation) {
+  return std::ranges::any_of(observation.tables, [&](const auto& entry) {
+    return entry.first != name.oid && entry.second->name.schema == name.schema && entry.second->name.name == name.name;
+  });
 }
 
 }  // namespace
@@ -69,10 +71,21 @@ void TableTracker::check() {
 
 void TableTracker::receive(Observation observation) {
   latest_ = std::make_shared<const Observation>(std::move(observation));
+  // The stream may still have changes of an excluded table that was dropped.
+  Exclusions excluded = latest_->excluded;
+  for (const auto& [oid, exclusion] : state_.capture->excluded) {
+    if (!latest_->existing.contains(oid)) excluded[oid] = exclusion;
+  }
+  state_.set_excluded(std::move(excluded));
   for (const auto& [oid, table] : latest_->tables) {
     const auto known = state_.table(oid);
     if (!known || !known->shape) add_table(table, *latest_);
   }
+}
+
+void TableTracker::observe_again() {
+  receive(catalog_.observe(state_));
+  waiting_ = latest_;
 }
 
 void TableTracker::add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from) {
@@ -104,12 +117,14 @@ void TableTracker::adopt(const std::shared_ptr<const TableDefinition>& table, co
   if (table->partitioned && (!known->shape || known->shape->basis != table->shape.basis)) stale_roots_.insert(oid);
   if (!same || !facts.definition) facts.valid_from = from.visibility.horizon();
   if (known->shape && known->name != table->name && consumers_have_rows(*known)) events_.note_dropped(known->name);
+  bulk_.forget(oid);
   facts.definition = table;
   facts.observed_xmin = from.visibility.xmin();
   if (same && known->entry == table->entry && known->legacy_version == table->legacy_version && known->partitions.empty() &&
-      known->labels.empty() && known->unmet_exclusions == table->unmet_exclusions)
+      known->labels.empty() && known->filled.empty() && known->removed.empty() && known->unmet_exclusions == table->unmet_exclusions)
     return;
   state_.update(oid, [&](TableState& t) {
+    t.swapped = t.swapped || (t.name != table->name && has_successor(t.name, *latest_));
     t.name = table->name;
     t.topic = table->name.topic(config_);
     t.entry = table->entry;
@@ -118,6 +133,8 @@ void TableTracker::adopt(const std::shared_ptr<const TableDefinition>& table, co
     t.unmet_exclusions = table->unmet_exclusions;
     t.partitions.clear();
     t.labels.clear();
+    t.filled.clear();
+    t.removed.clear();
   });
 }
 
@@ -148,6 +165,9 @@ void TableTracker::apply(const Observation& observation) {
       release(*known);
     }
   }
+  Exclusions excluded = state_.capture->excluded;
+  std::erase_if(excluded, [&](const auto& entry) { return &observation == latest_.get() && !observation.existing.contains(entry.first); });
+  state_.set_excluded(std::move(excluded));
   announces_fork_ = false;
   if (is_complete) compared_lsn_ = observation.visibility.horizon();
 }
@@ -155,21 +175,29 @@ void TableTracker::apply(const Observation& observation) {
 void TableTracker::compare(const TableState& known, const std::shared_ptr<const TableDefinition>& table, const Observation& from) {
   const Oid oid = known.name.oid;
   const std::string reason = unlogged_change(known, *table);
-  const bool altered = known.shape->signature != table->shape.signature || known.shape->columns != table->shape.columns;
+  const bool altered =
+      known.shape->signature != table->shape.signature || known.shape->columns != table->shape.columns || !known.filled.empty();
+  const bool announces = altered || announces_fork_ || known.shape->generated != table->shape.generated;
+  // A crash may follow any of these records, so only the state after the last one has the new definition.
+  if (reason.empty() && config_.avoids_snapshots() && !table->blocked) bulk_.send_rest(known, *table);
+  const auto is_lost = [&](const Partition& partition) { return !table->has_member(partition.oid); };
+  if (bulk_.server_misses_detaches() && std::ranges::any_of(known.shape->partitions, is_lost)) stale_roots_.insert(oid);
   adopt(table, from);
   if (!reason.empty()) {
     reread(oid, reason);
   } else if (altered && known.step != Step::kStreaming) {
     reread(oid, known.reason, /*requested=*/true);
-  } else if ((altered || announces_fork_) && known.step != Step::kWaiting && !table->blocked) {
+  } else if (announces && known.step != Step::kWaiting && !table->blocked) {
     TableLayout layout = layout_of(*table, sql_);
     events_.marker(layout, cdc::Marker::Kind::kSchema, events_.next_stamp());
   }
 }
 
-std::string TableTracker::unlogged_change(const TableState& known, const TableDefinition& table) {
-  if (known.name != table.name) return fmt::format("it was renamed from {}", known.name.label());
-  if (!std::ranges::all_of(known.partitions, [&](std::int64_t oid) { return has_member(table, oid); })) return "it lost a partition";
+std::string TableTracker::unlogged_change(const TableState& known, const TableDefinition& observed) {
+  if (known.name != observed.name) return fmt::format("it was renamed from {}", known.name.label());
+  const std::optional<TableDefinition> undone = bulk_.undo(known, observed);
+  const TableDefinition& table = undone ? *undone : observed;
+  if (!std::ranges::all_of(known.partitions, [&](std::int64_t oid) { return table.has_member(oid); })) return "it lost a partition";
   for (const std::string& label : known.labels) {
     const auto is_new = [&](const TableDefinition::Member& m) { return m.nested && m.oid > known.shape->newest_member; };
     const auto is_same = [&](const TableDefinition::Member& m) { return m.label_of != 0 && m.state == label; };
@@ -214,6 +242,7 @@ void TableTracker::release(const TableState& table) {
   const bool is_unread = table.step != Step::kStreaming && table.shape && table.shape->key.empty();
   if (is_unread || table.unsent != TableState::Unsent::kNothing) events_.warn_of_skipped_rows(table.name);
   facts_.erase(table.name.oid);
+  bulk_.forget(table.name.oid);
   state_.edit().tables.erase(table.name.oid);
 }
 
@@ -264,14 +293,46 @@ std::optional<Numbers> TableTracker::identify_columns(const StreamedRelation& re
   return shape.columns;
 }
 
+// A table that has been dropped since cannot be read any more, but its changes are still sent.
+bool TableTracker::is_captured(const TableName& name, Transaction transaction) {
+  const bool dropped = !state_.table(name.oid) && !observe_after(transaction).existing.contains(name.oid);
+  const auto known = state_.table(name.oid);
+  if (known && (known->version != 0 || known->step == Step::kStreaming)) return true;
+  if ((!known && !dropped) || state_.capture->excluded.contains(name.oid)) return false;
+  const std::string* const entry = catalog_.selection().excluding(name);
+  if (entry == nullptr) return known || catalog_.selection().selects_name(name);
+  // Only the stream shows that it had an excluded name.
+  Exclusions excluded = state_.capture->excluded;
+  excluded[name.oid] = {.entry = *entry};
+  state_.set_excluded(std::move(excluded));
+  if (known) {
+    facts_[name.oid].definition = nullptr;
+    observe_again();
+  }
+  return false;
+}
+
+// Only the stream shows that these columns had an excluded name.
+void TableTracker::keep_excluded(Oid table, const std::map<std::int64_t, std::string>& columns) {
+  if (columns.empty()) return;
+  state_.update(table, [&](TableState& t) {
+    Shape shape = *t.shape;
+    shape.excluded.insert(columns.begin(), columns.end());
+    t.shape = std::make_shared<Shape>(std::move(shape));
+  });
+  facts_[table].definition = nullptr;
+  observe_again();
+  reread_latest(table, "its excluded columns changed");
+}
+
+void TableTracker::reread_latest(Oid table, const std::string& reason) {
+  if (const auto latest = latest_->tables.find(table); latest != latest_->tables.end()) adopt(latest->second, *latest_);
+  reread(table, reason);
+}
+
 RowMapping TableTracker::resolve(const StreamedRelation& relation, Transaction transaction) {
   const Oid oid = relation.name.oid;
-  const TableSelection& selection = catalog_.selection();
-  if (!state_.table(oid)) {
-    // A table that has been dropped since cannot be read any more, but its changes are still sent.
-    const bool dropped = !observe_after(transaction).existing.contains(oid);
-    if (!state_.table(oid) && !(dropped && selection.selects_name(relation.name))) return {};
-  }
+  if (!is_captured(relation.name, transaction)) return {};
   Shape shape;
   std::optional<Numbers> ids;
   if (state_.table(oid)) {
@@ -284,10 +345,12 @@ RowMapping TableTracker::resolve(const StreamedRelation& relation, Transaction t
   RowMapping mapping{.layout = {}, .kept = {}, .withheld = may_leak || (!ids && !shape.excluded.empty())};
   std::vector<SourceColumn> columns;
   Numbers kept_ids;
+  std::map<std::int64_t, std::string> newly_excluded;
   for (std::size_t i = 0; i < relation.columns.size(); ++i) {
     SourceColumn column = relation.columns[i];
     const bool excluded = ids && shape.excluded.contains((*ids)[i]);
-    if (excluded || selection.excluding(relation.name, column.name) != nullptr) {
+    if (const std::string* const entry = catalog_.selection().excluding(relation.name, column.name); excluded || entry != nullptr) {
+      if (ids && !excluded) newly_excluded[(*ids)[i]] = *entry;
       mapping.withheld = mapping.withheld || (!excluded && state_.table(oid));
       continue;
     }
@@ -298,13 +361,33 @@ RowMapping TableTracker::resolve(const StreamedRelation& relation, Transaction t
   }
   if (!ids && relation.full_identity) mark_key(columns, key_columns(sql_, oid));
   if (ids) mapping.enums = enum_columns(oid, kept_ids);
+  keep_excluded(oid, newly_excluded);
   if (mapping.withheld) reread(oid, "its excluded columns changed");
   mapping.layout = {.name = relation.name,
                     .format = RowFormat(columns, sql_),
                     .column_ids = ids && !mapping.withheld ? std::optional(kept_ids) : std::nullopt,
                     .columns = columns};
+  if (const auto latest = latest_->tables.find(oid); latest != latest_->tables.end()) {
+    add_generated_columns(*latest->second, *mapping.layout);
+    if (config_.avoids_snapshots()) mapping.defaults = BulkChanges::due_defaults(*state_.table(oid), *latest->second, *mapping.layout);
+  }
   events_.prepare(*mapping.layout);
   return mapping;
+}
+
+void TableTracker::precede(const BulkChanges::NextChange& next, RowMapping& mapping) {
+  TableLayout& layout = *mapping.layout;
+  const Oid oid = layout.name.oid;
+  if (mapping.defaults.empty() && !bulk_.is_watching(oid)) return;
+  const Defaults defaults = std::exchange(mapping.defaults, {});
+  if (const std::string reason = bulk_.send_before(next, layout, defaults); !reason.empty()) return reread_latest(oid, reason);
+  if (defaults.empty()) return;
+  Tuple old_row;
+  for (const std::int64_t number : *layout.column_ids) {
+    const auto value = defaults.find(number);
+    old_row.push_back(value == defaults.end() || !value->second ? Cell() : Cell{.kind = Cell::Kind::kText, .text = *value->second});
+  }
+  saw_labels(oid, mapping.enums, old_row);
 }
 
 std::vector<EnumColumn> TableTracker::enum_columns(Oid table, const Numbers& ids) const {
@@ -339,15 +422,30 @@ void TableTracker::saw_truncate(Oid table, Transaction transaction) {
   if (state_.table(table)) state_.update(table, [&](TableState& t) { t.truncated_by = transaction.xid; });
 }
 
-// The partition could be gone again before the next observation.
-void TableTracker::saw_partition(Oid table, Oid partition) {
+bool TableTracker::saw_partition(Oid table, Oid partition, Transaction transaction) {
   const auto known = state_.table(table);
-  if (!known || std::ranges::count(known->partitions, partition) > 0) return;
+  if (!known) return false;
+  const bool may_succeed = bulk_.may_succeed(*known, partition);
+  const bool is_observed = may_succeed && observe_after(transaction).visibility.sees(transaction);
   const auto latest = latest_->tables.find(table);
+  if (is_observed && latest != latest_->tables.end()) {
+    bulk_.watch(*known, *latest->second, partition);
+  } else if (may_succeed) {
+    // Without its bounds, a partition that turns out to be lost causes a snapshot.
+    state_.update(table, [](TableState& t) {
+      Shape shape = *t.shape;
+      shape.partitions.clear();
+      t.shape = std::make_shared<Shape>(std::move(shape));
+    });
+  }
+  // The partition could be gone again before the next observation.
+  if (std::ranges::count(known->partitions, partition) > 0) return may_succeed;
   const bool in_shape = latest != latest_->tables.end() && partition <= known->shape->newest_member &&
-                        has_member(*latest->second, partition) &&
+                        latest->second->has_member(partition) &&
                         latest->second->fingerprint_of_members(known->shape->newest_member) == known->shape->members;
-  if (!in_shape) state_.update(table, [&](TableState& t) { t.partitions.push_back(partition); });
+  if (!in_shape || (bulk_.server_misses_detaches() && !known->shape->partitions.empty()))
+    state_.update(table, [&](TableState& t) { t.partitions.push_back(partition); });
+  return may_succeed;
 }
 
 void TableTracker::reread(Oid table, const std::string& reason, bool requested, bool drops) {

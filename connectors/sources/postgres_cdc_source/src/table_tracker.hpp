@@ -6,8 +6,8 @@
 #include <optional>
 #include <set>
 
+#include "bulk_changes.hpp"
 #include "catalog/catalog.hpp"
-#include "event_writer.hpp"
 
 namespace sluice::postgres {
 
@@ -31,7 +31,8 @@ struct RowMapping {
   std::optional<TableLayout> layout;  // absent if the table is not captured
   std::vector<std::size_t> kept;      // the positions of the layout's columns in a row
   std::vector<EnumColumn> enums = {};
-  bool withheld = false;  // an excluded column cannot be told from the others, so no row may be sent
+  bool withheld = false;   // an excluded column cannot be told from the others, so no row may be sent
+  Defaults defaults = {};  // must precede the next change
 };
 
 // Keeps each table's Shape in step with the stream, and decides when a table needs a snapshot. It lasts for one connection.
@@ -41,7 +42,13 @@ struct RowMapping {
 class TableTracker {
  public:
   TableTracker(const CdcConfig& config, const Context& context, Connection& sql, Catalog& catalog, CdcState& state, EventWriter& events)
-      : config_(config), context_(context), sql_(sql), catalog_(catalog), state_(state), events_(events) {}
+      : config_(config),
+        context_(context),
+        sql_(sql),
+        catalog_(catalog),
+        state_(state),
+        events_(events),
+        bulk_(config, sql, state, events) {}
 
   // Takes the connection's first observation. With `reloads`, consumers may have rows of the tables that are new to the state.
   void start(Observation first, bool reloads);
@@ -60,7 +67,10 @@ class TableTracker {
   [[nodiscard]] bool take_stream_restart();
 
   [[nodiscard]] RowMapping resolve(const StreamedRelation& relation, Transaction transaction);
-  void saw_partition(Oid table, Oid partition);
+  // The server has named the partition of the next change. Returns BulkChanges::NextChange::is_from_successor.
+  [[nodiscard]] bool saw_partition(Oid table, Oid partition, Transaction transaction);
+  // Sends the bulk changes that must precede a change, or schedules a snapshot instead.
+  void precede(const BulkChanges::NextChange& next, RowMapping& mapping);
   void saw_labels(Oid table, const std::vector<EnumColumn>& columns, const Tuple& row);
   void saw_truncate(Oid table, Transaction transaction);
 
@@ -89,15 +99,21 @@ class TableTracker {
 
   void receive(Observation observation);
   [[nodiscard]] const Observation& observe_after(Transaction transaction);
+  // Replaces the observations that were made before the state had an exclusion.
+  void observe_again();
   void add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from);
   void apply(const Observation& observation);
   void compare(const TableState& known, const std::shared_ptr<const TableDefinition>& table, const Observation& from);
-  [[nodiscard]] std::string unlogged_change(const TableState& known, const TableDefinition& table);
+  [[nodiscard]] std::string unlogged_change(const TableState& known, const TableDefinition& observed);
   [[nodiscard]] std::vector<EnumColumn> enum_columns(Oid table, const Numbers& ids) const;
   void excuse_vacuums(const Facts& facts, TableDefinition& table);
   void adopt(const std::shared_ptr<const TableDefinition>& table, const Observation& from);
   void release(const TableState& table);
   [[nodiscard]] std::optional<Numbers> identify_columns(const StreamedRelation& relation, Transaction transaction, Shape& shape);
+  [[nodiscard]] bool is_captured(const TableName& name, Transaction transaction);
+  void keep_excluded(Oid table, const std::map<std::int64_t, std::string>& columns);
+  // Schedules a snapshot with the latest definition, which begins once the stream has reached that.
+  void reread_latest(Oid table, const std::string& reason);
 
   const CdcConfig& config_;
   const Context& context_;
@@ -105,6 +121,7 @@ class TableTracker {
   Catalog& catalog_;
   CdcState& state_;
   EventWriter& events_;
+  BulkChanges bulk_;
   std::shared_ptr<const Observation> latest_;
   std::shared_ptr<const Observation> waiting_;
   std::vector<Transaction> inherited_;  // streamed by an earlier connection, and perhaps not visible yet

@@ -9,16 +9,29 @@ namespace sluice::postgres {
 namespace {
 
 constexpr int kRowFiltersVersion = 150000;
+// The comment on a publication that a connector has created. The names of the slots follow, each after a space.
+constexpr std::string_view kManagedComment = "Managed by Sluice for the slots:";
 
 [[noreturn]] void throw_setup(std::string text, std::string hint) {
   throw ConnectorError("postgres.setup", std::move(text), {.hint = std::move(hint)});
 }
 
 bool may_have_lost_partition(const TableState& known, const TableDefinition& table) {
-  const auto is_member = [&](std::int64_t oid) { return std::ranges::count(table.members, oid, &TableDefinition::Member::oid) > 0; };
+  const auto is_member = [&](std::int64_t oid) { return table.has_member(oid); };
   return table.partitioned && !table.shape.excluded.empty() &&
          (table.fingerprint_of_members(known.shape->newest_member) != known.shape->members ||
           !std::ranges::all_of(known.partitions, is_member));
+}
+
+void warn_of_renamed_exclusions(const CatalogListing& listing, const TableSelection::Result& selected, Observation& seen) {
+  for (const Oid oid : selected.renamed) {
+    const Exclusion& exclusion = selected.excluded.at(oid);
+    const std::string name = listing.tables.at(oid).name.sql();
+    (exclusion.is_wanted ? seen.warnings : seen.notes)[name] = {
+        "postgres.table",
+        fmt::format("table {} is not captured, because `{}` has excluded it under an earlier name", name, exclusion.entry),
+        "To capture it, remove that entry from `exclude_tables`."};
+  }
 }
 
 }  // namespace
@@ -26,8 +39,8 @@ bool may_have_lost_partition(const TableState& known, const TableDefinition& tab
 Observation Catalog::observe(const CdcState& state) {
   Observation seen{.visibility = Visibility::begin(sql_), .tables = {}, .existing = {}, .warnings = {}};
   const CatalogListing listing(sql_, config_.publication);
-  publication_exists_ = listing.publication.exists;
-  if (!publication_exists_ && config_.tables.empty()) {
+  publication_ = listing.publication;
+  if (!publication_.exists && config_.tables.empty()) {
     throw_setup(fmt::format("publication {} does not exist", config_.publication), "Create it, or list the tables in `tables`.");
   }
   TableSelection::Result selected = selection_.select(sql_, listing, state);
@@ -36,7 +49,6 @@ Observation Catalog::observe(const CdcState& state) {
   for (const auto& [oid, entry] : selected.tables) oids.push_back(oid);
   auto columns = CatalogListing::columns(sql_, oids);
   auto types = CatalogListing::type_members(sql_, oids);
-  sql_.query("COMMIT");
 
   TableDescriber describer{.config = config_,
                            .selection = selection_,
@@ -46,21 +58,28 @@ Observation Catalog::observe(const CdcState& state) {
                            .user = quote(PQuser(sql_.get())),
                            .server_version = PQserverVersion(sql_.get())};
   std::set<std::string> unused(config_.exclude_columns.begin(), config_.exclude_columns.end());
+  TableDetails::Tables tables;
   for (const bool known_tables : {true, false}) {
     std::vector<TableName> former_roots;
     for (const auto& [oid, entry] : selected.tables) {
       const auto known = state.table(oid);
       if ((known != nullptr) != known_tables) continue;
-      auto table = std::make_shared<TableDefinition>(describer.describe(listing.tables.at(oid), columns[oid], types[oid], known.get()));
-      table->entry = entry;
-      for (const auto& [number, excluding] : table->shape.excluded) unused.erase(excluding);
-      if (known && known->shape && may_have_lost_partition(*known, *table)) former_roots.push_back(known->name);
-      seen.tables[oid] = std::move(table);
+      TableDefinition& table = tables[oid] = describer.describe(listing.tables.at(oid), columns[oid], types[oid], known.get());
+      table.entry = entry;
+      for (const auto& [number, excluding] : table.shape.excluded) unused.erase(excluding);
+      if (known && known->shape && may_have_lost_partition(*known, table)) former_roots.push_back(known->name);
     }
     describer.former_roots = std::move(former_roots);
   }
+  details_.add(tables, listing, columns, state);
+  sql_.query("COMMIT");
+
+  for (auto& [oid, table] : tables) seen.tables[oid] = std::make_shared<TableDefinition>(std::move(table));
   for (const auto& [oid, table] : listing.tables) seen.existing.insert(oid);
   seen.warnings = std::move(selected.unmatched);
+  seen.excluded = selected.excluded;
+  warn_of_renamed_exclusions(listing, selected, seen);
+  find_unwanted(describer, selected, seen);
   for (const std::string& entry : unused) {
     if (cdc::NamePattern::parse(entry)->has_wildcard()) continue;
     seen.warnings[entry] = {"postgres.no_column", fmt::format("`{}` in `exclude_columns` matches no captured column", entry),
@@ -73,8 +92,25 @@ Observation Catalog::observe(const CdcState& state) {
   return seen;
 }
 
+// A table that is published again would lack its row filter and column list, so it keeps an entry that has one.
+void Catalog::find_unwanted(const TableDescriber& describer, const TableSelection::Result& selected, Observation& seen) const {
+  if (config_.tables.empty()) return;
+  for (const auto& [oid, table] : describer.listing.tables) {
+    if (table.listed_entry.empty() || selected.tables.contains(oid)) continue;
+    const bool is_excluded = selected.excluded.contains(oid) || selection_.excluding(table.name) != nullptr;
+    if (!is_excluded && !describer.state.table(oid)) continue;
+    if (!table.has_row_filter && table.column_list.empty()) seen.unwanted.push_back(table.name);
+    Problem harm = publication_.all_changes ? describer.harm_of_publishing(table, {}) : Problem();
+    if (!harm) continue;
+    harm.hint =
+        fmt::format("The table is not captured. If nothing else reads it from the publication, run ALTER PUBLICATION {} DROP TABLE {}.",
+                    quote(config_.publication), table.name.sql());
+    seen.warnings[table.name.sql()] = std::move(harm);
+  }
+}
+
 void Catalog::require_usable(const Observation& observation) {
-  if (!publication_exists_ &&
+  if (!publication_.exists &&
       !sql_.query("SELECT has_database_privilege(current_database(), 'CREATE') AND NOT pg_is_in_recovery()").flag(0, 0)) {
     throw_setup(fmt::format("the user may not create publication {}", config_.publication),
                 "Grant CREATE on the database, or create the publication as an administrator. On a standby, create it on the primary.");
@@ -99,13 +135,49 @@ void Catalog::run_briefly(const std::string& statement) {
   sql_.query("SET LOCAL lock_timeout = '200ms'; " + statement);
 }
 
+void Catalog::join_publication() {
+  const std::string& comment = publication_.comment;
+  if (!publication_.owned || !comment.starts_with(kManagedComment) ||
+      (comment + ' ').find(' ' + config_.slot + ' ', kManagedComment.size()) != std::string::npos)
+    return;
+  if (sql_.query("SELECT pg_is_in_recovery()").flag(0, 0)) return;
+  sql_.query(fmt::format("COMMENT ON PUBLICATION {} IS {}", quote(config_.publication), string_literal(comment + ' ' + config_.slot)));
+}
+
+// The server does not tell which publications a slot reads. A job of an older release or another user does not join the comment, and may
+// have the same default name.
+bool Catalog::is_sole_reader() {
+  if (!publication_.owned || !publication_.comment.starts_with(kManagedComment)) return false;
+  return sql_
+      .query(R"(
+          SELECT FROM pg_replication_slots WHERE database = current_database() AND plugin = 'pgoutput' AND NOT temporary AND slot_name <> $1
+            AND (NOT $2::bool OR slot_name::text = ANY (string_to_array($3, ' '))))",
+             {config_.slot, config_.has_own_publication ? "t" : "f", publication_.comment.substr(kManagedComment.size())})
+      .empty();
+}
+
+bool Catalog::unpublish(const std::vector<TableName>& tables) {
+  if (tables.empty() || !is_sole_reader()) return false;
+  const auto drop = [this](const TableName& table) {
+    try {
+      run_briefly(fmt::format("ALTER PUBLICATION {} DROP TABLE ONLY {}", quote(config_.publication), table.sql()));
+      return true;
+    } catch (const SqlError&) {
+      return false;
+    }
+  };
+  return std::ranges::count_if(tables, drop) > 0;
+}
+
 Observation Catalog::publish(const CdcState& state) {
   Observation seen = observe(state);
-  bool changed = !publication_exists_;
-  if (!publication_exists_) {
+  join_publication();
+  bool changed = !publication_.exists || unpublish(seen.unwanted);
+  if (!publication_.exists) {
     const bool generated = PQserverVersion(sql_.get()) >= kGeneratedColumnsVersion;
-    sql_.query(fmt::format("CREATE PUBLICATION {} WITH (publish_via_partition_root{})", quote(config_.publication),
-                           generated ? ", publish_generated_columns = stored" : ""));
+    sql_.query(fmt::format("CREATE PUBLICATION {0} WITH (publish_via_partition_root{1}); COMMENT ON PUBLICATION {0} IS '{2} {3}'",
+                           quote(config_.publication), generated ? ", publish_generated_columns = stored" : "", kManagedComment,
+                           config_.slot));
   }
   std::map<Oid, std::string> failures;
   for (const auto& [oid, table] : seen.tables) {

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "catalog/table_describer.hpp"
+#include "catalog/table_details.hpp"
 
 namespace sluice::postgres {
 
@@ -13,18 +14,21 @@ namespace sluice::postgres {
 struct Observation {
   Visibility visibility;
   Definitions tables;
-  std::set<Oid> existing;                   // also the tables that are not selected
-  std::map<std::string, Problem> warnings;  // about the settings and the publication, by subject
+  std::set<Oid> existing;                     // also the tables that are not selected
+  std::map<std::string, Problem> warnings;    // about the settings and the publication, by subject
+  std::map<std::string, Problem> notes = {};  // like `warnings`, for what is probably intended
+  Exclusions excluded = {};
+  std::vector<TableName> unwanted = {};  // are in the publication, and were excluded or taken out of `tables`
 };
 
-// Finds the tables to capture, and adds them to the publication.
+// Finds the tables to capture, and keeps the publication in step with them.
 class Catalog {
  public:
-  Catalog(const CdcConfig& config, Connection& sql) : config_(config), sql_(sql), selection_(config) {}
+  Catalog(const CdcConfig& config, Connection& sql) : config_(config), sql_(sql), selection_(config), details_(config, sql) {}
 
   // Changes nothing on the server, since `doctor` runs it.
   [[nodiscard]] Observation observe(const CdcState& state);
-  // Like observe, after publishing the selected tables that can be published.
+  // Like observe, after publishing the selected tables that can be published and unpublishing the unwanted ones.
   [[nodiscard]] Observation publish(const CdcState& state);
   // Throws if a first start could capture no table.
   void require_usable(const Observation& observation);
@@ -38,11 +42,19 @@ class Catalog {
 
  private:
   void run_briefly(const std::string& statement);
+  void find_unwanted(const TableDescriber& describer, const TableSelection::Result& selected, Observation& seen) const;
+  // Adds the slot to the publication's comment, if the connector of another slot has created it.
+  void join_publication();
+  // Whether a connector has created the publication, and no other slot can depend on it.
+  [[nodiscard]] bool is_sole_reader();
+  // Returns whether it has changed the publication.
+  [[nodiscard]] bool unpublish(const std::vector<TableName>& tables);
 
   const CdcConfig& config_;
   Connection& sql_;
   TableSelection selection_;
-  bool publication_exists_ = false;
+  TableDetails details_;
+  Publication publication_;  // as last observed
 };
 
 // The SQL condition that the publication puts on the table's rows.

@@ -26,7 +26,7 @@ constexpr std::string_view kListTables = R"(
       array_to_string((k.indkey::int2[])[0:k.indnkeyatts - 1], ' '),
       (SELECT string_agg(quote_ident(attname), ', ' ORDER BY attname) FROM pg_attribute
        WHERE attrelid = c.oid AND attnum = ANY ((k.indkey::int2[])[0:k.indnkeyatts - 1])),
-      k.indkey, (SELECT min(oid::bigint) FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p'), k.indisreplident
+      k.indkey, (SELECT min(oid::bigint) FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p'), k.indisreplident, {row_filter}
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
       LEFT JOIN pg_publication_rel r ON prrelid = c.oid AND prpubid = $1
       LEFT JOIN LATERAL (SELECT * FROM pg_index WHERE indrelid = c.oid AND indimmediate AND (indisprimary OR indisreplident)
@@ -49,7 +49,8 @@ std::string oid_array(const std::vector<Oid>& oids) {
 CatalogListing::CatalogListing(Connection& sql, const std::string& publication_name) {
   const Rows found = sql.query(
       "SELECT oid, puballtables, pubviaroot, pubinsert AND pubupdate AND pubdelete AND pubtruncate, to_jsonb(p) ->> 'pubgencols' = 's', "
-      "  oid || '/' || xmin FROM pg_publication p WHERE pubname = $1",
+      "  oid || '/' || xmin, obj_description(oid, 'pg_publication'), pg_has_role(pubowner, 'USAGE') FROM pg_publication p WHERE pubname = "
+      "$1",
       {publication_name});
   if (!found.empty()) {
     publication = {.exists = true,
@@ -57,13 +58,16 @@ CatalogListing::CatalogListing(Connection& sql, const std::string& publication_n
                    .via_root = found.flag(0, 2),
                    .all_changes = found.flag(0, 3),
                    .generated_columns = found.flag(0, 4),
-                   .version = found.text(0, 5)};
+                   .version = found.text(0, 5),
+                   .comment = found.text(0, 6),
+                   .owned = found.flag(0, 7)};
   }
   const bool recent = PQserverVersion(sql.get()) >= kSchemaPublicationsVersion;
   const char* const schema_entry = recent ? "(SELECT oid FROM pg_publication_namespace WHERE pnpubid = $1 AND pnnspid = n.oid)" : "NULL";
-  const Rows rows = sql.query(fmt::format(fmt::runtime(kListTables), fmt::arg("schema_entry", schema_entry),
-                                          fmt::arg("column_list", recent ? "r.prattrs" : "NULL")),
-                              {found.empty() ? "0" : found.text(0, 0)});
+  const Rows rows = sql.query(
+      fmt::format(fmt::runtime(kListTables), fmt::arg("schema_entry", schema_entry), fmt::arg("column_list", recent ? "r.prattrs" : "NULL"),
+                  fmt::arg("row_filter", recent ? "r.prqual IS NOT NULL" : "false")),
+      {found.empty() ? "0" : found.text(0, 0)});
   for (int i = 0; i < rows.size(); ++i) {
     const auto oid = static_cast<Oid>(rows.number(i, 0));
     tables[oid] = {.name = {.oid = oid, .schema = rows.text(i, 1), .name = rows.text(i, 2)},
@@ -86,6 +90,7 @@ CatalogListing::CatalogListing(Connection& sql, const std::string& publication_n
                    .listed_entry = rows.text(i, 18),
                    .schema_entry = rows.text(i, 19),
                    .column_list = split_numbers(rows.view(i, 20)),
+                   .has_row_filter = rows.flag(i, 26),
                    .key = split_numbers(rows.view(i, 21)),
                    .key_names = rows.text(i, 22),
                    .key_text = rows.text(i, 23),

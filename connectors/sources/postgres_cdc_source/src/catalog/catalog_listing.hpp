@@ -16,6 +16,8 @@ struct Publication {
   bool all_changes = true;
   bool generated_columns = false;
   std::string version;  // changes when it is recreated or its options change
+  std::string comment;
+  bool owned = false;
 };
 
 struct ListedColumn {
@@ -51,9 +53,10 @@ struct ListedTable {
   std::string listed_entry;   // its row in pg_publication_rel, if any
   std::string schema_entry;   // its schema's row in pg_publication_namespace, if any
   Numbers column_list;        // of `listed_entry`
-  Numbers key;                // its replica identity index, or else its primary key unless that is deferrable
-  std::string key_names;      // sorted
-  std::string key_text;       // indkey
+  bool has_row_filter = false;
+  Numbers key;            // its replica identity index, or else its primary key unless that is deferrable
+  std::string key_names;  // sorted
+  std::string key_text;   // indkey
   std::string key_constraint;
   bool key_is_identity_index = false;
 };

@@ -35,6 +35,16 @@ std::uint64_t signature_of(const std::vector<SourceColumn>& columns) {
   return print.value();
 }
 
+bool TableDefinition::has_member(std::int64_t oid) const {
+  return std::ranges::binary_search(members, static_cast<Oid>(oid), {}, &Member::oid);
+}
+
+Numbers TableDefinition::new_defaults(const Shape& before) const {
+  Numbers added = with_default_for_old_rows;
+  std::erase_if(added, [&](std::int64_t number) { return number <= before.attribute_count || shape.excluded.contains(number); });
+  return added;
+}
+
 std::uint64_t TableDefinition::fingerprint_of_members(Oid newest) const {
   cdc::Fingerprint print;
   Oid last = 0;  // several columns can have the same type
@@ -59,6 +69,9 @@ std::string TableDefinition::unlogged_change(const Shape& before, std::uint32_t 
       return fmt::format("the new column {} has values in existing rows", quote(columns[i].name));
     }
     if (shape.excluded.contains(number) != before.excluded.contains(number)) return "its excluded columns changed";
+    // A target may have computed the column meanwhile.
+    if (std::ranges::binary_search(before.sent_generated, number) && !generated.contains(number))
+      return fmt::format("the column {} is no longer generated", quote(columns[i].name));
   }
   if (shape.filenode != before.filenode) {
     // TRUNCATE, VACUUM FULL and CLUSTER rewrite a table too, but alter no column.

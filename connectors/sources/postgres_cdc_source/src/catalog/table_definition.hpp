@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "catalog/partitions.hpp"
 #include "cdc_config.hpp"
 #include "connectors/lib/cdc/problem.hpp"
 #include "connectors/lib/postgres/row_format.hpp"
@@ -40,7 +41,10 @@ struct Shape {
   std::uint64_t attributes = 0;                       // changes with every ALTER of a column
   Oid filenode = 0;
   Oid newest_member = 0;
-  std::uint64_t members = 0;  // of the members up to `newest_member`
+  std::uint64_t members = 0;    // of the members up to `newest_member`
+  Partitions partitions = {};   // see TableDefinition::lists_partitions
+  Numbers sent_generated = {};  // the generated ones among `columns`
+  std::uint64_t generated = 0;  // of TableDefinition::generated
 
   friend bool operator==(const Shape&, const Shape&) = default;
 };
@@ -66,12 +70,16 @@ struct TableDefinition {
   bool published = false;
   bool stays_logged = false;      // the server refuses to make it UNLOGGED
   bool partial_identity = false;  // the publication omits a column of the replica identity
+  bool has_column_list = false;
+  bool lists_partitions = false;  // shape.partitions is complete; otherwise it is empty
   std::uint32_t class_xmin = 0;
   std::uint64_t rows_estimate = 0;
   std::vector<SourceColumn> columns;  // parallel to shape.columns
   Numbers key_order;                  // the key's attnums, as in its index
   Numbers dropped;
   Numbers with_default_for_old_rows;
+  std::map<std::int64_t, std::string> defaults;  // by attnum: the values of those that are new to the state, where they are certain
+  std::map<std::int64_t, cdc::GeneratedColumn> generated;  // by attnum, without the excluded ones
   std::vector<Member> members;
   Shape shape;
   // If the table lacks an excluded column: the entry of `exclude_columns` for each that it should have. No row may be sent then.
@@ -82,6 +90,9 @@ struct TableDefinition {
   Problem unreadable;  // a snapshot cannot read it
   Problem warning;
 
+  [[nodiscard]] bool has_member(std::int64_t oid) const;
+  // The captured columns that were added with a constant default since `before`.
+  [[nodiscard]] Numbers new_defaults(const Shape& before) const;
   [[nodiscard]] std::uint64_t fingerprint_of_members(Oid newest) const;
   // Why the changes in the WAL do not lead from `before` to this definition. Empty if they do. `truncated_by` is the transaction of the
   // table's last TRUNCATE in the stream.

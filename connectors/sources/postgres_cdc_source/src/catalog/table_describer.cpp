@@ -36,6 +36,7 @@ TableDefinition TableDescriber::describe(const ListedTable& table, const std::ve
   out.partitioned = table.kind == 'p';
   out.published = listing.publishes(table);
   out.stays_logged = !table.listed_entry.empty();
+  out.has_column_list = !table.column_list.empty();
   out.class_xmin = table.xmin;
   out.rows_estimate = table.rows_estimate;
   out.legacy_version = fmt::format("{}/{}", table.listed_entry, table.key_text);
@@ -168,13 +169,14 @@ void TableDescriber::describe_columns(const ListedTable& table, const std::vecto
       const std::string& entry = known->shape->excluded.at(column.number);
       if (std::ranges::count(config.exclude_columns, entry) > 0) out.shape.excluded[column.number] = entry;
     }
+    if (column.dropped) continue;
+    const std::string* entry = excluding(table, column.column.name);
+    for (const TableName& root : former_roots) entry = entry != nullptr ? entry : selection.excluding(root, column.column.name);
+    if (entry != nullptr) out.shape.excluded.try_emplace(column.number, *entry);
     if (!publishes(table, column)) continue;
     out.shape.columns.push_back(column.number);
     out.columns.push_back(column.column);
     if (column.has_default_for_old_rows) out.with_default_for_old_rows.push_back(column.number);
-    const std::string* entry = excluding(table, column.column.name);
-    for (const TableName& root : former_roots) entry = entry != nullptr ? entry : selection.excluding(root, column.column.name);
-    if (entry != nullptr) out.shape.excluded.try_emplace(column.number, *entry);
   }
   if (!has_identity(table)) return;
   if (!std::ranges::all_of(table.key, [&](std::int64_t number) { return has_number(out.shape.columns, number); })) {

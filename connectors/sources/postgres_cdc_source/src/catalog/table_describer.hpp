@@ -22,6 +22,8 @@ struct TableDescriber {
   // `known` is the table's stored state, or null. An unpublished table that is not `blocked` can be added to the publication.
   [[nodiscard]] TableDefinition describe(const ListedTable& table, const std::vector<ListedColumn>& columns,
                                          std::vector<TableDefinition::Member> type_members, const TableState* known) const;
+  // Why PostgreSQL rejects UPDATE and DELETE on the table while it is published.
+  [[nodiscard]] Problem harm_of_publishing(const ListedTable& table, const std::vector<ListedColumn>& columns) const;
 
  private:
   void describe_columns(const ListedTable& table, const std::vector<ListedColumn>& columns, const TableState* known,
@@ -35,8 +37,6 @@ struct TableDescriber {
                         TableDefinition& out) const;
   [[nodiscard]] bool publishes(const ListedTable& table, const ListedColumn& column) const;
   [[nodiscard]] Problem publishing_problem(const ListedTable& table) const;
-  // Why PostgreSQL rejects UPDATE and DELETE on the table while it is published.
-  [[nodiscard]] Problem harm_of_publishing(const ListedTable& table, const std::vector<ListedColumn>& columns) const;
   [[nodiscard]] Problem identity_problem(const ListedTable& table, const std::vector<ListedColumn>& columns) const;
   [[nodiscard]] Problem reading_problem(const ListedTable& table, const std::vector<ListedColumn>& columns, const Shape& shape) const;
 };

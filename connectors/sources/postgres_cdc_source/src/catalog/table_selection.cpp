@@ -22,6 +22,10 @@ bool is_table(const ListedTable& table) {
   return table.kind == 'r' || table.kind == 'p';
 }
 
+bool is_pattern(const std::string& entry) {
+  return cdc::NamePattern::parse(entry)->has_wildcard();
+}
+
 bool matches_table(const cdc::NamePattern& pattern, const TableName& name) {
   return pattern.matches({name.schema, name.name}) && (pattern.size() > 1 || name.schema == "public");
 }
@@ -41,8 +45,13 @@ TableSelection::TableSelection(const CdcConfig& config) : config_(config) {
   for (const std::string& entry : config.exclude_columns) excluded_columns_.push_back(*cdc::NamePattern::parse(entry));
 }
 
-bool TableSelection::excludes(const TableName& name) const {
-  return std::ranges::any_of(excluded_tables_, [&](const cdc::NamePattern& p) { return p.matches({name.schema, name.name}); });
+const std::string* TableSelection::excluding(const TableName& table) const {
+  const std::string* entry = nullptr;
+  for (std::size_t i = 0; i < excluded_tables_.size(); ++i) {
+    if ((entry == nullptr || !excluded_tables_[i].has_wildcard()) && excluded_tables_[i].matches({table.schema, table.name}))
+      entry = &config_.exclude_tables[i];
+  }
+  return entry;
 }
 
 const std::string* TableSelection::excluding(const TableName& table, std::string_view column) const {
@@ -54,7 +63,7 @@ const std::string* TableSelection::excluding(const TableName& table, std::string
 
 bool TableSelection::selects_name(const TableName& name) const {
   const auto matches = [&](const std::string& entry) { return matches_table(*cdc::NamePattern::parse(entry), name); };
-  return !excludes(name) && !is_sink_table(name) && (config_.tables.empty() || std::ranges::any_of(config_.tables, matches));
+  return excluding(name) == nullptr && !is_sink_table(name) && (config_.tables.empty() || std::ranges::any_of(config_.tables, matches));
 }
 
 TableSelection::Result TableSelection::select(Connection& sql, const CatalogListing& listing, const CdcState& state) const {
@@ -66,8 +75,43 @@ TableSelection::Result TableSelection::select(Connection& sql, const CatalogList
       if ((listing.publishes(table) || left) && !is_sink_table(table.name)) result.tables.try_emplace(oid);
     }
   }
-  std::erase_if(result.tables, [&](const auto& entry) { return excludes(listing.tables.at(entry.first).name); });
+  exclude(listing, state, result);
   return result;
+}
+
+// A pattern also matches the working tables of migrations, so it releases a table that replaces a captured one.
+std::optional<Exclusion> TableSelection::earlier_exclusion(const TableName& table, const CdcState& state, const Result& result) const {
+  if (!state.capture || !state.capture->excluded.contains(table.oid)) return std::nullopt;
+  Exclusion exclusion = state.capture->excluded.at(table.oid);
+  if (std::ranges::count(config_.exclude_tables, exclusion.entry) == 0) return std::nullopt;
+  const auto selected = result.tables.find(table.oid);
+  if (selected == result.tables.end() || excluding(table) != nullptr) return Exclusion{.entry = exclusion.entry};
+  const auto had_name = [&](const auto& entry) {
+    const TableState& known = *entry.second;
+    return known.name.schema == table.schema && known.name.name == table.name &&
+           (entry.first != table.oid || known.version != 0 || known.reload);
+  };
+  exclusion.is_wanted = exclusion.is_wanted || !selected->second.empty() || std::ranges::any_of(state.capture->tables, had_name);
+  return exclusion.is_wanted && is_pattern(exclusion.entry) ? std::nullopt : std::optional(exclusion);
+}
+
+void TableSelection::exclude(const CatalogListing& listing, const CdcState& state, Result& result) const {
+  if (config_.exclude_tables.empty()) return;
+  for (const auto& [oid, table] : listing.tables) {
+    if (!is_table(table)) continue;
+    const std::string* const entry = excluding(table.name);
+    std::optional<Exclusion> exclusion = earlier_exclusion(table.name, state, result);
+    const bool is_selected = (entry != nullptr || exclusion) && result.tables.erase(oid) > 0;
+    if (is_selected && entry == nullptr) result.renamed.push_back(oid);
+    // A pattern can match far more tables than the state holds.
+    if (entry != nullptr && (!is_pattern(*entry) || (is_selected && !exclusion))) exclusion = Exclusion{.entry = *entry};
+    if (!exclusion) continue;
+    result.excluded[oid] = *exclusion;
+    // A detached partition has the table's rows.
+    for (const ListedTable* const partition : listing.partitions(table)) {
+      if (!result.tables.contains(partition->name.oid)) result.excluded.try_emplace(partition->name.oid, *exclusion);
+    }
+  }
 }
 
 void TableSelection::select_entry(Connection& sql, const CatalogListing& listing, const CdcState& state, const std::string& entry,

@@ -17,19 +17,25 @@ class TableSelection {
   struct Result {
     std::map<Oid, std::string> tables;         // each with the entry of `tables` that names it, if any
     std::map<std::string, Problem> unmatched;  // by entry
+    Exclusions excluded;                       // for the state to keep
+    std::vector<Oid> renamed;                  // would be selected, had they not been excluded under an earlier name
   };
 
   explicit TableSelection(const CdcConfig& config);
 
-  // A captured table stays selected when it is renamed or leaves the publication.
+  // A captured table stays selected when it is renamed or leaves the publication, and an excluded one stays excluded.
   [[nodiscard]] Result select(Connection& sql, const CatalogListing& listing, const CdcState& state) const;
   // Whether a table of this name would be captured. For tables that no longer exist.
   [[nodiscard]] bool selects_name(const TableName& name) const;
   // The entry of `exclude_columns` that matches, or null.
   [[nodiscard]] const std::string* excluding(const TableName& table, std::string_view column) const;
+  // The entry of `exclude_tables` that matches, or null. One without wildcards comes first.
+  [[nodiscard]] const std::string* excluding(const TableName& table) const;
 
  private:
-  [[nodiscard]] bool excludes(const TableName& name) const;
+  // The exclusion that the state has for the table, if it still applies.
+  [[nodiscard]] std::optional<Exclusion> earlier_exclusion(const TableName& table, const CdcState& state, const Result& result) const;
+  void exclude(const CatalogListing& listing, const CdcState& state, Result& result) const;
   void select_entry(Connection& sql, const CatalogListing& listing, const CdcState& state, const std::string& entry, Result& result) const;
 
   const CdcConfig& config_;

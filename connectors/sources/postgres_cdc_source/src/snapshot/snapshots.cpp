@@ -58,15 +58,19 @@ void Snapshots::interrupt(Oid table) {
 }
 
 void Snapshots::start_due(std::uint64_t stored_revision) {
+  if (is_idle()) return;
   const std::uint64_t now = context_.monotonic_ns();
   if (scanned_revision_ == stored_revision && now < next_scan_ns_) return;
   scanned_revision_ = stored_revision;
   next_scan_ns_ = deadline_after(context_, kScanInterval);
   bool any_work = false;
+  bool any_held = false;
   for (const auto& [oid, table] : state_.capture->tables) {
     if (!table->has_work()) continue;
     auto definition = tracker_.definition(oid);
-    if (definition && (definition->blocked || definition->unreadable)) continue;
+    const bool is_held = definition && (definition->blocked || definition->unreadable);
+    any_held = any_held || is_held;
+    if (is_held) continue;
     any_work = true;
     const auto failure = failures_.find(oid);
     // Consumers empty the table when its snapshot begins, so a restart must know that one is due.
@@ -81,14 +85,23 @@ void Snapshots::start_due(std::uint64_t stored_revision) {
     const bool exclusive = exclusive_.contains(oid) || (config_.whole_transactions && table->reload);
     TableLayout layout = layout_of(*definition, sql_);
     events_.prepare(layout);
-    running_[oid] = std::make_unique<TableSnapshot>(
-        TableSnapshot::Parts{
-            .config = config_, .context = context_, .state = state_, .tracker = tracker_, .events = events_, .readers = *readers_},
-        std::move(definition), std::move(layout), exclusive);
+    running_[oid] = std::make_unique<TableSnapshot>(TableSnapshot::Parts{.config = config_,
+                                                                         .context = context_,
+                                                                         .state = state_,
+                                                                         .tracker = tracker_,
+                                                                         .events = events_,
+                                                                         .readers = *readers_,
+                                                                         .throttle = throttle_},
+                                                    std::move(definition), std::move(layout), exclusive);
   }
   if (any_work || !running_.empty()) return;
   readers_.reset();
   fences_.clear();
+  if (!any_held) idle_revision_ = state_.capture->revision;
+}
+
+bool Snapshots::is_busy() const {
+  return std::ranges::any_of(running_, [](const auto& entry) { return !entry.second->is_current() || !entry.second->is_throttled(); });
 }
 
 bool Snapshots::writers_have_ended(const TableDefinition& table) {

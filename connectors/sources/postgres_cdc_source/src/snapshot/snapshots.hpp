@@ -22,6 +22,10 @@ class Snapshots {
   [[nodiscard]] bool intercept(Oid table, const pgoutput::Change* change, const Stamp& stamp, const TableLayout& layout);
 
   [[nodiscard]] bool active() const { return !running_.empty(); }
+  // Whether a block of rows can become due at any moment.
+  [[nodiscard]] bool is_busy() const;
+  // Whether the last step found no table that needs a read, held or not.
+  [[nodiscard]] bool is_idle() const { return idle_revision_ == state_.capture->revision; }
   // Whether a table is being read, or waits for a read and is not held.
   [[nodiscard]] bool has_work() const;
   [[nodiscard]] bool waits_for_writers() const { return !fences_.empty(); }
@@ -61,6 +65,7 @@ class Snapshots {
   CdcState& state_;
   TableTracker& tracker_;
   EventWriter& events_;
+  cdc::Throttle throttle_{config_.snapshot_rows_per_second};
   std::optional<ChunkReaders> readers_;
   std::map<Oid, std::unique_ptr<TableSnapshot>> running_;
   std::map<Oid, Failure> failures_;
@@ -68,6 +73,7 @@ class Snapshots {
   std::set<Oid> exclusive_;  // tables without a key whose changes did not fit in memory during a read
   Oid last_served_ = 0;
   std::uint64_t scanned_revision_ = 0;
+  std::uint64_t idle_revision_ = 0;
   std::uint64_t next_scan_ns_ = 0;
   bool wants_check_ = false;
 };

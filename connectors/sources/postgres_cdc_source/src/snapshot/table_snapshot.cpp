@@ -45,6 +45,11 @@ bool TableSnapshot::pauses_stream() const {
   return key_.empty() && stored().step == SnapshotStep::kReading && (exclusive_ || recent_.bytes() >= kPauseStreamBytes);
 }
 
+// The stream must not wait for the limit.
+bool TableSnapshot::is_throttled() const {
+  return stored().step == SnapshotStep::kReading && !pauses_stream() && parts_.context.monotonic_ns() < parts_.throttle.next_read_ns();
+}
+
 bool TableSnapshot::intercept(const pgoutput::Change* change, const Stamp& stamp) {
   const Transaction transaction{.xid = stamp.xid, .commit_lsn = stamp.position.lsn};
   const bool holds_back = key_.empty() && stored().step == SnapshotStep::kReading;
@@ -81,6 +86,8 @@ void TableSnapshot::begin() {
     t.drops = t.sent_early = false;
     t.version = parts_.state.position.lsn;
     t.trouble = {};
+    // Only a truncate event removes the rows of a lost partition.
+    if (t.omitted != TableState::Omitted::kPartition || parts_.config.emits_truncates()) t.omitted = TableState::Omitted::kNothing;
   });
   parts_.events.begin_snapshot(layout_);
 }
@@ -92,7 +99,7 @@ void TableSnapshot::finish() {
   parts_.events.end_snapshot(layout_);
   parts_.state.update(oid_, [](TableState& t) {
     t.step = SnapshotStep::kStreaming;
-    t.reload = t.marks_end = false;
+    t.reload = t.marks_end = t.swapped = false;
     t.unsent = TableState::Unsent::kNothing;
     t.reason.clear();
     t.cursor.clear();
@@ -124,7 +131,7 @@ void TableSnapshot::submit_next() {
     return;
   }
   next->table = table_;
-  next->rows_max = chunk_rows_;
+  next->rows_max = static_cast<std::size_t>(parts_.throttle.limit(static_cast<std::int64_t>(chunk_rows_)));
   chunks_.push_back(next);
   parts_.readers.submit(std::move(next));
 }
@@ -159,7 +166,7 @@ TableSnapshot::Progress TableSnapshot::step(bool may_read_ahead) {
     finish();
     return Progress::kFinished;
   }
-  if (!front_is_due()) return Progress::kWaiting;
+  if (!front_is_due() || is_throttled()) return Progress::kWaiting;
   return key_.empty() ? step_keyless() : step_keyed();
 }
 
@@ -188,6 +195,7 @@ void TableSnapshot::send_range(const Chunk& chunk) {
     // The change that made a row unknown has also queued its key.
     if (overlay.update(row) == Overlaid::kCurrent) parts_.events.row(layout_, row);
   }
+  parts_.throttle.count(static_cast<std::int64_t>(block.size()), parts_.context.monotonic_ns());
   if (block.size() > 0) {
     const auto configured = static_cast<std::size_t>(parts_.config.snapshot_chunk_rows);
     chunk_rows_ = std::clamp<std::size_t>(kChunkBytesAim * block.size() / block.bytes(), 1, configured);
@@ -245,6 +253,7 @@ TableSnapshot::Progress TableSnapshot::step_keyless() {
     block.read(i, row);
     parts_.events.row(layout_, row);
   }
+  if (!pauses_stream()) parts_.throttle.count(static_cast<std::int64_t>(block.size()), parts_.context.monotonic_ns());
   parts_.state.update(oid_, [&](TableState& t) { t.rows += block.size(); });
   if (!last) return Progress::kSent;
   for (const RecentChanges::Entry& entry : recent_.entries()) {

@@ -4,6 +4,7 @@
 #include <deque>
 #include <memory>
 
+#include "connectors/lib/cdc/throttle.hpp"
 #include "snapshot/recent_changes.hpp"
 #include "table_tracker.hpp"
 
@@ -22,6 +23,7 @@ class TableSnapshot {
     TableTracker& tracker;
     EventWriter& events;
     ChunkReaders& readers;
+    cdc::Throttle& throttle;
   };
   enum class Progress : std::uint8_t { kWaiting, kSent, kFinished };
 
@@ -40,6 +42,8 @@ class TableSnapshot {
   [[nodiscard]] bool is_current() const;
   [[nodiscard]] bool overflowed() const { return overflowed_; }
   [[nodiscard]] bool pauses_stream() const;
+  // Whether `snapshot_rows_per_second` holds back the next block.
+  [[nodiscard]] bool is_throttled() const;
   // The LSN that the stream must reach before the next chunk can be sent, or 0.
   [[nodiscard]] std::uint64_t awaited_lsn() const { return visibility_ ? visibility_->horizon() : 0; }
   [[nodiscard]] std::size_t chunks() const { return chunks_.size(); }

@@ -1,0 +1,188 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "catalog/table_details.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include <fmt/format.h>
+
+#include <sluice/change/fingerprint.hpp>
+
+namespace sluice::postgres {
+namespace {
+
+constexpr std::size_t kDefaultBytesMax = 4096;
+// The state may have 1 MiB, and the tables come first.
+constexpr std::int64_t kTablesAndPartitionsBytesMax = 640 << 10;
+constexpr std::int64_t kTableBytes = 250;
+
+// The tables that hold rows, each with the value that its old rows have in the new columns.
+constexpr const char* kDefaultsQuery = R"(
+    WITH RECURSIVE tree AS (
+      SELECT $1::oid AS oid
+      UNION ALL SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid WHERE relispartition)
+    SELECT root.attnum, c.oid, CASE WHEN a.atthasmissing THEN left(array_to_string(a.attmissingval, ''), $3::int + 1) END
+    FROM pg_attribute root, tree JOIN pg_class c USING (oid) JOIN pg_attribute a ON a.attrelid = c.oid
+    WHERE root.attrelid = $1 AND root.attnum = ANY ($2::int2[]) AND a.attname = root.attname AND relkind = 'r')";
+
+// The column's name is null unless it is the whole partition key and is compared as sinks compare it. Without a relation, pg_get_expr waits
+// for no lock.
+constexpr const char* kBoundsQuery = R"(
+    SELECT c.oid, pg_get_expr(relpartbound, 0), attname
+    FROM pg_class c JOIN pg_inherits ON inhrelid = c.oid JOIN pg_partitioned_table ON partrelid = inhparent
+      JOIN pg_opclass o ON o.oid = partclass[0] LEFT JOIN pg_collation l ON l.oid = partcollation[0]
+      LEFT JOIN pg_attribute ON attrelid = inhparent AND attnum = partattrs[0] AND partnatts = 1 AND opcdefault
+                                AND collisdeterministic IS NOT false
+    WHERE c.oid = ANY ($1::oid[]))";
+
+// pg_depend omits built-in objects. Before version 15, the column has the dependencies of its expression.
+constexpr const char* kExpressionsQuery = R"(
+    SELECT attrelid, attnum, format_type(atttypid, atttypmod), pg_get_expr(adbin, adrelid), input
+    FROM pg_attribute JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum, LATERAL (
+      SELECT bool_and(refclassid = 'pg_class'::regclass AND refobjid = attrelid) AS is_built_in, array_agg(refobjsubid) AS inputs
+      FROM pg_depend WHERE (classid = 'pg_attrdef'::regclass AND objid = d.oid)
+                        OR (classid = 'pg_class'::regclass AND objid = attrelid AND objsubid = attnum)) uses, unnest(inputs) input
+    WHERE attrelid = ANY ($1::oid[]) AND attgenerated <> '' AND is_built_in)";
+
+template <typename List>
+std::string array_literal(const List& numbers) {
+  return fmt::format("{{{}}}", fmt::join(numbers, ","));
+}
+
+bool is_in_events(const Shape& shape, std::int64_t number) {
+  return std::ranges::binary_search(shape.columns, number) && !shape.excluded.contains(number);
+}
+
+PartitionBound read_bound(const TableDefinition& table, const Rows& rows, int row) {
+  const auto column = std::ranges::find(table.columns, rows.view(row, 2), &SourceColumn::name);
+  const std::int64_t number =
+      column == table.columns.end() ? 0 : table.shape.columns[static_cast<std::size_t>(column - table.columns.begin())];
+  return PartitionBound::parse(rows.view(row, 1), number, is_in_events(table.shape, number) ? column->type : 0);
+}
+
+}  // namespace
+
+void TableDetails::add(Tables& tables, const CatalogListing& listing, const Columns& columns, const CdcState& state) {
+  add_generated_columns(tables, columns);
+  if (!config_.avoids_snapshots()) return;
+  add_partitions(tables, listing);
+  for (auto& [oid, table] : tables) {
+    if (const auto known = state.table(oid); known && known->shape && !config_.is_debezium()) add_defaults(table, *known->shape);
+  }
+}
+
+// Returns no result if the query fails.
+Rows TableDetails::try_query(const std::string& query, const Connection::Parameters& parameters) {
+  sql_.query("SAVEPOINT detail; SET LOCAL lock_timeout = '200ms'");
+  Rows rows;
+  try {
+    rows = sql_.query(query, parameters);
+  } catch (const SqlError&) {
+    rows = Rows();
+  }
+  sql_.query("ROLLBACK TO detail; RELEASE detail");
+  return rows;
+}
+
+// A partition that is newer than `known` may have been created with the column, or with a default of its own before it was attached.
+void TableDetails::add_defaults(TableDefinition& table, const Shape& known) {
+  const Numbers added = table.new_defaults(known);
+  if (added.empty()) return;
+  const Rows rows = try_query(kDefaultsQuery, {std::to_string(table.name.oid), array_literal(added), std::to_string(kDefaultBytesMax)});
+  std::map<std::int64_t, std::set<std::optional<std::string>>> values;
+  std::set<std::int64_t> in_old_rows;
+  for (int i = 0; rows && i < rows.size(); ++i) {
+    const auto number = static_cast<std::int64_t>(rows.number(i, 0));
+    const bool is_old = !table.partitioned || rows.number(i, 1) <= known.newest_member;
+    if (is_old) in_old_rows.insert(number);
+    if (is_old || !rows.is_null(i, 2)) values[number].insert(rows.is_null(i, 2) ? std::nullopt : std::optional(rows.text(i, 2)));
+  }
+  for (const std::int64_t number : in_old_rows) {
+    const std::optional<std::string>& value = *values[number].begin();
+    if (values[number].size() == 1 && value && value->size() <= kDefaultBytesMax) table.defaults[number] = *value;
+  }
+}
+
+void TableDetails::add_partitions(Tables& tables, const CatalogListing& listing) {
+  std::int64_t bytes_left = kTablesAndPartitionsBytesMax - (std::ssize(tables) * kTableBytes);
+  for (auto& [oid, table] : tables) {
+    Partitions partitions;
+    std::vector<Oid> oids;
+    for (const TableDefinition::Member& member : table.members) {
+      if (member.partition.empty()) continue;
+      oids.push_back(member.oid);
+      partitions.push_back(
+          {.oid = member.oid, .parent = listing.tables.at(member.oid).partition_of, .state = member.state, .filenode = member.filenode});
+    }
+    // Debezium's envelope has no use for the bounds.
+    bool is_usable = true;
+    if (!partitions.empty() && !config_.is_debezium()) {
+      const Rows rows = try_query(kBoundsQuery, {array_literal(oids)});
+      is_usable = rows && rows.size() == std::ssize(partitions);
+      for (int i = 0; is_usable && i < rows.size(); ++i) {
+        Partition& partition = *std::ranges::lower_bound(partitions, rows.number(i, 0), {}, &Partition::oid);
+        partition.bound = read_bound(table, rows, i);
+        // The stream would not show when the partitions of a default partition begin to take the rows of a dropped one.
+        is_usable = partition.bound.kind != PartitionBound::Kind::kDefault || listing.tables.at(partition.oid).kind != 'p';
+      }
+    }
+    std::int64_t bytes = 0;
+    for (const Partition& partition : partitions) bytes += std::ssize(partition.encode()) + 1;
+    if (!is_usable || bytes > bytes_left) continue;
+    bytes_left -= bytes;
+    table.lists_partitions = true;
+    table.shape.partitions = std::move(partitions);
+  }
+}
+
+void TableDetails::read_expressions(const Tables& tables, const std::vector<Oid>& oids) {
+  const Rows rows = try_query(kExpressionsQuery, {array_literal(oids)});
+  if (!rows) return;
+  for (const Oid oid : oids) expressions_[oid].attributes = tables.at(oid).shape.attributes;
+  for (int i = 0; i < rows.size(); ++i) {
+    const auto number = static_cast<std::int64_t>(rows.number(i, 1));
+    Expression& expression = expressions_[static_cast<Oid>(rows.number(i, 0))].by_column[number];
+    expression.type = rows.text(i, 2);
+    expression.text = rows.text(i, 3);
+    if (const auto input = static_cast<std::int64_t>(rows.number(i, 4)); input != number) expression.inputs.push_back(input);
+  }
+}
+
+void TableDetails::add_generated_columns(Tables& tables, const Columns& columns) {
+  std::erase_if(expressions_, [&](const auto& entry) {
+    const auto table = tables.find(entry.first);
+    return table == tables.end() || table->second.shape.attributes != entry.second.attributes;
+  });
+  std::map<Oid, std::vector<const ListedColumn*>> generated;
+  std::vector<Oid> unread;
+  for (const auto& [oid, listed] : columns) {
+    for (const ListedColumn& column : listed) {
+      if (column.generated == 0 || column.dropped || tables.at(oid).shape.excluded.contains(column.number)) continue;
+      // A column list leaves it out on purpose.
+      if (tables.at(oid).has_column_list && !is_in_events(tables.at(oid).shape, column.number)) continue;
+      if (!generated.contains(oid) && !expressions_.contains(oid)) unread.push_back(oid);
+      generated[oid].push_back(&column);
+    }
+  }
+  if (!unread.empty()) read_expressions(tables, unread);
+  for (const auto& [oid, listed] : generated) {
+    TableDefinition& table = tables.at(oid);
+    const auto is_sent = [&](std::int64_t number) { return is_in_events(table.shape, number); };
+    cdc::Fingerprint print;
+    for (const ListedColumn* const column : listed) {
+      cdc::GeneratedColumn& out = table.generated[column->number];
+      out = {.name = column->column.name, .stored = column->generated == 's'};
+      if (is_sent(column->number)) {
+        table.shape.sent_generated.push_back(column->number);
+      } else if (expressions_.contains(oid)) {
+        const Expression& expression = expressions_.at(oid).by_column[column->number];
+        if (std::ranges::all_of(expression.inputs, is_sent))
+          std::tie(out.type, out.expression) = std::tie(expression.type, expression.text);
+      }
+      print.add(out.name).add(out.type).add(out.expression);
+    }
+    table.shape.generated = print.value();
+  }
+}
+
+}  // namespace sluice::postgres
