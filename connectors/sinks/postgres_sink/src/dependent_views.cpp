@@ -48,6 +48,25 @@ constexpr const char* kViewDefinition = R"(
       UNION ALL SELECT 6, format('REFRESH %s %s', kind, name) FROM view WHERE relkind = 'm' AND relispopulated)
     SELECT string_agg(statement || '; ', '' ORDER BY rank, statement) FROM steps)";
 
+// A hint has one line. The server writes no comments, and doubles a quote inside quotes.
+std::string without_indentation(std::string_view statements) {
+  std::string out;
+  char open_quote = 0;
+  for (const char c : statements) {
+    if (open_quote == 0 && (c == ' ' || c == '\n' || c == '\t')) {
+      if (!out.ends_with(' ')) out += ' ';
+      continue;
+    }
+    if (c == open_quote) {
+      open_quote = 0;
+    } else if (open_quote == 0 && (c == '\'' || c == '"')) {
+      open_quote = c;
+    }
+    out += c;
+  }
+  return out;
+}
+
 }  // namespace
 
 DependentViews DependentViews::of(Connection& sql, const std::string& table, const std::string& column) {
@@ -56,7 +75,7 @@ DependentViews DependentViews::of(Connection& sql, const std::string& table, con
   for (int i = 0; i < rows.size(); ++i) {
     append_item(views.names, rows.view(i, 1));
     views.drop.insert(0, fmt::format("DROP {} {}; ", rows.view(i, 2), rows.view(i, 1)));
-    views.create += sql.query(kViewDefinition, {rows.text(i, 0), rows.text(i, 1), rows.text(i, 2)}).view(0, 0);
+    views.create += without_indentation(sql.query(kViewDefinition, {rows.text(i, 0), rows.text(i, 1), rows.text(i, 2)}).view(0, 0));
     views.are_replaceable = views.are_replaceable && rows.flag(i, 3);
   }
   return views;

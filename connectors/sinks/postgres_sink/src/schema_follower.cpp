@@ -27,7 +27,7 @@ std::string key_list(const std::vector<sql::TrackedColumn>& columns) {
   return list;
 }
 
-constexpr std::size_t kScriptBytesMax = 1700;  // the daemon cuts a hint at 2048 bytes
+constexpr std::size_t kScriptBytesMax = 1700;  // the daemon cuts a hint at 2048 bytes, and escapes control characters
 
 // The actions that give column $2 of table $1 back what a change to type $3 resets or rejects. PostgreSQL converts a default only by an
 // assignment cast.
@@ -321,7 +321,7 @@ void SchemaFollower::change_type(const std::string& name, const std::string& typ
   };
   const std::string actions = converting(fmt::format("{}::{}", quote(name), type));
   std::string script = fmt::format("BEGIN; {}ALTER TABLE {} {}; {}COMMIT;", views.drop, table_, actions, views.create);
-  if (script.size() > kScriptBytesMax) {
+  if (script.size() > kScriptBytesMax || script.find_first_of("\n\r\t") != std::string::npos) {
     script =
         fmt::format("ALTER TABLE {} {}; Before it, save the views with pg_dump and drop them. After it, restore them.", table_, actions);
   }
