@@ -126,6 +126,15 @@ void show_shared_topics(const CaptureParts& parts, cdc::StatusBoard::Conditions&
   names.reserve(capture->tables.size());
   for (const auto& [name, table] : capture->tables) names.push_back({name.database, name.table});
   debezium::show_shared_topics(parts.settings, names, conditions);
+  for (const auto& [name, table] : capture->tables) {
+    if (table->unsent.empty()) continue;
+    const std::string label = debezium::TableId{name.database, name.table}.label();
+    const std::string command = cdc::snapshot_command(parts.context.connector_key(), parts.selection.label(name));
+    cdc::add_condition(conditions, label,
+                       {"debezium.no_events", fmt::format("rows of table {} may have changed without events: {}", label, table->unsent),
+                        fmt::format("Debezium sends none either. If a consumer keeps a copy of the table, run {}.", command)},
+                       Severity::kInfo);
+  }
 }
 
 void note_loss(State& state, const TableName& table, const std::string& column, debezium::Loss loss) {

@@ -13,6 +13,7 @@ void append_debezium_source(const Stamp& stamp, const Bookmark& last, std::strin
 void note_loss(State& state, const TableName& table, const std::string& column, debezium::Loss loss);
 // Consumers keep the rows of a table that is no longer captured under this name, until a snapshot begins with a truncate event.
 void note_dropped(const CaptureParts& parts, const TableName& table);
+// Also shows the tables that have TableState::unsent.
 void show_shared_topics(const CaptureParts& parts, cdc::StatusBoard::Conditions& conditions);
 
 }  // namespace sluice::mysql_cdc

@@ -62,7 +62,7 @@ const cdc::EventTable& EventWriter::described(Layout& table, const Stamp& stamp)
                                       .atomic = stamp.atomic,
                                       .fork = capture.fork,
                                       .covered = known.awaits_first_snapshot() && table.key.empty() && parts_.settings.emits_truncates(),
-.swapped = !known.renamed_from.table.empty() && capture.tables.contains(known.renamed_from)},
+                                      .swapped = !known.renamed_from.table.empty() && capture.tables.contains(known.renamed_from)},
                              .snapshot = known.progress(),
                              .generation = capture.generation,
                              .revision = capture.revision});

@@ -30,8 +30,8 @@ constexpr auto kTableFlags = std::to_array<std::pair<std::string_view, bool Tabl
                                                                                              {"reload", &TableState::reload},
                                                                                              {"marks_end", &TableState::marks_end},
                                                                                              {"untraced", &TableState::untraced},
-{"empty", &TableState::is_empty},
-{"vacated", &TableState::vacated}});
+                                                                                             {"empty", &TableState::is_empty},
+                                                                                             {"vacated", &TableState::vacated}});
 
 [[noreturn]] void throw_foreign_state() {
   throw FatalError("mysql.state", "the stored state was not written by mysql_cdc_source", {.hint = "Give the connector a new key."});
@@ -96,8 +96,8 @@ std::string encode_table(const TableState& table) {
   if (!table.renamed_from.table.empty()) out += R"(,"renamed_from":)" + encode_name(table.renamed_from);
   if (!table.unsent.empty()) out += R"(,"unsent":)" + json_quote(table.unsent);
   if (const Shadow& shadow = table.shadow; !shadow.table.empty()) {
-    out += fmt::format(R"(,"shadow":{{"table":{},"alter":{},"sql_mode":{},"traced":{},"triggers":{}}})", json_quote(shadow.table),
-                       json_quote(shadow.alter), shadow.sql_mode, shadow.is_traced, shadow.has_triggers);
+    out += fmt::format(R"(,"shadow":{{"table":{},"alter":{},"sql_mode":{},"traced":{},"trigger":{}}})", json_quote(shadow.table),
+                       json_quote(shadow.alter), shadow.sql_mode, shadow.is_traced, json_quote(shadow.trigger));
   }
   if (!table.encoded_shape.empty()) out += R"(,"shape":)" + table.encoded_shape;
   out += table.losses.encode();
@@ -123,7 +123,7 @@ TableState decode_table(JsonValue entry) {
   table.unsent = text_of(entry["unsent"]);
   const JsonValue shadow = entry["shadow"];
   table.shadow = {text_of(shadow["table"]), text_of(shadow["alter"]), number_of(shadow["sql_mode"]),
-                  shadow["traced"].as_bool().value_or(false), shadow["triggers"].as_bool().value_or(false)};
+                  shadow["traced"].as_bool().value_or(false), text_of(shadow["trigger"])};
   if (auto shape = Shape::decode(entry["shape"])) table.shape = std::make_shared<Shape>(*std::move(shape));
   if (table.step > Step::kReading) throw_foreign_state();
   for (const auto& [name, member] : kTableNumbers) table.*member = number_of(entry[name]);
@@ -182,16 +182,17 @@ void State::update(const TableName& name, const std::function<void(TableState&)>
 }
 
 std::string State::encode() const {
-  const std::string head = fmt::format(
-      R"({{"gtids":{},"commit":{},"open":{},"index":{},"last":{},"configured_generation":{},"origin":{},"generation":{},)"
-      R"("server":{},"routing":{},"epoch":{},"fork":{},"prepared":{{{}}}{},"tables":[)",
-      json_quote(position->gtids.text()), position->commit, json_quote(position->open), index, encode_bookmark(position->last),
-      capture->configured_generation, json_quote(capture->origin), json_quote(capture->generation), json_quote(capture->server),
-      capture->routing, capture->epoch, capture->fork,
-      encode_list(capture->prepared, [](const auto& xa) { return json_quote(xa.first) + ':' + encode_bookmark(xa.second); }),
-      position->offset == 0 ? "" : fmt::format(R"(,"offset":{})", position->offset));
+  const std::string head =
+      fmt::format(R"({{"gtids":{},"commit":{},"open":{},"index":{},"last":{},"configured_generation":{},"origin":{},"generation":{},)"
+                  R"("server":{},"routing":{},"epoch":{},"fork":{},"prepared":{{{}}}{},"tables":[)",
+                  json_quote(position->gtids.text()), position->commit, json_quote(position->open), index, encode_bookmark(position->last),
+                  capture->configured_generation, json_quote(capture->origin), json_quote(capture->generation), json_quote(capture->server),
+                  capture->routing, capture->epoch, capture->fork,
+                  encode_list(capture->prepared, [](const auto& xa) { return json_quote(xa.first) + ':' + encode_bookmark(xa.second); }),
+                  position->offset == 0 ? "" : fmt::format(R"(,"offset":{})", position->offset));
   std::string tail = ']' + encode_uncaptured(capture->uncaptured) + capture->dropped.encode();
   if (!capture->presumed_plain.empty()) tail += fmt::format(R"(,"presumed_plain":[{}])", encode_list(capture->presumed_plain, encode_name));
+  if (capture->foreign_keys) tail += R"(,"foreign_keys":)" + *capture->foreign_keys;
   tail += at_rest ? R"(,"at_rest":true})" : "}";
   return capture->encoded_tables.between(head, capture->tables, tail);
 }
@@ -206,8 +207,8 @@ State State::decode(std::string_view text) {
   }
   const auto gtids = GtidSet::parse(root["gtids"].text());
   if (!gtids || root["gtids"].kind() != JsonKind::kString || number_of(root["commit"]) <= 0) throw_foreign_state();
-  State state{.position = std::make_shared<Position>(
-                  Position{*gtids, number_of(root["commit"]), decode_bookmark(root["last"]), text_of(root["open"]), number_of(root["offset"])}),
+  State state{.position = std::make_shared<Position>(Position{*gtids, number_of(root["commit"]), decode_bookmark(root["last"]),
+                                                              text_of(root["open"]), number_of(root["offset"])}),
               .index = number_of(root["index"])};
   state.edit() = {.configured_generation = number_of(root["configured_generation"]),
                   .origin = text_of(root["origin"]),
@@ -218,6 +219,10 @@ State State::decode(std::string_view text) {
                   .fork = number_of(root["fork"])};
   state.at_rest = root["at_rest"].as_bool().value_or(false);
   for (const JsonValue xa : root["prepared"]) state.edit().prepared.emplace(xa.key(), decode_bookmark(xa));
+  if (std::string keys; root["foreign_keys"].exists()) {
+    root["foreign_keys"].append_json(keys);
+    state.edit().foreign_keys = std::make_shared<const std::string>(std::move(keys));
+  }
   for (const JsonValue name : root["presumed_plain"]) state.edit().presumed_plain.insert(decode_name(name));
   for (const JsonValue table : root["tables"]) state.put(decode_table(table));
   for (const JsonValue table : root["uncaptured"]) state.put_uncaptured(decode_table(table));

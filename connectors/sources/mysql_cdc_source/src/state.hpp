@@ -33,8 +33,8 @@ struct Shadow {
   std::string table = {};  // in the same database; empty if there is none
   std::string alter = {};  // the statement that has changed it
   std::int64_t sql_mode = 0;
-  bool is_traced = false;     // it differs from the captured table only by `alter`
-  bool has_triggers = false;  // those of pt-online-schema-change
+  bool is_traced = false;    // it differs from the captured table only by `alter`
+  std::string trigger = {};  // one of those with which pt-online-schema-change keeps it current
 };
 
 struct TableState {
@@ -61,7 +61,7 @@ struct TableState {
   bool is_empty = false;                         // it has had no row event since it was truncated or a snapshot began
   TableName renamed_from = {};                   // until the snapshot after a rename ends
   Shadow shadow = {};
-  bool vacated = false;  // a table swap has removed the table, and has yet to give its name to the replacement
+  bool vacated = false;     // a table swap has removed the table, and has yet to give its name to the replacement
   std::string unsent = {};  // the last change since its snapshot for which Debezium's envelope has no events
 
   Step step = Step::kStreaming;
@@ -117,7 +117,8 @@ struct Capture {
   cdc::DroppedTables dropped = {};
   // Logged statements have used these tables, and a catalog that is ahead of the stream showed no trigger or view.
   std::set<TableName> presumed_plain = {};
-  cdc::EncodedTables encoded_tables = {};  // of `tables`
+  std::shared_ptr<const std::string> foreign_keys = {};  // a JSON object that KeyTracker owns
+  cdc::EncodedTables encoded_tables = {};                // of `tables`
 };
 
 // Transactions are numbered in the order in which they are read. The numbers are even, and the odd ones are left for snapshots.
@@ -125,7 +126,7 @@ struct Position {
   GtidSet gtids = {};       // the complete transactions
   std::int64_t commit = 0;  // the number of the last one
   Bookmark last = {};
-  std::string open = {};  // identifies the next one, if State::index is not 0
+  std::string open = {};    // identifies the next one, if State::index is not 0
   std::int64_t offset = 0;  // without GTIDs: where in last.file the stream continues; otherwise 0
 };
 

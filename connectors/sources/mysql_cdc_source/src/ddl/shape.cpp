@@ -75,10 +75,11 @@ bool Shape::has_columns(const Columns& others) const {
 }
 
 Shape Shape::of(const Columns& columns) {
-  Shape shape{.collation = std::string(kUnknownCollation), .may_cascade = true};
+  Shape shape{.collation = std::string(kUnknownCollation)};
   for (const Column& plain : columns) {
     DeclaredColumn& column = shape.columns.emplace_back(DeclaredColumn{plain});
-    if (column.has_collation()) column.collation = kUnknownCollation;
+    if (column.has_collation())
+      column.collation = (plain.catalog_charset.empty() ? "" : plain.catalog_charset + '_').append(kUnknownCollation);
     column.in_unique = true;
   }
   return shape;
@@ -87,8 +88,8 @@ Shape Shape::of(const Columns& columns) {
 std::string Shape::encode() const {
   std::string list;
   for (const DeclaredColumn& column : columns) sql::append_item(list, encode_declared(column, *this), ",");
-  std::string out = fmt::format(R"({{"columns":[{}],"collation":{}{}{})", list, json_quote(collation),
-                                has_primary_key ? R"(,"primary":true)" : "", may_cascade ? R"(,"cascades":true)" : "");
+  std::string out =
+      fmt::format(R"({{"columns":[{}],"collation":{}{})", list, json_quote(collation), has_primary_key ? R"(,"primary":true)" : "");
   if (partitioning.column.empty()) return out + '}';
   list.clear();
   for (const auto& [name, values] : partitioning.partitions) sql::append_item(list, json_quote(name) + ':' + encode_texts(values), ",");
@@ -101,7 +102,6 @@ std::optional<Shape> Shape::decode(JsonValue value) {
   if (!value.exists() || function < 0 || function > static_cast<int>(Partitioning::Function::kUnixTimestamp)) return std::nullopt;
   Shape shape{.collation = std::string(value["collation"].text()),
               .has_primary_key = value["primary"].exists(),
-              .may_cascade = value["cascades"].exists(),
               .partitioning = {.column = std::string(value["by"].text()),
                                .function = static_cast<Partitioning::Function>(function),
                                .is_list = value["lists"].exists()}};

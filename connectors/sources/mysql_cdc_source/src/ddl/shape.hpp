@@ -47,9 +47,8 @@ struct Partitioning {
 // A table's definition at the stream's position.
 struct Shape {
   std::vector<DeclaredColumn> columns = {};
-  std::string collation = {};  // of new columns
+  std::string collation = {};    // of new columns
   bool has_primary_key = false;  // false if the key is a unique index, or that is not known
-  bool may_cascade = false;      // it may have a foreign key with an action
   Partitioning partitioning = {};
 
   [[nodiscard]] Columns plain() const { return {columns.begin(), columns.end()}; }

@@ -28,6 +28,7 @@ std::string take_quoted(std::string_view& text, bool has_escapes) {
     if (c == mark && (i == text.size() || text[i] != mark)) break;
     if (c == '\\' && has_escapes && i + 1 < text.size()) {
       const std::size_t special = std::string_view("nrtbZ0").find(text[++i]);
+      if (text[i] == '%' || text[i] == '_') value += '\\';
       c = special == std::string_view::npos ? text[i] : "\n\r\t\b\x1a"[special];
     }
     value += c;
@@ -108,13 +109,27 @@ void Tokens::skip() {
   }
 }
 
-bool Tokens::skip_past(std::string_view phrase) {
+bool Tokens::skip_to(std::string_view phrase) {
   for (Tokens ahead = *this; !ahead.empty(); ahead.skip()) {
-    if (!ahead.accept(phrase)) continue;
+    if (!ahead.at({phrase})) continue;
     *this = ahead;
     return true;
   }
   return false;
+}
+
+bool Tokens::skip_past(std::string_view phrase) {
+  return skip_to(phrase) && accept(phrase);
+}
+
+Tokens Tokens::before(std::string_view phrase) const {
+  Tokens ahead = *this;
+  return ahead.skip_to(phrase) ? Tokens(rest_.first(rest_.size() - ahead.rest_.size())) : *this;
+}
+
+const Token& Tokens::peek() const {
+  static const Token kEnd;
+  return empty() ? kEnd : rest_.front();
 }
 
 bool Tokens::has(Words phrases) const {
@@ -157,7 +172,12 @@ std::vector<Tokens> Tokens::items() const {
 }
 
 Column take_type(Tokens& in) {
-  Column column = column_of_type(lower_case(in.take()));
+  const std::string base = lower_case(in.take());
+  return take_type_arguments(base, in);
+}
+
+Column take_type_arguments(std::string_view base, Tokens& in) {
+  Column column = column_of_type(base);
   std::vector<std::string> arguments;
   for (Tokens argument : in.take_group().items()) arguments.push_back(argument.take());
   const auto number = [&](std::size_t i) { return i < arguments.size() ? parse_number<std::uint32_t>(arguments[i]).value_or(0) : 0; };

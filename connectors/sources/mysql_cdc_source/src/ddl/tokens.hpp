@@ -38,9 +38,15 @@ class Tokens {
   bool accept_any(Words phrases);
   // Moves past the first occurrence outside parentheses, if there is one.
   bool skip_past(std::string_view phrase);
+  // Moves to the start of that occurrence instead.
+  bool skip_to(std::string_view phrase);
+  // The tokens up to that occurrence, or all.
+  [[nodiscard]] Tokens before(std::string_view phrase) const;
   [[nodiscard]] bool has(Words phrases) const;
   [[nodiscard]] bool has_nested(std::string_view word) const;
 
+  // An empty symbol at the end.
+  [[nodiscard]] const Token& peek() const;
   std::string take();
   TableName take_table(std::string_view default_database);
   // The contents of the parentheses that come next.
@@ -56,5 +62,7 @@ class Tokens {
 
 // Reads a type such as `decimal(10,2)`, `int(11) unsigned` or `enum('a','b')`.
 [[nodiscard]] Column take_type(Tokens& in);
+// The same after the name of the type, which is `base` in lower case.
+[[nodiscard]] Column take_type_arguments(std::string_view base, Tokens& in);
 
 }  // namespace sluice::mysql_cdc

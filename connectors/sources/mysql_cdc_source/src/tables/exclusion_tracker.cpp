@@ -28,11 +28,11 @@ ExclusionTracker::Pointer ExclusionTracker::find(const TableName& name) const {
 }
 
 // pt-online-schema-change does not use LIKE, so only the name tells. It prepends underscores until the name is free.
-ExclusionTracker::Pointer ExclusionTracker::original_of(const TableName& shadow) const {
-  if (!shadow.table.starts_with('_') || !(shadow.table.ends_with("_new") || shadow.table.ends_with("_gho"))) return nullptr;
+TableName original_of_shadow(const State& state, const TableName& shadow) {
+  if (!shadow.table.starts_with('_') || !(shadow.table.ends_with("_new") || shadow.table.ends_with("_gho"))) return {};
   TableName name{shadow.database, shadow.table.substr(0, shadow.table.rfind('_')).erase(0, 1)};
-  while (name.table.starts_with('_') && !state_.table(name)) name.table.erase(0, 1);
-  return find(name);
+  while (name.table.starts_with('_') && !state.table(name)) name.table.erase(0, 1);
+  return name;
 }
 
 void ExclusionTracker::inherit(TableState& table, const TableState& from) const {
@@ -63,13 +63,23 @@ void ExclusionTracker::arrive(const TableName& name, const Pointer& origin) {
   }
 }
 
+void ExclusionTracker::replace(const TableState& previous, const Pointer& origin) {
+  remember(previous);
+  state_.update(previous.name, [](TableState& t) {
+    for (auto& [column, note] : t.notes) note.excluded_as.clear();
+    t.former_names.clear();
+    t.excluded.clear();
+  });
+  arrive(previous.name, origin);
+}
+
 void ExclusionTracker::apply_unselected(const Effect& effect) {
   using Kind = Effect::Kind;
   const TableName& name = effect.table;
   if (effect.kind == Kind::kDrop || (effect.kind == Kind::kRename && effect.new_name != name)) forget(name);
   if (effect.kind == Kind::kCreate && !(effect.may_exist && remembered(name))) arrive(name, find(effect.like));
   if (effect.columns.empty()) return;
-  if (!remembered(name)) arrive(name, original_of(name));
+  if (!remembered(name)) arrive(name, find(original_of_shadow(state_, name)));
   if (const Pointer known = remembered(name)) {
     TableState altered = *known;
     trace_columns(altered, effect.columns, /*commit=*/0, selection_);

@@ -5,6 +5,9 @@
 
 namespace sluice::mysql_cdc {
 
+// The table that gh-ost or pt-online-schema-change would replace with a table of this name. Empty for any other name.
+[[nodiscard]] TableName original_of_shadow(const State& state, const TableName& shadow);
+
 // Passes excluded columns on to a table's copies and replacements, and maintains Capture::uncaptured for that.
 class ExclusionTracker {
  public:
@@ -16,6 +19,8 @@ class ExclusionTracker {
   [[nodiscard]] Pointer find(const TableName& name) const;
   // Call when a table gets a name; a selected table must be in the state. `origin` is the table that was copied or renamed, or null.
   void arrive(const TableName& name, const Pointer& origin);
+  // The same for a table that stays in the state while another takes its place. `previous` is its state before that.
+  void replace(const TableState& previous, const Pointer& origin);
   // Stores the exclusions of a table that is not captured, or is about to leave the state.
   void remember(const TableState& table);
   // Applies CREATE, ALTER or DROP to a table that is not selected, or the loss of its name in a RENAME.
@@ -24,7 +29,6 @@ class ExclusionTracker {
  private:
   [[nodiscard]] Pointer remembered(const TableName& name) const;
   void forget(const TableName& name);
-  [[nodiscard]] Pointer original_of(const TableName& shadow) const;
   void inherit(TableState& table, const TableState& from) const;
 
   State& state_;

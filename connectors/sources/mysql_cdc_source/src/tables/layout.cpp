@@ -92,8 +92,9 @@ Layout Layout::of(const TableState& table, const Columns& all, const Selection& 
   cdc::Fingerprint signature;
   for (std::size_t i = 0; i < all.size(); ++i) {
     const Column& column = all[i];
-    // MariaDB logs the hidden column of a unique index on a long value.
-    if (column.is_unnamed || column.name.starts_with("DB_ROW_HASH_")) continue;
+    // A column that the user may not read is never sent, and may be any of the excluded ones.
+    if (column.is_unnamed) layout.excluded.insert(table.excluded.begin(), table.excluded.end());
+    if (column.is_unnamed || is_hidden_hash(column)) continue;
     if (selection.excludes(table, column.name)) {
       layout.excluded.insert(lower_case(column.name));
       if (column.key_position != 0)

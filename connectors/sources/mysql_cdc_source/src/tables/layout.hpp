@@ -22,7 +22,7 @@ struct Layout {
   bool may_leak = false;                // an excluded column is missing, and may be in `columns` under another name; implies `blocked`
   Problem blocked = {};
   std::shared_ptr<cdc::EventTable> events = {};  // cached by EventWriter
-  std::uint64_t filled_revision = 0;  // of a state in which EventWriter has seen that the table is not empty
+  std::uint64_t filled_revision = 0;             // of a state in which EventWriter has seen that the table is not empty
 
   [[nodiscard]] static Layout of(const TableState& table, const Columns& all, const Selection& selection);
   // Points `values` at the layout's columns in a whole row.
@@ -31,6 +31,11 @@ struct Layout {
   // The value of cdc::kColumnsHeader.
   [[nodiscard]] std::string header() const;
 };
+
+// MariaDB logs the hidden column of a unique index on a long value.
+[[nodiscard]] inline bool is_hidden_hash(const Column& column) {
+  return column.name.starts_with("DB_ROW_HASH_");
+}
 
 // Keeps the ids and exclusions of the columns through one ALTER TABLE at the position `commit`.
 void trace_columns(TableState& table, const std::vector<ColumnChange>& changes, std::int64_t commit, const Selection& selection);

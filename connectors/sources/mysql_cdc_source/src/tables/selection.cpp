@@ -37,6 +37,14 @@ bool Selection::selects(const TableName& name) const {
   return false;
 }
 
+bool Selection::selects_by_pattern(const TableName& name) const {
+  for (std::size_t entry = 0; entry < tables_.size(); ++entry) {
+    const cdc::NamePattern& pattern = tables_[entry];
+    if (pattern.part(pattern.size() - 1).find_first_of("*?") != std::string::npos && entry_selects(entry, name)) return selects(name);
+  }
+  return false;
+}
+
 bool Selection::entry_excludes(std::size_t entry, const TableState& table, const std::string& column) const {
   const std::string present = lower_case(column);
   const auto note = table.notes.find(present);

@@ -17,6 +17,7 @@ std::vector<TableName> TableTracker::tables_in(std::string_view database) const 
 }
 
 void TableTracker::start() {
+  keys_.load();
   for (const TableName& name : tables_in()) {
     const auto table = state_.table(name);
     if (table->step == Step::kReading && table->cursor.empty()) reread(name, table->reason);
@@ -59,19 +60,26 @@ void TableTracker::release(const TableName& name, const Stamp& stamp) {
   parts_.context.log(LogLevel::kInfo, fmt::format("table {} is no longer captured", name.sql()));
   if (Layout layout{.name = name}; known->version != 0 || known->reload || known->step == Step::kStreaming) {
     events_.marker(layout, cdc::Marker::Kind::kGone, stamp);
-    note_dropped(parts_, name);
+    // The old half of a swap has had no events in Debezium's envelope.
+    if (known->step != Step::kStreaming || !state_.table(known->renamed_from)) note_dropped(parts_, name);
   }
   if (known->in_snapshot() && !known->reload && is_keyless(*known)) warn_of_skipped_rows(name);
-  exclusions_.remember(*known);
+  forget(name);
+}
+
+void TableTracker::forget(const TableName& name) {
+  exclusions_.remember(*state_.table(name));
   state_.edit().tables.erase(name);
   facts_.erase(name);
 }
 
 void TableTracker::advance(Location location) {
   parts_.definitions.refresh();
-  for (const Definitions::Pointer& table : parts_.definitions.reach(location)) {
+  writes_.advance(location);
+  const std::vector<Definitions::Pointer> reached = parts_.definitions.reach(location);
+  for (const Definitions::Pointer& table : reached) {
     if (!table->is_table) {
-      release(table->name, events_.next_stamp());
+      note_missing(table->name);
     } else if (captures(table->name)) {
       const bool was_unwatched = std::exchange(facts_[table->name].was_unreadable, static_cast<bool>(table->unreadable));
       if (table->unreadable) continue;
@@ -79,6 +87,17 @@ void TableTracker::advance(Location location) {
       adopt(*table);
     }
   }
+  if (!vacancies_.empty()) end_vacancies();
+  if (reached.empty()) return;
+  for (const auto& [child, parent] : keys_.adopt(reached)) saw_cascade(child, parent);
+}
+
+std::optional<Layout> TableTracker::layout_of(const TableName& name) const {
+  const auto known = state_.table(name);
+  if (!known || !known->shape || known->vacated) return std::nullopt;
+  Layout layout = Layout::of(*known, known->shape->plain(), parts_.selection);
+  if (layout.blocked) return std::nullopt;
+  return layout;
 }
 
 void TableTracker::adopt(const Definition& table) {
@@ -88,8 +107,12 @@ void TableTracker::adopt(const Definition& table) {
   const std::int64_t created = state_.table(table.name)->created;
   if (created != 0 && table.created != 0 && created != table.created && !parts_.server.touched_files_at(table.created))
     reread(table.name, "it was created again or rebuilt without a logged statement", Cause::kMigration);
-  state_.update(table.name, [&](TableState& t) { t.created = table.created; });
-  facts_[table.name].columns = table.columns;
+  Shape shape = catalog_shape(table.columns, table.statement, parts_.server.is_mariadb());
+  shape.has_primary_key = shape.has_primary_key || table.key_index == "PRIMARY";
+  state_.update(table.name, [&](TableState& t) {
+    t.created = table.created;
+    if (!t.shape || t.shape->encode() != shape.encode()) t.shape = std::make_shared<const Shape>(std::move(shape));
+  });
   if (table.blocked || layout.blocked) return reread(table.name, "its changes could not be captured", Cause::kMigration);
   const auto known = state_.table(table.name);
   if (known->step == Step::kCreated) {
@@ -102,12 +125,15 @@ void TableTracker::adopt(const Definition& table) {
 
 void TableTracker::compare(const Layout& layout) {
   const auto known = state_.table(layout.name);
-  if (known->key_signature != 0 && known->key_signature != layout.key_signature) {
+  if (known->vacated) {
+    reread(layout.name, "it was replaced without a logged statement", Cause::kMigration);
+  } else if (known->key_signature != 0 && known->key_signature != layout.key_signature) {
     reread(layout.name, "its key changed", Cause::kMigration);
   } else if (known->signature != 0 && known->signature != layout.signature) {
     reread(layout.name, "its columns changed without a logged statement", Cause::kMigration);
   }
   state_.update(layout.name, [&](TableState& t) {
+    t.vacated = false;
     t.signature = layout.signature;
     t.key_signature = layout.key_signature;
     if (!layout.may_leak) t.excluded = layout.excluded;
@@ -144,144 +170,17 @@ std::optional<Layout> TableTracker::resolve(const TableName& name, Columns& colu
     parts_.definitions.invalidate(name);
   }
   compare(layout);
-  facts_[name].columns = columns;
+  Columns visible = columns;
+  std::erase_if(visible, is_hidden_hash);
+  if (!known->shape || !known->shape->has_columns(visible))
+    state_.update(name, [&](TableState& t) { t.shape = std::make_shared<const Shape>(Shape::of(visible)); });
   return layout;
 }
 
 void TableTracker::introduce(Layout& layout, const Stamp& stamp) {
   state_.update(layout.name, [](TableState& t) { t.step = Step::kStreaming; });
   events_.truncate(layout, stamp, /*begins_snapshot=*/true);
-}
-
-void TableTracker::apply(const Effect& effect, Stamp& stamp) {
-  using Kind = Effect::Kind;
-  const TableName& name = effect.table;
-  Definitions& definitions = parts_.definitions;
-  ++stamp.index;
-  if (effect.kind == Kind::kWrite) {
-    // Triggers, views and functions can pass the statement on to tables of any database.
-    if (!name.table.empty()) captures(name);
-    for (const TableName& table : tables_in()) {
-      if (effect.databases.empty() || std::ranges::count(effect.databases, table.database) > 0)
-        reread(table, "a session wrote rows without binlog_format = ROW");
-    }
-    for (const Definitions::Child& child : definitions.children(name)) saw_cascade(child.table, name);
-    return;
-  }
-  if (effect.kind == Kind::kDropDatabase) {
-    for (const TableName& table : tables_in(name.database)) apply({.kind = Kind::kDrop, .table = table}, stamp);
-    for (const auto& [table, entry] : definitions.entries()) {
-      if (table.database == name.database) definitions.invalidate(table);
-    }
-    return;
-  }
-  if (effect.kind == Kind::kCreate) create(effect, stamp);
-  if (effect.kind == Kind::kDrop) release(name, stamp);
-  if (effect.kind == Kind::kRename) rename(effect, stamp);
-  if (effect.kind == Kind::kAlter && captures(name)) alter(effect, stamp);
-  if (effect.kind == Kind::kTruncate && captures(name)) truncate(name, stamp);
-  if (!parts_.selection.selects(name)) exclusions_.apply_unselected(effect);
-  for (const TableName& changed : {name, effect.new_name}) {
-    if (state_.table(changed)) state_.update(changed, [](TableState& t) { t.created = 0; });
-  }
-  if (parts_.selection.selects(name)) definitions.invalidate(name);
-  for (const Definitions::Child& child : definitions.children(name)) {
-    if (effect.drops_constraint && !definitions.current(child.table)) saw_cascade(child.table, name);
-    definitions.invalidate(child.table);
-  }
-}
-
-void TableTracker::create(const Effect& effect, Stamp& stamp) {
-  if (!parts_.selection.selects(effect.table)) return;
-  const auto origin = exclusions_.find(effect.like);
-  // MySQL logs the statement even if the table exists.
-  if (effect.may_exist) {
-    if (!state_.table(effect.table) && captures(effect.table, origin))
-      reread(effect.table, "it may have existed before CREATE TABLE IF NOT EXISTS");
-  } else {
-    release(effect.table, stamp);
-    add(effect.table, Step::kCreated, stamp.commit, origin);
-    // An unrelated table may reuse the name of a dropped copy.
-    if (!origin && !parts_.selection.has_exclusions({.name = effect.table}))
-      state_.update(effect.table, [](TableState& t) { t.excluded.clear(); });
-  }
-  if (!effect.rewrite.empty()) reread(effect.table, effect.rewrite);
-}
-
-void TableTracker::rename(const Effect& effect, Stamp& stamp) {
-  const TableName& to = effect.new_name;
-  if (to == effect.table) return;
-  // The catalog was read after this statement, so changes under the old name were not watched.
-  for (const Definitions::Child& child : parts_.definitions.children(to)) saw_cascade(child.table, to);
-  const auto origin = exclusions_.find(effect.table);
-  if (!parts_.selection.selects(to)) {
-    exclusions_.arrive(to, origin);
-    return release(effect.table, stamp);
-  }
-  release(to, stamp);
-  if (const auto known = state_.table(effect.table)) {
-    note_dropped(parts_, effect.table);
-    if (parts_.selection.has_exclusions({.name = effect.table})) exclusions_.remember(*known);
-    TableState moved = *known;
-    moved.name = to;
-    state_.edit().tables.erase(effect.table);
-    facts_.erase(effect.table);
-    state_.put(std::move(moved));
-    exclusions_.arrive(to, origin);
-  } else {
-    add(to, Step::kStreaming, stamp.commit + stamp.index, origin);
-  }
-  state_.update(to, [&](TableState& t) {
-    if (!parts_.settings.exclude_columns.empty() && std::ranges::count(t.former_names, effect.table) == 0)
-      t.former_names.push_back(effect.table);
-  });
-  reread(to, "it was renamed from " + parts_.selection.label(effect.table), Cause::kMigration);
-  facts_[to].required_revision = state_.capture->revision;
-  parts_.definitions.invalidate(to);
-}
-
-void TableTracker::alter(const Effect& effect, const Stamp& stamp) {
-  const TableName& name = effect.table;
-  const auto known = state_.table(name);
-  Columns& columns = facts_[name].columns;
-  std::string reason = effect.rewrite;
-  for (const ColumnChange& change : effect.columns) {
-    if (change.from.empty()) continue;
-    const Column* const before = find_column(columns, change.from);
-    const bool converted = known->guessed || (change.type && (before == nullptr || !keeps_values(*before, *change.type)));
-    if (reason.empty() && converted) reason = fmt::format("the column {} was converted", change.from);
-    if (before != nullptr) columns.erase(columns.begin() + (before - columns.data()));
-  }
-  if (reason.empty() && effect.drops_constraint && !parts_.definitions.current(name) &&
-      parts_.settings.cascades != CascadePolicy::kIgnore) {
-    reason = "it lost a constraint, which may have cascaded changes to it";
-  }
-  if (reason.empty() && known->step == Step::kReading && parts_.definitions.latest(name)->key_index != "PRIMARY")
-    reason = "the order of its key may have changed";
-  if (!effect.columns.empty() || !reason.empty()) {
-    state_.update(name, [&](TableState& t) {
-      trace_columns(t, effect.columns, stamp.commit, parts_.selection);
-      t.signature = 0;
-      t.announces = true;
-    });
-  }
-  if (!reason.empty()) {
-    columns.clear();
-    reread(name, reason, Cause::kMigration);
-  } else if (!effect.columns.empty() && (known->step == Step::kReading || !known->keys.empty())) {
-    reread(name, "its columns changed during its snapshot", Cause::kMigration);
-  }
-}
-
-void TableTracker::truncate(const TableName& name, const Stamp& stamp) {
-  const auto known = state_.table(name);
-  if (known->step == Step::kCreated) return;
-  if (known->awaits_first_snapshot() && is_keyless(*known) && !parts_.settings.emits_truncates()) warn_of_skipped_rows(name);
-  Layout layout = Layout::of(*known, facts_[name].columns, parts_.selection);
-  if (layout.signature != known->signature || layout.blocked) {
-    layout = {.name = name};
-  }
-  events_.truncate(layout, stamp);
+  state_.update(layout.name, [](TableState& t) { t.renamed_from = {}; });
 }
 
 void TableTracker::reread(const TableName& name, const std::string& reason, Cause cause) {

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "cascades/key_tracker.hpp"
+#include "ddl/migration.hpp"
 #include "event_writer.hpp"
 #include "tables/exclusion_tracker.hpp"
+#include "tables/write_scope.hpp"
 
 namespace sluice::mysql_cdc {
 
@@ -30,6 +33,9 @@ class TableTracker {
   bool captures(const TableName& name, const ExclusionTracker::Pointer& origin = nullptr);
   // The layout of a captured table's next rows, or nothing if they must not be sent. It completes `columns` from the catalog.
   [[nodiscard]] std::optional<Layout> resolve(const TableName& name, Columns& columns);
+  // The layout of a captured table at the stream's position, without a table map. Nothing if it is unknown or blocked.
+  [[nodiscard]] std::optional<Layout> layout_of(const TableName& name) const;
+  [[nodiscard]] KeyTracker& keys() { return keys_; }
   // Tells consumers of a table in Step::kCreated.
   void introduce(Layout& layout, const Stamp& stamp);
 
@@ -48,7 +54,6 @@ class TableTracker {
 
  private:
   struct Facts {
-    Columns columns = {};  // some or all of those that the table has at the stream's position
     bool was_unreadable = false;
     std::uint64_t attempt = 0;
     std::uint64_t required_revision = 0;
@@ -60,18 +65,43 @@ class TableTracker {
   [[nodiscard]] bool is_keyless(const TableState& table) const;
   void compare(const Layout& layout);
   void release(const TableName& name, const Stamp& stamp);
-  void create(const Effect& effect, Stamp& stamp);
-  void rename(const Effect& effect, Stamp& stamp);
-  void alter(const Effect& effect, const Stamp& stamp);
-  void truncate(const TableName& name, const Stamp& stamp);
+  // Removes a table from the state without telling consumers.
+  void forget(const TableName& name);
   [[nodiscard]] std::vector<TableName> tables_in(std::string_view database = {}) const;
+
+  // table_migrations.cpp
+  void follow_keys(const Effect& effect);
+  void change_table(const Effect& effect, Stamp& stamp);
+  void write(const Effect& effect);
+  void create(const Effect& effect, Stamp& stamp);
+  void alter(const Effect& effect, Migration migration, Stamp& stamp);
+  void follow_columns(const Effect& effect, const Migration& migration, const Stamp& stamp);
+  // Makes consumers start again with an empty table.
+  void recreate(const TableName& name, const Stamp& stamp);
+  void update_rows(const Effect& effect, const Migration& migration, Stamp& stamp);
+  // Returns false, and sends nothing, if the table needs a snapshot instead.
+  [[nodiscard]] bool send_bulk_changes(const TableName& name, const Migration& migration, Stamp& stamp);
+  void truncate(const TableName& name, const Stamp& stamp);
+
+  // table_swaps.cpp
+  void follow_shadow(const Effect& effect);
+  void vacate(const TableName& name);
+  void drop(const TableName& name, const Stamp& stamp);
+  void note_missing(const TableName& name);
+  void end_vacancies();
+  void rename(const Effect& effect, Stamp& stamp);
+  void move(const Effect& effect, const ExclusionTracker::Pointer& origin, const Stamp& stamp);
+  void replace(const Effect& rename, const ExclusionTracker::Pointer& origin, Stamp& stamp);
 
   const CaptureParts parts_;
   State& state_;
   EventWriter& events_;
   std::map<TableName, Facts> facts_;
-  std::set<TableName> warned_;  // of skipped rows in this poll, so that a row needs no call to the host
+  std::set<TableName> warned_;                    // of skipped rows in this poll, so that a row needs no call to the host
+  std::map<TableName, std::uint64_t> vacancies_;  // the time at which a vacated table counts as dropped
   ExclusionTracker exclusions_{state_, parts_.selection};
+  KeyTracker keys_{parts_};
+  WriteScope writes_{parts_};
 };
 
 }  // namespace sluice::mysql_cdc
