@@ -103,6 +103,7 @@ struct TrialRequest {
   std::vector<std::string> secrets;  // masked in what comes back
   std::chrono::milliseconds deadline{};
   std::uint32_t workers = 1;  // validate() rejects more than one for a source without splits
+  std::string key = "trial";  // of the connector; only a change source is opened under it
 };
 
 // The start of the command line that runs a plugin in a child process: sluice-plugin-host and, for a Python plugin, its options.

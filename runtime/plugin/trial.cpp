@@ -111,15 +111,16 @@ Result<TrialReport> trial_from_json(std::string_view text, std::string_view name
 
 Result<TrialReport> try_open(const HostCommand& program, const std::filesystem::path& file, const TrialRequest& request) {
   const std::string name = file.string();
-  SLUICE_TRY(const std::string answer, ask_plugin_host({.program = program,
-                                                        .arguments = {"--open", name, request.is_sink ? "sink" : "source",
-                                                                      request.connector, std::to_string(request.deadline.count())},
-                                                        .input = request.config_json,
-                                                        .timeout = request.deadline + kTrialGrace,
-                                                        .name = name,
-                                                        .doing = "opening",
-                                                        .done = "opened",
-                                                        .secrets = request.secrets}));
+  SLUICE_TRY(const std::string answer,
+             ask_plugin_host({.program = program,
+                              .arguments = {"--open", name, request.is_sink ? "sink" : "source", request.connector,
+                                            std::to_string(request.deadline.count()), request.key},
+                              .input = request.config_json,
+                              .timeout = request.deadline + kTrialGrace,
+                              .name = name,
+                              .doing = "opening",
+                              .done = "opened",
+                              .secrets = request.secrets}));
   return trial_from_json(answer, name, request.secrets);
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // sluice-plugin-host --probe FILE: loads a plugin where its death harms nobody and prints what it says of itself as one line of JSON.
-// sluice-plugin-host --open FILE KIND CONNECTOR DEADLINE_MS: opens one of its connectors with the configuration on standard input, closes
-// it, and prints what came of it.
+// sluice-plugin-host --open FILE KIND CONNECTOR DEADLINE_MS [KEY]: opens one of its connectors with the configuration on standard input,
+// closes it, and prints what came of it.
 // sluice-plugin-host --validate FILE KIND CONNECTOR WORKERS: validates the configuration on standard input without opening anything.
 // sluice-plugin-host --upgrade FILE: validates the configurations and migrates the source states on standard input.
 // sluice-plugin-host --serve FILE MEMORY_BYTES: runs one of its connectors for the daemon, which has set up the descriptors
@@ -92,11 +92,23 @@ struct Trial {
   std::chrono::milliseconds deadline{};
   bool validate_only = false;
   std::int64_t workers = 1;
+  std::string key = "trial";
 };
+
+// A change source derives the names of its slot and publication from its key. Under their real keys, other connectors could take over the
+// session of a running instance, as an MQTT client does.
+std::string key_for(const PluginDescription& plugin, const Trial& trial) {
+  const auto is_change_source = [&](const sluice::plugin::ConnectorDescriptor& offered) {
+    return !offered.is_sink && (trial.connector.empty() || offered.id == trial.connector) &&
+           std::ranges::count(offered.actions, "position", &sluice::plugin::ActionDescriptor::name) > 0;
+  };
+  return !trial.is_sink && std::ranges::any_of(plugin.connectors, is_change_source) ? trial.key : "trial";
+}
 
 template <typename Instance, typename... State>
 TrialReport open_and_close(std::shared_ptr<LoadedPlugin> plugin, const Trial& trial, const std::string& config, State... state) {
-  auto created = Instance::create(std::move(plugin), trial.connector, {.connector_key = "trial"});
+  const std::string key = key_for(plugin->description(), trial);
+  auto created = Instance::create(std::move(plugin), trial.connector, {.connector_key = key});
   if (!created) return {.failure = created.error()};
   const sluice::plugin::CallOptions call{.attempt = 1, .deadline = sluice::system_clock().monotonic() + trial.deadline};
   auto opened = (*created)->open(config, state..., call);
@@ -169,14 +181,16 @@ std::string answer_to(std::span<char*> words) {
                       .connector = words[3],
                       .deadline = std::chrono::milliseconds(validate_only ? 0 : number),
                       .validate_only = validate_only,
-                      .workers = validate_only ? number : 1});
+                      .workers = validate_only ? number : 1,
+                      .key = words.size() > 5 ? words[5] : "trial"});
 }
 
 bool is_usage(std::span<char*> words) {
   if (words.empty()) return false;
   const std::string_view kind(words[0]);
-  return ((kind == "--probe" || kind == "--upgrade") && words.size() == 2) || (kind == "--open" && words.size() == 5) ||
-         (kind == "--validate" && words.size() == 5) || (kind == "--serve" && words.size() == 3);
+  return ((kind == "--probe" || kind == "--upgrade") && words.size() == 2) ||
+         (kind == "--open" && (words.size() == 5 || words.size() == 6)) || (kind == "--validate" && words.size() == 5) ||
+         (kind == "--serve" && words.size() == 3);
 }
 
 }  // namespace
@@ -187,7 +201,7 @@ int main(int argc, char** argv) {
   if (interpreter != nullptr) words = words.subspan(2);
   if (!is_usage(words)) {
     fmt::print(stderr,
-               "usage: sluice-plugin-host --probe FILE\n       sluice-plugin-host --open FILE sink|source CONNECTOR DEADLINE_MS\n"
+               "usage: sluice-plugin-host --probe FILE\n       sluice-plugin-host --open FILE sink|source CONNECTOR DEADLINE_MS [KEY]\n"
                "       sluice-plugin-host --validate FILE sink|source CONNECTOR WORKERS\n"
                "       sluice-plugin-host --upgrade FILE\n"
                "       sluice-plugin-host --serve FILE MEMORY_BYTES\n"

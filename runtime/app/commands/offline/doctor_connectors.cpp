@@ -39,6 +39,7 @@ Findings tried(const config::ConnectorConfig& connector, plugin::PluginCatalog& 
   if (!out.empty()) return out;
   plugin::TrialRequest request = trial_request(connector);
   request.deadline = kOpenDeadline;
+  request.key = connector.key;
   const auto report = plugins.trial(request);
   if (!report) return {{name, Verdict::kFailed, report.error().to_string(), std::string(report.error().explanation())}};
   if (report->failure && report->failure->code == "secret_state.unavailable")
