@@ -68,6 +68,17 @@ class OneOff(unittest.TestCase):
                 self.deploy("rows", "postgres_source", cursor_columns=["id"], connection=connection, **settings)
                 self.assertRegex(self.job(code=1), f"cannot drain: rows: .*{cause}")
 
+    def test_a_refused_login_fails_the_job(self):
+        connection = self.database("refused", "CREATE TABLE t (id int PRIMARY KEY)")
+        for plugin, settings in (("postgres_source", {"table": "t", "cursor_columns": ["id"]}), ("postgres_cdc_source", {"tables": ["t"]})):
+            for login, cause in (({"connection": connection, "password": "wrong"}, "FATAL:  password authentication failed"),
+                                 ({"connection": self.server.uri("missing")}, 'FATAL:  database "missing" does not exist')):
+                with self.subTest(plugin=plugin, cause=cause):
+                    self.deploy("rows", plugin, **settings, **login)
+                    output = self.job(code=1)
+                    self.assertRegex(output, f"cannot drain: rows: .*{cause}")
+                    self.assertNotIn("LOCATION", output)
+
     def test_a_daemon_waits_for_a_missing_table(self):
         self.deploy("rows", "postgres_source", table="t", cursor_columns=["id"], connection=self.database("migrated"))
         self.deploy("drain", "null_sink")
