@@ -1,0 +1,407 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <sluice/compare/arguments.hpp>
+#include <sluice/utf8.hpp>
+#include "connectors/lib/cutover/planner.hpp"
+#include "connectors/lib/cutover/tokens.hpp"
+#include "connectors/lib/mysql/column_type.hpp"
+#include "connectors/lib/mysql/cutover.hpp"
+#include "connectors/lib/mysql/schema_reader.hpp"
+
+namespace sluice::mysql {
+namespace {
+
+using cutover::Expression, cutover::Index, cutover::IndexPart, cutover::Sequence;
+
+// InnoDB indexes at most 3072 bytes, and a character has up to four.
+constexpr std::int64_t kKeyCharactersMax = 768;
+constexpr std::int64_t kFixedPartCharacters = 8;
+constexpr std::int64_t kPrefixCharacters = 191;
+
+bool is_binary(std::string_view type) {
+  return type.find("binary") != std::string_view::npos || type.ends_with("blob");
+}
+
+bool is_large(std::string_view type) {
+  return type.ends_with("text") || type.ends_with("blob");
+}
+
+bool is_string(std::string_view type) {
+  return is_large(type) || type.find("char") != std::string_view::npos || is_binary(type);
+}
+
+// Whether the text is a type and nothing else, such as `decimal(10,2) unsigned`.
+bool is_type(std::string_view text) {
+  static const std::set<std::string, std::less<>> kNames = {"tinyint",      "smallint",       "mediumint",
+                                                            "int",          "bigint",         "decimal",
+                                                            "float",        "double",         "bit",
+                                                            "date",         "datetime",       "timestamp",
+                                                            "time",         "year",           "char",
+                                                            "varchar",      "tinytext",       "text",
+                                                            "mediumtext",   "longtext",       "binary",
+                                                            "varbinary",    "tinyblob",       "blob",
+                                                            "mediumblob",   "longblob",       "json",
+                                                            "geometry",     "point",          "linestring",
+                                                            "polygon",      "multipoint",     "multilinestring",
+                                                            "multipolygon", "geomcollection", "geometrycollection",
+                                                            "uuid",         "inet4",          "inet6"};
+  const std::vector<cutover::Token> tokens = cutover::tokenize(text, cutover::Dialect::kMysql);
+  cutover::Tokens in(tokens);
+  if (!kNames.contains(in.take().spelling)) return false;
+  if (in.accept("(")) {
+    do {
+      if (in.take().kind != cutover::Token::Kind::kNumber) return false;
+    } while (in.accept(","));
+    if (!in.accept(")")) return false;
+  }
+  in.accept("unsigned");
+  in.accept("zerofill");
+  return in.empty();
+}
+
+// MariaDB prints a display width, and MySQL does not.
+bool is_same_type(std::string_view a, std::string_view b) {
+  return ColumnType::parse(a).name == ColumnType::parse(b).name;
+}
+
+std::string current_time(std::string_view type) {
+  const std::int64_t digits = cutover::type_length(type);
+  return digits == 0 ? "CURRENT_TIMESTAMP" : fmt::format("CURRENT_TIMESTAMP({})", digits);
+}
+
+bool is_date_time(std::string_view type) {
+  return type.starts_with("datetime") || type.starts_with("timestamp");
+}
+
+// The characters that each string of the index can have.
+std::int64_t key_share(const cutover::Table& table, const std::vector<std::string>& columns) {
+  const std::int64_t strings = std::ranges::count_if(
+      columns, [&](const std::string& name) { return table.column(name) != nullptr && is_string(table.column(name)->type); });
+  return (kKeyCharactersMax - ((std::ssize(columns) - strings) * kFixedPartCharacters)) / std::max<std::int64_t>(strings, 1);
+}
+
+// A literal of PostgreSQL, as the sink would store it in a column of `type`.
+std::optional<std::string> postgres_value(const Expression& value, const cutover::Column& source, const std::string& type) {
+  const auto text = [](std::string_view chars) { return cutover::quoted_text(chars, cutover::Dialect::kMysql); };
+  std::string_view chars = value.text;
+  if (value.kind == Expression::Kind::kKeyword) return chars == "true" ? "1" : "0";
+  if (cutover::is_number_type(type)) return cutover::is_number(chars) ? std::optional(value.text) : std::nullopt;
+  if (source.type.ends_with("[]") || (type == "json" && !source.type.starts_with("json"))) {
+    return chars == "{}" ? std::optional(text(type == "json" ? "[]" : "{}")) : std::nullopt;
+  }
+  if (source.type == "bytea" && chars.starts_with("\\x")) return fmt::format("X'{}'", cutover::hex_of(sql::bytes_of_hex(chars.substr(2))));
+  if (is_date_time(type) && chars.ends_with("+00")) chars.remove_suffix(3);
+  if ((is_date_time(type) || type == "date") && chars.find_first_not_of("0123456789-:. ") != std::string_view::npos) return std::nullopt;
+  return text(chars);
+}
+
+std::optional<std::string> mysql_value(const Expression& value, const std::string& type) {
+  using enum Expression::Kind;
+  if (value.kind == kNumber || value.kind == kKeyword) return value.text;
+  if (value.kind == kBits) return "b'" + value.text + '\'';
+  if (value.kind == kString && value.text.find("????") != std::string::npos) return std::nullopt;
+  if (is_binary(type) || !is_utf8(value.text)) return fmt::format("X'{}'", cutover::hex_of(value.text));
+  return cutover::quoted_text(value.text, cutover::Dialect::kMysql);
+}
+
+class MysqlPlanner final : public cutover::Planner {
+ public:
+  MysqlPlanner(Connection& sql, const Context& context, const cutover::SinkFacts& sink)
+      : Planner(context, sink, cutover::Dialect::kMysql), sql_(sql) {
+    sql_.query("SET lock_wait_timeout = 30, foreign_key_checks = 1");
+  }
+
+ private:
+  Names query(const std::string& statement) override {
+    Names fields;
+    for (const auto& row : sql_.query(statement)) fields.push_back(row.at(0));
+    return fields;
+  }
+
+  std::string execute(const std::string& statement) override {
+    try {
+      sql_.query(statement);
+      return "";
+    } catch (const ServerError& error) {
+      return error.what();
+    }
+  }
+
+  bool try_lock() override {
+    return query(fmt::format("SELECT GET_LOCK(CONCAT('sluice_cutover_', MD5(CONCAT(DATABASE(), {}))), 0)",
+                             literal(context().connector_key())))
+               .at(0) == "1";
+  }
+
+  // Without NO_AUTO_VALUE_ON_ZERO, adding AUTO_INCREMENT renumbers a row whose key is 0.
+  [[nodiscard]] std::string_view session_settings() const override {
+    return "SET NAMES utf8mb4, time_zone = '+00:00', sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO'";
+  }
+
+  cutover::Table read(cutover::TableName& table, bool with_database) override { return read_schema(sql_, table.name, with_database); }
+
+  Names names_in_use(NameSpace space) override {
+    Names names = {"PRIMARY"};
+    if (space != NameSpace::kIndex) {
+      names = query(
+          "SELECT constraint_name FROM information_schema.table_constraints WHERE constraint_schema = DATABASE() AND constraint_type = " +
+          literal(space == NameSpace::kCheck ? "CHECK" : "FOREIGN KEY"));
+    }
+    // MariaDB has one name space for a table's indexes and checks.
+    for (const Index& index : target().indexes) {
+      if (space != NameSpace::kForeignKey) names.push_back(index.name);
+    }
+    return names;
+  }
+
+  void plan_columns() override;
+  void plan_sequence(const cutover::Column& source, const cutover::Column& target, bool advance) override;
+  std::string adapt(Index& index) override;
+  std::string adapt(cutover::ForeignKey& key) override;
+  std::string refusal_of(const cutover::Check& check, const Expression& expression) override;
+  std::string create_index(const Index& index) override;
+  std::string drop_index(const Index& index) override { return fmt::format("DROP INDEX {} ON {}", name(index.name), name(target_name())); }
+  std::string drop_primary_key(const Index& /*key*/) override { return "DROP PRIMARY KEY"; }
+
+  [[nodiscard]] bool from_mysql() const { return source().dialect == cutover::Dialect::kMysql; }
+  [[nodiscard]] std::string definition(const cutover::Column& column) const;
+  void override_type(const cutover::Column& source, cutover::Column& target);
+  void restore_type(const cutover::Column& source, cutover::Column& target);
+  void fit_type_to_keys(const cutover::Column& source, cutover::Column& target);
+  std::string new_default(const cutover::Column& source, const cutover::Column& target);
+  void plan_properties(const cutover::Column& source, const cutover::Column& target);
+
+  Connection& sql_;
+};
+
+std::string MysqlPlanner::definition(const cutover::Column& column) const {
+  std::string text = fmt::format("{} {}", name(column.name), column.type);
+  if (!column.labels.empty()) text += '(' + literal_list(column.labels) + ')';
+  if (cutover::is_text_type(column.type) && !column.collation.empty()) text += " COLLATE " + name(column.collation);
+  text += column.not_null ? " NOT NULL" : " NULL";
+  if (!column.default_value.empty()) text += " DEFAULT " + column.default_value;
+  if (column.updates_to_now) text += " ON UPDATE " + current_time(column.type);
+  if (column.sequence.kind != Sequence::Kind::kNone) text += " AUTO_INCREMENT";
+  return text + column.attributes;
+}
+
+// Strict mode refuses to cut a value, but it rounds numbers and times.
+void MysqlPlanner::override_type(const cutover::Column& source, cutover::Column& target) {
+  const std::string type = sql::lower_case(source.wanted_type);
+  if (!is_type(type)) compare::reject_request(fmt::format("`{}` is not a type of the target", source.wanted_type));
+  if (is_same_type(type, target.type)) return;
+  const ColumnType parsed = ColumnType::parse(type);
+  std::string changed;
+  if (parsed.integer_bits() != 0 || parsed.base == "decimal") changed = fmt::format("<> ROUND({}, {})", name(target.name), parsed.scale);
+  if (is_date_time(type)) changed = fmt::format("<> CAST({} AS DATETIME({}))", name(target.name), parsed.length);
+  if (parsed.base == "date" || parsed.base == "time") changed = fmt::format("<> CAST({} AS {})", name(target.name), type);
+  if (parsed.base == "float") changed = fmt::format("<> CAST({} AS FLOAT)", name(target.name));
+  if (parsed.base.ends_with("char")) changed = fmt::format("<> LEFT({}, {})", name(target.name), std::max<std::int64_t>(parsed.length, 1));
+  if (!is_decided() && !changed.empty() &&
+      !query(fmt::format("SELECT 1 FROM {} WHERE {} {} LIMIT 1", name(target_name()), name(target.name), changed)).empty()) {
+    compare::reject_request(fmt::format("column {} cannot become {}: a value would be rounded or cut", source.name, type));
+  }
+  target.type = type;
+  target.labels.clear();
+}
+
+// The sink creates wide types that compare bytes. Any other type is the choice of the target's owner.
+void MysqlPlanner::restore_type(const cutover::Column& source, cutover::Column& target) {
+  const bool is_sinks_text =
+      target.collation == sql_.exact_collation() && (target.type == "longtext" || target.type.starts_with("varchar"));
+  const bool is_sinks_type = is_sinks_text || target.type == "longblob" || target.type.starts_with("varbinary") ||
+                             target.type == "geometry" || (source.type == "tinyint(1)" && ColumnType::parse(target.type).name == "tinyint");
+  if (!is_sinks_type) return;
+  const bool is_portable = source.type != "json" && (sql_.is_mariadb() || (source.type != "uuid" && !source.type.starts_with("inet")));
+  if (source.wanted_type.empty() && is_portable &&
+      (is_type(source.type) || ((source.type == "enum" || source.type == "set") && !source.labels.empty()))) {
+    target.type = source.type;
+    target.labels = source.labels;
+  }
+  if (!is_sinks_text || source.collation.empty()) return;
+  // MySQL and MariaDB have different default collations.
+  for (const std::string& collation : {source.collation, std::string(source.collation.ends_with("_ci") ? "utf8mb4_unicode_520_ci" : "")}) {
+    if (collation.empty() ||
+        !execute(fmt::format("SELECT CONVERT('' USING {}) COLLATE {}", name(collation.substr(0, collation.find('_'))), name(collation)))
+             .empty())
+      continue;
+    target.collation = collation;
+    break;
+  }
+  if (target.collation != source.collation) {
+    note(fmt::format("The target has no collation {}, so the column has {}", source.collation, target.collation), source.name);
+  }
+}
+
+// A unique index and a foreign key need the whole value, so they cannot be on a LONGTEXT or LONGBLOB.
+void MysqlPlanner::fit_type_to_keys(const cutover::Column& source, cutover::Column& target) {
+  std::int64_t characters = 0;
+  const auto fit = [&](const Names& columns) {
+    if (std::ranges::count(columns, source.name) == 0) return;
+    characters = std::min(characters == 0 ? kKeyCharactersMax : characters, key_share(this->target(), columns));
+  };
+  for (const Index& index : this->source().indexes) {
+    if (index.unique && index.predicate.empty()) fit(index.whole_columns());
+  }
+  for (const cutover::ForeignKey& key : this->source().foreign_keys) fit(key.columns);
+  if (characters == 0 || !is_large(target.type)) return;
+  const std::int64_t limit = cutover::is_text_type(source.type) ? cutover::type_length(source.type) : 0;
+  if (limit > 0) characters = std::min(characters, limit);
+  if (!is_decided() &&
+      !query(fmt::format("SELECT 1 FROM {} WHERE CHAR_LENGTH({}) > {} LIMIT 1", name(target_name()), name(target.name), characters))
+           .empty()) {
+    return;
+  }
+  target.type = fmt::format("{}({})", is_binary(target.type) ? "varbinary" : "varchar", characters);
+  if (characters != limit) note("A key needs a limited length in MySQL, so longer values will be refused", source.name + ' ' + target.type);
+}
+
+// Empty if there is none, or no translation.
+std::string MysqlPlanner::new_default(const cutover::Column& source, const cutover::Column& target) {
+  if (source.default_value.empty()) return "";
+  const std::optional<Expression> parsed = Expression::parse(source.default_value, this->source().dialect);
+  std::optional<std::string> value;
+  if (const Expression* const constant = parsed ? parsed->constant() : nullptr) {
+    if (constant->kind == Expression::Kind::kKeyword && constant->text == "null") return "";
+    value = from_mysql() ? mysql_value(*constant, target.type) : postgres_value(*constant, source, target.type);
+    // These types take only an expression.
+    if (value && (is_large(target.type) || target.type == "json" || is_geometry(target.type))) value = '(' + *value + ')';
+  } else if (parsed) {
+    value = cutover::Translator(this->source(), this->target()).sql(*parsed);
+    const bool is_now = value && (sql::lower_case(*value).starts_with("current_timestamp") || value->starts_with("now("));
+    if (value) value = is_now && is_date_time(target.type) ? current_time(target.type) : '(' + *value + ')';
+  }
+  if (!value) note_default(source);
+  return value.value_or("");
+}
+
+void MysqlPlanner::plan_properties(const cutover::Column& source, const cutover::Column& target) {
+  if (from_mysql() || !cutover::is_text_type(target.type) || !target.labels.empty()) return;
+  const std::int64_t limit = cutover::is_text_type(source.type) ? cutover::type_length(source.type) : 0;
+  if (limit > 0 && is_large(target.type)) require_of(target, "length", fmt::format("char_length({}) <= {}", name(target.name), limit));
+  if (!source.collation.empty() && source.collation != "C") {
+    note("The target's column has another collation", fmt::format("{} COLLATE {}", source.name, source.collation));
+  }
+}
+
+// MODIFY replaces the whole definition, so it repeats what the column has.
+void MysqlPlanner::plan_columns() {
+  std::string clauses;
+  for (const cutover::Column& column : source().columns) {
+    cutover::Column* const existing = target_column(column);
+    if (existing == nullptr || ((existing->type == "enum" || existing->type == "set") && existing->labels.empty())) continue;
+    const cutover::Column before = *existing;
+    if (!column.wanted_type.empty() && column.wanted_type != "keep") override_type(column, *existing);
+    if (from_mysql() && column.wanted_type != "keep") {
+      restore_type(column, *existing);
+    } else if (column.wanted_type.empty() && !column.labels.empty() && existing->collation == sql_.exact_collation() &&
+               existing->labels.empty()) {
+      existing->type = "enum";
+      existing->labels = column.labels;
+    } else if (column.wanted_type.empty() && !is_decided()) {
+      fit_type_to_keys(column, *existing);
+      if (existing->type != before.type) record_conversion(column, existing->type);
+    }
+    if (existing->default_value.empty() && existing->sequence.kind == Sequence::Kind::kNone) {
+      existing->default_value = new_default(column, *existing);
+    }
+    // An insert leaves out a generated column.
+    existing->not_null = existing->not_null || (column.not_null && column.generated.empty());
+    existing->updates_to_now = (existing->updates_to_now || column.updates_to_now) && is_date_time(existing->type);
+    if (definition(*existing) != definition(before)) sql::append_item(clauses, "\n  MODIFY " + definition(*existing), ",");
+    plan_properties(column, *existing);
+  }
+  alter(clauses);
+}
+
+void MysqlPlanner::plan_sequence(const cutover::Column& source, const cutover::Column& target, bool advance) {
+  const Sequence& wanted = source.sequence;
+  std::string clauses;
+  if (target.sequence.kind == Sequence::Kind::kNone) {
+    const auto counts = [](const cutover::Column& column) { return column.sequence.kind != Sequence::Kind::kNone; };
+    if (wanted.increment != 1 || !source.not_null || ColumnType::parse(target.type).integer_bits() == 0 ||
+        std::ranges::any_of(this->target().columns, counts)) {
+      return note("AUTO_INCREMENT counts up by one, in one NOT NULL integer column of a table", source.name);
+    }
+    cutover::Column& changed = *target_column(source);
+    changed.sequence.kind = Sequence::Kind::kIdentity;
+    changed.not_null = true;
+    clauses = "MODIFY " + definition(changed);
+    const auto leads = [&](const Index& index) { return index.parts.at(0).column == target.name; };
+    if (std::ranges::none_of(this->target().indexes, leads)) clauses += fmt::format(", ADD INDEX ({})", name(target.name));
+  }
+  if (wanted.kind == Sequence::Kind::kShared) note("AUTO_INCREMENT counts for one table, but the source's sequence is shared", source.name);
+  const std::uint64_t next = static_cast<std::uint64_t>(std::max<std::int64_t>(wanted.last_value, 0)) + (wanted.is_called ? 1 : 0);
+  if (advance && wanted.is_readable && wanted.increment > 0 && std::cmp_greater(next, target.sequence.last_value)) {
+    sql::append_item(clauses, fmt::format("AUTO_INCREMENT = {}", next));
+  }
+  alter(clauses);
+}
+
+std::string MysqlPlanner::adapt(Index& index) {
+  const bool has_expression = std::ranges::any_of(index.parts, [](const IndexPart& part) { return part.column.empty(); });
+  if (index.method == "hash") index.method = "btree";
+  if (index.method != "btree" && index.method != "fulltext" && index.method != "spatial") return "MySQL has no such index method";
+  if (!index.predicate.empty() || index.nulls_equal) return "MySQL has no partial indexes, and no NULLS NOT DISTINCT";
+  if (has_expression && (!from_mysql() || sql_.is_mariadb())) return "An index on an expression is not translated for this target";
+  if (index.deferrable) note("MySQL checks a constraint at once, not at commit", index.name);
+  index.included.clear();
+  if (from_mysql()) return "";
+  Names columns;
+  for (const IndexPart& part : index.parts) columns.push_back(part.column);
+  const std::int64_t share = key_share(target(), columns);
+  for (IndexPart& part : index.parts) {
+    const std::string& type = target().column(part.column)->type;
+    if (type == "json" || (index.unique && is_large(type))) return "MySQL cannot index the whole of such a value";
+    const bool is_long = is_large(type) || (is_string(type) && cutover::type_length(type) > share);
+    part = {
+        .column = part.column, .prefix = is_long && !index.unique ? std::min(share, kPrefixCharacters) : 0, .descending = part.descending};
+  }
+  return "";
+}
+
+std::string MysqlPlanner::adapt(cutover::ForeignKey& key) {
+  if (key.on_delete == "SET DEFAULT" || key.on_update == "SET DEFAULT") return "MySQL has no SET DEFAULT action";
+  if (!key.validated) return "MySQL has no NOT VALID constraints";
+  if (std::exchange(key.match_full, false) && key.columns.size() > 1) note("MySQL ignores MATCH FULL", "foreign key " + key.name);
+  if (key.deferrable) note("MySQL checks a constraint at once, not at commit", "foreign key " + key.name);
+  key.deferrable = key.deferred = false;
+  return "";
+}
+
+std::string MysqlPlanner::refusal_of(const cutover::Check& check, const Expression& expression) {
+  if (!check.validated) return "MySQL has no NOT VALID constraints";
+  Names changed_by_server;
+  for (const cutover::Column& column : target().columns) {
+    if (column.sequence.kind != Sequence::Kind::kNone) changed_by_server.push_back(column.name);
+  }
+  for (const cutover::ForeignKey& key : source().foreign_keys) {
+    if (key.on_delete == "SET NULL" || key.on_update == "SET NULL" || key.on_update == "CASCADE") {
+      changed_by_server.insert(changed_by_server.end(), key.columns.begin(), key.columns.end());
+    }
+  }
+  const bool is_refused = std::ranges::any_of(changed_by_server, [&](const std::string& column) { return expression.uses_column(column); });
+  return is_refused ? "MySQL cannot check a column that AUTO_INCREMENT or a foreign key's action changes" : "";
+}
+
+std::string MysqlPlanner::create_index(const Index& index) {
+  std::string parts;
+  for (const IndexPart& part : index.parts) {
+    sql::append_item(parts, fmt::format("{}{}{}", part.column.empty() ? '(' + part.expression + ')' : name(part.column),
+                                        part.prefix == 0 ? "" : fmt::format("({})", part.prefix), part.descending ? " DESC" : ""));
+  }
+  const char* const kind = index.method == "fulltext" ? "FULLTEXT " : index.method == "spatial" ? "SPATIAL " : "";
+  return fmt::format("CREATE {}INDEX {} ON {} ({})", index.unique ? "UNIQUE " : kind, name(index.name), name(target_name()), parts);
+}
+
+}  // namespace
+
+std::string cut_over(Connection& sql, const Context& context, const ActionRequest& request, const cutover::SinkFacts& sink) {
+  return MysqlPlanner(sql, context, sink).run(request);
+}
+
+}  // namespace sluice::mysql

@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "connectors/lib/cutover/schema.hpp"
+#include "connectors/lib/mysql/connection.hpp"
+
+namespace sluice::mysql {
+
+// Describes a table of the current database. `with_database` adds notes on its other objects. The parent of a foreign key has a schema
+// only if it is in another database.
+[[nodiscard]] cutover::Table read_schema(Connection& sql, const std::string& name, bool with_database);
+
+}  // namespace sluice::mysql
