@@ -29,6 +29,11 @@ std::span<const ErrorInfo> outcome_codes() {
       {"pipeline.tables_missing", kConflict,
        "A mirror's target lacks tables that its source has read. Run `sluice connector snapshot SOURCE TABLE...`, or set the sink's "
        "`request_snapshots`."},
+      {"pipeline.table_differs", kConflict,
+       "A scheduled comparison has found that a mirrored table differs from its source. Run `sluice mirror verify SOURCE SINK TABLE "
+       "--repair`. A later comparison that finds the table equal clears the condition."},
+      {"pipeline.not_verified", kConflict,
+       "A scheduled comparison cannot prove that a mirror is equal to its source. The message gives the cause."},
       {"pipeline.tables_not_read", kConflict,
        "A change source captures tables whose topics no sink reads. Widen the sink's `topic_pattern`, or narrow the source's `tables`."},
       {"pipeline.records_rejected", kInvalidInput,

@@ -253,6 +253,11 @@ ConnectorConfig bind_connector(const Tree& tree) {
   out.start_from = start_from(reader.text({"start_from"}));
   out.out_of_range_to_earliest = reader.text({"on_out_of_range"}) == "earliest";
   out.request_snapshots = reader.flag({"request_snapshots"});
+  if (reader.find({"verify", "interval"}) != nullptr) {
+    out.verify = {.interval = reader.duration({"verify", "interval"}),
+                  .rows_per_second = reader.count<std::uint64_t>({"verify", "rows_per_second"}),
+                  .repair = reader.flag({"verify", "repair"})};
+  }
   out.ordering = ordering(reader.text({"ordering"}));
   if (reader.find({"rate_limit", "records_per_second"}) != nullptr) {
     out.records_per_second_max = reader.count<std::uint64_t>({"rate_limit", "records_per_second"});
@@ -275,7 +280,12 @@ ConnectorConfig bind_connector(const Tree& tree) {
 }
 
 void check_written(const Tree& tree, std::vector<Finding>& findings) {
-  if (Reader(tree).text({"type"}) != "source") return;
+  if (Reader(tree).text({"type"}) != "source") {
+    const Tree* verify = tree.find("verify");
+    if (verify != nullptr && verify->get<Tree::Table>() != nullptr && verify->find("interval") == nullptr)
+      findings.push_back(error_at(verify->origin, R"(`verify` needs an `interval`, such as "1d")"));
+    return;
+  }
   for (const Schema& member : connector_schema().members) {
     const Tree* found = member.is_sink_only ? tree.find(member.name) : nullptr;
     if (found != nullptr)

@@ -121,6 +121,14 @@ struct ResolvedPlugin {
   friend bool operator==(const ResolvedPlugin&, const ResolvedPlugin&) = default;
 };
 
+// The schedule on which the daemon compares a mirror sink's tables with their source.
+struct VerifyConfig {
+  std::chrono::milliseconds interval{0};  // 0 = no schedule
+  std::uint64_t rows_per_second = 0;      // 0 = no limit
+  bool repair = false;
+  friend bool operator==(const VerifyConfig&, const VerifyConfig&) = default;
+};
+
 inline constexpr std::string_view kEveryNode = "*";
 
 struct ConnectorConfig {
@@ -143,6 +151,7 @@ struct ConnectorConfig {
   RestartConfig restart;
   Isolation isolation = Isolation::kInProcess;
   ProcessConfig process;
+  VerifyConfig verify{};                                // sinks
   std::vector<StreamConfig> streams;                    // sources: outputs; sinks: inputs; at least one
   std::string plugin_config_json;                       // UTF-8 JSON, secrets resolved; never logged
   std::vector<std::string> secrets;                     // resolved secret values, to be masked wherever text leaves the process

@@ -22,7 +22,8 @@ struct TableStatus {
   std::int64_t lag_ms = -1;      // -1 = unknown
   std::string text{};
   std::string hint{};
-  bool needs_snapshot = false;  // SLUICE_TABLE_NEEDS_SNAPSHOT
+  bool needs_snapshot = false;   // SLUICE_TABLE_NEEDS_SNAPSHOT
+  std::int64_t equal_at_us = 0;  // when a sink's table was last found equal to its source, or 0; the daemon sets it
 
   [[nodiscard]] bool is_streaming() const { return state == "streaming"; }
   [[nodiscard]] bool is_held() const { return state == "held"; }

@@ -73,11 +73,23 @@ std::string tables_response(const std::vector<ListedTable>& tables) {
     return fmt::format(R"({{"name":{},"key":{}}})", json_quote(column.name), column.key);
   };
   const auto table_json = [&](const ListedTable& table) {
-    return fmt::format(R"({{"schema":{},"name":{},"topic":{},"state":"{}"{},"columns":{}}})", json_quote(table.schema),
+    return fmt::format(R"({{"schema":{},"name":{},"topic":{},"state":"{}"{},"columns":{},"excluded":{}}})", json_quote(table.schema),
                        json_quote(table.name), json_quote(table.topic), table.state, table.own_members,
-                       json_array_of(table.columns, column_json));
+                       json_array_of(table.columns, column_json), json_array_of(table.excluded, json_quote));
   };
   return fmt::format(R"({{"tables":{}}})", json_array_of(tables, table_json));
+}
+
+std::string CatalogCheck::json() const {
+  const auto problem_json = [](const Problem& problem) {
+    return problem ? fmt::format(R"({{"text":{},"hint":{}}})", json_quote(problem.text), json_quote(problem.hint)) : "null";
+  };
+  const auto table_json = [&](const Table& table) {
+    return fmt::format(R"({{"schema":{},"name":{},"problem":{}}})", json_quote(table.schema), json_quote(table.name),
+                       problem_json(table.problem));
+  };
+  return fmt::format(R"({{"tables":{},"problems":{},"replica_stopped":{},"replica_lag_seconds":{}}})", json_array_of(tables, table_json),
+                     json_array_of(problems, problem_json), problem_json(replica_stopped), replica_lag_s);
 }
 
 std::string position_response(std::int64_t current, std::int64_t stored) {

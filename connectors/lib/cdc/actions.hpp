@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The arguments and responses of the change sources' actions `snapshot`, `tables` and `position`.
+// The arguments and responses of the change sources' actions `snapshot`, `tables`, `position` and `compare_catalog`.
 #pragma once
 
 #include <functional>
@@ -10,6 +10,7 @@
 #include <sluice/json_document.hpp>
 
 #include "connectors/lib/cdc/name_pattern.hpp"
+#include "connectors/lib/cdc/problem.hpp"
 
 namespace sluice::cdc {
 
@@ -63,6 +64,23 @@ struct ListedTable {
   std::string state;
   std::string own_members = {};  // JSON members that only this source has, each after a comma
   std::vector<Column> columns = {};
+  std::vector<std::string> excluded = {};  // the columns that a comparison must leave out, if `compare_describe` shows them
+};
+
+// The response to `compare_catalog`.
+struct CatalogCheck {
+  struct Table {
+    std::string schema;
+    std::string name;
+    Problem problem = {};  // why the user cannot read it
+  };
+
+  std::vector<Table> tables = {};      // those that the settings select
+  std::vector<Problem> problems = {};  // why `tables` may be incomplete
+  Problem replica_stopped = {};
+  std::int64_t replica_lag_s = 0;
+
+  [[nodiscard]] std::string json() const;
 };
 
 [[nodiscard]] std::string snapshot_response(const std::vector<std::string>& labels);

@@ -117,12 +117,18 @@ std::string ComparedTable::value_of(const compare::Column& column) const {
     return column.key ? value : fmt::format("IF(OCTET_LENGTH({0}) < {1}, {2}, SHA2({0}, 256))", bytes, compare::kLongValueBytes, value);
   };
   if (column.form == Form::kBytes) return shortened(fmt::format("CONCAT({}, LOWER(HEX({})))", sql_.literal("\\x"), name), name);
+  if (column.form == Form::kJson && column.replaces_nul) {
+    // The inner replacement respells each escaped backslash, which could precede the text u0000.
+    return fmt::format("REPLACE(REPLACE(CONVERT({} USING utf8mb4), {}, {}), {}, {})", name, sql_.literal(R"(\\)"), sql_.literal("\\u005c"),
+                       sql_.literal("\\u0000"), sql_.literal("\\u2400"));
+  }
   if (column.form != Form::kText && column.form != Form::kPadded) {
     // The server prints only six digits of a FLOAT.
     return name + (target.type.base == "float" || target.type.base == "double" ? " + 0e0" : target.type.base == "bit" ? " + 0" : "");
   }
   std::string text = target.column.kind == ColumnKind::kBinary ? name : fmt::format("CONVERT({} USING utf8mb4)", name);
   if (target.type.base == "bit") text = fmt::format("LPAD(BIN({}), {}, '0')", name, target.type.length);
+  if (column.replaces_nul) text = fmt::format("REPLACE({}, _utf8mb4 X'00', _utf8mb4 X'E29080')", text);
   if (column.form == Form::kPadded) text = fmt::format("RTRIM({})", text);
   return shortened(text, text);
 }

@@ -20,6 +20,9 @@ class ComparedTable final : public compare::Table {
 
   [[nodiscard]] std::string name() const override { return name_; }
   [[nodiscard]] std::uint64_t estimated_rows() const override;
+  [[nodiscard]] std::string unlogged_hint() const override {
+    return "Likely causes are a session with `sql_log_bin = 0` at the source, and a write to the target.";
+  }
   [[nodiscard]] std::vector<compare::Column> columns() const override;
   [[nodiscard]] std::optional<compare::Column> column_for(const compare::Column& source) const override;
   [[nodiscard]] std::optional<compare::KeyIndex> find_index(const std::vector<std::string>& key) override;

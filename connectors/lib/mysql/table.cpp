@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/mysql/table.hpp"
 
+#include <mysqld_error.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -22,7 +24,12 @@ ColumnKind kind_of(std::string_view type) {
 }  // namespace
 
 Table::Table(Connection& sql, std::string_view name, Use use) : quoted_(quote_name(name)) {
-  create_ = sql.query("SHOW CREATE TABLE " + quoted_).at(0).at(1);
+  try {
+    create_ = sql.query("SHOW CREATE TABLE " + quoted_).at(0).at(1);
+  } catch (const ServerError& error) {
+    // Grants on columns suffice for reading, but not for this statement.
+    if (use == Use::kWrite || error.number() != ER_TABLEACCESS_DENIED_ERROR) throw;
+  }
   // Field, Type, Collation, Null, Key, Default, Extra
   for (const auto& row : sql.query("SHOW FULL COLUMNS FROM " + quoted_)) {
     const bool generated = row.at(6).find(" GENERATED") != std::string::npos;

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
+#include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::postgres {
@@ -108,6 +109,10 @@ ComparedTable::ComparedTable(Connection& sql, Options options) : sql_(sql), opti
   // A row security policy must fail the read instead of hiding rows.
   sql_.query("SET row_security = off; SET lock_timeout = '10s'; SET jit = off");
   if (options_.schema.empty()) options_.schema = sql_.query("SELECT coalesce(current_schema(), 'public')").text(0, 0);
+  if (options_.is_target) {
+    options_.schema.resize(stored_name(options_.schema).size());
+    options_.name.resize(stored_name(options_.name).size());
+  }
   const Rows table = sql_.query(R"(
       SELECT c.oid, relkind = 'r', has_table_privilege(c.oid, 'SELECT'), getdatabaseencoding() = 'UTF8',
         (SELECT coalesce(sum(greatest(reltuples, 0)), 0)::bigint FROM pg_class
@@ -146,6 +151,7 @@ void ComparedTable::load_attributes() {
 }
 
 const ComparedTable::Attribute* ComparedTable::attribute(std::string_view name) const {
+  if (options_.is_target) name = stored_name(name);
   const auto found = std::ranges::find_if(attributes_, [&](const Attribute& attribute) { return attribute.column.name == name; });
   if (found != attributes_.end()) return &*found;
   if (!options_.is_target) return nullptr;
@@ -160,7 +166,11 @@ std::vector<compare::Column> ComparedTable::columns() const {
 
 std::optional<compare::Column> ComparedTable::column_for(const compare::Column& source) const {
   const Attribute* const found = attribute(source.name);
-  return found == nullptr ? std::nullopt : std::optional(found->column);
+  if (found == nullptr) return std::nullopt;
+  compare::Column column = found->column;
+  const bool is_text = (column.form == Form::kText || column.form == Form::kPadded) && source.form != Form::kJson;
+  column.replaces_nul = options_.replaces_nul && (is_text || found->base_type == "jsonb");
+  return column;
 }
 
 std::optional<compare::KeyIndex> ComparedTable::find_index(const std::vector<std::string>& key) {
@@ -193,6 +203,11 @@ std::string ComparedTable::value_of(const compare::Column& column, const std::st
   };
   if (column.form == Form::kBytes && type == "bytea") return shortened(reference + "::text", reference, reference);
   if (column.form == Form::kJson && type == "array") return fmt::format("to_json({})", reference);
+  if (column.form == Form::kJson && type == "json" && column.replaces_nul) {
+    // The inner replacement respells each escaped backslash, which could precede the text u0000.
+    return fmt::format("replace(replace({}::text, repeat(chr(92), 2), chr(92) || 'u005c'), chr(92) || 'u0000', chr(92) || 'u2400')",
+                       reference);
+  }
   if (column.form != Form::kText && column.form != Form::kPadded) return type == "money" ? reference + "::numeric" : reference;
 
   // concat() uses the type's output function, as a change event does. A cast may not: it drops the padding of char(n), for example.

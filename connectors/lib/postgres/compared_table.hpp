@@ -18,6 +18,7 @@ class ComparedTable final : public compare::Table {
     std::string schema = {};
     std::string name = {};
     bool is_target = false;
+    bool replaces_nul = false;                          // the sink's `replace_nul`
     std::string filter = "true";                        // SQL from the server's catalog, never from a request
     std::optional<std::set<std::string>> columns = {};  // hides all others
   };

@@ -147,13 +147,15 @@ json::array conditions_json(const std::vector<plugin::Condition>& conditions) {
 json::array tables_json(const std::vector<plugin::TableStatus>& tables) {
   json::array out;
   for (const plugin::TableStatus& table : tables) {
-    out.push_back(json::object{{"name", table.name},
-                               {"state", table.state},
-                               {"rows_done", table.rows_done},
-                               {"rows_total", table.rows_total},
-                               {"lag_ms", table.lag_ms},
-                               {"text", table.text},
-                               {"hint", table.hint}});
+    out.push_back(
+        json::object{{"name", table.name},
+                     {"state", table.state},
+                     {"rows_done", table.rows_done},
+                     {"rows_total", table.rows_total},
+                     {"lag_ms", table.lag_ms},
+                     {"text", table.text},
+                     {"hint", table.hint},
+                     {"equal_at", table.equal_at_us == 0 ? json::value() : json::value(format_rfc3339(TimestampUs(table.equal_at_us)))}});
   }
   return out;
 }

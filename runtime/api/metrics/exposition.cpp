@@ -117,10 +117,20 @@ void add_table_counts(Families& out, std::size_t family, const Labels& labels, c
   for (const std::string_view state : kTableStateLabels) out.add(family, with(labels, "state", std::string(state)), counts[state]);
 }
 
+// A connector that was never verified has no series.
+void add_equal_times(Families& out, std::size_t family, const Labels& labels, const std::vector<plugin::TableStatus>& tables) {
+  if (std::ranges::all_of(tables, [](const plugin::TableStatus& table) { return table.equal_at_us == 0; })) return;
+  std::map<std::string_view, std::int64_t> seconds;  // masked names can repeat
+  for (const plugin::TableStatus& table : tables) seconds[table.name] = table.equal_at_us / 1'000'000;
+  for (const auto& [name, time] : seconds) out.add(family, with(labels, "table", std::string(name)), time);
+}
+
 void expose_health(Families& out, const std::vector<ConnectorStatus>& connectors) {
   const auto health = out.gauge("sluice_connector_health", "1 for the connector's health, 0 for every other value.");
   const auto conditions = out.gauge("sluice_connector_conditions", "Current and lasting conditions, by code and severity.");
   const auto tables = out.gauge("sluice_connector_tables", "Tables that the connector reports, by state.");
+  const auto equal =
+      out.gauge("sluice_table_last_equal_timestamp_seconds", "When a mirrored table was last found equal to its source; 0 if never.");
   for (const ConnectorStatus& connector : connectors) {
     const Labels labels = connector_labels(connector);
     const pipeline::Health current = pipeline::health_of(connector).health;
@@ -129,6 +139,7 @@ void expose_health(Families& out, const std::vector<ConnectorStatus>& connectors
     }
     add_condition_counts(out, conditions, labels, connector.conditions);
     add_table_counts(out, tables, labels, connector.tables);
+    add_equal_times(out, equal, labels, connector.tables);
   }
 }
 

@@ -153,6 +153,7 @@ class Daemon {
                              .restart = [this](const std::string& key) { return restart(key); }});
     http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
     backend_->add_routes(router);
+    table_watch_->add_routes(router);
     forwarder_ = placer_->forward_api(router, *store_);
     table_watch_->start(*placer_, router);
     SLUICE_TRY(const std::uint16_t kafka_port, backend_->start_kafka_api(kafka_, router));

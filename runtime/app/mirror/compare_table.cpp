@@ -11,7 +11,8 @@ namespace {
 
 constexpr std::size_t kFilterLevels = 3;
 constexpr std::size_t kSuspectsMax = 2000;
-constexpr std::size_t kBatchesWithoutKey = 3;  // each costs several scans of the table
+constexpr std::size_t kBatchesWithoutKey = 3;   // each costs several scans of the table
+constexpr std::size_t kChunksPerBookmark = 60;  // under load, each bookmark costs a recheck
 constexpr std::uint64_t kListedRowsMax = 30'000;
 // Below the first level, 32 bits of the id select a cell. More rows than this in one cell are duplicates, which are listed as one row.
 constexpr std::uint64_t kDistinctRowsPerCell = 16;
@@ -32,6 +33,7 @@ class Suspects {
   Suspects(TablePair& pair, bool has_key, Comparison& result) : pair_(pair), has_key_(has_key), result_(result) {}
 
   [[nodiscard]] bool stopped() const { return stopped_; }
+  [[nodiscard]] bool all_equal() const { return batch_.empty() && result_.findings.empty(); }
 
   Result<void> add(Row& row) {
     if (!has_key_ && batches_ == kBatchesWithoutKey) stop();
@@ -108,8 +110,10 @@ Result<bool> match_range(TablePair& pair, const Key& after, Page& chunk, Suspect
 
 // The ranges cover every key under any sort order, and suspects are rechecked by key. Sides that sort differently therefore cost time, but
 // cause no wrong result.
-Result<void> compare_ranges(TablePair& pair, Suspects& suspects, Comparison& result) {
-  Key after;
+Result<void> compare_ranges(TablePair& pair, const Resumption& resumption, Suspects& suspects, Comparison& result) {
+  Key after = resumption.after;
+  result.rows = resumption.rows;
+  std::size_t chunks = 0;
   bool differs = false;  // under load, most chunks do, so after one of them the checksum is skipped
   do {
     Page chunk;
@@ -124,6 +128,9 @@ Result<void> compare_ranges(TablePair& pair, Suspects& suspects, Comparison& res
     }
     result.rows += chunk.checksum.count;
     after = std::move(chunk.next);
+    if (!resumption.save || after.empty()) continue;
+    if (++chunks % kChunksPerBookmark == 0) SLUICE_CHECK(suspects.flush());
+    if (suspects.all_equal()) resumption.save(after, result.rows);
   } while (!after.empty() && !suspects.stopped());
   return {};
 }
@@ -191,10 +198,10 @@ Result<void> compare_hashes(TablePair& pair, Suspects& suspects, Comparison& res
 
 }  // namespace
 
-Result<Comparison> compare_table(TablePair& pair, Method method) {
+Result<Comparison> compare_table(TablePair& pair, Method method, const Resumption& resumption) {
   Comparison result;
   Suspects suspects(pair, method != Method::kRowHashes, result);
-  SLUICE_CHECK(method == Method::kKeyRanges ? compare_ranges(pair, suspects, result) : compare_hashes(pair, suspects, result));
+  SLUICE_CHECK(method == Method::kKeyRanges ? compare_ranges(pair, resumption, suspects, result) : compare_hashes(pair, suspects, result));
   SLUICE_CHECK(suspects.flush());
   // A table that was held or reloaded in the meantime makes this fail.
   SLUICE_CHECK(pair.catch_up());

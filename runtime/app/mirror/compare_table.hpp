@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <vector>
 
 #include "runtime/app/mirror/recheck.hpp"
@@ -23,7 +24,15 @@ struct Comparison {
   bool complete = true;                // false if more rows may differ than `findings` lists
 };
 
+// Lets a comparison by key ranges continue an interrupted one. The other methods ignore it.
+struct Resumption {
+  Key after = {};          // the rows up to this key were equal; empty starts at the beginning
+  std::uint64_t rows = 0;  // their number
+  // Receives later values of these two, for as long as all rows were equal.
+  std::function<void(const Key& after, std::uint64_t rows)> save = {};
+};
+
 // Compares the two tables while they are written. Memory is bounded, and each side is read a bounded number of times.
-[[nodiscard]] Result<Comparison> compare_table(TablePair& pair, Method method);
+[[nodiscard]] Result<Comparison> compare_table(TablePair& pair, Method method, const Resumption& resumption = {});
 
 }  // namespace sluice::mirror

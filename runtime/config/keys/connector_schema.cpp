@@ -262,6 +262,31 @@ Schema restart_schema() {
           }};
 }
 
+Schema verify_schema() {
+  return {.name = "verify",
+          .kind = Kind::kTable,
+          .description = "For a mirror: compare each table with its source on a schedule, as `sluice mirror verify` does.",
+          .is_sink_only = true,
+          .members = {
+              {.name = "interval",
+               .kind = Kind::kDuration,
+               .description = "Time from the start of one pass over the tables to the start of the next.",
+               .default_note = "no schedule",
+               .minimum = kSecondMs,
+               .maximum = 365 * (24 * kHourMs)},
+              {.name = "rows_per_second",
+               .kind = Kind::kInteger,
+               .description = "Rows that the schedule reads per second from each database. 0 means no limit.",
+               .default_toml = "5000",
+               .minimum = 0,
+               .maximum = 1'000'000'000},
+              {.name = "repair",
+               .kind = Kind::kBool,
+               .description = "Copy differing rows again, and delete extra rows at the target.",
+               .default_toml = "false"},
+          }};
+}
+
 Schema process_schema() {
   return {.name = "process",
           .kind = Kind::kTable,
@@ -385,6 +410,7 @@ const Schema& connector_schema() {
     out.members.push_back(batching_schema());
     out.members.push_back(restart_schema());
     out.members.push_back(process_schema());
+    out.members.push_back(verify_schema());
     out.members.push_back(streams_schema());
     out.members.push_back({.name = "input_format",
                            .kind = Kind::kAny,

@@ -346,6 +346,14 @@ Result<void> Supervisor::resume(const std::string& key) {
   return {};
 }
 
+Result<void> Supervisor::edit_conditions(const std::string& key, const std::function<void(ConditionStore&)>& edit) const {
+  SLUICE_TRY(const auto crew, impl_->find(key));
+  ConditionStore& conditions = crew.conditions();
+  if (!conditions.is_loaded()) SLUICE_CHECK(conditions.load());
+  edit(conditions);
+  return conditions.sync();
+}
+
 Result<std::vector<plugin::Condition>> Supervisor::acknowledge(const std::string& key, std::string_view code) {
   SLUICE_TRY(const auto crew, impl_->find(key));
   SLUICE_TRY(auto removed, crew.conditions().acknowledge(code));

@@ -28,6 +28,8 @@ class PluginCatalog;
 
 namespace sluice::pipeline {
 
+class ConditionStore;
+
 class CrashJournal;
 
 enum class Errc : std::uint8_t {
@@ -121,6 +123,8 @@ class Supervisor {
   // Removes the connector's lasting conditions with this code, or all of them if `code` is empty, and returns them. The connector keeps
   // running. Errors: kNoSuchCondition if a code matches none, kConditionsNotStored.
   [[nodiscard]] Result<std::vector<plugin::Condition>> acknowledge(const std::string& key, std::string_view code);
+  // Lets the daemon raise and resolve lasting conditions of a connector, and stores them. Errors: kConditionsNotStored.
+  [[nodiscard]] Result<void> edit_conditions(const std::string& key, const std::function<void(ConditionStore&)>& edit) const;
   // Applies the stored pause flags, which another node may have changed.
   void refresh_paused();
   // Stops and starts the instance again; a rebuilt plugin file is picked up. One that was held back for its crashes may start again. kBusy

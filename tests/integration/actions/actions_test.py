@@ -50,7 +50,7 @@ class InProcess(unittest.TestCase):
             self.assertEqual((daemon.status(key)["state"], daemon.status(key)["restarts"]), ("running", 0))
         self.assertEqual(daemon.status("mirror")["tables"], [{
             "name": "public.bad", "state": "held", "rows_done": 0, "rows_total": 0, "lag_ms": -1, "text": "a column is missing***",
-            "hint": "run `ALTER TABLE`"}])
+            "hint": "run `ALTER TABLE`", "equal_at": None}])
         self.assertEqual(daemon.stop(), 0)
 
     def test_an_acknowledged_snapshot_request_survives_a_kill(self):

@@ -53,6 +53,7 @@ SCRIPT = [
     ("retryDeadLetters", {}, {}),
     ("purgeDeadLetters", {}, {}),
     ("runConnectorAction", {"key": "mirror", "name": "query"}, {"a": 1}),
+    ("recordEqualTables", {}, {"source": "numbers", "tables": [{"name": "t", "age_ms": 5}]}),
     ("exportState", {"key": "numbers"}, None),
     ("importState", {"key": "numbers"}, {"state": {"state_version": 1, "bytes": "{}"}}),
     ("seekConnector", {}, {"to": "earliest"}),

@@ -6,8 +6,10 @@
 
 #include <sluice/compare/actions.hpp>
 #include <sluice/compare/arguments.hpp>
+#include "catalog_check.hpp"
 #include "connectors/lib/cdc/actions.hpp"
 #include "connectors/lib/mysql/compared_table.hpp"
+#include "connectors/lib/mysql/cutover.hpp"
 #include "snapshot/table_query.hpp"
 
 namespace sluice::mysql_cdc {
@@ -104,11 +106,14 @@ std::string run_action(const ActionRequest& request, Session& session, const cdc
 
 std::string run_comparison(const Settings& settings, const Context& context, const ActionRequest& request) {
   JsonDocument document;
-  const JsonValue stored = document.parse(request.arguments)["source_state"];
-  if (!settings.exclude_columns.empty() && !stored.exists()) return R"({"needs":"source_state"})";
+  const JsonValue arguments = document.parse(request.arguments);
+  const JsonValue stored = arguments["source_state"];
+  const bool is_catalog = request.name == compare::kCatalog.name;
+  if (!is_catalog && !settings.exclude_columns.empty() && !stored.exists()) return R"({"needs":"source_state"})";
   Server server(settings, context);
   const Selection selection(settings, server);
-  return compare::act_on_source(context, request, [&](const std::string& schema, const std::string& table) {
+  if (is_catalog) return check_source_catalog(settings, server, selection, arguments["tables"].as_bool().value_or(true));
+  const auto open = [&](const std::string& schema, const std::string& table) {
     const TableName name = server.fold(TableName{schema.empty() ? selection.database() : schema, table});
     if (!selection.selects(name)) compare::reject_request(fmt::format("table {} is not captured", name.sql()));
     server.sql().query("USE " + quote_name(name.database));
@@ -118,8 +123,14 @@ std::string run_comparison(const Settings& settings, const Context& context, con
         return find_column(columns, column) == nullptr;
       };
     }
-    return std::make_unique<mysql::ComparedTable>(server.sql(), name.table, std::move(hides));
-  });
+    auto opened = std::make_unique<mysql::ComparedTable>(server.sql(), name.table, std::move(hides));
+    // The catalog hides the columns that lack a grant, but this statement fails.
+    if (request.name == compare::kDescribe.name && settings.exclude_columns.empty())
+      server.sql().query(fmt::format("SELECT * FROM {} LIMIT 0", name.sql()));
+    return opened;
+  };
+  if (request.name == cutover::kSchema.name) return mysql::describe_schema(server.sql(), request, open, selection.database());
+  return compare::act_on_source(context, request, open);
 }
 
 }  // namespace sluice::mysql_cdc

@@ -5,7 +5,9 @@
 
 #include <sluice/compare/arguments.hpp>
 #include "cdc_source.hpp"
+#include "connectors/lib/cdc/actions.hpp"
 #include "connectors/lib/postgres/compared_table.hpp"
+#include "connectors/lib/postgres/cutover.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -30,6 +32,41 @@ Rows published_columns(Connection& sql, const std::string& publication, const st
       {publication, schema, name});
 }
 
+// Without pg_read_all_stats, the receiver's row has only its process id. The row appears once the receiver has connected.
+void check_standby(Connection& sql, cdc::CatalogCheck& check) {
+  if (!sql.query("SELECT pg_is_in_recovery()").flag(0, 0)) return;
+  const Rows state = sql.query(R"(
+      SELECT pg_is_wal_replay_paused(), EXISTS (SELECT FROM pg_stat_wal_receiver),
+        CASE WHEN pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn()
+          THEN greatest(1, ceil(extract(epoch FROM now() - pg_last_xact_replay_timestamp())))::bigint ELSE 0 END)");
+  if (state.flag(0, 0)) {
+    check.replica_stopped = {"postgres.setup", "the source database is a replica whose replay is paused",
+                             "Run SELECT pg_wal_replay_resume() on the standby."};
+  } else if (!state.flag(0, 1)) {
+    check.replica_stopped = {"postgres.setup", "the source database is a replica that does not stream from its primary",
+                             "The standby's log gives the cause. Restore its replication, or promote it."};
+  }
+  check.replica_lag_s = static_cast<std::int64_t>(state.number(0, 2));
+}
+
+void list_selected(Connection& sql, const CdcConfig& config, const TableSelection& selection, cdc::CatalogCheck& check) {
+  const CatalogListing listing(sql, config.publication);
+  const TableSelection::Result selected = selection.select(sql, listing, CdcState());
+  const Rows denied = sql.query("SELECT oid FROM pg_class WHERE relkind IN ('r', 'p') AND NOT has_any_column_privilege(oid, 'SELECT')");
+  std::set<Oid> unreadable;
+  for (int i = 0; i < denied.size(); ++i) unreadable.insert(static_cast<Oid>(denied.number(i, 0)));
+  for (const auto& [oid, entry] : selected.tables) {
+    const ListedTable& table = listing.tables.at(oid);
+    check.tables.push_back({.schema = table.name.schema, .name = table.name.name});
+    if (table.schema_usable && !table.hides_rows && !unreadable.contains(oid)) continue;
+    const std::string user = quote(PQuser(sql.get()));
+    check.tables.back().problem = {"postgres.table", fmt::format("the user may not read all rows of table {}", table.name.sql()),
+                                   !table.schema_usable ? fmt::format("Run GRANT USAGE ON SCHEMA {} TO {}.", quote(table.name.schema), user)
+                                   : table.hides_rows   ? fmt::format("Run ALTER ROLE {} BYPASSRLS.", user)
+                                                        : fmt::format("Run GRANT SELECT ON {} TO {}.", table.name.sql(), user)};
+  }
+}
+
 }  // namespace
 
 std::string CdcSource::act_detached(const Config& given, Context& context, const ActionRequest& request) {
@@ -37,7 +74,14 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
   config.set_default_names(context.connector_key());
   const TableSelection selection(config);
   Connection sql(config, context);
-  return compare::act_on_source(context, request, [&](const std::string& schema, const std::string& name) {
+  if (request.name == compare::kCatalog.name) {
+    JsonDocument document;
+    cdc::CatalogCheck check;
+    check_standby(sql, check);
+    if (document.parse(request.arguments)["tables"].as_bool().value_or(true)) list_selected(sql, config, selection, check);
+    return check.json();
+  }
+  const auto open = [&](const std::string& schema, const std::string& name) {
     const Rows rows = published_columns(sql, config.publication, schema, name);
     if (rows.empty()) compare::reject_request(fmt::format("table {}.{} is not in publication {}", schema, name, config.publication));
     const TableName table{.oid = static_cast<Oid>(rows.number(0, 0)), .schema = schema, .name = name};
@@ -48,7 +92,9 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
     return std::make_unique<ComparedTable>(
         sql, ComparedTable::Options{
                  .schema = schema, .name = name, .filter = row_filter(sql, config.publication, table.oid), .columns = captured});
-  });
+  };
+  if (request.name == cutover::kSchema.name) return describe_schema(sql, request, open);
+  return compare::act_on_source(context, request, open);
 }
 
 }  // namespace sluice::postgres

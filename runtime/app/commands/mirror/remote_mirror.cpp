@@ -2,8 +2,9 @@
 #include "runtime/app/commands/mirror/remote_mirror.hpp"
 
 #include <algorithm>
+#include <condition_variable>
+#include <mutex>
 #include <set>
-#include <thread>
 
 #include <fmt/format.h>
 
@@ -47,6 +48,13 @@ MirroredTable parse_mirrored_table(const json::value& row) {
     table.columns.push_back(raw_field(column, "name"));
     if (value_field(column, "key") == true) table.key.push_back(raw_field(column, "name"));
   }
+  table.is_held = raw_field(row, "state") == "held";
+  if (const json::array* names = value_field(row, "excluded").if_array()) {
+    table.excluded.emplace();
+    for (const json::value& name : *names) {
+      if (name.is_string()) table.excluded->emplace_back(name.get_string());
+    }
+  }
   return table;
 }
 
@@ -87,7 +95,11 @@ std::string raw_field(const json::value& from, std::string_view name) {
 
 Result<RemoteMirror> RemoteMirror::open(const ServerOptions& server, const MirrorOptions& options) {
   SLUICE_TRY(Remote remote, Remote::find(server));
-  RemoteMirror mirror(std::move(remote), options);
+  return open(std::move(remote), options, {});
+}
+
+Result<RemoteMirror> RemoteMirror::open(Remote remote, const MirrorOptions& options, std::stop_token stop) {
+  RemoteMirror mirror(std::move(remote), options, std::move(stop));
   for (const Side side : {Side::kSource, Side::kTarget}) {
     const bool is_source = side == Side::kSource;
     SLUICE_TRY(const bool suits, mirror.has_action(side, is_source ? "position" : "compare_scan"));
@@ -129,6 +141,11 @@ Result<json::value> RemoteMirror::list_tables() const {
 }
 
 Result<std::vector<MirroredTable>> RemoteMirror::tables() const {
+  SLUICE_TRY(auto all, captured_tables());
+  return select(std::move(all));
+}
+
+Result<std::vector<MirroredTable>> RemoteMirror::captured_tables() const {
   SLUICE_TRY(const auto listed, list_tables());
   SLUICE_TRY(const auto source, status(Side::kSource));
   std::vector<MirroredTable> all;
@@ -136,8 +153,13 @@ Result<std::vector<MirroredTable>> RemoteMirror::tables() const {
   for (const json::value& row : array_field(listed, "tables")) labels.insert(all.emplace_back(parse_mirrored_table(row)).label());
   // A table that the source was told to capture, but cannot, is only in its status.
   for (const json::value& row : array_field(source, "tables")) {
-    if (raw_field(row, "state") == "held" && !labels.contains(raw_field(row, "name"))) all.push_back({.name = raw_field(row, "name")});
+    if (raw_field(row, "state") == "held" && !labels.contains(raw_field(row, "name")))
+      all.push_back({.name = raw_field(row, "name"), .is_held = true});
   }
+  return all;
+}
+
+Result<std::vector<MirroredTable>> RemoteMirror::select(std::vector<MirroredTable> all) const {
   if (all.empty())
     return fail_with_hint(Errc::kNotFound, fmt::format("connector {} captures no table", options_.source), why_hint(options_.source));
   std::ranges::sort(all, {}, &MirroredTable::label);
@@ -165,8 +187,23 @@ Result<void> RemoteMirror::await(const std::function<Check()>& check) const {
       return fail_with_hint(Errc::kTimeout, fmt::format("{}, and made no progress for {} s", pending->text, timeout.count()),
                             why_hint(pending->connector));
     }
-    std::this_thread::sleep_until(Clock::now() + pause);
+    SLUICE_CHECK(pause_until(Clock::now() + pause));
   }
+}
+
+Result<void> RemoteMirror::pause_until(std::chrono::steady_clock::time_point time) const {
+  std::mutex mutex;
+  std::unique_lock lock(mutex);
+  std::condition_variable_any().wait_until(lock, stop_, time, [] { return false; });
+  if (stop_.stop_requested()) return fail(http::Errc::kNoDaemon, "the comparison was stopped");
+  return {};
+}
+
+Result<void> RemoteMirror::record_equal(json::array tables) const {
+  json::object body{{"source", options_.source}};
+  body["tables"] = std::move(tables);
+  SLUICE_CHECK(remote_.post(connector_target(options_.sink) + "/verified", body));
+  return {};
 }
 
 RemoteMirror::Check RemoteMirror::check_table(Side side, const MirroredTable& table, Snapshots snapshots) const {

@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "core/base/bytes.hpp"
+#include "core/base/checksum.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 
@@ -78,19 +80,27 @@ void append_contents(const std::vector<std::vector<mirror::RowState>>& states, s
   }
 }
 
-// The source's description of the table, with only the columns that its running instance captures.
+// The source's description of the table, without the columns that its running instance excludes. A column that the instance neither
+// captures nor excludes, such as a generated one, is marked.
 Result<json::value> describe_captured(const RemoteMirror& mirror, MirroredTable table) {
   for (bool refreshed = false;; refreshed = true) {
     json::object arguments = table.arguments();
     arguments["key"] = json::value_from(table.key);
     SLUICE_TRY(json::value described, mirror.act(Side::kSource, "compare_describe", arguments));
     const json::array& all = array_field(described, "columns");
-    json::array captured;
+    json::array wanted;
+    std::size_t captured = 0;
     for (const json::value& column : all) {
-      if (std::ranges::count(table.columns, raw_field(column, "name")) > 0) captured.push_back(column);
+      const std::string name = raw_field(column, "name");
+      if (std::ranges::count(table.columns, name) > 0) {
+        ++captured;
+        wanted.push_back(column);
+      } else if (column.is_object() && table.excluded && std::ranges::count(*table.excluded, name) == 0) {
+        wanted.emplace_back(column).get_object()["captured"] = false;
+      }
     }
-    if (captured.size() == table.columns.size() && (refreshed || captured.size() == all.size()) && described.is_object()) {
-      described.get_object()["columns"] = std::move(captured);
+    if (captured == table.columns.size() && (refreshed || captured == all.size()) && described.is_object()) {
+      described.get_object()["columns"] = std::move(wanted);
       return described;
     }
     if (refreshed) return fail(Error(mirror::Errc::kNotReady, "its definition is changing").with("hint", "Verify it again."));
@@ -109,7 +119,8 @@ Result<TablePlan> TablePlan::make(const RemoteMirror& mirror, const MirroredTabl
                  .columns = array_field(target, "columns"),
                  .skipped_columns = array_field(target, "skipped_columns"),
                  .estimated_rows = number_or_zero(source, "rows"),
-                 .shared = value_field(target, "shared") == true};
+                 .shared = value_field(target, "shared") == true,
+                 .unlogged_hint = raw_field(source, "unlogged_hint")};
   const bool has_key = std::ranges::any_of(plan.columns, [](const json::value& column) { return value_field(column, "key") == true; });
   for (const json::value& column : plan.columns) {
     if (!has_key || value_field(column, "key") == true) plan.key_names.push_back(raw_field(column, "name"));
@@ -118,6 +129,17 @@ Result<TablePlan> TablePlan::make(const RemoteMirror& mirror, const MirroredTabl
   if (has_key)
     plan.method = !order.empty() && order == raw_field(target, "order") ? mirror::Method::kKeyRanges : mirror::Method::kKeyHashes;
   return plan;
+}
+
+std::string TablePlan::digest() const {
+  const std::string text = json::serialize(json::array{target, static_cast<int>(method), columns, skipped_columns});
+  return fmt::format("{:016x}", xxh3_64(as_bytes(text)));
+}
+
+void ReadPace::count(Side side, Time start, std::uint64_t rows) {
+  if (rate_ == 0) return;
+  const std::chrono::duration<double> share(static_cast<double>(rows) / static_cast<double>(rate_));
+  next_reads_.at(static_cast<std::size_t>(side)) = start + std::chrono::duration_cast<Time::duration>(share);
 }
 
 std::vector<std::span<const mirror::Key>> request_groups(std::span<const mirror::Key> keys) {
@@ -155,9 +177,13 @@ Result<mirror::Page> RemoteTable::scan(Side side, const mirror::Scan& scan) {
   request["ids"] = json::value_from(scan.ids);
   json::array& filters = request["filters"].emplace_array();
   for (const mirror::CellSet& cells : scan.filters) filters.emplace_back(filter_digits(cells));
+  if (pace_.rate() > 0) request["rows_max"] = pace_.rate();
+  SLUICE_CHECK(mirror_.pause_until(pace_.next_read(side)));
+  const auto start = std::chrono::steady_clock::now();
   SLUICE_TRY(const auto response, mirror_.act(side, "compare_scan", request));
   SLUICE_TRY(auto page, parse_strictly("compare_scan", [&] { return parse_scan_page(response); }));
   if (!page.next.empty() && page.next == scan.after) return fail(http::Errc::kProtocol, "the scan of the table does not advance");
+  pace_.count(side, start, page.scanned);
   show_scan(side, scan, page);
   return page;
 }

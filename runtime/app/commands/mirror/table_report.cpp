@@ -87,6 +87,10 @@ boost::json::object TableReport::json() const {
   return out;
 }
 
+std::string TableReport::summary() const {
+  return summarize(*this);
+}
+
 std::string TableReport::text(std::string_view heading) const {
   std::string out = fmt::format("{}: {}\n", printable(heading), summarize(*this));
   if (problem) return out + hint_line(*problem);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/mirror/verify.hpp"
+
 #include <unistd.h>
 
-#include <algorithm>
 #include <cstdio>
 #include <map>
 #include <tuple>
@@ -9,7 +10,8 @@
 #include <fmt/format.h>
 
 #include "runtime/api/http/errc.hpp"
-#include "runtime/app/commands/mirror/table_report.hpp"
+#include "runtime/app/commands/mirror/survey.hpp"
+#include "runtime/app/commands/mirror/table_verifier.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/base/printable.hpp"
 
@@ -46,42 +48,54 @@ class VerifyProgress {
   std::chrono::steady_clock::time_point next_line_ = std::chrono::steady_clock::now() + kInterval;
 };
 
-// Numbers sort by value, as far as their length shows it.
-bool is_listed_before(const mirror::Finding& left, const mirror::Finding& right) {
-  const auto rank = [](const std::optional<std::string>& value) {
-    const std::string_view text = value ? std::string_view(*value) : "";
-    return std::tuple(text.find_first_not_of("0123456789") == std::string_view::npos ? text.size() : SIZE_MAX, text);
-  };
-  return left.kind != right.kind ? left.kind < right.kind : std::ranges::lexicographical_compare(left.key, right.key, {}, rank, rank);
-}
-
-class TableVerifier {
+// Verifies tables one after the other, and prints their results.
+class VerifyRun {
  public:
-  TableVerifier(const Console& console, const RemoteMirror& mirror, const MirroredTable& table, VerifyProgress& progress)
-      : console_(console), mirror_(mirror), table_(table), progress_(progress) {}
+  VerifyRun(const Console& console, const RemoteMirror& mirror, const MirrorOptions& options)
+      : console_(console), mirror_(mirror), repair_(options.repair), pace_(options.rows_per_second), progress_(console) {}
+  VerifyRun(const VerifyRun&) = delete;
+  VerifyRun& operator=(const VerifyRun&) = delete;
+  ~VerifyRun() { progress_.clear(); }
 
   // Returns the table's entry of the JSON output. Fails only if the daemon is unreachable.
-  Result<json::object> run(bool repair) {
-    SLUICE_TRY(const TableReport first, verify(table_.label()));
-    if (!repair || first.problem || first.comparison.findings.empty()) return first.json();
+  Result<json::object> run(const MirroredTable& table) {
+    const std::string name = table.label();
+    TableVerifier verifier(mirror_, table, pace_, [&](const std::string& step) { progress_.show(name, step); });
+    SLUICE_TRY(const TableReport first, verify(verifier, name));
+    if (!repair_ || first.problem || first.comparison.findings.empty()) return first.json();
     json::object done{{"before", first.json()}};
-    const Result<std::string_view> method = copy_again(first);
+    const auto announce = [&](const std::string& step) { print(fmt::format("{}: {}\n", printable(name), step)); };
+    const Result<std::string_view> method = verifier.copy_again(first, TableVerifier::Copy::kKeysOrTable, announce);
     if (!method) {
       if (method.error().is(http::Errc::kNoDaemon)) return fail(method.error());
       const MirrorProblem problem = MirrorProblem::of(method.error());
-      print(fmt::format("{}: not repaired: {}\n{}", printable(table_.label()), printable(problem.text), hint_line(problem)));
+      print(fmt::format("{}: not repaired: {}\n{}", printable(name), printable(problem.text), hint_line(problem)));
       done["problem"] = json::object{{"text", problem.text}, {"hint", problem.hint}};
     }
-    SLUICE_TRY(const TableReport last, method ? verify(table_.label() + " after the repair") : first);
+    SLUICE_TRY(const TableReport last, method ? verify(verifier, name + " after the repair") : first);
     done["copied"] = method ? json::value(*method) : json::value();
     json::object out = last.json();
     out["repair"] = std::move(done);
     return out;
   }
 
- private:
-  void show(const std::string& step) { progress_.show(table_.label(), step); }
+  // A failure does not change the result of the command.
+  void record_equal_tables() const {
+    constexpr std::size_t kTablesPerRequest = 50;
+    const auto now = std::chrono::steady_clock::now();
+    json::array tables;
+    for (std::size_t i = 0; i < equal_.size(); ++i) {
+      const auto age = std::chrono::ceil<std::chrono::milliseconds>(now - equal_[i].second);
+      tables.push_back(json::object{{"name", equal_[i].first}, {"age_ms", age.count()}});
+      if (tables.size() < kTablesPerRequest && i + 1 < equal_.size()) continue;
+      if (const Result<void> recorded = mirror_.record_equal(std::exchange(tables, {})); !recorded) {
+        console_.warn(printable("the daemon has not recorded the equal tables: " + recorded.error().message()));
+        return;
+      }
+    }
+  }
 
+ private:
   void print(const std::string& text) const {
     progress_.clear();
     if (console_.json()) return;
@@ -89,73 +103,20 @@ class TableVerifier {
     std::ignore = flush_output();  // the command checks it again at its end
   }
 
-  Result<void> compare(TableReport& report) {
-    show("waiting for the mirror to catch up");
-    SLUICE_CHECK(mirror_.catch_up(table_, RemoteMirror::Snapshots::kFail));
-    SLUICE_TRY(report.plan, TablePlan::make(mirror_, table_));
-    RemoteTable pair(mirror_, table_, report.plan, [this](const std::string& step) { show(step); });
-    SLUICE_TRY(auto comparison, mirror::compare_table(pair, report.plan.method));
-    SLUICE_TRY(const TablePlan now, TablePlan::make(mirror_, table_));
-    if (now.columns != report.plan.columns || now.skipped_columns != report.plan.skipped_columns || now.target != report.plan.target) {
-      return fail(Error(mirror::Errc::kNotReady, "its definition changed during the comparison").with("hint", "Verify it again."));
-    }
-    std::ranges::sort(comparison.findings, is_listed_before);
-    report.comparison = std::move(comparison);
-    return {};
-  }
-
-  Result<TableReport> verify(const std::string& heading) {
-    TableReport report{.table = table_.label()};
-    if (const Result<void> compared = compare(report); !compared) {
-      if (compared.error().is(http::Errc::kNoDaemon)) return fail(compared.error());
-      report.problem = MirrorProblem::of(compared.error());
-    }
+  Result<TableReport> verify(TableVerifier& verifier, const std::string& heading) {
+    const auto start = std::chrono::steady_clock::now();
+    SLUICE_TRY(TableReport report, verifier.compare());
+    if (report.result() == "equal") equal_.emplace_back(report.table, start);
     print(report.text(heading));
     return report;
   }
 
-  Result<void> request_snapshot(json::object arguments) {
-    arguments["table"] = table_.label();
-    SLUICE_CHECK(mirror_.act(mirror::Side::kSource, "snapshot", arguments));
-    show("copying rows again");
-    return mirror_.catch_up(table_, RemoteMirror::Snapshots::kAwait);
-  }
-
-  Result<void> copy_keys(const TableReport& report) {
-    std::vector<mirror::Key> keys(report.comparison.findings.size());
-    std::ranges::transform(report.comparison.findings, keys.begin(), &mirror::Finding::key);
-    for (const auto group : request_groups(keys)) {
-      json::array list;
-      for (const mirror::Key& key : group) list.push_back(named_key(report.plan.key_names, key));
-      SLUICE_CHECK(request_snapshot({{"keys", std::move(list)}}));
-    }
-    return {};
-  }
-
-  // Returns what was copied: "keys" or "table".
-  Result<std::string_view> copy_again(const TableReport& report) {
-    if (report.plan.shared) {
-      return fail(Error(mirror::Errc::kNotReady, "the target may also hold rows of other tables, which a repair would delete")
-                      .with("hint", "The sink has `apply_truncates = false`. Correct the rows at the target."));
-    }
-    const std::string name = printable(table_.label());
-    if (report.plan.method != mirror::Method::kRowHashes && report.comparison.complete) {
-      const std::size_t count = report.comparison.findings.size();
-      print(fmt::format("{}: copying {} {} again\n", name, count, count == 1 ? "row" : "rows"));
-      const Result<void> copied = copy_keys(report);
-      if (copied) return "keys";
-      // The source rejects the key of an extra row that does not fit its own column types.
-      if (!copied.error().is(http::Errc::kRemote)) return fail(copied.error());
-    }
-    print(fmt::format("{}: copying the whole table again\n", name));
-    SLUICE_CHECK(request_snapshot({}));
-    return "table";
-  }
-
   const Console& console_;
   const RemoteMirror& mirror_;
-  const MirroredTable& table_;
-  VerifyProgress& progress_;
+  bool repair_;
+  ReadPace pace_;
+  VerifyProgress progress_;
+  std::vector<std::pair<std::string, std::chrono::steady_clock::time_point>> equal_;  // with the start of the comparison
 };
 
 std::string verify_summary(const json::array& tables) {
@@ -174,23 +135,42 @@ std::string verify_summary(const json::array& tables) {
 
 }  // namespace
 
-Result<ExitCode> mirror_verify(const Console& console, const ServerOptions& server, const MirrorOptions& options) {
-  SLUICE_TRY(const RemoteMirror mirror, RemoteMirror::open(server, options));
-  SLUICE_TRY(const auto tables, mirror.tables());
-  VerifyProgress progress(console);
+Result<Verification> verify_mirror(const Console& console, const RemoteMirror& mirror, const MirrorOptions& options) {
+  SLUICE_TRY(std::optional<StaleReplica> stale, await_replica(mirror));
+  SLUICE_TRY(Survey survey, survey_source(mirror));
+  VerifyRun run(console, mirror, options);
   json::array reports;
   bool equal = true;
-  for (const MirroredTable& table : tables) {
-    auto report = TableVerifier(console, mirror, table, progress).run(options.repair);
-    progress.clear();
-    if (!report) return fail(std::move(report).error());
-    reports.emplace_back(*std::move(report));
-    equal = equal && raw_field(reports.back(), "result") == "equal";
+  for (const MirroredTable& table : survey.tables) {
+    SLUICE_TRY(json::object report, run.run(table));
+    equal = equal && report["result"] == "equal";
+    reports.emplace_back(std::move(report));
   }
-  const std::string summary = verify_summary(reports);
-  console.print_result(json::object{{"source", options.source}, {"sink", options.sink}, {"equal", equal}, {"tables", std::move(reports)}},
-                       summary);
-  return equal ? ExitCode::kOk : ExitCode::kFailure;
+  if (!stale) {
+    SLUICE_TRY(stale, find_stopped_replica(mirror));
+  }
+  if (stale) {
+    survey.problems.push_back(stale->problem);
+  } else {
+    run.record_equal_tables();
+  }
+  Verification result{.summary = verify_summary(reports), .equal = equal && survey.problems.empty()};
+  json::array problems;
+  for (const MirrorProblem& problem : survey.problems) {
+    problems.push_back(json::object{{"text", problem.text}, {"hint", problem.hint}});
+    result.summary += fmt::format("The mirror may be incomplete: {}\n{}", printable(problem.text), hint_line(problem));
+  }
+  result.json = {{"source", options.source}, {"sink", options.sink}, {"equal", result.equal}};
+  result.json["tables"] = std::move(reports);
+  result.json["problems"] = std::move(problems);
+  return result;
+}
+
+Result<ExitCode> mirror_verify(const Console& console, const ServerOptions& server, const MirrorOptions& options) {
+  SLUICE_TRY(const RemoteMirror mirror, RemoteMirror::open(server, options));
+  SLUICE_TRY(const Verification result, verify_mirror(console, mirror, options));
+  console.print_result(result.json, result.summary);
+  return result.equal ? ExitCode::kOk : ExitCode::kFailure;
 }
 
 }  // namespace sluice::app

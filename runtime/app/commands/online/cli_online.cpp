@@ -277,6 +277,8 @@ void add_connector_commands(CLI::App& app, CommandLine& line) {
                                [&](const Console& c) { return connector_snapshot(c, line.server, key, tables); });
   command->add_option("KEY", key, "The source's key")->required();
   command->add_option("TABLE", tables, "Tables to read, as SCHEMA.TABLE")->required();
+  add_for_key(group, "tables", "List a connector's tables, and when each was last found equal to its source",
+              [&](const Console& c) { return connector_tables(c, line.server, key); });
   add_for_key(group, "audit", "Recount the log and compare it with the committed counters",
               [&](const Console& c) { return connector_audit(c, line.server, key); });
   auto& logs = line.make<ConnectorLogs>();
@@ -415,9 +417,27 @@ void add_mirror_commands(CLI::App& app, CommandLine& line) {
     command->add_option("TABLE", mirror.tables, "Source tables, as SCHEMA.TABLE or TABLE; default all");
   }
   verify->add_flag("--repair", mirror.repair, "Copy the differing rows again, then verify again");
-  verify->add_option("--timeout", mirror.timeout_seconds, "Seconds to wait for a mirror that is behind and makes no progress")
-      ->capture_default_str()
-      ->check(CLI::Range(1, 86'400));
+  verify->add_option("--rows-per-second", mirror.rows_per_second, "Rows to read per second from each database; default no limit")
+      ->check(CLI::Range(0, 1'000'000'000));
+  auto& plan = line.make<CutoverOptions>();
+  CLI::App* cutover =
+      add_remote_command(group, line, "cutover", "Verify a mirror, give its target the rest of the schema, and stop the sink",
+                         [&](const Console& c) { return mirror_cutover(c, line.server, mirror, plan); });
+  cutover->add_option("SOURCE", mirror.source, "The source connector's key")->required();
+  cutover->add_option("SINK", mirror.sink, "The sink connector's key")->required();
+  cutover->add_flag("--yes", plan.confirmed, "Run the SQL and stop the sink; without this flag the SQL is only printed");
+  cutover
+      ->add_option("--type", plan.types,
+                   "Convert columns: TABLE.COLUMN=TYPE, SOURCE_TYPE=TYPE or TABLE.COLUMN:SOURCE_TYPE=TYPE; repeatable")
+      ->allow_extra_args(false);
+  cutover->add_flag("--defer-foreign-keys", plan.defer_foreign_keys,
+                    "Let PostgreSQL check the new foreign keys at commit, as Django expects");
+  cutover->add_flag("--skip-verify", plan.skip_verify, "Wait for the mirror, but do not compare the rows");
+  for (CLI::App* command : {verify, cutover}) {
+    command->add_option("--timeout", mirror.timeout_seconds, "Seconds to wait for a mirror that is behind and makes no progress")
+        ->capture_default_str()
+        ->check(CLI::Range(1, 86'400));
+  }
 }
 
 }  // namespace

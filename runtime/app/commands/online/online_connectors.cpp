@@ -159,6 +159,7 @@ void print_status(const Console& console, const json::value& status) {
   print_partitions(console, status);
   if (source.is_object()) print_splits(console, source);
   print_tables(console, status);
+  print_equal_tables(console, status);
   print_conditions(console, status);
   // An error that is over needs nothing done.
   const json::value& error = value_field(status, "last_error");

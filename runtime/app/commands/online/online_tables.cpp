@@ -50,6 +50,29 @@ Result<ExitCode> connector_snapshot(const Console& console, const ServerOptions&
   return ExitCode::kOk;
 }
 
+Result<ExitCode> connector_tables(const Console& console, const ServerOptions& server, const std::string& key) {
+  SLUICE_TRY(const Remote remote, Remote::find(server));
+  SLUICE_TRY(const auto status, remote.get(connector_target(key)));
+  Table listed({"TABLE", "STATE", "PROGRESS", "LAST FOUND EQUAL"});
+  for (const json::value& table : array_field(status, "tables")) {
+    listed.add({text_field(table, "name"), text_field(table, "state"), snapshot_progress(table),
+                value_field(table, "equal_at").is_string() ? text_field(table, "equal_at") : "-"});
+  }
+  console.print_result(json::object{{"connector", key}, {"tables", array_field(status, "tables")}},
+                       listed.empty() ? fmt::format("{} reports no tables\n", key) : listed.text());
+  return ExitCode::kOk;
+}
+
+void print_equal_tables(const Console& console, const json::value& status) {
+  std::vector<std::string> times;
+  for (const json::value& table : array_field(status, "tables")) {
+    if (value_field(table, "equal_at").is_string()) times.push_back(text_field(table, "equal_at"));
+  }
+  if (times.empty()) return;
+  console.print(fmt::format("{} of {} tables found equal to their source since {}\n", times.size(), array_field(status, "tables").size(),
+                            std::ranges::min(times)));
+}
+
 bool print_tables(const Console& console, const json::value& status) {
   Table listed({"TABLE", "STATE", "PROGRESS"});
   std::string causes;

@@ -102,8 +102,14 @@ Result<Remote> Remote::find(const ServerOptions& options) {
   return Remote(std::move(endpoint));
 }
 
+Remote Remote::over(Transport transport) {
+  Remote remote{http::Endpoint()};
+  remote.transport_ = std::move(transport);
+  return remote;
+}
+
 Result<http::Response> Remote::fetch(const http::Call& call) const {
-  SLUICE_TRY(auto response, http::call(endpoint_, call));
+  SLUICE_TRY(auto response, transport_ ? transport_(call) : http::call(endpoint_, call));
   if (response.status < 200 || response.status > 299) return fail(refusal(response));
   return response;
 }

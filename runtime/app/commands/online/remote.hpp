@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <filesystem>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,6 +31,9 @@ class Remote {
   // Finds the address: the URL; else the Unix socket of the configuration if it exists, else its port (http.port for port 0).
   // Errors: those of the configuration; http.no_daemon if a port of 0 was never bound.
   [[nodiscard]] static Result<Remote> find(const ServerOptions& options);
+  // For code inside the daemon: `transport` answers each call.
+  using Transport = std::function<Result<http::Response>(const http::Call&)>;
+  [[nodiscard]] static Remote over(Transport transport);
 
   // An answer of status 2xx (or 503 of /ready, if `any_status`). Errors: http.no_daemon, http.protocol, http.remote with the daemon's
   // own code, hint and context; http.remote_unavailable if the same request may succeed later.
@@ -43,6 +47,7 @@ class Remote {
   explicit Remote(http::Endpoint endpoint) : endpoint_(std::move(endpoint)) {}
   [[nodiscard]] Result<boost::json::value> fetch_json(const http::Call& call) const;
   http::Endpoint endpoint_;
+  Transport transport_;  // replaces endpoint_ if it is set
 };
 
 // "/api/v1/topics/<stream>/<topic>" of "stream/topic".

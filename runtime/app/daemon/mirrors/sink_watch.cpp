@@ -9,6 +9,7 @@
 
 #include "runtime/base/logging.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/changes/json_fields.hpp"
 #include "runtime/changes/settings.hpp"
 #include "runtime/pipeline/health/host_state.hpp"
 
@@ -159,7 +160,7 @@ std::optional<std::vector<config::ConnectorConfig>> SinkWatch::find_sources(cons
   }
   std::erase_if(sources, [this](const config::ConnectorConfig& source) {
     const auto is_fed = [&](const config::StreamConfig& stream) { return stream.name.stream == source.streams.front().name.stream; };
-    return std::ranges::none_of(config_.streams, is_fed) || !changes::marks_snapshots(source.plugin_config_json);
+    return std::ranges::none_of(config_.streams, is_fed);
   });
   return sources;
 }
@@ -226,6 +227,33 @@ void SinkWatch::show(const std::string& source, changes::TableFindings findings,
   feed.is_pending = findings.is_pending;
 }
 
+// With Debezium's envelope, a source sends no events for some changes. That is information for its consumers, but makes a mirror wrong.
+void SinkWatch::repeat_missing_events(const Surroundings& around, const std::vector<config::ConnectorConfig>& sources) {
+  pipeline::KnownSink reader;
+  for (const config::StreamConfig& stream : config_.streams) reader.streams.push_back(stream.name);
+  std::map<std::string, std::vector<plugin::Condition>> all;
+  for (const config::ConnectorConfig& source : sources) {
+    if (changes::text_of(changes::parse_or_null(source.plugin_config_json), "envelope") != "debezium") continue;
+    const std::vector<plugin::Condition>& shown = all[source.key] = missing_events_[source.key];
+    auto found = around.sources.conditions(source.key, "debezium.no_events");
+    if (!found) continue;
+    // A transform can route a table to any topic.
+    const auto topics = found->empty() || !changes::keeps_tables(source.transforms_json) ? std::nullopt : around.sources.topics(source);
+    std::erase_if(*found, [&](const plugin::Condition& condition) {
+      if (!topics || !topics->contains(condition.subject)) return false;
+      const auto name = client::parse_topic_name(topics->at(condition.subject));
+      return name && !reader.reads(*name);
+    });
+    for (plugin::Condition& condition : *found) {
+      const auto known = std::ranges::find(shown, condition.subject, &plugin::Condition::subject);
+      condition.since = known == shown.end() ? system_clock().wall() : known->since;
+      if (known == shown.end()) logging::Logger(config_.key).warn("{} [{}] {}", condition.text, condition.code, condition.hint);
+    }
+    all[source.key] = *std::move(found);
+  }
+  missing_events_ = std::move(all);
+}
+
 void SinkWatch::look(const Surroundings& around, const pipeline::ConnectorStatus& status) {
   for (auto& [source, feed] : feeds_) feed.is_pending = false;
   if (status.state != pipeline::State::kRunning || status.partitions.empty() || !recognize_mirror(around, status)) return;
@@ -233,8 +261,10 @@ void SinkWatch::look(const Surroundings& around, const pipeline::ConnectorStatus
   const bool has_changed = std::exchange(flagged_tables_, flagged) != flagged || since_ != status.since;
   if (!around.is_one_off && !has_changed && system_clock().monotonic() < due_) return;
   due_ = system_clock().monotonic() + kSteadyTableCheckInterval;
-  const auto sources = find_sources(around);
+  auto sources = find_sources(around);
   if (!sources) return;
+  repeat_missing_events(around, *sources);
+  std::erase_if(*sources, [](const config::ConnectorConfig& source) { return !changes::marks_snapshots(source.plugin_config_json); });
   std::erase_if(feeds_, [&](const auto& item) { return std::ranges::count(*sources, item.first, &config::ConnectorConfig::key) == 0; });
   if (since_ != status.since) {
     if (!load_memory(around, status)) return;
@@ -254,6 +284,7 @@ bool SinkWatch::is_pending() const {
 std::vector<plugin::Condition> SinkWatch::conditions() const {
   std::vector<plugin::Condition> all;
   for (const auto& [source, feed] : feeds_) all.insert(all.end(), feed.conditions.begin(), feed.conditions.end());
+  for (const auto& [source, conditions] : missing_events_) all.insert(all.end(), conditions.begin(), conditions.end());
   return all;
 }
 

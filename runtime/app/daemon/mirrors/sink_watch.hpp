@@ -33,6 +33,8 @@ class SinkWatch {
   [[nodiscard]] bool is_mirror() const { return is_mirror_; }
   [[nodiscard]] bool is_pending() const;
   [[nodiscard]] std::vector<plugin::Condition> conditions() const;
+  // The enabled sources of all nodes that write to one of the sink's streams.
+  [[nodiscard]] std::optional<std::vector<config::ConnectorConfig>> find_sources(const Surroundings& around) const;
 
  private:
   class Probe;
@@ -43,10 +45,10 @@ class SinkWatch {
     std::vector<plugin::Condition> conditions{};
   };
 
+  void repeat_missing_events(const Surroundings& around, const std::vector<config::ConnectorConfig>& sources);
   [[nodiscard]] bool recognize_mirror(const Surroundings& around, const pipeline::ConnectorStatus& status);
   [[nodiscard]] bool load_memory(const Surroundings& around, const pipeline::ConnectorStatus& status);
   void store_memory(const Surroundings& around);
-  [[nodiscard]] std::optional<std::vector<config::ConnectorConfig>> find_sources(const Surroundings& around) const;
   // Returns whether the feed needs another look soon.
   [[nodiscard]] bool check(const Surroundings& around, const pipeline::ConnectorStatus& status, const config::ConnectorConfig& source);
   void show(const std::string& source, changes::TableFindings findings, const pipeline::ConnectorStatus& status, Feed& feed);
@@ -59,7 +61,8 @@ class SinkWatch {
   Clock::Monotonic due_{};
   changes::TableMemory memory_;
   std::optional<changes::TableMemory> stored_;
-  std::map<std::string, Feed> feeds_;  // by source
+  std::map<std::string, Feed> feeds_;                                     // by source
+  std::map<std::string, std::vector<plugin::Condition>> missing_events_;  // by source
 };
 
 }  // namespace sluice::app

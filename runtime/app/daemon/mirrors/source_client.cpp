@@ -74,6 +74,20 @@ std::optional<SourceClient::Status> SourceClient::status(const std::string& key)
   return status;
 }
 
+std::optional<std::vector<plugin::Condition>> SourceClient::conditions(const std::string& key, std::string_view code) const {
+  const json::value body = changes::parse_or_null(call("GET /api/v1/connectors/{key}", {{"key", key}}).body);
+  if (changes::text_of(body, "state") != "running") return std::nullopt;
+  std::vector<plugin::Condition> found;
+  for (const json::value& row : changes::items_of(body, "conditions")) {
+    if (changes::text_of(row, "code") != code) continue;
+    found.push_back({.code = std::string(code),
+                     .subject = changes::text_of(row, "subject"),
+                     .text = changes::text_of(row, "text"),
+                     .hint = changes::text_of(row, "hint")});
+  }
+  return found;
+}
+
 std::optional<changes::TableProbe::Position> SourceClient::position(const std::string& key) const {
   const http::Response response = act(key, "position");
   if (response.status != 200 && response.status != 404) return std::nullopt;

@@ -10,6 +10,7 @@
 #include "runtime/api/http/router.hpp"
 #include "runtime/changes/table_check.hpp"
 #include "runtime/config/connector_config.hpp"
+#include "runtime/plugin/conditions.hpp"
 
 namespace sluice::app {
 
@@ -29,6 +30,8 @@ class SourceClient {
   [[nodiscard]] std::optional<config::ConnectorConfig> definition(const std::string& key) const;
   // Returns nothing unless the source is running and shows tables.
   [[nodiscard]] std::optional<Status> status(const std::string& key) const;
+  // The source's conditions with this code, as warnings. Returns nothing if the source cannot be asked.
+  [[nodiscard]] std::optional<std::vector<plugin::Condition>> conditions(const std::string& key, std::string_view code) const;
   // A source that lacks the action has nothing to wait for, and no topics.
   [[nodiscard]] std::optional<changes::TableProbe::Position> position(const std::string& key) const;
   [[nodiscard]] std::optional<std::map<std::string, std::string>> topics(const config::ConnectorConfig& source) const;

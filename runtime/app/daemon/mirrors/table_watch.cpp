@@ -17,10 +17,12 @@ constexpr std::chrono::seconds kNoMirrorLookInterval{10};
 void TableWatch::start(const placement::Placer& placer, http::Router& router) {
   placer_ = &placer;
   sources_.emplace(router, stop_.get_token());
+  verify_.connect(router);
   if (!is_one_off_) thread_ = std::thread([this] { run(); });
 }
 
 void TableWatch::watch(const pipeline::DesiredState& desired) {
+  verify_.watch(desired);
   const std::lock_guard lock(mutex_);
   desired_ = std::make_shared<const pipeline::DesiredState>(desired);
   desired_at_ = system_clock().monotonic();
@@ -30,6 +32,7 @@ void TableWatch::watch(const pipeline::DesiredState& desired) {
 void TableWatch::join() {
   request_stop();
   if (thread_.joinable()) thread_.join();
+  verify_.join();
 }
 
 void TableWatch::run() {
@@ -68,7 +71,9 @@ std::string TableWatch::check() {
   std::map<std::string, SinkWatch> present;
   std::map<std::string, std::vector<plugin::Condition>> conditions;
   std::string pending;
-  for (const pipeline::ConnectorStatus& status : configs.empty() ? std::vector<pipeline::ConnectorStatus>() : supervisor_.glance()) {
+  const auto statuses = configs.empty() ? std::vector<pipeline::ConnectorStatus>() : supervisor_.glance();
+  std::vector<std::pair<const SinkWatch*, const pipeline::ConnectorStatus*>> mirrors;
+  for (const pipeline::ConnectorStatus& status : statuses) {
     const auto config = configs.find(status.key);
     if (config == configs.end() || stop_.stop_requested()) continue;
     if (auto known = sinks_.extract(status.key); known && known.mapped().config() == *config->second) present.insert(std::move(known));
@@ -76,7 +81,9 @@ std::string TableWatch::check() {
     sink.look(around, status);
     if (sink.is_pending()) pending = status.key + " (tables that it lacks)";
     if (sink.is_mirror()) conditions[status.key] = sink.conditions();
+    if (sink.is_mirror() || sink.config().verify.interval.count() > 0) mirrors.emplace_back(&sink, &status);
   }
+  verify_.tick(around, mirrors);
   sinks_ = std::move(present);
   lock.lock();
   conditions_ = std::move(conditions);
@@ -84,6 +91,7 @@ std::string TableWatch::check() {
 }
 
 void TableWatch::amend(pipeline::ConnectorStatus& status) const {
+  verify_.amend(status);
   const std::lock_guard lock(mutex_);
   if (const auto found = conditions_.find(status.key); found != conditions_.end())
     status.conditions.insert(status.conditions.end(), found->second.begin(), found->second.end());

@@ -14,17 +14,19 @@
 
 namespace sluice::compare {
 
-// The first three change nothing, but need the admin role, because they can reveal data that is not in the log.
+// The first four change nothing, but need the admin role, because they can reveal data that is not in the log.
 inline constexpr Action kDescribe{"compare_describe", "Describes a table for `sluice mirror verify`", ActionKind::kDetached, true};
 inline constexpr Action kScan{"compare_scan", "Computes the checksums of one chunk of a table", ActionKind::kDetached, true};
 inline constexpr Action kFind{"compare_find", "Computes the checksums of the rows with given keys", ActionKind::kDetached, true};
+inline constexpr Action kCatalog{"compare_catalog", "Lists the selected tables from the database's catalog", ActionKind::kDetached, true};
 inline constexpr Action kSequences{"sequences", "Lists the positions of a table's sequences", ActionKind::kDetached, false};
 inline constexpr Action kSetSequences{"set_sequences", "Advances a table's sequences", ActionKind::kDetached, true};
-// A source implements the first three itself.
+// A source implements the first four itself.
 inline constexpr auto kSourceActions = std::to_array<Action>({
     {"snapshot", "Reads a table, or some of its rows, again.", ActionKind::kInstance, true},
     {"position", "Tells how far the log has the server's transactions.", ActionKind::kInstance, false},
     {"tables", "Lists the captured tables and their columns.", ActionKind::kInstance, false},
+    kCatalog,
     kDescribe,
     kScan,
     kFind,

@@ -56,10 +56,14 @@ class Table {
 
   [[nodiscard]] virtual std::string name() const = 0;
   [[nodiscard]] virtual std::uint64_t estimated_rows() const = 0;
+  // Of a source: a sentence on how rows can change without an event, or an empty text.
+  [[nodiscard]] virtual std::string unlogged_hint() const { return {}; }
   // The columns that a caller may read.
   [[nodiscard]] virtual std::vector<Column> columns() const = 0;
   // The column that holds the values of `source`, if there is one.
   [[nodiscard]] virtual std::optional<Column> column_for(const Column& source) const = 0;
+  // If true, column_for also finds a column that no row has.
+  [[nodiscard]] virtual bool accepts_any_column() const { return false; }
   [[nodiscard]] virtual std::optional<KeyIndex> find_index(const std::vector<std::string>& key) = 0;
 
   // Precedes the reads. Each column exists, and `index` is that of the key columns, if there are any.

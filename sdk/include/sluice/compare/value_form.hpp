@@ -32,6 +32,7 @@ struct Column {
   Form form = Form::kText;
   std::string type = {};  // as the database names it
   bool key = false;
+  bool replaces_nul = false;  // the target stores U+2400 for each NUL, so the source is read in the same way
 };
 
 [[nodiscard]] std::string_view form_name(Form form);

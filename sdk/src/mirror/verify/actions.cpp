@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <sluice/compare/actions.hpp>
 
+#include <strings.h>
+
 #include <algorithm>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -25,8 +28,8 @@ std::string description(const Table& table, const std::vector<Column>& columns, 
                         std::string_view more_members) {
   std::string list;
   for (const Column& column : columns) {
-    append_json_item(list, fmt::format(R"({{"name":{},"form":"{}","type":{},"key":{}}})", json_text(column.name), form_name(column.form),
-                                       json_text(column.type), index && column.key));
+    append_json_item(list, fmt::format(R"({{"name":{},"form":"{}","type":{},"key":{}{}}})", json_text(column.name), form_name(column.form),
+                                       json_text(column.type), index && column.key, column.replaces_nul ? R"(,"replaces_nul":true)" : ""));
   }
   const std::string order = index && !index->order.empty() ? fmt::format("{}: {}", fmt::join(index->columns, ", "), index->order) : "";
   return fmt::format(R"({{"name":{},"rows":{},"order":{},"columns":[{}]{}}})", json_text(table.name()), table.estimated_rows(),
@@ -38,7 +41,27 @@ std::string describe_source(Table& table, JsonValue arguments) {
   std::vector<Column> columns = table.columns();
   for (Column& column : columns) column.key = std::ranges::find(key, column.name) != key.end();
   const bool has_key = !key.empty() && key_names(columns).size() == key.size();
-  return description(table, columns, has_key ? table.find_index(key) : std::nullopt, "");
+  return description(table, columns, has_key ? table.find_index(key) : std::nullopt,
+                     R"(,"unlogged_hint":)" + json_text(table.unlogged_hint()));
+}
+
+// `mismatch`: the definitions differ, as opposed to values that cannot be compared.
+void append_skipped(const std::string& name, const std::string& problem, bool mismatch, std::string& list) {
+  append_json_item(list, fmt::format(R"({{"name":{},"problem":{},"mismatch":{}}})", json_text(name), json_text(problem), mismatch));
+}
+
+// A reader of the target may use a column that differs only by case from the one that the sink writes.
+void append_stale_twins(const Table& table, const std::vector<Column>& sources, std::string& list) {
+  const std::vector<Column> own = table.columns();
+  for (const Column& column : own) {
+    if (std::ranges::count(sources, column.name, &Column::name) > 0) continue;
+    const auto twin = std::ranges::find_if(sources, [&](const Column& source) {
+      return strcasecmp(source.name.c_str(), column.name.c_str()) == 0 && std::ranges::count(own, source.name, &Column::name) > 0;
+    });
+    if (twin == sources.end()) continue;
+    append_skipped(column.name, fmt::format("it is stale, because the sink writes column {} of table {} instead", twin->name, table.name()),
+                   /*mismatch=*/true, list);
+  }
 }
 
 // Chooses the form of each source column. The key is dropped unless both sides can find rows by it.
@@ -46,18 +69,30 @@ std::string describe_target(Table& table, JsonValue arguments, bool shared) {
   std::vector<Column> columns;
   std::string problems;
   bool has_key = true;
-  for (const Column& source : columns_argument(arguments["columns"])) {
-    const std::optional<Column> target = table.column_for(source);
+  const std::vector<Column> sources = columns_argument(arguments["columns"]);
+  std::set<std::string> not_sent;
+  for (const JsonValue column : arguments["columns"]) {
+    if (!column["captured"].as_bool().value_or(true)) not_sent.emplace(column["name"].text());
+  }
+  for (const Column& source : sources) {
+    const bool is_sent = !not_sent.contains(source.name);
+    const std::optional<Column> target = is_sent || !table.accepts_any_column() ? table.column_for(source) : std::nullopt;
     const CommonForm common = target ? common_form(source, *target) : CommonForm{};
     if (source.key && (common.form == Form::kNone || !common.finds_rows)) has_key = false;
     if (common.form != Form::kNone) {
-      columns.push_back({.name = source.name, .form = common.form, .type = target->type, .key = source.key});
+      columns.push_back({.name = source.name,
+                         .form = common.form,
+                         .type = target->type,
+                         .key = source.key,
+                         .replaces_nul = target->replaces_nul && !source.key});
       continue;
     }
-    const std::string problem = target ? fmt::format("{} at the source cannot be compared with {} at the target", source.type, target->type)
-                                       : fmt::format("table {} has no such column", table.name());
-    append_json_item(problems, fmt::format(R"({{"name":{},"problem":{}}})", json_text(source.name), json_text(problem)));
+    const std::string problem =
+        target ? fmt::format("{} at the source cannot be compared with {} at the target", source.type, target->type)
+               : fmt::format("table {} has no such column{}", table.name(), is_sent ? "" : ", and the source's log does not carry it");
+    append_skipped(source.name, problem, /*mismatch=*/!target, problems);
   }
+  append_stale_twins(table, sources, problems);
   const std::vector<std::string> key = key_names(columns);
   return description(table, columns, has_key && !key.empty() ? table.find_index(key) : std::nullopt,
                      fmt::format(R"(,"skipped_columns":[{}],"shared":{})", problems, shared));

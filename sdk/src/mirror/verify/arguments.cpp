@@ -32,7 +32,8 @@ std::vector<Column> columns_argument(JsonValue value) {
     columns.push_back({.name = text_argument(column["name"], "name"),
                        .form = *form,
                        .type = std::string(column["type"].text()),
-                       .key = column["key"].as_bool().value_or(false)});
+                       .key = column["key"].as_bool().value_or(false),
+                       .replaces_nul = column["replaces_nul"].as_bool().value_or(false)});
   }
   return columns;
 }

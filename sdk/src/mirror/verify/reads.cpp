@@ -161,8 +161,12 @@ std::string scan_page(Table& table, const Context& context, JsonValue arguments)
   PageBuilder page(columns, key_size > 0, arguments);
   Key cursor = key_size > 0 ? key_argument(arguments["after"], "after", key_size) : texts_argument(arguments["after"], "after");
   const Key through = key_argument(arguments["through"], "through", key_size);
+  const JsonValue wanted = arguments["rows_max"];
+  const std::size_t own_rows = page.is_sparse() ? kSparsePageRows : kChunkRows;
+  const std::size_t chunk_rows =
+      wanted.exists() ? std::clamp<std::size_t>(integer_argument<std::size_t>(wanted.text(), "rows_max"), 1, own_rows) : own_rows;
   // A range was a whole chunk on the other side, and may have a few more rows here.
-  const std::size_t rows_max = page.is_sparse() ? kSparsePageRows : through.empty() ? kChunkRows : 2 * kChunkRows;
+  const std::size_t rows_max = page.is_sparse() || through.empty() ? chunk_rows : 2 * chunk_rows;
   const RowVisitor visit = [&](const RowView& row) { page.add(row); };
   const std::uint64_t deadline = context.monotonic_ns() + kPageNs;
   std::size_t statement_rows = kFirstStatementRows;

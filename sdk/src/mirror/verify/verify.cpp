@@ -27,7 +27,12 @@ class VerifiedTable final : public compare::Table {
 
   [[nodiscard]] std::string name() const override { return table_.name; }
   [[nodiscard]] std::uint64_t estimated_rows() const override { return 0; }
-  [[nodiscard]] std::vector<compare::Column> columns() const override { return columns_; }
+  [[nodiscard]] std::vector<compare::Column> columns() const override {
+    std::vector<compare::Column> known;
+    for (const std::string& name : facts_.columns.value_or(std::vector<std::string>())) known.push_back({.name = name});
+    return known;
+  }
+  [[nodiscard]] bool accepts_any_column() const override { return !facts_.columns; }
   [[nodiscard]] std::optional<compare::Column> column_for(const compare::Column& source) const override {
     if (facts_.columns && std::ranges::count(*facts_.columns, source.name) == 0) return std::nullopt;
     return compare::event_column(source);

@@ -100,6 +100,22 @@ TEST_P(CompareTable, ProvesADifferenceWithoutRowVersions) {
   EXPECT_EQ(lines(compare(mirror)), Lines{"extra 50 x1"});
 }
 
+TEST(ResumedComparison, ReadsOnlyTheRestAndNeverPassesADifference) {
+  SimulatedMirror mirror(Method::kKeyRanges, 2000, 1);
+  mirror.target[1500].value = 77;
+  Resumption last;
+  const auto save = [&](const Key& after, std::uint64_t rows) { last = {.after = after, .rows = rows}; };
+  ASSERT_EQ(compare_table(mirror, Method::kKeyRanges, {.save = save}).value().findings.size(), 1U);
+  EXPECT_GT(last.rows, 1000U);
+  EXPECT_LT(last.rows, 1500U);
+
+  mirror.target[10].value = 77;
+  const Comparison rest = compare_table(mirror, Method::kKeyRanges, last).value();
+  EXPECT_EQ(rest.rows, 2000U);
+  ASSERT_EQ(rest.findings.size(), 1U);
+  EXPECT_EQ(rest.findings[0].key, Key{"1500"});
+}
+
 TEST_P(CompareTable, CountsDuplicates) {
   SimulatedMirror mirror = make(10);
   for (std::uint64_t key = 11; key <= 14; ++key) mirror.target[key] = {.value = 3, .version = 1};

@@ -40,7 +40,7 @@ interface Connector extends ConnectorState {
   lag_known?: boolean;
 }
 
-interface TableStatus { name: string; state: string; rows_done: Int64; rows_total: Int64; lag_ms: Int64; text: string; hint: string }
+interface TableStatus { name: string; state: string; rows_done: Int64; rows_total: Int64; lag_ms: Int64; text: string; hint: string; equal_at?: string | null }
 
 interface ConnectorDetail extends ConnectorState {
   plugin_version: string;

@@ -6,7 +6,7 @@ import { session } from '../data/session.js';
 import { button, matches, searchBox } from '../ui/controls.js';
 import { confirmAction } from '../ui/dialogs.js';
 import { h, render } from '../ui/dom.js';
-import { duration, exact, plural } from '../ui/format.js';
+import { age, duration, exact, plural, time } from '../ui/format.js';
 import { badge, muted, prose, stack, table } from '../ui/widgets.js';
 
 const STATES_BY_URGENCY = ['streaming', 'waiting', 'snapshot', 'held'];
@@ -28,6 +28,11 @@ function progress({ name, state, rows_done: done, rows_total: total }) {
 function lag({ lag_ms: ms }) {
   if (ms < 0) return muted('–');
   return ms < 1000 ? `${ms} ms` : duration(Number(ms) / 1000);
+}
+
+/** @param {TableStatus} status */
+function lastEqual({ equal_at: at }) {
+  return at ? h('span', { title: `${time(at)} UTC` }, `${age(at)} ago`) : muted('never');
 }
 
 /** @param {string} key @param {string} name */
@@ -53,11 +58,14 @@ export function tableList(key) {
   const draw = () => {
     element.hidden = !tables.length;
     const shown = tables.filter(({ name, state }) => matches(search, name, state)).sort(byUrgency);
+    /** @type {[string, typeof lastEqual][]} */
+    const verified = tables.some(({ equal_at: at }) => at) ? [['Last found equal', lastEqual]] : [];
     render(list, table(shown, [
       ['Table', ({ name }) => name],
       ['State', ({ state }) => badge(TONES[state] ?? 'warn', state)],
       ['Snapshot progress', progress],
       ['Lag', lag, 'number'],
+      ...verified,
       ['Problem', ({ text, hint }) => [text, hint && h('div', { class: 'muted' }, prose(hint))], 'wrap'],
       ['', ({ name }) => canSnapshot && button('Snapshot…', () => confirmSnapshot(key, name))],
     ]));
