@@ -68,8 +68,8 @@ class Columns(StockCase):
 
     def test_signs_character_sets_and_labels(self):
         job = self.mirror("""CREATE TABLE t (id BIGINT UNSIGNED PRIMARY KEY, n TINYINT, a VARCHAR(9) CHARSET latin1, b TEXT CHARSET utf16,
-            c CHAR(3), e ENUM('a😀', '?', 'é'), s SET('x', '😀', '🙂'), INDEX (n))""")
-        job.source("INSERT INTO t VALUES (18446744073709551615, -1, 'é', '😀', 'ü', 1, 'x,🙂'), (2, 0, '', '', '', '?', 7), (3, 0, '', '', '', 'é', '')")
+            c CHAR(3), e ENUM('a😀', '?', 'é'), s SET('x', '😀', 'y🙂'), INDEX (n))""")
+        job.source("INSERT INTO t VALUES (18446744073709551615, -1, 'é', '😀', 'ü', 1, 'x,y🙂'), (2, 0, '', '', '', '?', 7), (3, 0, '', '', '', 'é', '')")
         job.converges("t")
         self.assertEqual(job.snapshots("t"), 1)
 
@@ -101,8 +101,8 @@ class Columns(StockCase):
     def test_column_grants_leave_the_other_columns_in_place(self):
         job = self.job(USERS + "ALTER TABLE users ADD city VARCHAR(20), ADD role ENUM('withheld')", exclude_columns=["users.password", "users.role"])
         job.source(f"CREATE USER {job.name} IDENTIFIED BY '{PASSWORD}'; GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {job.name};"
-                   f"GRANT SELECT (id, name, city) ON users TO {job.name}; GRANT SELECT ON other TO {job.name}")
-        job.capture["username"] = job.name
+                   f"GRANT SELECT (id, name, city), REFERENCES ON users TO {job.name}; GRANT SELECT ON other TO {job.name}")
+        job.capture |= {"username": job.name, "tables": ["users", "other"]}
         job.start().settle()
         job.source("INSERT INTO users VALUES (2, 'bob', 'withheld', 'Oslo', 1)")
         job.converges("users", without=["password", "role"])
@@ -183,17 +183,18 @@ class FilePositions(StockCase):
         self.start_over(job)
 
         snapshots = job.snapshots("items")
-        job.source("SET PERSIST enforce_gtid_consistency = ON")
+        job.source("SET GLOBAL enforce_gtid_consistency = ON")
         for number, mode in enumerate(("OFF_PERMISSIVE", "ON_PERMISSIVE", "ON")):
-            job.source(f"SET PERSIST gtid_mode = {mode}; INSERT INTO items VALUES ({number + 10}, 'on')")
+            job.source(f"SET GLOBAL gtid_mode = {mode}; INSERT INTO items VALUES ({number + 10}, 'on')")
         job.wait(lambda: "the position is now the GTID set" in job.daemon.log(), "the change to GTIDs")
         job.converges("items")
         with job.down():
+            server.options += ["--gtid-mode=ON", "--enforce-gtid-consistency"]
             server.rename()
             job.source("DELETE FROM items WHERE id = 10")
         job.converges("items")
         for number, mode in enumerate(("ON_PERMISSIVE", "OFF_PERMISSIVE", "OFF")):
-            job.source(f"SET PERSIST gtid_mode = {mode}; INSERT INTO items VALUES ({number + 20}, 'off')")
+            job.source(f"SET GLOBAL gtid_mode = {mode}; INSERT INTO items VALUES ({number + 20}, 'off')")
         job.converges("items")
         self.assertEqual(job.snapshots("items"), snapshots)
 

@@ -21,7 +21,8 @@ TableState shown_state(const Progress& progress, const TableName& name) {
 // What keeps the table from being read.
 Problem obstacle_of(const CaptureParts& parts, const Definition& table, const TableState& known, const Outcome* failure) {
   if (table.blocked || table.unreadable) return table.blocked ? table.blocked : table.unreadable;
-  if (table.is_table && (known.has_work() || known.trouble) && !parts.settings.exclude_columns.empty()) {
+  if (table.is_table && (known.has_work() || known.trouble) &&
+      (!parts.settings.exclude_columns.empty() || parts.selection.withholds(known))) {
     const Layout layout = Layout::of(known, table.columns, parts.selection);
     // The stream may not have reached the statement that explains a missing column.
     if (layout.blocked && (!layout.may_leak || parts.definitions.current(table.name))) return layout.blocked;
