@@ -128,8 +128,8 @@ void RowReader::read_rows(Table& table, const RowsEvent& event, Stamp& stamp, bo
     if (start < state_.index) undo("a failover interrupted a transaction that the servers have logged differently");
     // The start of a new table has the first index.
     const bool has_cascaded =
-        cascades &&
-        cascades_.write({table.name, table.map->columns, rows_.front(), after == nullptr ? nullptr : &rows_.back(), is_xa}, start + 2, stamp);
+        cascades && cascades_.write({table.name, table.map->columns, rows_.front(), after == nullptr ? nullptr : &rows_.back(), is_xa},
+                                    start + 2, stamp);
     if (table.layout) {
       if (before != nullptr) table.layout->project(rows_.front(), values_.front());
       if (after != nullptr) table.layout->project(rows_.back(), values_.back());

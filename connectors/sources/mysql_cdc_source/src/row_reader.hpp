@@ -35,7 +35,7 @@ class RowReader {
     std::uint64_t id = 0;
     std::string definition = {};
     std::uint64_t revision = 0;  // of Definitions, for which the rest was resolved
-    bool has_children = false;  // a foreign key can pass its changes on
+    bool has_children = false;   // a foreign key can pass its changes on
     std::optional<TableMap> map = {};
     std::string error = {};  // why there is no map
     std::optional<Layout> layout = {};

@@ -59,8 +59,9 @@ TEST(ForeignKeyClauses, AreReadFromEveryForm) {
                                           .referenced = {"x", "y"},
                                           .on_update = ForeignKey::Action::kSetNull}));
 
-  const KeyChanges altered = changes_in("ALTER ONLINE TABLE t NOWAIT DROP FOREIGN KEY IF EXISTS A, DROP CONSTRAINT b, DROP c, "
-                                        "ADD COLUMN (n INT, p INT REFERENCES p (id) ON DELETE SET NULL)");
+  const KeyChanges altered = changes_in(
+      "ALTER ONLINE TABLE t NOWAIT DROP FOREIGN KEY IF EXISTS A, DROP CONSTRAINT b, DROP c, "
+      "ADD COLUMN (n INT, p INT REFERENCES p (id) ON DELETE SET NULL)");
   EXPECT_THAT(altered.dropped, ElementsAre("a", "b"));
   ASSERT_EQ(altered.added.size(), 1U);
   EXPECT_THAT(altered.added[0].columns, ElementsAre("p"));

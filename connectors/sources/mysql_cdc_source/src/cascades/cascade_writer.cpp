@@ -128,7 +128,8 @@ bool CascadeWriter::add_terms(const CascadeStep& step, const Cause& cause, cdc::
     if (!seen && key->child != step.table) fall_back(key->child, cause.table, cause.is_xa);
     const Comparison comparison = seen ? comparison_of(key->matches[i], seen->with(Spelling::of(value->text))) : Comparison::kImpossible;
     // A row that is already spelled as the new value passes on no update.
-    if (comparison == Comparison::kImpossible || (comparison == Comparison::kIgnoringCase && cause.after != nullptr && step.links.size() > 1))
+    if (comparison == Comparison::kImpossible ||
+        (comparison == Comparison::kIgnoringCase && cause.after != nullptr && step.links.size() > 1))
       return false;
     change.terms.push_back({.column = table->columns[*position].name,
                             .test = comparison == Comparison::kExact ? Test::kEqual : Test::kEqualIgnoringCase,

@@ -80,10 +80,12 @@ const std::vector<ForeignKey>& KeyCatalog::keys_of(const TableName& table) {
 // MySQL lists every key, but only the columns that the user may read. A key is whole if it has as many as the parent's index.
 std::vector<ForeignKey> KeyCatalog::visible_keys(const TableName& table) {
   Connection& sql = server_.sql();
-  const std::string where = fmt::format("constraint_schema = {} AND table_name = {}", sql.literal(table.database), sql.literal(table.table));
-  const auto parts = sql.query("SELECT constraint_name, column_name, referenced_column_name FROM information_schema.key_column_usage "
-                               "WHERE referenced_column_name IS NOT NULL AND " +
-                               where + " ORDER BY ordinal_position");
+  const std::string where =
+      fmt::format("constraint_schema = {} AND table_name = {}", sql.literal(table.database), sql.literal(table.table));
+  const auto parts = sql.query(
+      "SELECT constraint_name, column_name, referenced_column_name FROM information_schema.key_column_usage "
+      "WHERE referenced_column_name IS NOT NULL AND " +
+      where + " ORDER BY ordinal_position");
   std::vector<ForeignKey> keys;
   for (const auto& row : sql.query("SELECT constraint_name, unique_constraint_schema, referenced_table_name, delete_rule, update_rule, "
                                    "unique_constraint_name FROM information_schema.referential_constraints WHERE " +

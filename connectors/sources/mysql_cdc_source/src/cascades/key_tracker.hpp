@@ -59,7 +59,7 @@ class KeyTracker {
   const CaptureParts parts_;
   State& state_;
   bool is_active_ = false;
-  bool is_changed_ = false;  // since the last `store`
+  bool is_changed_ = false;   // since the last `store`
   bool has_adopted_ = false;  // other keys, since the last transaction
   KeyGraph graph_;
   std::set<TableName> tracked_;

@@ -38,9 +38,8 @@ bool interferes(const CascadeStep& update, bool has_descendants, const CascadeSt
   if (has_descendants && other.table == update.table) return true;
   const bool sets_null = std::ranges::all_of(update.assignments, [](const auto& entry) { return entry.second.empty(); });
   if (sets_null && other.links.back() == update.links.back() && other.assignments == update.assignments) return false;
-  return std::ranges::any_of(other.links, [&](const CascadeStep::Link& link) {
-    return link.key.child == update.table && assigns_any(update, link.key.columns);
-  });
+  return std::ranges::any_of(
+      other.links, [&](const CascadeStep::Link& link) { return link.key.child == update.table && assigns_any(update, link.key.columns); });
 }
 
 class CascadePlanner {

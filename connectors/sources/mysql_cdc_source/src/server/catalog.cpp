@@ -121,13 +121,15 @@ void read_definition(Server& server, KeyCatalog& keys, Definition& table) {
 // Finds out which grant is missing.
 void explain_denial(Server& server, Definition& table) {
   table.lacks_grant = true;
+  bool has_grant = false;
   try {
-    table.is_denied = !may_select(server, "1", table.name);
+    has_grant = may_select(server, "1", table.name);
+    table.is_denied = !may_select(server, "*", table.name);
   } catch (const mysql::ServerError&) {
     table.is_denied = true;
   }
   const std::string name = table.name.sql();
-  if (table.is_denied) {
+  if (!has_grant) {
     table.unreadable.hint = fmt::format("Run GRANT SELECT ON {} TO {}.", name, server.account());
   } else if (table.cascades.empty()) {
     table.unreadable.hint =

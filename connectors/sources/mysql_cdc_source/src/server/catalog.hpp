@@ -15,8 +15,8 @@ struct Definition {
   bool is_table = true;  // false if it is missing, a view or a sequence
   bool is_sequence = false;
   bool is_innodb = false;
-  Columns columns = {};  // with column grants: those that the user may read, and one with Column::is_unnamed for the others
-  std::string statement = {};  // SHOW CREATE TABLE; empty if the user may not run it
+  Columns columns = {};               // with column grants: those that the user may read, and one with Column::is_unnamed for the others
+  std::string statement = {};         // SHOW CREATE TABLE; empty if the user may not run it
   std::string key_index = {};         // empty if the table cannot be read in ranges of its key
   std::vector<bool> descending = {};  // for each column of the key
   std::vector<ForeignKey> cascades = {};  // of the table and its ancestors, unless the server logs their actions
@@ -25,7 +25,7 @@ struct Definition {
   Problem blocked = {};      // the log lacks its changes
   Problem unreadable = {};   // the other members are unknown
   bool lacks_grant = false;  // on the table or an ancestor; implies `unreadable`
-  bool is_denied = false;  // the user may read none of its columns
+  bool is_denied = false;    // it is unreadable, and the user may not read all its columns
 
   [[nodiscard]] bool has_hidden_columns() const { return !columns.empty() && columns.back().is_unnamed; }
 };

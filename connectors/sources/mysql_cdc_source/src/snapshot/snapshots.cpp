@@ -15,7 +15,7 @@ constexpr std::size_t kChunkBytesMax = 6U << 20U;
 constexpr std::size_t kOverlaidBytesMax = 32U << 20U;
 constexpr std::size_t kKeysPerChunk = 100;
 constexpr std::uint64_t kOneReadRowsMax = 1'000'000;  // the stream pauses for them
-constexpr unsigned kLockNowaitError = 3572;  // MySQL's; MariaDB reports a timeout
+constexpr unsigned kLockNowaitError = 3572;           // MySQL's; MariaDB reports a timeout
 constexpr Duration kCommitWait{1'000};
 constexpr Duration kFirstRetryDelay{100};
 constexpr int kRetryDoublingsMax = 7;
@@ -331,7 +331,8 @@ void Snapshots::finish(Read& read) {
   });
   History& history = history_[known->name];
   const std::uint64_t now = parts_.context.monotonic_ns();
-  history = {.prefers_one_read = history.prefers_one_read && known->trouble, .rests_until_ns = history.began_at_ns == 0 ? now : now + (kRestPerReadTime * (now - history.began_at_ns))};
+  history = {.prefers_one_read = history.prefers_one_read && known->trouble,
+             .rests_until_ns = history.began_at_ns == 0 ? now : now + (kRestPerReadTime * (now - history.began_at_ns))};
 }
 
 void Snapshots::repeat_cascaded(bool at_once) {

@@ -52,7 +52,7 @@ class Snapshots {
     std::size_t bytes_read = 0;
     Key last = {};         // kRange: empty if the range reaches the end of the table
     std::size_t keys = 0;  // kKeys: how many of the table's queued keys it covers
-    bool exact = false;  // it sees every change of the table before the horizon
+    bool exact = false;    // it sees every change of the table before the horizon
     bool locked = false;
     bool saw_cascade = false;
     bool sending = false;  // kWhole

@@ -42,9 +42,12 @@ void Definitions::refresh() {
   for (const TableName& name : invalid_) {
     Entry& entry = entries_[name];
     Definition table = selection_.selects(name) ? describe(server_, name, keys) : Definition{.name = name, .is_table = false};
+    if (table.unreadable && !table.lacks_grant && entry.latest)
+      table.is_denied = entry.latest->is_denied || entry.latest->has_hidden_columns();
     if (table.has_hidden_columns() && !selection_.has_exclusions({.name = name})) {
-      table.unreadable = {"mysql.table", fmt::format("the user may read only some columns of table {}", name.sql()),
-                          fmt::format("Run GRANT SELECT ON {} TO {}, or add the others to `exclude_columns`.", name.sql(), server_.account())};
+      table.unreadable = {
+          "mysql.table", fmt::format("the user may read only some columns of table {}", name.sql()),
+          fmt::format("Run GRANT SELECT ON {} TO {}, or add the others to `exclude_columns`.", name.sql(), server_.account())};
     }
     entry.latest = std::make_shared<Definition>(std::move(table));
     if (!entry.latest->cascades.empty()) refreshed_.push_back(entry.latest);
