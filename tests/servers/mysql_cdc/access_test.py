@@ -18,7 +18,7 @@ class Access(CaptureCase):
 
     def grant_as_documented(self, job):
         grants = GRANT.findall((SOURCE / "connectors/sources/mysql_cdc_source/README.md").read_text())
-        self.assertEqual(len(grants), 3)
+        self.assertEqual(len(grants), 2)
         job.source(";".join(grants).replace("sluice", job.name).replace("shop", job.name))
 
     def test_the_documented_grants_suffice(self):
@@ -41,12 +41,40 @@ class Access(CaptureCase):
         job.source(GRANT.search(job.complains("may not read the binary log", "GRANT").hint)[0])
         job.converges("items")
 
-    def test_a_user_who_cannot_see_unlogged_sessions_is_warned_until_the_grant(self):
-        job = self.job_as_new_user()
-        job.source(f"GRANT SELECT ON {job.name}.* TO {job.name}; GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {job.name}")
-        job.start().converges("items")
-        job.source(GRANT.search(job.complains("mysql.unlogged_unchecked", "GRANT SELECT ON performance_schema").hint)[0])
-        job.wait(lambda: not job.complaints(), "the warning to end")
+    def job_with_grants(self, script, *grants, **capture):
+        job = self.job_as_new_user(script)
+        job.capture |= capture
+        job.source(f"GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {job.name}; GRANT SELECT ON other TO {job.name}")
+        for grant in grants:
+            job.source(f"GRANT {grant} TO {job.name}")
+        return job
+
+    def test_a_table_without_a_grant_is_reported_and_sends_no_rows(self):
+        job = self.job_with_grants(THREE_ITEMS + "CREATE TABLE pay LIKE items", "SELECT ON items").start()
+        hint = job.complains("only part of database", "GRANT SELECT").hint
+        job.source("INSERT INTO pay VALUES (1, 'withheld'); DELETE FROM items WHERE id = 1")
+        job.converges("items")
+        self.assertNotIn(f"db/{job.name}.pay", job.topic_ends())
+        job.source(GRANT.search(hint)[0])
+        job.converges("pay")
+        job.no_complaints()
+
+    def test_column_grants_suffice_for_the_columns_that_are_not_excluded(self):
+        job = self.job_with_grants("CREATE TABLE items (id INT PRIMARY KEY, v VARCHAR(9), up INT, FOREIGN KEY (up) REFERENCES other (id) ON DELETE CASCADE);"
+                                   "INSERT INTO other VALUES (-1), (-2); INSERT INTO items VALUES (1, 'withheld', -1), (2, 'withheld', -2)",
+                                   "SELECT (id, up) ON items", tables=["items", "other"], mirror_protocol=3).start()
+        if job.source.server.is_mariadb:
+            job.source(GRANT.search(job.complains("cannot read the definition", "GRANT REFERENCES").hint)[0])
+        job.holds("items", "only some columns", "exclude_columns")
+        job.capture["exclude_columns"] = ["items.v"]
+        job.reload()
+        job.converges("items", without=["v"])
+        with job.down():
+            job.source("UPDATE items SET id = id + 10; DELETE FROM other WHERE id = -1")
+        job.converges("items", without=["v"])
+        job.verify()
+        self.assertEqual((job.snapshots("items"), job.complaints()), (1, []))
+        self.assertNotIn("withheld", str(job.events("items")))
 
     def test_a_cascade_from_a_table_that_the_user_could_not_read_is_not_lost(self):
         job = self.job_as_new_user()
