@@ -18,14 +18,39 @@ SEEDS = int(os.environ.get("SLUICE_TEST_SEEDS", 2))
 STEPS = 80
 
 
+class RoutineWorkload(Workload):
+    """Adds the migrations that the source follows without a snapshot."""
+
+    def add_column(self, table):
+        clause = super().add_column(table)
+        if "DEFAULT" in clause or " date" in clause or self.chance.random() < 0.7:
+            return clause
+        name, kind = clause.split()[1:3]
+        return f"ADD {name} {kind} NOT NULL"
+
+    def migrate_online(self, table):
+        """With the comments of gh-ost, the source takes the swap for the shadow's ALTER."""
+        if self.chance.random() < 0.3:
+            return super().migrate_online(table)
+        ghost, old = f"_{table.name}_gho", f"_{table.name}_del"
+        self.run(f"CREATE TABLE {ghost} LIKE {table.name}")
+        self.alter(self.describe(ghost))
+        self.change(table.name)
+        columns = ", ".join(name for name in self.describe(ghost).columns if name in table.columns)
+        if columns:
+            self.run(f"INSERT IGNORE INTO {ghost} ({columns}) SELECT {columns} FROM {table.name}")
+            self.run(f"RENAME /* gh-ost */ TABLE {table.name} TO {old}, {ghost} TO {table.name}")
+        return self.run(f"DROP TABLE {old if columns else ghost}")
+
+
 class MysqlRun(Run):
     def __init__(self, job, chance):
         self.job, self.chance = job, chance
         listed = chance.random() < 0.3
-        self.workload = Workload(job.enter_context(job.source.server.connect(job.name)), chance, listed)
+        self.workload = RoutineWorkload(job.enter_context(job.source.server.connect(job.name)), chance, listed)
         job.whole_transactions = chance.random() < 0.5
         settings = {"tables": list(SHAPES) if listed else ["*"], "snapshot_chunk_rows": chance.choice([1, 3, 10, 10000]),
-                    "whole_transactions": job.whole_transactions}
+                    "whole_transactions": job.whole_transactions, "mirror_protocol": chance.choice([1, 3, 3])}
         job.capture.update(settings)
         job.capture_options, job.sink_options = (f"batching.max_records = {chance.choice([5, 50, 1000])}" for _ in range(2))
         job.capture_options += chance.choice(["", "\nrate_limit.records_per_second = 200"])  # so that migrations meet snapshots

@@ -94,6 +94,7 @@ std::string encode_table(const TableState& table) {
                        encode_key(table.cursor), encode_list(table.keys, encode_key));
   }
   if (!table.renamed_from.table.empty()) out += R"(,"renamed_from":)" + encode_name(table.renamed_from);
+  if (!table.withheld_as.table.empty()) out += R"(,"withheld_as":)" + encode_name(table.withheld_as);
   if (!table.unsent.empty()) out += R"(,"unsent":)" + json_quote(table.unsent);
   if (const Shadow& shadow = table.shadow; !shadow.table.empty()) {
     out += fmt::format(R"(,"shadow":{{"table":{},"alter":{},"sql_mode":{},"traced":{},"trigger":{}}})", json_quote(shadow.table),
@@ -120,6 +121,7 @@ TableState decode_table(JsonValue entry) {
                    .trouble = {text_of(entry["code"]), text_of(entry["text"]), text_of(entry["hint"])}};
   table.losses = debezium::Losses::decode(entry);
   table.renamed_from = decode_name(entry["renamed_from"]);
+  table.withheld_as = decode_name(entry["withheld_as"]);
   table.unsent = text_of(entry["unsent"]);
   const JsonValue shadow = entry["shadow"];
   table.shadow = {text_of(shadow["table"]), text_of(shadow["alter"]), number_of(shadow["sql_mode"]),

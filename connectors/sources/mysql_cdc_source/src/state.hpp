@@ -60,6 +60,7 @@ struct TableState {
   std::shared_ptr<const Shape> shape = {};       // null if unknown
   bool is_empty = false;                         // it has had no row event since it was truncated or a snapshot began
   TableName renamed_from = {};                   // until the snapshot after a rename ends
+  TableName withheld_as = {};                    // an earlier name that matched `exclude_tables`
   Shadow shadow = {};
   bool vacated = false;     // a table swap has removed the table, and has yet to give its name to the replacement
   std::string unsent = {};  // the last change since its snapshot for which Debezium's envelope has no events
@@ -111,7 +112,7 @@ struct Capture {
   std::int64_t fork = 0;       // the first commit position that was read from this server after a failover
   std::uint64_t revision = 0;  // grows with each edit; not stored
   std::map<TableName, std::shared_ptr<const TableState>> tables = {};
-  // Exclusions only, oldest first: of unselected copies of captured tables, and of the last table under each vacant selected name.
+  // Exclusions only, oldest first: of unselected copies and renamed tables, and of the last table under each vacant selected name.
   std::vector<std::shared_ptr<const TableState>> uncaptured = {};
   std::map<std::string, Bookmark> prepared = {};  // XA transactions
   cdc::DroppedTables dropped = {};

@@ -214,6 +214,11 @@ std::vector<Effect> rename_effects(Tokens in, std::string_view database) {
     effect->is_replaced = taken.contains(effect->table);
     taken.insert(effect->new_name);
   }
+  std::set<TableName> freed;
+  for (Effect& effect : effects) {
+    effect.replaces = freed.contains(effect.new_name);
+    freed.insert(effect.table);
+  }
   return effects;
 }
 

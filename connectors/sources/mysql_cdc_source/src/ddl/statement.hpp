@@ -37,6 +37,7 @@ struct Effect {
   bool may_exist = false;    // CREATE TABLE IF NOT EXISTS
   bool is_opaque = false;    // nothing is known of the table afterwards, not even that it is still empty
   bool is_replaced = false;  // kRename: the statement gives the old name to another table
+  bool replaces = false;     // kRename: the statement has taken the new name from another table
   bool is_by_tool = false;   // a rename by gh-ost, or a trigger of pt-online-schema-change
   std::string trigger = {};
   std::string statement = {};  // of kAlter

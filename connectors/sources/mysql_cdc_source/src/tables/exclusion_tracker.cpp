@@ -17,8 +17,29 @@ void ExclusionTracker::forget(const TableName& name) {
 
 void ExclusionTracker::remember(const TableState& table) {
   forget(table.name);
-  if (selection_.has_exclusions(table))
-    state_.put_uncaptured({.name = table.name, .notes = table.notes, .former_names = table.former_names, .excluded = table.excluded});
+  if (!selection_.has_exclusions(table) && (table.withheld_as.table.empty() || selection_.selects(table.name))) return;
+  state_.put_uncaptured({.name = table.name,
+                         .notes = table.notes,
+                         .former_names = table.former_names,
+                         .excluded = table.excluded,
+                         .withheld_as = table.withheld_as});
+}
+
+TableName ExclusionTracker::withheld_name(const TableName& name) const {
+  if (selection_.excludes_table(name)) return name;
+  const Pointer known = find(name);
+  if (known && !known->withheld_as.table.empty()) return known->withheld_as;
+  const TableName original = original_of_shadow(state_, name);
+  return !original.table.empty() && selection_.excludes_table(original) ? original : TableName{};
+}
+
+void ExclusionTracker::withhold(const TableName& name, const TableName& excluded) {
+  if (excluded.table.empty() || selection_.excludes_table(name)) return;
+  if (state_.table(name)) return state_.update(name, [&](TableState& t) { t.withheld_as = excluded; });
+  const Pointer known = remembered(name);
+  TableState table = known ? *known : TableState{.name = name};
+  table.withheld_as = excluded;
+  remember(table);
 }
 
 ExclusionTracker::Pointer ExclusionTracker::find(const TableName& name) const {

@@ -21,6 +21,10 @@ class ExclusionTracker {
   void arrive(const TableName& name, const Pointer& origin);
   // The same for a table that stays in the state while another takes its place. `previous` is its state before that.
   void replace(const TableState& previous, const Pointer& origin);
+  // The excluded name that the table has or had. Empty if there is none.
+  [[nodiscard]] TableName withheld_name(const TableName& name) const;
+  // Call it after `arrive` for a renamed table, with its earlier result of `withheld_name`.
+  void withhold(const TableName& name, const TableName& excluded);
   // Stores the exclusions of a table that is not captured, or is about to leave the state.
   void remember(const TableState& table);
   // Applies CREATE, ALTER or DROP to a table that is not selected, or the loss of its name in a RENAME.

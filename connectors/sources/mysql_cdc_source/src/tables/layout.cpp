@@ -113,6 +113,11 @@ Layout Layout::of(const TableState& table, const Columns& all, const Selection& 
   check_excluded(layout, table, selection);
   if (layout.columns.empty())
     layout.blocked = {"mysql.table", fmt::format("every column of table {} is excluded", table.name.sql()), "Change `exclude_columns`."};
+  if (selection.withholds(table)) {
+    layout.blocked = {"mysql.table",
+                      fmt::format("table {} was renamed from the excluded table {}", table.name.sql(), table.withheld_as.sql()),
+                      "Add its new name to `exclude_tables`, or to `tables` to capture it."};
+  }
   layout.key = key_of(layout.columns);
   cdc::Fingerprint key;
   for (const std::size_t i : layout.key) key.add(layout.ids[i]);

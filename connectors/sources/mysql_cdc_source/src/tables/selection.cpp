@@ -31,10 +31,21 @@ bool Selection::entry_selects(std::size_t entry, const TableName& name) const {
 
 bool Selection::selects(const TableName& name) const {
   for (std::size_t entry = 0; entry < tables_.size(); ++entry) {
-    if (!entry_selects(entry, name)) continue;
-    return std::ranges::none_of(excluded_tables_, [&](const cdc::NamePattern& p) { return p.matches({name.database, name.table}); });
+    if (entry_selects(entry, name)) return !excludes_table(name);
   }
   return false;
+}
+
+bool Selection::excludes_table(const TableName& name) const {
+  return std::ranges::any_of(excluded_tables_, [&](const cdc::NamePattern& p) { return p.matches({name.database, name.table}); });
+}
+
+bool Selection::withholds(const TableState& table) const {
+  if (table.withheld_as.table.empty() || !excludes_table(table.withheld_as)) return false;
+  for (std::size_t entry = 0; entry < tables_.size(); ++entry) {
+    if (!tables_[entry].has_wildcard() && entry_selects(entry, table.name)) return false;
+  }
+  return true;
 }
 
 bool Selection::selects_by_pattern(const TableName& name) const {

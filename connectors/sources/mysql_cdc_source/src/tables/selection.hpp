@@ -16,6 +16,9 @@ class Selection {
   [[nodiscard]] bool selects(const TableName& name) const;
   // Whether an entry whose table part has a wildcard selects it.
   [[nodiscard]] bool selects_by_pattern(const TableName& name) const;
+  [[nodiscard]] bool excludes_table(const TableName& name) const;
+  // Whether the table had an excluded name, and only a pattern selects its present one.
+  [[nodiscard]] bool withholds(const TableState& table) const;
   // Whether one entry of `tables` selects the table, or one of `exclude_columns` excludes the column.
   [[nodiscard]] bool entry_selects(std::size_t entry, const TableName& name) const;
   [[nodiscard]] bool entry_excludes(std::size_t entry, const TableState& table, const std::string& column) const;

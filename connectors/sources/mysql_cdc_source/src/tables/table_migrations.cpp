@@ -155,7 +155,6 @@ bool TableTracker::send_bulk_changes(const TableName& name, const Migration& mig
   const cdc::RowJson& json = events_.json_of(*layout);
   std::vector<cdc::BulkChange> changes(1);
   for (cdc::ColumnValue value : migration.filled) {
-    keys_.observe(name, value.column, value.value);
     if (encode_bulk_value(*layout, json, value.column, /*is_null=*/false, value.value)) changes[0].values.push_back(std::move(value));
   }
   if (changes[0].values.empty()) changes.clear();

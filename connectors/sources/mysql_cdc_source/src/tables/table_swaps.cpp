@@ -86,11 +86,15 @@ void TableTracker::rename(const Effect& effect, Stamp& stamp) {
   if (to == from) return;
   const auto origin = exclusions_.find(from);
   const auto known = state_.table(from);
+  const TableName withheld = exclusions_.withheld_name(from);
   if (!parts_.selection.selects(to)) {
     exclusions_.arrive(to, origin);
+    exclusions_.withhold(to, withheld);
     return known && (effect.is_replaced || is_retired_name(to, from)) ? vacate(from) : release(from, stamp);
   }
   const auto previous = state_.table(to);
+  // A table that takes the place of a captured one is meant to be captured.
+  const bool takes_place = (previous ? previous->vacated : effect.replaces) || original_of_shadow(state_, from) == to;
   const bool is_debezium = parts_.settings.is_debezium();
   if (previous && previous->vacated && (is_debezium || (!known && original_of_shadow(state_, from) == to))) {
     replace(effect, origin, stamp);
@@ -115,6 +119,7 @@ void TableTracker::rename(const Effect& effect, Stamp& stamp) {
   state_.update(to, [&](TableState& t) {
     if (!parts_.settings.exclude_columns.empty() && std::ranges::count(t.former_names, from) == 0) t.former_names.push_back(from);
   });
+  if (!takes_place) exclusions_.withhold(to, withheld);
   facts_[to].required_revision = state_.capture->revision;
   parts_.definitions.invalidate(to);
 }
