@@ -12,6 +12,7 @@ import threading
 from pathlib import Path
 
 from tests.compat.upgrade.kafka_load import GroupConsumer, KeyedProducer
+from tests.support import large_state
 from tests.support.cluster import ClusterTest, eventually
 from tests.support.command_line import main
 from tests.support.connector_files import connector
@@ -267,9 +268,16 @@ class From3522de02(RollingUpgrade):
             self.await_load(self.writers)
         self.roll(n2, NEW)
         self.roll(n3, NEW)
+        # The previous release cannot read a state that is a patch.
+        large_state.deploy(self.cluster, partitions=1)
+        eventually(lambda: n1.run("reload")[0] == 0, "the reload")
+        self.assertGreater(large_state.await_records(n1, 10), large_state.STATE_BYTES_MIN / 2)
         self.raise_level(n3)
+        self.assertLess(large_state.await_records(n1, 30), large_state.STATE_BYTES_MIN / 2)
         self.cluster.kill_all()
         self.cluster.start()
+        large_state.await_records(n1, 10)
+        large_state.check_every_step_once(n1)
 
         self.check_load()
         self.assertEqual(n3.get("connectors/stored")["state"], "paused")
