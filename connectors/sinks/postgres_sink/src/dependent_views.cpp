@@ -18,7 +18,7 @@ constexpr const char* kDependentViews = R"(
     SELECT c.oid, format('%s.%I', relnamespace::regnamespace, relname), CASE relkind WHEN 'm' THEN 'MATERIALIZED VIEW' ELSE 'VIEW' END,
       relkind = 'v' AND relpersistence <> 't' AND pg_has_role(relowner, 'USAGE')
         AND NOT EXISTS (SELECT FROM pg_seclabel WHERE classoid = 'pg_class'::regclass AND objoid = c.oid)
-    FROM dependent JOIN pg_class c ON c.oid = reader GROUP BY c.oid ORDER BY max(depth), c.oid)";
+    FROM (SELECT reader, max(depth) AS depth FROM dependent GROUP BY reader) d JOIN pg_class c ON c.oid = reader ORDER BY depth, c.oid)";
 
 // $2 is the view's name, and $3 its kind. REVOKE undoes the default privileges that a new view receives.
 constexpr const char* kViewDefinition = R"(
