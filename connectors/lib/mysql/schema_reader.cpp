@@ -220,7 +220,8 @@ void read_database(Connection& sql, std::vector<cutover::Note>& notes) {
       UNION SELECT 'No column takes its values from the sequence', table_name FROM information_schema.tables
         WHERE table_schema = DATABASE() AND table_type = 'SEQUENCE'
       UNION SELECT 'Routines are not translated', routine_name FROM information_schema.routines WHERE routine_schema = DATABASE()
-      UNION SELECT 'Events are not translated', event_name FROM information_schema.events WHERE event_schema = DATABASE() ORDER BY 1, 2)")) {
+      UNION SELECT 'Events are not translated', event_name FROM information_schema.events WHERE event_schema = DATABASE()
+      ORDER BY 1, 2)")) {
     notes.push_back({row.at(0), row.at(1)});
   }
   const Connection::Rows grants = sql.query("SHOW GRANTS");

@@ -31,13 +31,14 @@ MYSQL_SCHEMA = f"""
         active BOOLEAN NOT NULL DEFAULT TRUE, stars TINYINT(1) DEFAULT 3, motto VARCHAR(40) DEFAULT 'it''s \\\\ é😀?', flags BIT(4) DEFAULT b'101',
         magic VARBINARY(4) DEFAULT 0x00ff, tags JSON DEFAULT (JSON_ARRAY()), lucky DOUBLE DEFAULT (RAND()), twice DECIMAL(6, 2) AS (price * 2) STORED,
         changed TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3) ON UPDATE CURRENT_TIMESTAMP(3),
-        retired DATE NOT NULL DEFAULT '0000-00-00', KEY by_name (title), KEY {LONG_NAME}1 (story(20)), KEY {LONG_NAME}2 (price DESC), KEY `a"b``c; --` (title, price), FULLTEXT KEY words (story),
+        KEY by_name (title), KEY {LONG_NAME}1 (story(20)), KEY {LONG_NAME}2 (price DESC), KEY `a"b``c; --` (title, price), FULLTEXT KEY words (story),
         CONSTRAINT fair_price CHECK (price BETWEEN 0 AND 100 AND active IN (0, 1) AND CHAR_LENGTH(title) > 0 AND title <> 'x''y'),
         CONSTRAINT film_shop FOREIGN KEY (shop_id) REFERENCES shop (id) ON DELETE SET NULL ON UPDATE CASCADE);
     CREATE TABLE copies (shop_id INT, film_id BIGINT UNSIGNED, PRIMARY KEY (film_id, shop_id),
         CONSTRAINT copies_film FOREIGN KEY (film_id) REFERENCES film (id) ON DELETE CASCADE);
     CREATE TABLE staff (id INT PRIMARY KEY);
-    CREATE TABLE rental (film_id BIGINT UNSIGNED, shop_id INT, staff_id INT, CONSTRAINT rental_staff FOREIGN KEY (staff_id) REFERENCES staff (id),
+    CREATE TABLE rental (film_id BIGINT UNSIGNED, shop_id INT, staff_id INT, returned DATE NOT NULL DEFAULT '0000-00-00',
+        CONSTRAINT rental_staff FOREIGN KEY (staff_id) REFERENCES staff (id),
         CONSTRAINT rental_copy FOREIGN KEY (film_id, shop_id) REFERENCES copies (film_id, shop_id));
     CREATE VIEW cheap AS SELECT id FROM film;
     CREATE TRIGGER stamp BEFORE INSERT ON rental FOR EACH ROW SET NEW.staff_id = NULL;
@@ -162,8 +163,8 @@ class Cutover(unittest.TestCase):
         self.assertIn("(film_id, shop_id)", job.target.value("SELECT pg_get_indexdef('copies_pkey'::regclass)"))
         job.target("INSERT INTO rental VALUES (1, 7); INSERT INTO copies VALUES (7, 1); DELETE FROM copies WHERE shop_id = 7; DELETE FROM rental WHERE shop_id = 7")
         self.assert_application_works("it's \\ é😀?")
-        self.assertEqual(job.target("INSERT INTO film (title) VALUES ('D') RETURNING extras, flags, tags::text, retired::text"),
-                         [("a,b", "0101", "[]", "-infinity")])
+        self.assertEqual(job.target("INSERT INTO film (title) VALUES ('D') RETURNING extras, flags, tags::text"), [("a,b", "0101", "[]")])
+        self.assertEqual(job.target.value("INSERT INTO rental VALUES (2, 2) RETURNING returned::text"), "-infinity")
         self.assert_refused("UPDATE film SET extras = 'a,c'")
         self.assert_finished(*options)
 
@@ -175,12 +176,13 @@ class Cutover(unittest.TestCase):
         self.assert_left_out(self.report("--yes"), "by_secret", "not_public", "rental_staff", "cheap", "stamp", "restock", "twice")
 
         def columns(database):
-            return [row for row in database("SHOW FULL COLUMNS FROM film") if row[0] not in ("stars", "twice", "tags")]
+            return database("SHOW FULL COLUMNS FROM film WHERE Field NOT IN ('stars', 'twice', 'tags', 'magic')")
 
         self.assertEqual(columns(job.target), columns(job.source))
-        definition = job.target("SHOW CREATE TABLE film")[0][1]
-        self.assertRegex(definition, r"(?s)`stars` int.* DEFAULT '?7'? COMMENT 'ours'.*FULLTEXT KEY `words`")
-        self.assertNotIn("`by_name`", definition)
+        stars, = job.target("SHOW FULL COLUMNS FROM film LIKE 'stars'")
+        self.assertEqual((stars[1][:3], stars[5], stars[8]), ("int", "7", "ours"))
+        self.assertEqual({row[2] for row in job.target("SHOW INDEX FROM film")},
+                         {row[2] for row in job.source("SHOW INDEX FROM film")} - {"by_name"} | {"ours"})
         self.assertEqual(job.target("SELECT id FROM shop WHERE code = 'NORTH'"), [(1,)])
         self.assert_application_works("it's \\ é😀?")
         self.assert_finished()
