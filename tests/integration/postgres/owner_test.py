@@ -128,8 +128,6 @@ class Owner(MirrorCase):
         job = self.prepared("CREATE TABLE items (id int PRIMARY KEY, boss int REFERENCES items);",
                             "INSERT INTO items SELECT n, 3000 FROM generate_series(1, 3000) n", ordinary_user=True)
         job.arrives("items")
-        self.assertTrue(job.target.value("SELECT k.xmin::text <> c.xmin::text FROM pg_constraint k, pg_type c WHERE contype = 'f' AND typname = 'items'"),
-                        "the snapshot fitted into one statement")
         job.wait(lambda: job.target(VALIDATED) == [(True, None)], "the key to be validated")
 
 

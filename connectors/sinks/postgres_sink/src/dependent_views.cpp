@@ -36,7 +36,8 @@ constexpr const char* kViewDefinition = R"(
                             UNION SELECT grantee FROM pg_default_acl, aclexplode(defaclacl) WHERE defaclobjtype = 'r') g WHERE has_grants
       UNION ALL SELECT 4, format('GRANT %s ON %s TO %s%s', string_agg(DISTINCT privilege_type || list, ', '), name,
                                  CASE grantee WHEN 0 THEN 'PUBLIC' ELSE grantee::regrole::text END,
-                                 CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END) FROM view, grants GROUP BY name, grantee, is_grantable
+                                 CASE WHEN is_grantable THEN ' WITH GRANT OPTION' END)
+        FROM view, grants GROUP BY name, grantee, is_grantable
       UNION ALL SELECT 5, format('COMMENT ON %s IS %L', CASE objsubid WHEN 0 THEN kind || ' ' || name ELSE
                                    (SELECT format('COLUMN %s.%I', name, attname) FROM columns WHERE attnum = objsubid) END, description)
         FROM view JOIN pg_description ON classoid = 'pg_class'::regclass AND objoid = view.oid
