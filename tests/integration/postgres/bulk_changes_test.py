@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Migrations that need no snapshot with `mirror_protocol = 3` or Debezium's envelope, and similar ones that still do."""
+import re
+
 from tests.integration.postgres.debezium_test import DebeziumCase
 from tests.integration.postgres.mirror_case import PARTITIONS, THREE_ITEMS, MirrorCase, both_ways, since
 from tests.support.command_line import main
@@ -107,6 +109,10 @@ class UnplacedPartitions(BulkCase):
 
 
 class Throttled(BulkCase):
+    def versions(self, job):
+        """The positions at which the snapshots of `items` have begun."""
+        return set(re.findall(r'version\\*":(\d+)', job.daemon.request("GET", "topics/db/public.items/records?limit=1000")))
+
     def test_changes_flow_while_a_snapshot_waits(self):
         job = self.job("CREATE TABLE items (id int PRIMARY KEY); INSERT INTO items SELECT generate_series(1, 5000)", snapshot_rows_per_second=10)
         job.start().wait(lambda: job.tables("capture").get("public.items", {}).get("rows_done", 0) >= 20, "two chunks")
@@ -115,6 +121,20 @@ class Throttled(BulkCase):
         job.capture["snapshot_rows_per_second"] = 0
         job.reload()
         job.converges("items")
+
+    def test_a_snapshot_goes_on_when_the_table_loses_a_partition(self):
+        job = self.job(PARTITIONS + """CREATE TABLE high PARTITION OF items FOR VALUES FROM (2000) TO (3000);
+                                       INSERT INTO items SELECT generate_series(0, 2999, 25)""", snapshot_rows_per_second=10).start()
+        for migration in ("DROP TABLE low; CREATE TABLE again PARTITION OF items FOR VALUES FROM (0) TO (1000); INSERT INTO items VALUES (1)",
+                          "DROP TABLE middle"):
+            job.wait(lambda: job.tables("capture").get("public.items", {}).get("rows_done", 0) >= 10, "a chunk")
+            versions = self.versions(job)
+            self.assertTrue(versions)
+            job.source(migration)
+            job.converges("items")
+            self.assertEqual(self.versions(job), versions)
+            job.snapshot("items")
+            job.wait(lambda: job.state("capture", "items") == "snapshot", "the reload")
 
 
 class Debezium(DebeziumCase):

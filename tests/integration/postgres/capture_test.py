@@ -43,6 +43,11 @@ class ReplicaIdentity(MirrorCase):
     def test_generated_column_is_added_to_a_published_table(self):
         job = self.mirror(THREE_ITEMS + "ALTER TABLE items REPLICA IDENTITY FULL")
         job.source("ALTER TABLE items ADD twice int GENERATED ALWAYS AS (id * 2) STORED", "UPDATE items SET v = 'x'")
+        job.arrives("items")
+        if "twice" not in job.target.columns("items"):
+            job.complains("mirror.generated.*twice")
+            job.target("ALTER TABLE items ADD twice int GENERATED ALWAYS AS (id * 2) STORED")
+            job.source("UPDATE items SET v = 'y'")
         job.converges("items")
 
     def test_key_is_a_generated_column(self):

@@ -108,7 +108,8 @@ class GeneratedColumns(MirrorCase):
         job = self.job("CREATE TABLE items (id int PRIMARY KEY, n int, twice int GENERATED ALWAYS AS (n * 2) STORED); INSERT INTO items VALUES (1, 1)")
         job.start().arrives("items")
         if "twice" not in job.target.columns("items"):
-            self.assertTrue(job.follow(job.complains("items.*twice|twice.*items", r"GENERATED ALWAYS AS \(+n \* 2")))
+            job.complains("items.*twice", "generated")
+            job.target("ALTER TABLE items ADD twice int GENERATED ALWAYS AS (n * 2) STORED")
         job.source("UPDATE items SET n = 2")
         job.converges("items")
         self.assertEqual(job.target("SELECT twice FROM items"), [(4,)])

@@ -77,6 +77,11 @@ std::optional<bool> is_within(const Bounds& bounds, const TableLayout& layout, c
   return result;
 }
 
+// The changes of a table without a key follow the rows of its snapshot, which may have seen the partition.
+bool takes_removals(const TableState& table) {
+  return table.step == TableState::Step::kStreaming || (table.step != TableState::Step::kWaiting && !table.shape->key.empty());
+}
+
 // The lost partitions whose removal has not been sent. One stands for its own partitions.
 std::vector<const Partition*> due_removals(const TableState& known, const TableDefinition& table) {
   std::vector<const Partition*> due;
@@ -93,15 +98,14 @@ bool BulkChanges::server_misses_detaches() const {
   return PQserverVersion(sql_.get()) < kDetachInvalidationVersion;
 }
 
-// A read of single rows may have seen the partition, and would bring its rows back.
 bool BulkChanges::can_remove(const TableState& known, const TableDefinition& table, const Partition& partition) const {
-  if (known.has_work()) return false;
   return config_.is_debezium() || (table.lists_partitions && can_be_sent(bounds_of(known.shape->partitions, partition.oid)));
 }
 
 std::optional<TableDefinition> BulkChanges::undo(const TableState& known, const TableDefinition& table) const {
-  if (!config_.avoids_snapshots() || known.step != TableState::Step::kStreaming) return std::nullopt;
-  const Numbers added = table.new_defaults(*known.shape);
+  if (!config_.avoids_snapshots() || !takes_removals(known)) return std::nullopt;
+  // A snapshot has one set of columns.
+  const Numbers added = known.step == TableState::Step::kStreaming ? table.new_defaults(*known.shape) : Numbers();
   const auto is_lost = [&](const Partition& partition) { return !table.has_member(partition.oid); };
   if (added.empty() && std::ranges::none_of(known.shape->partitions, is_lost)) return std::nullopt;
   TableDefinition before = table;
@@ -184,7 +188,7 @@ std::string BulkChanges::send_before(const NextChange& next, TableLayout& layout
       const std::optional<bool> within = is_within(bounds, layout, next.change->after);
       if (within == false) continue;
       // Otherwise the row may still belong to the lost partition.
-      if (!within || !next.is_from_successor || state_.table(oid)->has_work()) return kUnplacedRemoval;
+      if (!within || !next.is_from_successor || !takes_removals(*state_.table(oid))) return kUnplacedRemoval;
       std::ranges::move(removals_of(layout, bounds), std::back_inserter(changes));
       removed.push_back(partition);
     }

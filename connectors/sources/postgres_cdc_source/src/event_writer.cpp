@@ -41,10 +41,9 @@ TableLayout layout_of(const TableDefinition& table, Connection& catalog) {
 
 void add_generated_columns(const TableDefinition& table, TableLayout& layout) {
   const Numbers ids = layout.column_ids.value_or(Numbers());
-  for (const auto& [number, column] : table.generated) {
-    layout.generated.push_back(column);
+  for (const auto& [number, name] : table.generated) {
     const auto position = static_cast<std::size_t>(std::ranges::find(ids, number) - ids.begin());
-    if (position < ids.size()) layout.generated.back().name = layout.columns[position].name;
+    layout.generated.push_back({.name = position < ids.size() ? layout.columns[position].name : name});
   }
 }
 

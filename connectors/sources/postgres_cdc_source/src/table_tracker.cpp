@@ -180,8 +180,10 @@ void TableTracker::compare(const TableState& known, const std::shared_ptr<const 
   const bool announces = altered || announces_fork_ || known.shape->generated != table->shape.generated;
   // A crash may follow any of these records, so only the state after the last one has the new definition.
   if (reason.empty() && config_.avoids_snapshots() && !table->blocked) bulk_.send_rest(known, *table);
-  const auto is_lost = [&](const Partition& partition) { return !table->has_member(partition.oid); };
-  if (bulk_.server_misses_detaches() && std::ranges::any_of(known.shape->partitions, is_lost)) stale_roots_.insert(oid);
+  if (std::ranges::any_of(known.shape->partitions, [&](const Partition& partition) { return !table->has_member(partition.oid); })) {
+    discard_chunks(oid);
+    if (bulk_.server_misses_detaches()) stale_roots_.insert(oid);
+  }
   adopt(table, from);
   if (!reason.empty()) {
     reread(oid, reason);
@@ -325,6 +327,10 @@ void TableTracker::keep_excluded(Oid table, const std::map<std::int64_t, std::st
   reread_latest(table, "its excluded columns changed");
 }
 
+void TableTracker::discard_chunks(Oid table) {
+  facts_[table].required_revision = state_.edit().revision;
+}
+
 void TableTracker::reread_latest(Oid table, const std::string& reason) {
   if (const auto latest = latest_->tables.find(table); latest != latest_->tables.end()) adopt(latest->second, *latest_);
   reread(table, reason);
@@ -380,7 +386,9 @@ void TableTracker::precede(const BulkChanges::NextChange& next, RowMapping& mapp
   const Oid oid = layout.name.oid;
   if (mapping.defaults.empty() && !bulk_.is_watching(oid)) return;
   const Defaults defaults = std::exchange(mapping.defaults, {});
+  const std::size_t removed = state_.table(oid)->removed.size();
   if (const std::string reason = bulk_.send_before(next, layout, defaults); !reason.empty()) return reread_latest(oid, reason);
+  if (state_.table(oid)->removed.size() > removed) discard_chunks(oid);
   if (defaults.empty()) return;
   Tuple old_row;
   for (const std::int64_t number : *layout.column_ids) {

@@ -112,6 +112,8 @@ class TableTracker {
   [[nodiscard]] std::optional<Numbers> identify_columns(const StreamedRelation& relation, Transaction transaction, Shape& shape);
   [[nodiscard]] bool is_captured(const TableName& name, Transaction transaction);
   void keep_excluded(Oid table, const std::map<std::int64_t, std::string>& columns);
+  // Makes a running snapshot resume from its cursor, because the chunks that it has read may have the rows of a lost partition.
+  void discard_chunks(Oid table);
   // Schedules a snapshot with the latest definition, which begins once the stream has reached that.
   void reread_latest(Oid table, const std::string& reason);
 

@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "catalog/table_details.hpp"
+
 namespace sluice::postgres {
 namespace {
 
@@ -71,7 +73,7 @@ Observation Catalog::observe(const CdcState& state) {
     }
     describer.former_roots = std::move(former_roots);
   }
-  details_.add(tables, listing, columns, state);
+  TableDetails(config_, sql_).add(tables, listing, state);
   sql_.query("COMMIT");
 
   for (auto& [oid, table] : tables) seen.tables[oid] = std::make_shared<TableDefinition>(std::move(table));

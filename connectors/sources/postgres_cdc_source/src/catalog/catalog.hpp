@@ -6,7 +6,6 @@
 #include <string>
 
 #include "catalog/table_describer.hpp"
-#include "catalog/table_details.hpp"
 
 namespace sluice::postgres {
 
@@ -24,7 +23,7 @@ struct Observation {
 // Finds the tables to capture, and keeps the publication in step with them.
 class Catalog {
  public:
-  Catalog(const CdcConfig& config, Connection& sql) : config_(config), sql_(sql), selection_(config), details_(config, sql) {}
+  Catalog(const CdcConfig& config, Connection& sql) : config_(config), sql_(sql), selection_(config) {}
 
   // Changes nothing on the server, since `doctor` runs it.
   [[nodiscard]] Observation observe(const CdcState& state);
@@ -53,7 +52,6 @@ class Catalog {
   const CdcConfig& config_;
   Connection& sql_;
   TableSelection selection_;
-  TableDetails details_;
   Publication publication_;  // as last observed
 };
 

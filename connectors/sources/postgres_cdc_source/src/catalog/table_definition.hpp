@@ -70,7 +70,6 @@ struct TableDefinition {
   bool published = false;
   bool stays_logged = false;      // the server refuses to make it UNLOGGED
   bool partial_identity = false;  // the publication omits a column of the replica identity
-  bool has_column_list = false;
   bool lists_partitions = false;  // shape.partitions is complete; otherwise it is empty
   std::uint32_t class_xmin = 0;
   std::uint64_t rows_estimate = 0;
@@ -78,8 +77,8 @@ struct TableDefinition {
   Numbers key_order;                  // the key's attnums, as in its index
   Numbers dropped;
   Numbers with_default_for_old_rows;
-  std::map<std::int64_t, std::string> defaults;  // by attnum: the values of those that are new to the state, where they are certain
-  std::map<std::int64_t, cdc::GeneratedColumn> generated;  // by attnum, without the excluded ones
+  std::map<std::int64_t, std::string> defaults;   // by attnum: the values of those that are new to the state, where they are certain
+  std::map<std::int64_t, std::string> generated;  // the names of the generated columns, without those that are left out on purpose
   std::vector<Member> members;
   Shape shape;
   // If the table lacks an excluded column: the entry of `exclude_columns` for each that it should have. No row may be sent then.

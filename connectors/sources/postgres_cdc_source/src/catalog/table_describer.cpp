@@ -23,6 +23,20 @@ bool has_identity(const ListedTable& table) {
   return table.identity == 'f' || has_identity_key(table);
 }
 
+void describe_generated_columns(const ListedTable& table, const std::vector<ListedColumn>& columns, TableDefinition& out) {
+  cdc::Fingerprint print;
+  for (const ListedColumn& column : columns) {
+    if (column.generated == 0 || column.dropped || out.shape.excluded.contains(column.number)) continue;
+    if (has_number(out.shape.columns, column.number)) {
+      out.shape.sent_generated.push_back(column.number);
+    } else if (!table.column_list.empty()) {
+      continue;
+    }
+    out.generated[column.number] = column.column.name;
+    out.shape.generated = print.add(column.column.name).value();
+  }
+}
+
 std::string describe_level(const ListedTable& table, const ListedTable& level) {
   return &level == &table ? "table " + table.name.sql() : fmt::format("partition {} of table {}", level.name.sql(), table.name.sql());
 }
@@ -36,12 +50,12 @@ TableDefinition TableDescriber::describe(const ListedTable& table, const std::ve
   out.partitioned = table.kind == 'p';
   out.published = listing.publishes(table);
   out.stays_logged = !table.listed_entry.empty();
-  out.has_column_list = !table.column_list.empty();
   out.class_xmin = table.xmin;
   out.rows_estimate = table.rows_estimate;
   out.legacy_version = fmt::format("{}/{}", table.listed_entry, table.key_text);
   out.members = std::move(type_members);
   describe_columns(table, columns, known, out);
+  describe_generated_columns(table, columns, out);
   if (out.partitioned) out.rows_estimate = 0;
   for (const ListedTable* const partition : listing.partitions(table)) {
     if (partition->kind == 'r') out.rows_estimate += partition->rows_estimate;

@@ -6,8 +6,6 @@
 
 #include <fmt/format.h>
 
-#include <sluice/change/fingerprint.hpp>
-
 namespace sluice::postgres {
 namespace {
 
@@ -35,15 +33,6 @@ constexpr const char* kBoundsQuery = R"(
                                 AND collisdeterministic IS NOT false
     WHERE c.oid = ANY ($1::oid[]))";
 
-// pg_depend omits built-in objects. Before version 15, the column has the dependencies of its expression.
-constexpr const char* kExpressionsQuery = R"(
-    SELECT attrelid, attnum, format_type(atttypid, atttypmod), pg_get_expr(adbin, adrelid), input
-    FROM pg_attribute JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum, LATERAL (
-      SELECT bool_and(refclassid = 'pg_class'::regclass AND refobjid = attrelid) AS is_built_in, array_agg(refobjsubid) AS inputs
-      FROM pg_depend WHERE (classid = 'pg_attrdef'::regclass AND objid = d.oid)
-                        OR (classid = 'pg_class'::regclass AND objid = attrelid AND objsubid = attnum)) uses, unnest(inputs) input
-    WHERE attrelid = ANY ($1::oid[]) AND attgenerated <> '' AND is_built_in)";
-
 template <typename List>
 std::string array_literal(const List& numbers) {
   return fmt::format("{{{}}}", fmt::join(numbers, ","));
@@ -62,8 +51,7 @@ PartitionBound read_bound(const TableDefinition& table, const Rows& rows, int ro
 
 }  // namespace
 
-void TableDetails::add(Tables& tables, const CatalogListing& listing, const Columns& columns, const CdcState& state) {
-  add_generated_columns(tables, columns);
+void TableDetails::add(Tables& tables, const CatalogListing& listing, const CdcState& state) {
   if (!config_.avoids_snapshots()) return;
   add_partitions(tables, listing);
   for (auto& [oid, table] : tables) {
@@ -73,15 +61,15 @@ void TableDetails::add(Tables& tables, const CatalogListing& listing, const Colu
 
 // Returns no result if the query fails.
 Rows TableDetails::try_query(const std::string& query, const Connection::Parameters& parameters) {
-  sql_.query("SAVEPOINT detail; SET LOCAL lock_timeout = '200ms'");
-  Rows rows;
+  sql_.query("SAVEPOINT detail");
   try {
-    rows = sql_.query(query, parameters);
+    Rows rows = sql_.query(query, parameters);
+    sql_.query("RELEASE detail");
+    return rows;
   } catch (const SqlError&) {
-    rows = Rows();
+    sql_.query("ROLLBACK TO detail; RELEASE detail");
+    return Rows();
   }
-  sql_.query("ROLLBACK TO detail; RELEASE detail");
-  return rows;
 }
 
 // A partition that is newer than `known` may have been created with the column, or with a default of its own before it was attached.
@@ -132,56 +120,6 @@ void TableDetails::add_partitions(Tables& tables, const CatalogListing& listing)
     bytes_left -= bytes;
     table.lists_partitions = true;
     table.shape.partitions = std::move(partitions);
-  }
-}
-
-void TableDetails::read_expressions(const Tables& tables, const std::vector<Oid>& oids) {
-  const Rows rows = try_query(kExpressionsQuery, {array_literal(oids)});
-  if (!rows) return;
-  for (const Oid oid : oids) expressions_[oid].attributes = tables.at(oid).shape.attributes;
-  for (int i = 0; i < rows.size(); ++i) {
-    const auto number = static_cast<std::int64_t>(rows.number(i, 1));
-    Expression& expression = expressions_[static_cast<Oid>(rows.number(i, 0))].by_column[number];
-    expression.type = rows.text(i, 2);
-    expression.text = rows.text(i, 3);
-    if (const auto input = static_cast<std::int64_t>(rows.number(i, 4)); input != number) expression.inputs.push_back(input);
-  }
-}
-
-void TableDetails::add_generated_columns(Tables& tables, const Columns& columns) {
-  std::erase_if(expressions_, [&](const auto& entry) {
-    const auto table = tables.find(entry.first);
-    return table == tables.end() || table->second.shape.attributes != entry.second.attributes;
-  });
-  std::map<Oid, std::vector<const ListedColumn*>> generated;
-  std::vector<Oid> unread;
-  for (const auto& [oid, listed] : columns) {
-    for (const ListedColumn& column : listed) {
-      if (column.generated == 0 || column.dropped || tables.at(oid).shape.excluded.contains(column.number)) continue;
-      // A column list leaves it out on purpose.
-      if (tables.at(oid).has_column_list && !is_in_events(tables.at(oid).shape, column.number)) continue;
-      if (!generated.contains(oid) && !expressions_.contains(oid)) unread.push_back(oid);
-      generated[oid].push_back(&column);
-    }
-  }
-  if (!unread.empty()) read_expressions(tables, unread);
-  for (const auto& [oid, listed] : generated) {
-    TableDefinition& table = tables.at(oid);
-    const auto is_sent = [&](std::int64_t number) { return is_in_events(table.shape, number); };
-    cdc::Fingerprint print;
-    for (const ListedColumn* const column : listed) {
-      cdc::GeneratedColumn& out = table.generated[column->number];
-      out = {.name = column->column.name, .stored = column->generated == 's'};
-      if (is_sent(column->number)) {
-        table.shape.sent_generated.push_back(column->number);
-      } else if (expressions_.contains(oid)) {
-        const Expression& expression = expressions_.at(oid).by_column[column->number];
-        if (std::ranges::all_of(expression.inputs, is_sent))
-          std::tie(out.type, out.expression) = std::tie(expression.type, expression.text);
-      }
-      print.add(out.name).add(out.type).add(out.expression);
-    }
-    table.shape.generated = print.value();
   }
 }
 
