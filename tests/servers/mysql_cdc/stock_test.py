@@ -184,8 +184,13 @@ class FilePositions(StockCase):
 
         snapshots = job.snapshots("items")
         job.source("SET GLOBAL enforce_gtid_consistency = ON")
-        for number, mode in enumerate(("OFF_PERMISSIVE", "ON_PERMISSIVE", "ON")):
-            job.source(f"SET GLOBAL gtid_mode = {mode}; INSERT INTO items VALUES ({number + 10}, 'on')")
+        with job.down():
+            for number, mode in enumerate(("OFF_PERMISSIVE", "ON_PERMISSIVE", "ON")):
+                job.source(f"SET GLOBAL gtid_mode = {mode}; INSERT INTO items VALUES ({number + 10}, 'on')")
+        job.complains("from before gtid_mode became ON", "SET GLOBAL gtid_mode = ON_PERMISSIVE")
+        job.source("SET GLOBAL gtid_mode = ON_PERMISSIVE")
+        job.converges("items")
+        job.source("SET GLOBAL gtid_mode = ON")
         job.wait(lambda: "the position is now the GTID set" in job.daemon.log(), "the change to GTIDs")
         job.converges("items")
         with job.down():
@@ -195,7 +200,7 @@ class FilePositions(StockCase):
         job.converges("items")
         for number, mode in enumerate(("ON_PERMISSIVE", "OFF_PERMISSIVE", "OFF")):
             job.source(f"SET GLOBAL gtid_mode = {mode}; INSERT INTO items VALUES ({number + 20}, 'off')")
-        job.converges("items")
+            job.converges("items")
         self.assertEqual(job.snapshots("items"), snapshots)
 
 

@@ -184,7 +184,10 @@ BinlogEvent EventDecoder::decode(std::string_view bytes) {
       throw Undecodable("its checksum is wrong");
   }
   event.content = parse(code, body, event, (flags & kIgnorableFlag) != 0);
-  if (auto* const query = std::get_if<QueryEvent>(&event.content)) query->may_be_temporary = (flags & kThreadSpecificFlag) != 0;
+  if (auto* const query = std::get_if<QueryEvent>(&event.content)) {
+    query->may_be_temporary = (flags & kThreadSpecificFlag) != 0;
+    query->time = event.time;
+  }
   return event;
 }
 

@@ -38,6 +38,7 @@ struct QueryEvent {
   std::vector<std::string_view> databases = {};
   bool failed = false;
   bool may_be_temporary = false;  // its table may be a temporary one
+  std::uint32_t time = 0;         // when the statement started
 };
 struct RowsEvent {
   char operation = 'c';  // c, u or d

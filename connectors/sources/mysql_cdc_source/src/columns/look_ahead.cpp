@@ -16,6 +16,7 @@ std::vector<Effect> logged_effects(Server& server, const QueryEvent& event) {
   for (Effect& effect : effects) {
     effect.table = server.fold(effect.table);
     effect.new_name = server.fold(effect.new_name);
+    effect.started_s = event.time;
     effect.like = server.fold(effect.like);
   }
   return effects;

@@ -49,8 +49,18 @@ void request_after(Connection& connection, const GtidSet& gtids, std::uint64_t r
 }
 
 std::optional<std::string_view> read_event(Connection& connection) {
-  const std::string_view packet = connection.read_packet();
-  return packet.starts_with('\0') ? std::optional(packet.substr(1)) : std::nullopt;
+  try {
+    const std::string_view packet = connection.read_packet();
+    return packet.starts_with('\0') ? std::optional(packet.substr(1)) : std::nullopt;
+  } catch (const mysql::ServerError& error) {
+    // With ON the server sends no transaction that lacks a GTID, and with OFF none that has one.
+    const std::string_view text = error.what();
+    if (error.number() != ER_MASTER_FATAL_ERROR_READING_BINLOG || text.find("GTID_MODE = O") == std::string_view::npos) throw;
+    const char* const mode = text.find("GTID_MODE = ON") != std::string_view::npos ? "ON" : "OFF";
+    throw ConnectorError(
+        "mysql.setup", fmt::format("the server does not send the transactions from before gtid_mode became {}", mode),
+        {.hint = fmt::format("Run SET GLOBAL gtid_mode = {0}_PERMISSIVE. Set it to {0} again when the connector has caught up.", mode)});
+  }
 }
 
 bool denies_dump(const mysql::ServerError& error) {
