@@ -9,7 +9,7 @@ import random
 
 from tests.integration.postgres.random_migrations import Run
 from tests.servers.mysql_cdc.job import CaptureCase, into_mysql_too
-from tests.servers.mysql_cdc.random_workload import SHAPES, Workload
+from tests.servers.mysql_cdc.random_workload import SHAPES, WIDER, Workload
 from tests.support.command_line import main
 from tests.support.seed import choose_seed
 
@@ -36,7 +36,9 @@ class RoutineWorkload(Workload):
         self.run(f"CREATE TABLE {ghost} LIKE {table.name}")
         self.alter(self.describe(ghost))
         self.change(table.name)
-        columns = ", ".join(name for name in self.describe(ghost).columns if name in table.columns)
+        # INSERT IGNORE would make zero dates and empty labels of other types' values, which the targets store differently.
+        columns = ", ".join(name for name, kind in self.describe(ghost).columns.items() if name in table.columns
+                            and (not kind.startswith(("date", "enum")) or kind in (table.columns[name], WIDER.get(table.columns[name]))))
         if columns:
             self.run(f"INSERT IGNORE INTO {ghost} ({columns}) SELECT {columns} FROM {table.name}")
             self.run(f"RENAME /* gh-ost */ TABLE {table.name} TO {old}, {ghost} TO {table.name}")

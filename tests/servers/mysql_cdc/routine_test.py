@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Routine migrations and logged statements, which must not copy a table."""
 import json
+import unittest
 
 from tests.integration.postgres.health_cases import DEBEZIUM
 from tests.servers.mysql_cdc.job import THREE_ITEMS, CaptureCase, into_mysql_too
@@ -10,7 +11,8 @@ from tests.support.mysql_server import FLAVOR
 DEFAULTS = ["bool DEFAULT b'1' NOT NULL", "tinyint(1) not null default '0'", "integer UNSIGNED DEFAULT 7 NOT NULL CHECK (c2 >= 0)",
             "bigint DEFAULT -9007199254740993", "numeric(10, 2) DEFAULT '-01.5'", "decimal DEFAULT 3", "double precision DEFAULT 1.5e-3",
             "float DEFAULT 0.1", "bit(5) DEFAULT 5", "year DEFAULT 2024", "date DEFAULT '2024-02-29'", "time(3) DEFAULT '01:02:03.5'",
-            "datetime(6) DEFAULT '2024-02-03 01:02:03.000450' NOT NULL", "datetime DEFAULT '2024-02-03'", "char(5) DEFAULT 'a  '",
+            "datetime(6) DEFAULT '2024-02-03 01:02:03.000450' NOT NULL", "datetime DEFAULT '2024-02-03'",
+            "timestamp not null default CURRENT_TIMESTAMP on update CURRENT_TIMESTAMP", "char(5) DEFAULT 'a  '",
             r"varchar(20) DEFAULT 'it''s é\\ \% ' 'x' COMMENT 'DEFAULT 1' FIRST", "varchar(5) CHARSET latin1 DEFAULT 12 AFTER id",
             "longtext DEFAULT ('') NOT NULL", "json DEFAULT ('{}') NOT NULL", "binary(3) DEFAULT 'a'", "varbinary(4) DEFAULT 0x00ff",
             "enum('x','y') DEFAULT 'y'", "set('x','y','z') DEFAULT 'x,z'",
@@ -62,6 +64,8 @@ class BulkChanges(RoutineCase):
             job.source("".join(additions[5:]) + "ALTER TABLE items ALTER COLUMN c4 DROP DEFAULT; UPDATE items SET c3 = 1 WHERE id = 1;"
                        "ALTER TABLE items DROP c5, ADD c5 INT DEFAULT 4, ADD (a INT DEFAULT 1, b INT), RENAME COLUMN c6 TO d")
         self.assert_equal_after(job, {"items": 1})
+        job.source("ALTER TABLE items ADD unusual NVARCHAR(5) BINARY")
+        self.assert_equal_after(job, {"items": 1})
         job.source("ALTER TABLE items ADD rounded DECIMAL(4,1) DEFAULT 1.25")
         self.assert_equal_after(job, {"items": 2})
 
@@ -77,6 +81,14 @@ class BulkChanges(RoutineCase):
                        "ALTER TABLE numbers DROP PARTITION b, f; ALTER TABLE lists REORGANIZE PARTITION b INTO (PARTITION b VALUES IN (2, 7));"
                        "ALTER TABLE dates TRUNCATE PARTITION ALL")
         self.assert_equal_after(job, dict.fromkeys(PARTITIONED, 1))
+
+    @unittest.skipUnless(FLAVOR == "mariadb", "MySQL cannot rename a column of the partition function")
+    def test_partitions_follow_their_renamed_column(self):
+        job = self.mirror("CREATE TABLE items (a INT, b INT) PARTITION BY LIST (a) (PARTITION p VALUES IN (1), PARTITION q VALUES IN (2));"
+                          "INSERT INTO items VALUES (1, 2), (2, 1)")
+        with job.down():
+            job.source("ALTER TABLE items RENAME COLUMN a TO b, RENAME COLUMN b TO a; ALTER TABLE items DROP PARTITION p")
+        self.assert_equal_after(job, {"items": 1})
 
     def test_changes_that_keep_every_value_need_no_copy_in_a_backlog(self):
         job = self.mirror(THREE_ITEMS)

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <sluice/change/table_info.hpp>
+#include <sluice/utf8.hpp>
 #include "connectors/lib/cdc/stored_key.hpp"
 #include "connectors/lib/sql/text.hpp"
 
@@ -163,7 +164,7 @@ void State::put(TableState table) {
     table.encoded_shape = table.shape->encode();
     std::size_t bytes = table.encoded_shape.size();
     for (const auto& [name, other] : capture->tables) bytes += kTableBytes + (other == known ? 0 : other->encoded_shape.size());
-    if (bytes > kBytesWithShapesMax) table.encoded_shape.clear();
+    if (bytes > kBytesWithShapesMax || !is_utf8(table.encoded_shape)) table.encoded_shape.clear();
   }
   std::string encoded = encode_table(table);
   if (known && encoded == table.encoded && known->shape == table.shape) return;

@@ -52,6 +52,8 @@ DeclaredColumn take_declared_type(Tokens& in) {
   if ((column.type == kText || column.type == kBlob) && arguments.empty())
     column.size = base.starts_with("tiny") ? 1 : base.starts_with("medium") ? 3 : base.starts_with("long") ? 4 : 2;
   for (std::string& label : column.labels) label.erase(label.find_last_not_of(' ') + 1);
+  const auto is_string = [](const Tokens& argument) { return argument.peek().kind == Token::Kind::kString; };
+  if (!column.labels.empty() && !std::ranges::all_of(arguments, is_string)) column.type = kUnknown;
   return column;
 }
 
@@ -129,7 +131,8 @@ bool accept_collation(Tokens& in, std::string& collation) {
 
 ColumnDefinition parse_column(std::string name, Tokens in, std::uint64_t sql_mode) {
   const bool depends_on_mode = (sql_mode & kTypeModes) != 0 && ((sql_mode & kTypeModes) != 1 || in.at({"real"}));
-  ColumnDefinition definition{.column = take_declared_type(in)};
+  const bool is_surely_null = !in.has({"default", "not null", "as", "auto_increment", "serial", "key", "timestamp"});
+  ColumnDefinition definition{.column = take_declared_type(in), .is_surely_null = is_surely_null};
   DeclaredColumn& column = definition.column;
   column.name = std::move(name);
   definition.may_be_required = column.type == Type::kTimestamp;

@@ -12,6 +12,7 @@ struct ColumnDefinition {
   bool inherits_collation = true;
   bool is_understood = true;     // if not, the other members are unreliable
   bool may_be_required = false;  // a TIMESTAMP without NULL, which explicit_defaults_for_timestamp can make NOT NULL
+  bool is_surely_null = false;   // in existing rows, even if the definition is not understood
   bool is_primary = false;
   bool is_checked = false;  // it has CHECK or REFERENCES
   std::optional<Literal> default_value = {};

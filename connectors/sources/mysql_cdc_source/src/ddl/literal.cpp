@@ -54,6 +54,8 @@ Literal take_bare_literal(Tokens& in) {
   if (in.accept("false")) return {LiteralKind::kNumber, "0"};
   if (in.accept("json_object ( )")) return {LiteralKind::kString, "{}"};
   if (in.accept("json_array ( )")) return {LiteralKind::kString, "[]"};
+  if (in.accept_any({"current_timestamp ( )", "now ( )"}) || (!in.at({"current_timestamp ("}) && in.accept("current_timestamp")))
+    return {LiteralKind::kNow};
   if (in.accept("b")) return {LiteralKind::kBits, in.take()};
   if (in.accept("x")) return {LiteralKind::kHex, in.take()};
   const bool has_introducer = in.accept_any({"_utf8mb4", "_utf8mb3", "_utf8", "_latin1", "_ascii", "_binary", "n"});
@@ -192,7 +194,7 @@ bool holds_integer(const Column& column, std::int64_t number) {
 StoredValue stored_value(const DeclaredColumn& column, const Literal& literal) {
   using enum Type;
   const std::string& text = literal.text;
-  if (literal.kind == LiteralKind::kExpression || text.size() > kLiteralBytesMax) return std::nullopt;
+  if (literal.kind == LiteralKind::kExpression || literal.kind == LiteralKind::kNow || text.size() > kLiteralBytesMax) return std::nullopt;
   if (column.type >= kBinary && column.type <= kBlob) return bytes_value(column, literal);
   if (column.is_text()) return text_value(column, literal);
   if (literal.kind == LiteralKind::kHex) return std::nullopt;

@@ -6,9 +6,9 @@
 
 namespace sluice::mysql_cdc {
 
-// A constant in a statement.
+// A constant in a statement, or CURRENT_TIMESTAMP without a fraction.
 struct Literal {
-  enum class Kind : std::uint8_t { kExpression, kNull, kNumber, kString, kBits, kHex };
+  enum class Kind : std::uint8_t { kExpression, kNull, kNumber, kString, kBits, kHex, kNow };
 
   Kind kind = Kind::kExpression;
   std::string text = {};  // only the digits of kBits and kHex

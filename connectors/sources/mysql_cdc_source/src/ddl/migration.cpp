@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include "binlog/value_text.hpp"
+
 namespace sluice::mysql_cdc {
 namespace {
 
@@ -131,6 +133,7 @@ class Migrator {
         continue;
       }
       if (!change->to.empty()) shape_.columns.push_back(changed(column, *change));
+      if (sql::same_ignoring_case(column.name, before_->partitioning.column)) shape_.partitioning.column = change->to;
       const bool keeps_index = !change->to.empty() && shape_.columns.back().nullable == column.nullable;
       touches_unique_ = touches_unique_ || (column.in_unique && !keeps_index);
       if (change->to.empty() && column.key_position != 0) {
@@ -145,6 +148,12 @@ class Migrator {
     const bool is_computed = column.is_generated || column.auto_increment || definition.is_primary;
     const bool is_null = literal ? literal->kind == Literal::Kind::kNull : !definition.may_be_required;
     if (!is_computed && is_null && column.nullable) return;
+    // A DATETIME would depend on the session's time zone.
+    if (!is_computed && literal && literal->kind == Literal::Kind::kNow && column.type_name() == "timestamp" && effect_.started_s != 0) {
+      std::string now;
+      append_unix_time(effect_.started_s, now);
+      return result_.filled.push_back({column.name, now + "+00"});
+    }
     const auto value = is_computed || (literal && is_null) ? std::nullopt
                        : literal                           ? stored_value(column, *literal)
                                                            : implicit_value(column);
@@ -161,7 +170,7 @@ class Migrator {
     if (!change.definition) return;
     const ColumnDefinition& definition = *change.definition;
     if (!definition.is_understood) {
-      rewrites("the definition of the column " + change.to + " cannot be traced");
+      if (!change.from.empty() || !definition.is_surely_null) rewrites("the definition of the column " + change.to + " cannot be traced");
       is_known_ = false;
     }
     if (change.from.empty()) fill(definition, shape_.columns.emplace_back(definition.resolve(shape_.collation, is_mariadb_)));

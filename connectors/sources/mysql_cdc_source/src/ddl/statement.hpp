@@ -42,6 +42,7 @@ struct Effect {
   std::string trigger = {};
   std::string statement = {};  // of kAlter
   std::uint64_t sql_mode = 0;
+  std::uint32_t started_s = 0;              // the statement's CURRENT_TIMESTAMP; 0 if unknown
   NamedTables named = {};                   // of kWrite
   std::vector<std::string> databases = {};  // kWrite: it changed no table outside these; empty if it may have changed any
 

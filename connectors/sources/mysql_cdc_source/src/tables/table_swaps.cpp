@@ -2,6 +2,8 @@
 // TableTracker's handling of renames, and of the table swaps of gh-ost and pt-online-schema-change.
 #include <algorithm>
 
+#include <sluice/utf8.hpp>
+
 #include "connectors/lib/net/waiting.hpp"
 #include "debezium_format.hpp"
 #include "tables/table_tracker.hpp"
@@ -43,7 +45,7 @@ void TableTracker::follow_shadow(const Effect& effect) {
   } else if (shadow.table != effect.table.table || effect.kind == Kind::kCreateTrigger) {
     return;
   } else if (effect.kind == Kind::kAlter && shadow.alter.empty() && shadow.trigger.empty() && !effect.is_opaque &&
-             effect.statement.size() <= kShadowAlterBytesMax) {
+             effect.statement.size() <= kShadowAlterBytesMax && is_utf8(effect.statement)) {
     shadow.alter = effect.statement;
     shadow.sql_mode = static_cast<std::int64_t>(effect.sql_mode);
   } else {
