@@ -26,12 +26,14 @@ class AppendBatch {
   [[nodiscard]] Result<void> add(const RecordView& record) { return builder_.add(record); }
   // The source's state after these records, stored in the same entry. `epoch` is that of begin_source(). A batch without records may carry
   // state alone. Errors: kStateTooLarge, and names that are too long; the batch is unchanged then.
-  // See partition::StateEnvelope for `base_sequence`.
-  [[nodiscard]] Result<void> set_state(partition::SourceState state, Epoch epoch, std::uint64_t base_sequence = 0) {
+  [[nodiscard]] Result<void> set_state(partition::SourceState state, Epoch epoch) {
     SLUICE_CHECK(partition::validate(state));
-    state_ = partition::StateEnvelope{epoch, std::move(state), base_sequence};
+    state_ = partition::StateEnvelope{epoch, std::move(state)};
     return {};
   }
+  // As set_state(), but as a patch to `stored` if that halves the size. The append then fails with kStateSequence unless `stored` is the
+  // partition's state of this source. Only for a log that accepts state patches.
+  [[nodiscard]] Result<void> set_state_after(const partition::SourceState& stored, const partition::SourceState& state, Epoch epoch);
   // For a source's batch that carries no state: it is refused with kFenced unless `epoch` is the source's current one.
   void set_fence(std::string source, Epoch epoch) { fence_.emplace(std::move(source), epoch); }
   // A batch with the same identity and the same records is stored once, however often it is appended. It carries records.

@@ -69,7 +69,7 @@ class RecordWriter {
   // Optional: does the compression of a later append now, while the caller would otherwise wait.
   virtual void compress_ahead(PartitionRef /*partition*/, client::AppendBatch& /*batch*/) {}
 
-  // Whether a batch's state may be a patch; see client::AppendBatch::set_state(). Once true, it stays true.
+  // Whether a batch's state may be a patch; see client::AppendBatch::set_state_after(). Once true, it stays true.
   [[nodiscard]] virtual bool accepts_state_patches() const { return false; }
 
   [[nodiscard]] virtual bool has_transactions() const { return false; }

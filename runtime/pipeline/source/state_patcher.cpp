@@ -3,8 +3,6 @@
 
 #include <utility>
 
-#include "core/partition/state_patch.hpp"
-
 namespace sluice::pipeline {
 namespace {
 
@@ -17,17 +15,7 @@ Result<void> StatePatcher::set_state(client::AppendBatch& batch, client::Partiti
   const client::SourceState* base = to == current_in_ ? &current : nullptr;
   if (const auto earlier = earlier_.find(to); earlier != earlier_.end()) base = &earlier->second;
   if (base == nullptr || next.bytes.size() < kPatchedStateBytesMin) return batch.set_state(next, epoch);
-  SLUICE_CHECK(partition::validate(next));
-  ByteVector patch = partition::make_patch(base->bytes, next.bytes);
-  if (patch.size() > next.bytes.size() / 2) return batch.set_state(next, epoch);
-  return batch.set_state({.connector = next.connector,
-                          .state_version = next.state_version,
-                          .writer_version = next.writer_version,
-                          .sequence = next.sequence,
-                          .accounting = next.accounting,
-                          .in = next.in,
-                          .bytes = std::move(patch)},
-                         epoch, base->sequence);
+  return batch.set_state_after(*base, next, epoch);
 }
 
 void StatePatcher::stored(client::PartitionRef to, client::SourceState replaced) {

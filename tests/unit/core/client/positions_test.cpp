@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/client/answer.hpp"
 #include "core/client/client.hpp"
-#include "core/partition/state_patch.hpp"
 #include "tests/unit/core/client/client_fixture.hpp"
 
 namespace sluice::client {
@@ -135,14 +134,13 @@ TEST_F(ClientPositionsTest, ABatchOfAnOlderTenureIsFencedAndLeavesNoRecord) {
 TEST_F(ClientPositionsTest, APatchToAnotherStateIsRefusedAndLeavesNoRecord) {
   const PartitionRef partition = create("a").partitions.front().ref;
   const Epoch epoch = client_->begin_source(partition, "files")->epoch;
+  const std::string tables(100, 't');
   AppendBatch whole = batch_of({"line"});
-  ASSERT_TRUE(whole.set_state(files_state(2, "cursor 1"), epoch));
+  ASSERT_TRUE(whole.set_state(files_state(2, tables + "1"), epoch));
   ASSERT_TRUE(client_->append(partition, std::move(whole)));
   const auto append_patch = [&](std::uint64_t base_sequence) {
-    SourceState state = files_state(3);
-    state.bytes = partition::make_patch(as_bytes(std::string_view("cursor 1")), as_bytes(std::string_view("cursor 22")));
     AppendBatch batch = batch_of({"line"});
-    EXPECT_TRUE(batch.set_state(state, epoch, base_sequence));
+    EXPECT_TRUE(batch.set_state_after(files_state(base_sequence, tables + "1"), files_state(3, tables + "22"), epoch));
     return client_->append(partition, std::move(batch));
   };
   const auto refused = append_patch(1);
@@ -150,8 +148,8 @@ TEST_F(ClientPositionsTest, APatchToAnotherStateIsRefusedAndLeavesNoRecord) {
   EXPECT_TRUE(refused.error().is(Errc::kStateSequence));
   EXPECT_EQ(read_all(partition).size(), 1U);
   ASSERT_TRUE(append_patch(2));
-  EXPECT_EQ(client_->source_state(partition, "files").value(), files_state(3, "cursor 22"));
-  EXPECT_EQ(client_->source_load(partition)->state_bytes, 9U);
+  EXPECT_EQ(client_->source_state(partition, "files").value(), files_state(3, tables + "22"));
+  EXPECT_EQ(client_->source_load(partition)->state_bytes, 102U);
 }
 
 }  // namespace
