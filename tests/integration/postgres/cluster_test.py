@@ -45,6 +45,22 @@ class Mirror(ClusterTest):
         wait_until_equal(server, TABLES)
         eventually(lambda: second.status("mirror")["health"] == "healthy", "a healthy sink")
 
+    def test_a_sink_is_verified_against_a_source_on_another_node(self):
+        server = self.enterContext(Postgres())
+        create_pgbench(server, 100)
+        files = mirror_files(server, TABLES)
+        first, second = self.cluster.nodes[:2]
+        first.deploy("capture", files["capture"])
+        second.deploy("mirror", 'verify.interval = "1s"\n' + files["mirror"])
+        self.cluster.form()
+        wait_until_equal(server, TABLES)
+        server.sql("mirror", "DELETE FROM pgbench_accounts WHERE aid = 1")
+        eventually(lambda: "pipeline.table_differs" in str(first.status("mirror")["conditions"]), "the difference")
+        code, out, err = first.run("mirror", "verify", "capture", "mirror", "--repair")
+        self.assertEqual((code, "not recorded" in err), (0, False), out + err)
+        self.assertTrue(all(table["equal_at"] for table in first.status("mirror")["tables"]))
+        eventually(lambda: first.status("mirror")["health"] == "healthy", "a healthy sink")
+
 
 if __name__ == "__main__":
     main()

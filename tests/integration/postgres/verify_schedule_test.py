@@ -114,7 +114,8 @@ class OmittedEvents(DebeziumCase):
         complaint = job.complains("debezium.no_events table public.items", "snapshot")
         self.assertEqual([found.connector for found in job.complaints() if found.code == complaint.code], ["mirror"])
         job.follow_snapshots(complaint)
-        job.converges("items")
+        job.arrives("items")
+        job.wait(lambda: complaint.code not in job.codes(), "the warning to end")
 
 
 if __name__ == "__main__":

@@ -290,9 +290,10 @@ class Catalogs(VerifyCase):
         standby.sql("postgres", "ALTER SYSTEM SET recovery_min_apply_delay = '1h'; SELECT pg_reload_conf()")
         with repeating(job.source, lambda: "UPDATE items SET v = md5(v)"):
             reports(r"may be incomplete: .* replica that is \d+ s behind")
-        standby.sql("postgres", "ALTER SYSTEM SET primary_conninfo = ''; SELECT pg_reload_conf(); SELECT pg_wal_replay_pause()")
+        standby.sql("postgres", "SELECT pg_wal_replay_pause()")
         reports("replay is paused")
         standby.sql("postgres", "ALTER SYSTEM RESET recovery_min_apply_delay; SELECT pg_reload_conf(); SELECT pg_wal_replay_resume()")
+        primary.stop(crash=True)
         reports("does not stream from its primary")
 
 

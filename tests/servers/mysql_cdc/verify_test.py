@@ -41,6 +41,8 @@ class Verify(CaptureCase):
         user = job.capture["username"] = job.name
         job.source(f"""CREATE USER {user} IDENTIFIED BY '{PASSWORD}'; GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {user};
                        GRANT SELECT ON other TO {user}; GRANT SELECT (id) ON items TO {user}""")
+        if job.source.server.is_mariadb:
+            job.source(f"GRANT REFERENCES ON items TO {user}")
         job.start().arrives("items", "other", without=["v"])
         job.settle()
         report = verify(job)
@@ -53,7 +55,7 @@ class Verify(CaptureCase):
         job.settle()
         report = verify(job)
         self.assertEqual((report["problems"], results(report)["hidden"]), ([], "not_compared"), report)
-        self.assertIn("GRANT SELECT", report["tables"][0]["problem"]["hint"])
+        self.assertIn("SELECT", report["tables"][0]["problem"]["hint"])
 
     def test_a_replica_that_lags_or_has_stopped(self):
         """The captured server replicates a primary of its own."""

@@ -109,13 +109,19 @@ std::string run_comparison(const Settings& settings, const Context& context, con
   const JsonValue arguments = document.parse(request.arguments);
   const JsonValue stored = arguments["source_state"];
   const bool is_catalog = request.name == compare::kCatalog.name;
-  if (!is_catalog && !settings.exclude_columns.empty() && !stored.exists()) return R"({"needs":"source_state"})";
+  if (!is_catalog && !(settings.exclude_columns.empty() && settings.exclude_tables.empty()) && !stored.exists())
+    return R"({"needs":"source_state"})";
   Server server(settings, context);
   const Selection selection(settings, server);
   if (is_catalog) return check_source_catalog(settings, server, selection, arguments["tables"].as_bool().value_or(true));
   const auto open = [&](const std::string& schema, const std::string& table) {
     const TableName name = server.fold(TableName{schema.empty() ? selection.database() : schema, table});
     if (!selection.selects(name)) compare::reject_request(fmt::format("table {} is not captured", name.sql()));
+    if (const std::string state = base64_decode(stored.text()).value_or(""); !state.empty()) {
+      const auto known = State::decode(state).table(name);
+      if (known && selection.withholds(*known))
+        compare::reject_request(fmt::format("table {} was renamed from an excluded table", name.sql()));
+    }
     server.sql().query("USE " + quote_name(name.database));
     mysql::ComparedTable::ColumnFilter hides;
     if (!settings.exclude_columns.empty()) {

@@ -19,21 +19,30 @@ namespace {
 constexpr const char* kTableDiffersCode = "pipeline.table_differs";
 constexpr std::size_t kDifferenceTextBytesMax = 1024;
 
+json::object encode_bookmark(const VerifyHistory::Bookmark& mark) {
+  json::array after;
+  for (const auto& value : mark.after) after.emplace_back(value.value_or(""));
+  return {{"plan", mark.plan}, {"after", after}, {"rows", mark.rows}, {"started", mark.started_ms}};
+}
+
+VerifyHistory::Bookmark decode_bookmark(const json::value& stored) {
+  VerifyHistory::Bookmark mark{.plan = changes::text_of(stored, "plan"),
+                               .rows = static_cast<std::uint64_t>(changes::integer_of(stored, "rows")),
+                               .started_ms = changes::integer_of(stored, "started")};
+  for (const json::value& value : changes::items_of(stored, "after")) mark.after.emplace_back(changes::text_of(value));
+  return mark;
+}
+
 json::object encode_history(const std::string& source, const VerifyHistory& history) {
   json::object out{{"source", source}, {"pass_at", history.pass_ms}, {"open", history.is_pass_open}};
   json::array tables;
   for (const auto& [name, table] : history.tables) {
     json::object row{{"name", name}, {"checked", table.checked_ms}, {"equal", table.equal_ms}};
     if (table.copy_failed) row["copy_failed"] = true;
+    if (!table.bookmark.plan.empty()) row["bookmark"] = encode_bookmark(table.bookmark);
     tables.push_back(std::move(row));
   }
   out["tables"] = std::move(tables);
-  const VerifyHistory::Bookmark& mark = history.bookmark;
-  if (mark.table.empty()) return out;
-  json::array after;
-  for (const auto& value : mark.after) after.emplace_back(value.value_or(""));
-  out["bookmark"] =
-      json::object{{"table", mark.table}, {"plan", mark.plan}, {"after", after}, {"rows", mark.rows}, {"started", mark.started_ms}};
   return out;
 }
 
@@ -49,14 +58,9 @@ std::map<std::string, VerifyHistory> decode_histories(std::string_view text) {
     for (const json::value& row : changes::items_of(item, "tables")) {
       history.tables[text_of(row, "name")] = {.checked_ms = integer_of(row, "checked"),
                                               .equal_ms = integer_of(row, "equal"),
-                                              .copy_failed = changes::field_of(row, "copy_failed") == true};
+                                              .copy_failed = changes::field_of(row, "copy_failed") == true,
+                                              .bookmark = decode_bookmark(changes::field_of(row, "bookmark"))};
     }
-    const json::value& mark = changes::field_of(item, "bookmark");
-    history.bookmark = {.table = text_of(mark, "table"),
-                        .plan = text_of(mark, "plan"),
-                        .rows = static_cast<std::uint64_t>(integer_of(mark, "rows")),
-                        .started_ms = integer_of(mark, "started")};
-    for (const json::value& value : changes::items_of(mark, "after")) history.bookmark.after.emplace_back(text_of(value));
   }
   return histories;
 }
@@ -120,17 +124,20 @@ std::string VerifyLedger::subject(const std::string& source, const std::string& 
   return source + ':' + clean_text(table, kDifferenceTextBytesMax, secrets_);
 }
 
-Result<void> VerifyLedger::record_equal(const std::string& source, const std::string& table, std::int64_t started_ms) {
-  SLUICE_CHECK(supervisor_.edit_conditions(sink_, [&](pipeline::ConditionStore& conditions) {
+Result<void> VerifyLedger::resolve_difference(const std::string& source, const std::string& table, std::int64_t started_ms) const {
+  return supervisor_.edit_conditions(sink_, [&](pipeline::ConditionStore& conditions) {
     const LastingSet::Key key(kTableDiffersCode, subject(source, table));
     const auto open = conditions.find(key);
     if (!open || open->found_us / 1000 > started_ms) return;
     conditions.resolve(key);
-    logging::Logger(sink_).info("table {} equals its source again", clean_text(table, kDifferenceTextBytesMax, secrets_));
-  }));
+    logging::Logger(sink_).info("table {} no longer differs from its source", clean_text(table, kDifferenceTextBytesMax, secrets_));
+  });
+}
+
+Result<void> VerifyLedger::record_equal(const std::string& source, const std::string& table, std::int64_t started_ms) {
+  SLUICE_CHECK(resolve_difference(source, table, started_ms));
   edit(source, [table, started_ms, now = verify_clock_ms()](VerifyHistory& history) {
     history.tables[table] = {.checked_ms = now, .equal_ms = started_ms};
-    if (history.bookmark.table == table) history.bookmark = {};
   });
   return {};
 }

@@ -15,24 +15,23 @@ namespace sluice::app {
 
 // The comparisons of one sink with one source. Times are milliseconds since 1970, and 0 means never.
 struct VerifyHistory {
+  // How far the comparison of a table has come.
+  struct Bookmark {
+    std::string plan{};  // TablePlan::digest; empty if there is no bookmark
+    mirror::Key after{};
+    std::uint64_t rows = 0;
+    std::int64_t started_ms = 0;
+  };
   struct Table {
     std::int64_t checked_ms = 0;  // the end of the last comparison that had a result
     std::int64_t equal_ms = 0;    // the start of the last comparison that found it equal
     bool copy_failed = false;     // the table still differed after a copy of all its rows
-  };
-  // How far the comparison of a table has come.
-  struct Bookmark {
-    std::string table{};
-    std::string plan{};  // TablePlan::digest
-    mirror::Key after{};
-    std::uint64_t rows = 0;
-    std::int64_t started_ms = 0;
+    Bookmark bookmark{};
   };
 
   std::int64_t pass_ms = 0;  // the start of the last pass, or else of the schedule
   bool is_pass_open = false;
   std::map<std::string, Table> tables{};
-  Bookmark bookmark{};
 };
 
 // The stored results of a sink's comparisons, and its lasting conditions about them. Thread-safe; only the first two members never block.
@@ -53,8 +52,9 @@ class VerifyLedger {
   // Stores the edits, and reads those of other nodes.
   [[nodiscard]] Result<void> sync();
 
-  // `started_ms` is the start of the comparison. A difference that was found after it stays.
+  // In these two, `started_ms` is the start of the comparison. A difference that was found after it stays.
   [[nodiscard]] Result<void> record_equal(const std::string& source, const std::string& table, std::int64_t started_ms);
+  [[nodiscard]] Result<void> resolve_difference(const std::string& source, const std::string& table, std::int64_t started_ms) const;
   [[nodiscard]] Result<void> raise_difference(const std::string& source, const std::string& table, const std::string& text,
                                               const std::string& hint) const;
   // Removes the results and conditions of all other tables.

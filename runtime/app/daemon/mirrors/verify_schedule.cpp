@@ -60,6 +60,11 @@ std::optional<MirrorProblem> obstacle_of(const TableReport& report, bool mismatc
   return mismatch ? std::nullopt : std::optional(MirrorProblem{.text = report.summary()});
 }
 
+// Whether everything that can be compared was equal.
+bool has_no_finding(const TableReport& report) {
+  return report.comparison.complete && report.comparison.findings.empty() && !obstacle_of(report, /*mismatch=*/true);
+}
+
 }  // namespace
 
 void VerifySchedule::tick(const std::stop_token& shutdown) {
@@ -161,8 +166,9 @@ Result<std::vector<MirroredTable>> VerifySchedule::due_tables(std::vector<Mirror
   VerifyHistory history = ledger_->history(source_.key);
   const std::int64_t now = verify_clock_ms();
   const auto checked_ms = [&](const MirroredTable& table) {
-    const std::int64_t time = history.tables[table.label()].checked_ms;
-    return table.label() == history.bookmark.table ? -1 : time > now ? 0 : time;
+    const VerifyHistory::Table& known = history.tables[table.label()];
+    if (!known.bookmark.plan.empty()) return std::int64_t{-1};
+    return known.checked_ms > now ? std::int64_t{0} : known.checked_ms;
   };
   std::erase_if(tables, [&](const MirroredTable& table) { return checked_ms(table) >= pass_ms_; });
   std::ranges::sort(tables, {}, [&](const MirroredTable& table) { return std::pair(checked_ms(table), table.label()); });
@@ -172,19 +178,19 @@ Result<std::vector<MirroredTable>> VerifySchedule::due_tables(std::vector<Mirror
 Result<TableReport> VerifySchedule::compare(TableVerifier& verifier, const std::string& table) {
   compare_started_ms_ = verify_clock_ms();
   return verifier.compare([&](const TablePlan& plan) {
-    VerifyHistory::Bookmark mark = ledger_->history(source_.key).bookmark;
-    if (mark.table != table || mark.plan != plan.digest()) {
-      mark = {.table = table, .plan = plan.digest(), .started_ms = compare_started_ms_};
+    VerifyHistory::Bookmark mark = ledger_->history(source_.key).tables[table].bookmark;
+    if (mark.plan != plan.digest()) {
+      mark = {.plan = plan.digest(), .started_ms = compare_started_ms_};
     } else {
       logging::Logger(sink_.key).info("continuing the comparison of table {} after {} rows",
                                       clean_text(table, kVerifyNoteBytesMax, sink_.secrets), mark.rows);
     }
     compare_started_ms_ = mark.started_ms;
-    const auto save = [this, mark](const mirror::Key& after, std::uint64_t rows) {
+    const auto save = [this, table, mark](const mirror::Key& after, std::uint64_t rows) {
       VerifyHistory::Bookmark next = mark;
       next.after = after;
       next.rows = rows;
-      ledger_->edit(source_.key, [next](VerifyHistory& history) { history.bookmark = next; });
+      ledger_->edit(source_.key, [table, next](VerifyHistory& history) { history.tables[table].bookmark = next; });
       sync_ledger(/*now=*/false);
     };
     return mirror::Resumption{.after = mark.after, .rows = mark.rows, .save = save};
@@ -195,9 +201,7 @@ Result<bool> VerifySchedule::check_table(const RemoteMirror& mirror, const Mirro
   const std::string name = table.label();
   SLUICE_TRY(TableReport report, compare(verifier, name));
   if (report.problem && report.obstacle == TableReport::Obstacle::kNotNow) return false;
-  ledger_->edit(source_.key, [name](VerifyHistory& history) {
-    if (history.bookmark.table == name) history.bookmark = {};
-  });
+  ledger_->edit(source_.key, [name](VerifyHistory& history) { history.tables[name].bookmark = {}; });
   if (report.result() == "equal") {
     // A replica can stop during a long pass.
     SLUICE_TRY(const std::optional<StaleReplica> stopped, find_stopped_replica(mirror));
@@ -234,6 +238,8 @@ Result<bool> VerifySchedule::classify(const TableReport& report, TableVerifier& 
   if ((mismatch || report.obstacle == TableReport::Obstacle::kRead) && !confirm(report.table)) return false;
   if (!mismatch) {
     note(report.table, plugin::Severity::kInfo, obstacle_of(report, /*mismatch=*/false).value_or(MirrorProblem()));
+    if (report.obstacle != TableReport::Obstacle::kRead && has_no_finding(report))
+      SLUICE_CHECK(ledger_->resolve_difference(source_.key, report.table, compare_started_ms_));
     return true;
   }
   clear_note(report.table);
@@ -268,9 +274,10 @@ Result<void> VerifySchedule::handle_difference(const TableReport& report, TableV
   SLUICE_TRY(const TableReport after, compare(verifier, name));
   if (after.result() == "equal") return ledger_->record_equal(source_.key, name, compare_started_ms_);
   ledger_->edit(source_.key, [name, failed = after.differs() && *copied == "table"](VerifyHistory& history) {
-    history.bookmark = {};
+    history.tables[name].bookmark = {};
     if (failed) history.tables[name].copy_failed = true;
   });
+  if (!after.problem && has_no_finding(after)) return ledger_->resolve_difference(source_.key, name, compare_started_ms_);
   return after.differs() ? raise(after, "; a repair has not helped") : Result<void>();
 }
 
