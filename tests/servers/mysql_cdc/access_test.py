@@ -54,7 +54,7 @@ class Access(CaptureCase):
         hint = job.complains("only part of database", "GRANT SELECT").hint
         job.source("INSERT INTO pay VALUES (1, 'withheld'); DELETE FROM items WHERE id = 1")
         job.converges("items")
-        self.assertNotIn(f"db/{job.name}.pay", job.topic_ends())
+        self.assertEqual(job.events("pay"), [])
         job.source(GRANT.search(hint)[0])
         job.converges("pay")
         job.no_complaints()

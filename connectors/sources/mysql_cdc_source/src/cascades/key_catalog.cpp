@@ -36,6 +36,17 @@ bool hides_cascades(const Server& server) {
   return server.variable("innodb_native_foreign_keys") != "OFF";
 }
 
+void check_select(Server& server, std::string_view columns, const TableName& table) {
+  Connection& sql = server.sql();
+  const std::string select = fmt::format("SELECT {} FROM {} LIMIT 0", columns, table.sql());
+  try {
+    sql.query("PREPARE sluice_check FROM " + sql.literal(select));
+  } catch (const mysql::ServerError& error) {
+    if (error.number() != ER_MAX_PREPARED_STMT_COUNT_REACHED) throw;
+    sql.query(select);
+  }
+}
+
 const std::string& KeyCatalog::statement(const TableName& table) {
   if (const auto found = statements_.find(table); found != statements_.end()) return found->second;
   std::string text;
@@ -44,7 +55,7 @@ const std::string& KeyCatalog::statement(const TableName& table) {
   } catch (const mysql::ServerError& error) {
     // MariaDB has no other way to show the foreign keys.
     if (error.number() != ER_TABLEACCESS_DENIED_ERROR || server_.is_mariadb()) throw;
-    server_.sql().query(fmt::format("SELECT 1 FROM {} LIMIT 0", table.sql()));
+    check_select(server_, "1", table);
   }
   return statements_[table] = std::move(text);
 }

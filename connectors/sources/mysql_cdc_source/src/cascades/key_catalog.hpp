@@ -11,6 +11,9 @@ namespace sluice::mysql_cdc {
 // False if the server logs the rows that foreign keys change.
 [[nodiscard]] bool hides_cascades(const Server& server);
 
+// Throws what a SELECT would. It waits for a migration that is committing, but not for LOCK TABLES.
+void check_select(Server& server, std::string_view columns, const TableName& table);
+
 // Reads foreign keys from the catalog. It caches each table, so it must not outlast a step of the stream. Throws mysql::ServerError.
 class KeyCatalog {
  public:

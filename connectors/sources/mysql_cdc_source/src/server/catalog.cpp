@@ -19,10 +19,9 @@ bool is_denied_error(unsigned code) {
   return code == ER_TABLEACCESS_DENIED_ERROR || code == ER_DBACCESS_DENIED_ERROR || code == ER_COLUMNACCESS_DENIED_ERROR;
 }
 
-// The query also takes the metadata lock.
 bool may_select(Server& server, std::string_view columns, const TableName& table) {
   try {
-    server.sql().query(fmt::format("SELECT {} FROM {} LIMIT 0", columns, table.sql()));
+    check_select(server, columns, table);
     return true;
   } catch (const mysql::ServerError& error) {
     if (is_denied_error(error.number())) return false;
@@ -113,7 +112,7 @@ void read_definition(Server& server, KeyCatalog& keys, Definition& table) {
                      "Change binlog_do_db or binlog_ignore_db, and restart the server."};
   }
   const bool has_all = table.blocked || may_select(server, "*", table.name);
-  if (!has_all) sql.query(fmt::format("SELECT 1 FROM {} LIMIT 0", name));
+  if (!has_all) check_select(server, "1", table.name);
   read_columns(server, where, has_all, table);
   keys.add_lineage(table.name, table.cascades);
 }
@@ -174,6 +173,14 @@ Definition describe(Server& server, const TableName& name, KeyCatalog& keys) {
                             "The connector retries."}};
     if (is_denied_error(error.number())) explain_denial(server, table);
     return table;
+  }
+}
+
+void reload_grants(Server& server, const std::string& database) {
+  try {
+    server.sql().query("USE " + quote_name(database));
+  } catch (const mysql::ServerError& error) {
+    if (!is_missing_error(error.number()) && !is_denied_error(error.number())) throw;
   }
 }
 

@@ -35,6 +35,8 @@ struct Definition {
 // Waits briefly for a migration that is committing, so the result includes every statement that has been streamed.
 [[nodiscard]] Definition describe(Server& server, const TableName& name);
 [[nodiscard]] Definition describe(Server& server, const TableName& name, KeyCatalog& keys);
+// A session keeps the grants that it had on its default database until it selects the database again.
+void reload_grants(Server& server, const std::string& database);
 // Whether the user may read every table that the database has or will have.
 [[nodiscard]] bool may_read_database(Server& server, const std::string& database);
 

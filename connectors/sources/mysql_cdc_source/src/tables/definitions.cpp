@@ -6,6 +6,7 @@
 namespace sluice::mysql_cdc {
 
 void Definitions::list() {
+  reload_grants(server_, selection_.database());
   const std::map<TableName, std::string> listed = list_tables(server_, selection_.databases());
   std::set<std::string> with_patterns;
   for (const auto& [name, text] : listed) {
