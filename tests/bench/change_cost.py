@@ -59,7 +59,7 @@ def mysql_end(server: MysqlServer) -> End:
 @contextlib.contextmanager
 def mirror(build: Path, source: End, target: End, tables: int) -> Iterator[Daemon]:
     """Runs a mirror with one topic, as `sluice init` writes it, from the end of its snapshots."""
-    slot = {"slot": f"cost_{next(NUMBERS)}", "tables": ["public.*"]} if source.kind == "postgres" else {}
+    slot: dict[str, Any] = {"slot": f"cost_{next(NUMBERS)}", "tables": ["public.*"]} if source.kind == "postgres" else {}
     files = {"capture": connector_file("capture", f"{source.kind}_cdc_source", 'topic = "capture"', whole_transactions=True,
                                        **source.settings, **slot),
              "mirror": connector_file("mirror", f"{target.kind}_sink", 'topic = "capture"', mode="cdc", create_tables=True, **target.settings)}
