@@ -18,6 +18,10 @@ bool is_marker(const RecordView& record) {
   return !record.payload && record.headers.find(cdc::kMarkerHeader);
 }
 
+bool is_bulk_marker(const RecordView& record) {
+  return !record.payload && as_text(record.headers.find(cdc::kMarkerHeader).value_or(Bytes())).starts_with("bulk");
+}
+
 bool is_part(const RecordView& record) {
   return record.format == SLUICE_FORMAT_RAW && record.headers.find(cdc::kPartHeader) && describes_table(record);
 }

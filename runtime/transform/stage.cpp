@@ -74,6 +74,8 @@ Stage Stage::read(Options& options, std::size_t index, const ChainOptions& chain
   // A step that only edits the tested field leaves an unchanged TOAST value alone, whatever the test says.
   const auto is_first = [&](const auto& watch) { return watch->path() == watches.front()->path(); };
   if (stage.when && watches.size() > condition_paths && std::ranges::all_of(watches, is_first)) stage.when->accept_unchanged();
+  const auto is_in_payload = [](const auto& watch) { return !watch->path().starts_with('$'); };
+  stage.loses_markers = type == "unwrap_envelope" || (type == "route" && std::ranges::any_of(watches, is_in_payload));
   if (stage.hides && watches.size() > condition_paths) stage.row_columns = row_columns_of(watches);
   if (options.flag("warn_missing")) stage.watches = watches;
   return stage;
@@ -93,6 +95,9 @@ Result<void> Stage::run(Event& event, const Result<bool>& selected, Arena& arena
                         std::vector<ToleratedFailure>& tolerated) const {
   if (changes::is_marker(*event.source)) {
     // A route that needs the payload leaves the marker in its topic.
+    if (loses_markers && changes::is_bulk_marker(*event.source)) {
+      return fail(Errc::kDecode, "the step cannot pass on a bulk change. Set `mirror_protocol = 2` on the source, and request a snapshot");
+    }
     if (markers != MarkerRule::kRoute) withhold_bulk_change(event, row_columns, arena);
     const bool routed = selected.value_or(false) && step->apply(event, arena, out);
     if (!routed && markers != MarkerRule::kDrop) out.push_back(event);

@@ -20,6 +20,7 @@ struct Stage {
   StepPtr step{};
   MarkerRule markers = MarkerRule::kPass;
   FailureRule on_error = FailureRule::kFail;
+  bool loses_markers = false;                          // it drops them, or routes the events by their payload
   bool hides = false;                                  // the step hides sensitive data
   std::vector<std::shared_ptr<FieldWatch>> watches{};  // of the paths in the step and in `when`
   std::vector<std::string> row_columns{};              // the only columns of a change event that the step uses; empty if unknown

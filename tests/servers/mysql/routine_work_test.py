@@ -43,6 +43,17 @@ class RoutineWork(CaptureCase):
         self.assertNotIn("DEFAULT '", job.target("SHOW CREATE TABLE items")[0][1])
         job.no_complaints()
 
+    def test_a_cascade_ignores_the_collation_and_automatic_timestamps_of_the_target(self):
+        items = "CREATE TABLE items (id INT PRIMARY KEY, owner VARCHAR(9) {}, at DATETIME ON UPDATE CURRENT_TIMESTAMP {})"
+        job = self.job("CREATE TABLE owners (id VARCHAR(9) COLLATE utf8mb4_bin PRIMARY KEY); INSERT INTO owners VALUES ('a'), ('A');" +
+                       items.format("COLLATE utf8mb4_bin", ", FOREIGN KEY (owner) REFERENCES owners (id) ON DELETE SET NULL") +
+                       "; INSERT INTO items VALUES (1, 'a', '2020-01-01'), (2, 'A', '2020-01-01')", mirror_protocol=3)
+        job.target(items.format("COLLATE utf8mb4_general_ci", ""))
+        job.start().converges("items")
+        job.source("DELETE FROM owners WHERE id = 'a'")
+        job.converges("items")
+        self.assertEqual(job.snapshots("items"), 1)
+
 
 class RoutineWorkIntoMysql(RoutineWork):
     mysql_target = staticmethod(separate_mysql)

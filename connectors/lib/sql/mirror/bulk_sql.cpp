@@ -33,6 +33,10 @@ class BulkRenderer {
       const std::string target = joins_inline ? column("t0", 0, set.column) : dialect_.column(0, set.column);
       append_item(assignments, fmt::format("{} = {}", target, set.value == "null" ? "NULL" : dialect_.literal(0, set)));
     }
+    for (const std::string& name : assignments.empty() ? std::vector<std::string>() : dialect_.self_updating_columns()) {
+      if (std::ranges::count(change.values, name, &cdc::ColumnValue::column) == 0)
+        append_item(assignments, fmt::format("{0} = {0}", column("t0", 0, name)));
+    }
     if (joins_inline) {
       const auto [from, where] = rows(0);
       return assignments.empty() ? fmt::format("DELETE t0 FROM {} WHERE {}", from, where)
@@ -61,15 +65,17 @@ class BulkRenderer {
     return found != columns.end() && found->exact_type().kind == TypeKind::kString;
   }
 
-  std::string equal(const std::string& left, const std::string& right, bool folded) {
-    return folded ? fmt::format("{} = {}", dialect_.fold(left), dialect_.fold(right)) : fmt::format("{} = {}", left, right);
+  std::string equal(std::string_view alias, std::size_t level, const std::string& name, const std::string& right, bool folded) {
+    const std::string left = column(alias, level, name);
+    return folded ? fmt::format("{} = {}", dialect_.fold(left), dialect_.fold(right)) : dialect_.equal(level, name, left, right);
   }
 
   std::string terms(std::size_t level) {
     using Test = BulkChange::Term::Test;
+    const std::string alias = fmt::format("t{}", level);
     std::string all;
     for (const BulkChange::Term& term : operation_.change.terms) {
-      const std::string name = column(fmt::format("t{}", level), level, term.column);
+      const std::string name = column(alias, level, term.column);
       const bool is_range = term.test == Test::kAtLeast || term.test == Test::kBelow;
       if (term.value == "null") {
         append_item(all, is_range ? "FALSE" : name + " IS NULL", " AND ");
@@ -78,7 +84,7 @@ class BulkRenderer {
       const std::string value = dialect_.literal(level, {.column = term.column, .value = term.value});
       append_item(all,
                   is_range ? fmt::format("{} {} {}", name, term.test == Test::kBelow ? "<" : ">=", value)
-                           : equal(name, value, term.test == Test::kEqualIgnoringCase),
+                           : equal(alias, level, term.column, value, term.test == Test::kEqualIgnoringCase),
                   " AND ");
     }
     return all.empty() ? "TRUE" : all;
@@ -89,8 +95,7 @@ class BulkRenderer {
                       std::size_t first, bool ignores_case) {
     std::string all;
     for (const std::string& name : names) {
-      append_item(all, equal(column(alias, level, name), fmt::format("{}.c{}", other, first++), ignores_case && is_text(level, name)),
-                  " AND ");
+      append_item(all, equal(alias, level, name, fmt::format("{}.c{}", other, first++), ignores_case && is_text(level, name)), " AND ");
     }
     return all;
   }
@@ -160,7 +165,8 @@ std::vector<LookupColumn> lookup_columns(const BulkOperation& operation) {
   }
   for (const mirror::TrackedColumn& column : operation.tables.at(0)->columns) {
     if (std::ranges::count(change.path[0].columns, column.target_name()) == 0) continue;
-    columns.push_back({.name = column.target_name(), .folded = change.path[0].ignores_case && column.exact_type().kind == TypeKind::kString});
+    const bool is_text = column.exact_type().kind == TypeKind::kString;
+    columns.push_back({.name = column.target_name(), .folded = change.path[0].ignores_case && is_text});
   }
   return columns;
 }

@@ -28,6 +28,13 @@ class BulkDialect {
   [[nodiscard]] virtual std::string literal(std::size_t level, const cdc::ColumnValue& value) = 0;
   // The text expression with its ASCII letters in lower case.
   [[nodiscard]] virtual std::string fold(const std::string& expression) = 0;
+  // Tests that `left`, which is that column, is exactly `right`.
+  [[nodiscard]] virtual std::string equal(std::size_t /*level*/, const std::string& /*name*/, const std::string& left,
+                                          const std::string& right) {
+    return left + " = " + right;
+  }
+  // The columns of the changed table that an update would change unless it assigns them.
+  [[nodiscard]] virtual std::vector<std::string> self_updating_columns() { return {}; }
 };
 
 // Returns nothing if the operation has a recursive step through a table without a key.

@@ -20,6 +20,8 @@ class MysqlBulkDialect final : public sql::BulkDialect {
   [[nodiscard]] std::string column(std::size_t level, const std::string& name) override { return live(level).require(name).quoted; }
   [[nodiscard]] std::string literal(std::size_t level, const cdc::ColumnValue& value) override;
   [[nodiscard]] std::string fold(const std::string& expression) override { return "LOWER(" + expression + ')'; }
+  [[nodiscard]] std::string equal(std::size_t level, const std::string& name, const std::string& left, const std::string& right) override;
+  [[nodiscard]] std::vector<std::string> self_updating_columns() override;
 
  private:
   [[nodiscard]] const Table& live(std::size_t level) { return writer_.table(operation_.tables.at(level)->target.table); }

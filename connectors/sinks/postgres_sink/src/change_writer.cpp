@@ -42,9 +42,10 @@ void check_dates(const TargetTable& table, const Statement& statement, const Row
   for (const std::size_t position : statement.date_values()) {
     const Field& field = change.values[position];
     if (!has_time_of_day(field.value)) continue;
-    throw RecordError("postgres.record", fmt::format("the value for the date column {} has a time of day", quote(field.name)),
-                      {.hint = fmt::format("Run ALTER TABLE {} ALTER {} TYPE timestamptz{}, and redrive the record.", table.sql_name(),
-                                           quote(field.name), field.value.kind() == JsonKind::kArray ? "[]" : "")});
+    throw RecordError(
+        "postgres.record", fmt::format("the value for the date column {} has a time of day", quote(field.name)),
+        {.hint = fmt::format("Run ALTER TABLE {} ALTER {} TYPE timestamptz{}, and redrive the record. `allow_rounding` drops the time.",
+                             table.sql_name(), quote(field.name), field.value.kind() == JsonKind::kArray ? "[]" : "")});
   }
 }
 
@@ -77,7 +78,7 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     if (locator != nullptr) cached = &statement(change, options, locator->name);
   }
   const auto& [target, chosen] = *cached;
-  if (options.described != nullptr) check_dates(*target, chosen, change);
+  if (options.described != nullptr && !config_.allow_rounding) check_dates(*target, chosen, change);
   if (change.needs_value_check) fit_debezium_values(table(change.schema, change.table), config_.allow_rounding, change, fitted_);
   chosen.bind(change, row_, scratch_);
   if (!change.has_postgres_text && change.source_columns.empty()) {

@@ -85,7 +85,8 @@ void MirrorStatus::show_uncomputed(const std::string& key, const TrackedTable& t
                           .subject = key,
                           .text = fmt::format("the copy of table {} lacks generated columns, which the source does not publish: {}",
                                               table.source, table.uncomputed),
-                          .hint = "Add them to the target table as generated columns, or to the source's `exclude_columns`."});
+                          .hint = "Add them to the target table as generated columns, or to the source's `exclude_columns`. The warning "
+                                  "then ends at the table's next change."});
 }
 
 void MirrorStatus::publish(const std::string& key, Shown& shown, std::int64_t lag_ms) {

@@ -6,7 +6,7 @@
 namespace sluice::transform::test {
 namespace {
 
-bool keeps_bulk_change(const std::string& step) {
+std::string run_bulk_change(const std::string& step) {
   const auto chain = Chain::create(json("{`transforms`:[" + step + "]}"), {.jq_worker = SLUICE_JQ_WORKER});
   if (!chain) throw std::invalid_argument(chain.error().message);
   const std::string change = json("{`kind`:`delete`,`set`:{},`path`:[],`where`:[{`column`:`owner`,`test`:`=`,`value`:7}]}");
@@ -17,6 +17,11 @@ bool keeps_bulk_change(const std::string& step) {
   record.headers = headers.view();
   std::string shown;
   (*chain)->run({&record, 1}, {.topic = "in"}, [&](std::size_t, const Transformed& result) { shown = show(result); });
+  return shown;
+}
+
+bool keeps_bulk_change(const std::string& step) {
+  const std::string shown = run_bulk_change(step);
   EXPECT_THAT(shown, ::testing::HasSubstr("sluice.marker:bulk 1 2"));
   return shown.contains("owner");
 }
@@ -33,6 +38,13 @@ TEST(BulkChanges, AreWithheldByAStepThatMayChangeTheirRows) {
   EXPECT_FALSE(keeps_bulk_change("{`type`:`mask`,`fields`:[`after`]}"));
   EXPECT_FALSE(keeps_bulk_change("{`type`:`mask`,`fields`:[`after.email`],`when`:{`field`:`after.owner`,`equals`:7}}"));
   EXPECT_FALSE(keeps_bulk_change("{`type`:`keep_fields`,`fields`:[`after.email`]}"));
+}
+
+TEST(BulkChanges, FailInAStepThatWouldSeparateThemFromTheirRows) {
+  for (const char* step : {"{`type`:`unwrap_envelope`}", "{`type`:`route`,`topic`:`{source.table}`}",
+                           "{`type`:`route`,`topic`:`big`,`when`:{`field`:`after.n`,`at_least`:9}}"}) {
+    EXPECT_THAT(run_bulk_change(step), ::testing::HasSubstr("mirror_protocol = 2")) << step;
+  }
 }
 
 }  // namespace sluice::transform::test
