@@ -14,6 +14,7 @@ inline constexpr Code kMirrorCodes[] = {
     {"mirror.dropped", CodeKind::kRetry,
      "A table is gone at the source, and its copy keeps the old rows. Run `sluice connector acknowledge`."},
     {"mirror.encoded_values", CodeKind::kInvalidInput, "Debezium's values arrive unconverted. Set `input_format` to connect_json."},
+    {"mirror.generated", CodeKind::kRetry, "A copy lacks a generated column that the source does not publish. Add it, or exclude it."},
     {"mirror.header", CodeKind::kInvalidInput, "A change event's sluice.table header cannot be read. Check that no transform changes it."},
     {"mirror.held", CodeKind::kRetry,
      "The target rejects a table's changes. They wait in the target and are retried; the other tables go on."},
