@@ -68,7 +68,7 @@ std::string snapshot_response(const std::vector<std::string>& labels) {
   return fmt::format(R"({{"tables":{}}})", json_array_of(labels, json_quote));
 }
 
-std::string tables_response(const std::vector<ListedTable>& tables) {
+std::string tables_response(const std::vector<ListedTable>& tables, const std::vector<std::string>& withheld) {
   const auto column_json = [](const ListedTable::Column& column) {
     return fmt::format(R"({{"name":{},"key":{}}})", json_quote(column.name), column.key);
   };
@@ -77,7 +77,7 @@ std::string tables_response(const std::vector<ListedTable>& tables) {
                        json_quote(table.name), json_quote(table.topic), table.state, table.own_members,
                        json_array_of(table.columns, column_json), json_array_of(table.excluded, json_quote));
   };
-  return fmt::format(R"({{"tables":{}}})", json_array_of(tables, table_json));
+  return fmt::format(R"({{"tables":{},"withheld":{}}})", json_array_of(tables, table_json), json_array_of(withheld, json_quote));
 }
 
 std::string CatalogCheck::json() const {

@@ -84,7 +84,8 @@ struct CatalogCheck {
 };
 
 [[nodiscard]] std::string snapshot_response(const std::vector<std::string>& labels);
-[[nodiscard]] std::string tables_response(const std::vector<ListedTable>& tables);
+// `withheld` has the labels of tables that the settings select by their present names, and that are rightly not captured.
+[[nodiscard]] std::string tables_response(const std::vector<ListedTable>& tables, const std::vector<std::string>& withheld = {});
 [[nodiscard]] std::string position_response(std::int64_t current, std::int64_t stored);
 
 }  // namespace sluice::cdc

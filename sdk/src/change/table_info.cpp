@@ -41,10 +41,7 @@ std::string TableInfo::encode() const {
   if (marks_ends) out += R"(,"ends":true)";
   if (swapped) out += R"(,"swapped":true)";
   if (fork != 0) out += fmt::format(R"(,"fork":{})", fork);
-  for (const GeneratedColumn& column : generated) {
-    out += fmt::format(R"({}{{"name":{},"type":{},"expression":{},"stored":{}}})", &column == generated.data() ? R"(,"generated":[)" : ",",
-                       json_quote(column.name), json_quote(column.type), json_quote(column.expression), column.stored);
-  }
+  for (const std::string& column : generated) out += (&column == generated.data() ? R"(,"generated":[)" : ",") + json_quote(column);
   return out + (generated.empty() ? "}" : "]}");
 }
 
@@ -71,12 +68,7 @@ TableInfo TableInfo::decode(std::string_view text) {
                  .marks_ends = root["ends"].as_bool().value_or(false),
                  .swapped = root["swapped"].as_bool().value_or(false)};
   for (const JsonValue column : root["columns"]) info.column_ids.push_back(column.as_int64().value_or(0));
-  for (const JsonValue column : root["generated"]) {
-    info.generated.push_back({.name = std::string(column["name"].text()),
-                              .type = std::string(column["type"].text()),
-                              .expression = std::string(column["expression"].text()),
-                              .stored = column["stored"].as_bool().value_or(true)});
-  }
+  for (const JsonValue column : root["generated"]) info.generated.emplace_back(column.text());
   return info;
 }
 

@@ -77,6 +77,7 @@ class Exclusions(MirrorCase):
                        "ALTER TABLE tmp_a DETACH PARTITION part; INSERT INTO part VALUES (2, 'hunter2')")
         self.no_secret_has_left(job)
         job.no_complaints()
+        job.daemon.command("mirror", "verify", job.source_key, job.sink_key)
         with job.down():
             job.source("INSERT INTO unseen VALUES (3, 'hunter2')", "DROP TABLE unseen, items; ALTER TABLE renamed RENAME TO items")
         job.complains("items.*`secrets`", "exclude_tables")

@@ -161,6 +161,22 @@ class Swaps(RoutineCase):
         job.source(copy.format("m") + "DROP TRIGGER pt_osc_items_del; INSERT INTO items (id) VALUES (9);" + drop + rename)
         job.converges("items", "notes")
 
+    def test_a_swap_copies_rows_that_a_cascade_has_left_in_the_shadow_table(self):
+        job = self.mirror("""CREATE TABLE owners (id INT PRIMARY KEY); INSERT INTO owners VALUES (1), (2);
+                             CREATE TABLE items (id INT PRIMARY KEY, v INT, FOREIGN KEY (v) REFERENCES owners (id) ON DELETE CASCADE);
+                             INSERT INTO items VALUES (1, 1), (2, 2)""")
+        job.source(online("ADD n INT").replace("RENAME", "DELETE FROM owners WHERE id = 1; RENAME", 1))
+        self.assertEqual(len(job.source("SELECT * FROM items")), 2)
+        self.assert_equal_after(job, {"items": 2})
+
+    def test_a_cascade_sends_no_text_key_of_an_excluded_parent(self):
+        job = self.mirror("""CREATE TABLE users (email VARCHAR(9) PRIMARY KEY); INSERT INTO users VALUES ('ann'), ('hunter2');
+                             CREATE TABLE items (id INT PRIMARY KEY, v VARCHAR(9), FOREIGN KEY (v) REFERENCES users (email) ON DELETE CASCADE);
+                             INSERT INTO items VALUES (1, 'ann')""", exclude_tables=["users"], cascades="snapshot")
+        job.source("DELETE FROM users")
+        job.converges("items")
+        self.assertNotIn("hunter2", job.daemon.command("consume", "db/capture"))
+
     def test_a_view_at_the_target_stays_with_the_name(self):
         job = self.mirror(THREE_ITEMS + "CREATE TABLE fresh LIKE items; INSERT INTO fresh VALUES (7, 'new')")
         job.target("CREATE VIEW report AS SELECT id FROM items")

@@ -177,8 +177,7 @@ std::string MirrorTables::follow(const sql::SchemaChange& change) {
   }
 }
 
-std::vector<std::string> MirrorTables::missing_generated(const TargetName& target, const std::vector<cdc::GeneratedColumn>& columns) {
-  std::vector<std::string> names = MirrorTarget::missing_generated(target, columns);
+std::vector<std::string> MirrorTables::missing_generated(const TargetName& target, std::vector<std::string> names) {
   std::erase_if(names, [&](const std::string& name) {
     const Column* const column = writer_.table(target.table).find(name);
     return column != nullptr && column->generated;

@@ -38,8 +38,7 @@ class MirrorTables final : public sql::MirrorTarget {
   void check_is_not_source(const TargetName& target, const cdc::TableInfo& info) override;
 
   [[nodiscard]] std::string follow(const sql::SchemaChange& change) override;
-  [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target,
-                                                           const std::vector<cdc::GeneratedColumn>& columns) override;
+  [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target, std::vector<std::string> names) override;
   void rename(const TargetName& from, const TargetName& to) override;
 
   void begin_staging(const sql::TrackedTable& table) override;

@@ -180,13 +180,12 @@ sql::TargetState MirrorTables::inspect(const TargetName& target) {
 }
 
 // The sink runs no SQL that a record carries, so it does not add them.
-std::vector<std::string> MirrorTables::missing_generated(const TargetName& target, const std::vector<cdc::GeneratedColumn>& columns) {
-  std::vector<std::string> missing;
-  for (const cdc::GeneratedColumn& column : columns) {
-    const Column* const present = table(target).column_in_any_case(column.name);
-    if (present == nullptr || !present->generated) missing.push_back(column.name);
-  }
-  return missing;
+std::vector<std::string> MirrorTables::missing_generated(const TargetName& target, std::vector<std::string> names) {
+  std::erase_if(names, [&](const std::string& name) {
+    const Column* const present = table(target).column_in_any_case(name);
+    return present != nullptr && present->generated;
+  });
+  return names;
 }
 
 void MirrorTables::warn_about_triggers(const TargetName& target, std::string_view trigger) {

@@ -40,8 +40,7 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] bool is_origin(const cdc::TableInfo& info) const { return info.origin == origin_; }
   void check_is_not_source(const TargetName& target, const cdc::TableInfo& info) override;
 
-  [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target,
-                                                           const std::vector<cdc::GeneratedColumn>& columns) override;
+  [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target, std::vector<std::string> names) override;
   [[nodiscard]] std::string follow(const sql::SchemaChange& change) override;
   void rename(const TargetName& from, const TargetName& to) override;
 

@@ -276,7 +276,7 @@ void SchemaFollower::follow_expression(const Tracked& column) {
   if (column.generated || column.type.starts_with(cdc::kMysqlTypePrefix) || !change_.has_column_ids) return;
   const Tracked* const old = previous(column);
   // The target's owner may compute a column that the source's application fills.
-  const bool was_generated = old == nullptr ? !before_.empty() : old->generated;
+  const bool was_generated = old != nullptr ? old->generated : change_.table != nullptr && change_.table->unsent.contains(column.name);
   if (!was_generated) return;
   const std::string action = fmt::format("ALTER {} DROP EXPRESSION", quote(column.target_name()));
   if (!config_.create_tables) {

@@ -44,7 +44,7 @@ void RowReader::resolve(Table& table) {
   table.has_children = tracker_.keys().graph().has_children(table.name);
   if (table.has_children && !table.map && table.error.empty()) table.revision = 0;
   // Dropping a table's rows is reported each time, because a snapshot may have begun since.
-  if (table.revision == parts_.definitions.revision() && (table.layout || !table.selected)) return;
+  if (table.revision == parts_.definitions.revision() && (table.layout || (!table.selected && table.error.empty()))) return;
   const bool captured = tracker_.captures(table.name);
   table.error.clear();
   table.map.reset();

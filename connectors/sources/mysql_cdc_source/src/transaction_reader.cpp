@@ -144,7 +144,8 @@ void TransactionReader::statement(const QueryEvent& event) {
     if (effect.kind == Effect::Kind::kWrite && effect.databases.empty()) {
       for (const std::string_view database : event.databases) effect.databases.push_back(parts_.server.fold(std::string(database)));
     }
-    if (event.may_be_temporary && (effect.kind == Effect::Kind::kTruncate || effect.kind == Effect::Kind::kAlter)) {
+    const bool may_truncate = event.may_be_temporary && effect.kind == Effect::Kind::kTruncate;
+    if (may_truncate || (event.may_be_temporary && effect.kind == Effect::Kind::kAlter)) {
       effect.kind = Effect::Kind::kAlter;
       effect.rewrite = "a statement named it, or a temporary table of the same name";
       effect.is_opaque = true;
@@ -152,6 +153,7 @@ void TransactionReader::statement(const QueryEvent& event) {
     effect.is_opaque = effect.is_opaque || event.failed;
     parts_.history.forget(effect);
     tracker_.apply(effect, stamp);
+    if (may_truncate) tracker_.reread(effect.table, effect.rewrite, TableTracker::Cause::kMigration);
     if (event.failed) tracker_.reread(effect.table, "a statement failed halfway", TableTracker::Cause::kMigration);
   }
   state_.index = stamp_.index;

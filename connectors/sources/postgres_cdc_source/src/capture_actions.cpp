@@ -89,7 +89,7 @@ std::string list_tables(const ActionSubject& capture) {
         tables.back().columns.push_back({table->columns[i].name, table->columns[i].key});
     }
   }
-  return cdc::tables_response(tables);
+  return cdc::tables_response(tables, capture.session.tracker().latest().withheld);
 }
 
 }  // namespace

@@ -43,7 +43,7 @@ void add_generated_columns(const TableDefinition& table, TableLayout& layout) {
   const Numbers ids = layout.column_ids.value_or(Numbers());
   for (const auto& [number, name] : table.generated) {
     const auto position = static_cast<std::size_t>(std::ranges::find(ids, number) - ids.begin());
-    layout.generated.push_back({.name = position < ids.size() ? layout.columns[position].name : name});
+    layout.generated.push_back(position < ids.size() ? layout.columns[position].name : name);
   }
 }
 

@@ -28,7 +28,7 @@ struct TableLayout {
   RowFormat format;
   std::optional<Numbers> column_ids;  // absent if the attnums are unknown
   std::vector<SourceColumn> columns = {};
-  std::vector<cdc::GeneratedColumn> generated = {};
+  std::vector<std::string> generated = {};
   std::shared_ptr<cdc::EventTable> events = {};  // cached by EventWriter
 };
 

@@ -66,6 +66,12 @@ Result<Survey> survey_source(const RemoteMirror& mirror) {
     SLUICE_TRY(const json::value catalog, read_source_catalog(mirror, /*with_tables=*/true));
     SLUICE_TRY(std::vector<MirroredTable> all, mirror.captured_tables());
     std::vector<MirroredTable> others = match_catalog(catalog, all, mirror.options().source);
+    if (!others.empty()) {
+      SLUICE_TRY(const json::value listed, mirror.act(mirror::Side::kSource, "tables", {}));
+      std::erase_if(others, [&](const MirroredTable& table) {
+        return std::ranges::count(array_field(listed, "withheld"), json::value(table.label())) > 0;
+      });
+    }
     if (attempt > 1) std::erase_if(others, [&](const MirroredTable& table) { return !overlooked.contains(table.label()); });
     if (others.empty() || attempt == kSurveyAttempts) {
       all.insert(all.end(), others.begin(), others.end());

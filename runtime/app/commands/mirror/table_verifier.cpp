@@ -45,7 +45,13 @@ Result<void> TableVerifier::fill(TableReport& report, const Resume& resume) {
   RemoteTable pair(mirror_, table_, report.plan, pace_, progress_);
   auto comparison = mirror::compare_table(pair, report.plan.method, resume ? resume(report.plan) : mirror::Resumption());
   if (!comparison) {
-    if (is_connector_refusal(comparison.error())) report.obstacle = TableReport::Obstacle::kRead;
+    // A read that has used all its time would do so again.
+    const auto is_timeout = [](const auto& item) {
+      const auto& [name, value] = item;
+      return name == "code" && value == "base.timeout";
+    };
+    if (is_connector_refusal(comparison.error()) || std::ranges::any_of(comparison.error().context(), is_timeout))
+      report.obstacle = TableReport::Obstacle::kRead;
     return fail(comparison.error());
   }
   SLUICE_TRY(const TablePlan now, TablePlan::make(mirror_, table_));

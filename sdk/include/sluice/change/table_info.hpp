@@ -22,16 +22,6 @@ enum class Phase : std::uint8_t {
   kReload,     // the table is being read again; an end marker follows
 };
 
-// A column that a PostgreSQL source computes. `type` and `expression` are untrusted SQL, and may be empty.
-struct GeneratedColumn {
-  std::string name = {};
-  std::string type = {};
-  std::string expression = {};
-  bool stored = true;
-
-  bool operator==(const GeneratedColumn&) const = default;
-};
-
 // The value of kTableHeader.
 struct TableInfo {
   std::string connector = {};  // the source's key
@@ -43,14 +33,14 @@ struct TableInfo {
   std::int64_t version = 0;  // the commit position at which the latest snapshot began; 0 if there was none
   Phase phase = Phase::kStreaming;
   bool has_column_ids = false;
-  std::vector<std::int64_t> column_ids = {};    // parallel to kColumnsHeader; they survive renames
-  bool markers = true;                          // false if the source omits truncate events and snapshot markers
-  bool atomic = false;                          // the event takes effect at the next commit marker
-  std::int64_t fork = 0;                        // after a failover: the commit position at which the new server's history begins
-  bool covered = false;                         // the table's next snapshot covers the change, and a mirror must skip it
-  bool marks_ends = false;                      // a first snapshot has an end marker too
-  bool swapped = false;                         // it was renamed, and another captured table has taken its old name
-  std::vector<GeneratedColumn> generated = {};  // the events may lack them
+  std::vector<std::int64_t> column_ids = {};  // parallel to kColumnsHeader; they survive renames
+  bool markers = true;                        // false if the source omits truncate events and snapshot markers
+  bool atomic = false;                        // the event takes effect at the next commit marker
+  std::int64_t fork = 0;                      // after a failover: the commit position at which the new server's history begins
+  bool covered = false;                       // the table's next snapshot covers the change, and a mirror must skip it
+  bool marks_ends = false;                    // a first snapshot has an end marker too
+  bool swapped = false;                       // it was renamed, and another captured table has taken its old name
+  std::vector<std::string> generated = {};    // the columns that a PostgreSQL source computes; the events may lack them
 
   [[nodiscard]] std::string label() const { return schema.empty() ? name : schema + '.' + name; }
   [[nodiscard]] std::string encode() const;

@@ -103,13 +103,9 @@ class Target {
   // Creates or alters the target so that it stores every value of `after` exactly, or throws an error that names the needed migration.
   // Returns why existing rows now lack values, or an empty text.
   [[nodiscard]] virtual std::string follow(const SchemaChange& change) = 0;
-  // The names of those of the source's generated columns that the target does not compute. The events lack them all. Runs after follow, in
+  // Returns those of the source's generated columns that the target does not compute. The events lack them all. Runs after follow, in
   // each transaction that writes such a table.
-  [[nodiscard]] virtual std::vector<std::string> missing_generated(const TargetName& /*target*/,
-                                                                   const std::vector<cdc::GeneratedColumn>& columns) {
-    std::vector<std::string> names;
-    names.reserve(columns.size());
-    for (const cdc::GeneratedColumn& column : columns) names.push_back(column.name);
+  [[nodiscard]] virtual std::vector<std::string> missing_generated(const TargetName& /*target*/, std::vector<std::string> names) {
     return names;
   }
   // `from` exists and `to` does not.

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -66,6 +67,7 @@ struct TrackedTable {
   std::string publication = {};
   std::int64_t version = 0;
   std::vector<TrackedColumn> columns = {};
+  std::set<std::string> unsent = {};  // the generated columns that its events have lacked so far
 
   // The target table, as of the last comparison with `columns`. See TargetState.
   std::string identity = {};

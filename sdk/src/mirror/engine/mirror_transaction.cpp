@@ -93,8 +93,7 @@ const EventSource* MirrorTransaction::source_of(const Record& record) {
   }
   source.info.has_column_ids = source.info.has_column_ids && source.info.column_ids.size() == source.columns.size();
   for (std::size_t i = 0; source.info.has_column_ids && i < source.columns.size(); ++i) source.columns[i].id = source.info.column_ids[i];
-  for (TrackedColumn& column : source.columns)
-    column.generated = std::ranges::count(source.info.generated, column.name, &cdc::GeneratedColumn::name) > 0;
+  for (TrackedColumn& column : source.columns) column.generated = std::ranges::count(source.info.generated, column.name) > 0;
   return last_source_ = &sources_.emplace(source_key_, std::move(source)).first->second;
 }
 

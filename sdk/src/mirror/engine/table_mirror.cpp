@@ -232,8 +232,11 @@ void TableMirror::follow(TrackedTable& table, const EventSource& source, bool re
   if (followed == &source && !refills) return;
   followed = &source;
   follow_columns(table, source, refills, initial_values);
-  std::vector<cdc::GeneratedColumn> unsent = source.info.generated;
-  std::erase_if(unsent, [&](const auto& column) { return std::ranges::count(source.columns, column.name, &TrackedColumn::name) > 0; });
+  const auto is_sent = [&](const std::string& name) { return std::ranges::count(source.columns, name, &TrackedColumn::name) > 0; };
+  std::vector<std::string> unsent = source.info.generated;
+  std::erase_if(unsent, is_sent);
+  std::erase_if(table.unsent, is_sent);
+  table.unsent.insert(unsent.begin(), unsent.end());
   table.uncomputed = unsent.empty() ? "" : fmt::format("{}", fmt::join(target_.missing_generated(table.target, unsent), ", "));
 }
 

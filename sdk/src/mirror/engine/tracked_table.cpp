@@ -99,6 +99,8 @@ std::string TrackedTable::encode() const {
     if (this->*member) out += fmt::format(R"(,"{}":true)", name);
   }
   if (!orphans.empty()) out += fmt::format(R"(,"orphans":[{}])", fmt::join(orphans, ","));
+  for (const std::string& name : unsent) out += (name == *unsent.begin() ? R"(,"unsent":[)" : ",") + json_quote(name);
+  if (!unsent.empty()) out += ']';
   if (queued_bytes != 0) out += fmt::format(R"(,"queued_bytes":{})", queued_bytes);
   return out + '}';
 }
@@ -112,6 +114,7 @@ TrackedTable TrackedTable::decode(std::string_view text) {
   for (const auto& [name, member] : kTrackedFlags) table.*member = root[name].as_bool().value_or(false);
   table.queued_bytes = root["queued_bytes"].as_int64().value_or(0);
   for (const JsonValue number : root["orphans"]) table.orphans.push_back(number.as_int64().value_or(0));
+  for (const JsonValue name : root["unsent"]) table.unsent.emplace(name.text());
   table.columns = decode_columns(root["columns"]);
   return table;
 }

@@ -183,8 +183,7 @@ std::string TableAdapter::follow(const SchemaChange& change) {
 }
 
 // A column that the target's owner has added is taken to be computed.
-std::vector<std::string> TableAdapter::missing_generated(const TargetName& target, const std::vector<cdc::GeneratedColumn>& columns) {
-  std::vector<std::string> names = Target::missing_generated(target, columns);
+std::vector<std::string> TableAdapter::missing_generated(const TargetName& target, std::vector<std::string> names) {
   const auto present = definitions_.inspect(target.table).value_or(TableFacts()).columns.value_or(std::vector<std::string>());
   std::erase_if(names, [&](const std::string& name) { return std::ranges::count(present, name) > 0; });
   return names;

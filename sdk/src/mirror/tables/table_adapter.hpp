@@ -33,8 +33,7 @@ class TableAdapter final : public Target {
   void note_abandoned(const TrackedTable& table) override;
 
   [[nodiscard]] std::string follow(const SchemaChange& change) override;
-  [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target,
-                                                           const std::vector<cdc::GeneratedColumn>& columns) override;
+  [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target, std::vector<std::string> names) override;
   void rename(const TargetName& from, const TargetName& to) override;
   [[nodiscard]] bool was_moved(const TargetName& target) override;
   void begin_staging(const TrackedTable& table) override { definitions_.begin_staging(table.target.table); }

@@ -110,6 +110,13 @@ bool CascadeWriter::send(const CascadeStep& step, const Cause& cause, const Stam
     if (const auto value = source.empty() ? std::nullopt : cell_named(cause.columns, *cause.after, source))
       tracker_.keys().observe(step.table, column, value->text);
   }
+  // A cascade fires no trigger and is not logged, so it reaches a shadow table only through that table's own key.
+  if (known->shadow.is_traced) {
+    ForeignKey twin = step.links.back().key;
+    twin.child.table = known->shadow.table;
+    if (std::ranges::none_of(tracker_.keys().graph().keys_of(twin.child), [&](const ForeignKey& key) { return key.is_same(twin); }))
+      state_.update(step.table, [](TableState& t) { t.shadow.is_traced = false; });
+  }
   snapshots_.observe_cascade(step.table, cause.is_xa);
   events_.bulk(*target, change, stamp);
   return true;
@@ -124,6 +131,8 @@ bool CascadeWriter::add_terms(const CascadeStep& step, const Cause& cause, cdc::
     const auto position = position_in(table->columns, key->columns[i]);
     const auto value = cell_named(cause.columns, cause.before, key->referenced[i]);
     if (!position || !value || is_excluded(cause.table, key->referenced[i])) return false;
+    // The value may be in no row of a captured table. Only a surrogate key of an excluded table may leave the source.
+    if (parts_.selection.excludes_table(cause.table) && table->columns[*position].type != Type::kInteger) return false;
     const auto seen = spelling(key->child, key->columns[i], key->matches[i]);
     if (!seen && key->child != step.table) fall_back(key->child, cause.table, cause.is_xa);
     const Comparison comparison = seen ? comparison_of(key->matches[i], seen->with(Spelling::of(value->text))) : Comparison::kImpossible;

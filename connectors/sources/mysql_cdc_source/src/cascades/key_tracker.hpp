@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
+
 #include "capture_parts.hpp"
 #include "cascades/key_graph.hpp"
 #include "cascades/spelling.hpp"
@@ -28,6 +30,10 @@ class KeyTracker {
 
   // Empty with `cascades = "ignore"`, and if the server logs cascades.
   [[nodiscard]] const KeyGraph& graph();
+  // Whether the state has the keys of the table and of all its ancestors.
+  [[nodiscard]] bool tracks_lineage(const TableName& table) const {
+    return tracked_.contains(table) && std::ranges::includes(tracked_, graph_.ancestors(table));
+  }
   // How many event indexes each byte of a logged row takes. It grows once, to leave room for a row's cascades.
   [[nodiscard]] std::int64_t indexes_per_byte() const { return indexes_per_byte_; }
 

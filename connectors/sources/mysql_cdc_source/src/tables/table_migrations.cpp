@@ -72,7 +72,9 @@ void TableTracker::write(const Effect& effect) {
   const auto written = std::ranges::any_of(capture->tables, may_reach) ? writes_.written_by(effect.named) : std::nullopt;
   for (const TableName& table : written.value_or(std::vector{effect.table})) {
     if (written && captures(table)) reread(table, kReason);
-    follow_keys({.kind = Effect::Kind::kWrite, .table = table});
+    for (const auto& [child, parent] : keys_.follow({.kind = Effect::Kind::kWrite, .table = table})) {
+      if (captures(child)) reread(child, kReason);
+    }
   }
   if (written) return;
   // Triggers, views and functions can pass the statement on to tables of any database.

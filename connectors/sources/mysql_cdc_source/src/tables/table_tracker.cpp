@@ -83,7 +83,8 @@ void TableTracker::advance(Location location) {
     } else if (captures(table->name)) {
       const bool was_unwatched = std::exchange(facts_[table->name].was_unreadable, static_cast<bool>(table->unreadable));
       if (table->unreadable) continue;
-      if (was_unwatched && !table->cascades.empty()) saw_cascade(table->name, table->cascades.begin()->parent);
+      if (was_unwatched && !table->cascades.empty() && !keys_.tracks_lineage(table->name))
+        saw_cascade(table->name, table->cascades.begin()->parent);
       adopt(*table);
     }
   }

@@ -29,6 +29,7 @@ void warn_of_renamed_exclusions(const CatalogListing& listing, const TableSelect
   for (const Oid oid : selected.renamed) {
     const Exclusion& exclusion = selected.excluded.at(oid);
     const std::string name = listing.tables.at(oid).name.sql();
+    if (!exclusion.is_wanted) seen.withheld.push_back(listing.tables.at(oid).name.label());
     (exclusion.is_wanted ? seen.warnings : seen.notes)[name] = {
         "postgres.table",
         fmt::format("table {} is not captured, because `{}` has excluded it under an earlier name", name, exclusion.entry),

@@ -17,7 +17,8 @@ struct Observation {
   std::map<std::string, Problem> warnings;    // about the settings and the publication, by subject
   std::map<std::string, Problem> notes = {};  // like `warnings`, for what is probably intended
   Exclusions excluded = {};
-  std::vector<TableName> unwanted = {};  // are in the publication, and were excluded or taken out of `tables`
+  std::vector<TableName> unwanted = {};    // are in the publication, and were excluded or taken out of `tables`
+  std::vector<std::string> withheld = {};  // the labels of the tables that only an earlier name excludes, as probably intended
 };
 
 // Finds the tables to capture, and keeps the publication in step with them.
