@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
+#include <sluice/mirror/store.hpp>
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::cutover {
@@ -72,30 +73,59 @@ std::string Planner::run(const ActionRequest& request) {
   const JsonValue arguments = document.parse(request.arguments);
   const std::string stage = compare::text_argument(arguments["stage"], "stage");
   const bool apply = arguments["apply"].as_bool().value_or(false);
+  name_ = sink_.target_of(compare::text_argument(arguments["schema"], "schema"), compare::text_argument(arguments["name"], "name"));
   if (stage == "status") {
-    return fmt::format(R"({{"retired":{},"busy":{},"session":{}}})", is_retired(), !try_lock(), json_of(session_settings()));
+    return fmt::format(R"({{"retired":{},"busy":{},"session":{}}})", is_retired(find_job()), !try_lock(), json_of(session_settings()));
   }
   if (apply && !try_lock()) compare::reject_request("a statement of another cut-over is still running on the target");
-  if (stage == "retire" && apply) return retire();
+  if (stage == "retire" && apply) return retire(find_job());
   decided_ = arguments["decided"].as_bool().value_or(false);
   source_ = Table::from_json(arguments["table"]);
-  name_ = sink_.target_of(compare::text_argument(arguments["schema"], "schema"), compare::text_argument(arguments["name"], "name"));
   target_ = read(name_, !source_.database_notes.empty());
   plan_stage(stage);
   return response(apply);
 }
 
-bool Planner::is_retired() {
-  return !query(fmt::format("SELECT 1 FROM {} WHERE connector = {} LIMIT 1", name(sink_.offsets_table),
-                            literal(retired_name(context_.connector_key()))))
-              .empty();
+// Jobs of several daemons may share a key and an offsets table. An action does not know its job, so this asks which one writes the table.
+std::string Planner::find_job() {
+  try {
+    static_cast<void>(read(name_, false));
+  } catch (const RecordError&) {
+    return "";
+  }
+  const std::string key = literal(context_.connector_key());
+  const std::string label = name_.schema.empty() ? name_.name : name_.schema + '.' + name_.name;
+  const std::string tracked = fmt::format("SELECT state FROM sluice_tables WHERE connector = {} AND target = {}", key, literal(label));
+  // A sink works without that table if it may not create it.
+  for (const std::string& state : execute(tracked).empty() ? query(tracked) : Names()) {
+    JsonDocument document;
+    if (const std::string_view job = document.parse(state)["job"].text(); !job.empty()) return std::string(job);
+  }
+  std::set<std::string> jobs;
+  for (const std::string& id : query(fmt::format("SELECT cluster_id FROM {} WHERE connector IN ({}, {})", name(sink_.offsets_table), key,
+                                                 literal(retired_name(context_.connector_key()))))) {
+    jobs.insert(mirror::job_of(id));
+  }
+  return jobs.size() == 1 ? *jobs.begin() : "";
+}
+
+bool Planner::is_retired(const std::string& job) {
+  return !job.empty() && !query(fmt::format("SELECT 1 FROM {} WHERE connector = {} AND cluster_id LIKE {} LIMIT 1",
+                                            name(sink_.offsets_table), literal(retired_name(context_.connector_key())), literal(job + '%')))
+                              .empty();
 }
 
 // The update waits for the sink's open transactions, which have locked their rows.
-std::string Planner::retire() {
-  query(fmt::format("UPDATE {} SET connector = {} WHERE connector = {}", name(sink_.offsets_table),
-                    literal(retired_name(context_.connector_key())), literal(context_.connector_key())));
-  if (!is_retired()) compare::reject_request(fmt::format("table {} has no offsets of the sink", sink_.offsets_table));
+std::string Planner::retire(const std::string& job) {
+  if (job.empty()) {
+    compare::reject_request(
+        fmt::format("the sink's rows in table {} cannot be told from those of other jobs with its key; delete the rows of "
+                    "jobs that have ended, or give the others their own `offsets_table`",
+                    sink_.offsets_table));
+  }
+  query(fmt::format("UPDATE {} SET connector = {} WHERE connector = {} AND cluster_id LIKE {}", name(sink_.offsets_table),
+                    literal(retired_name(context_.connector_key())), literal(context_.connector_key()), literal(job + '%')));
+  if (!is_retired(job)) compare::reject_request(fmt::format("table {} has no offsets of the sink", sink_.offsets_table));
   return R"({"retired":true})";
 }
 

@@ -78,8 +78,10 @@ class Planner {
   void require_of(const Column& target, std::string_view suffix, const std::string& condition);
 
  private:
-  [[nodiscard]] bool is_retired();
-  [[nodiscard]] std::string retire();
+  // Empty if it is not known.
+  [[nodiscard]] std::string find_job();
+  [[nodiscard]] bool is_retired(const std::string& job);
+  [[nodiscard]] std::string retire(const std::string& job);
   void plan_stage(std::string_view stage);
   void plan_sequences(bool advance);
   [[nodiscard]] Names name_choices(const Named& object) const;

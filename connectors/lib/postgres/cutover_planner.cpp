@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <charconv>
 
 #include <fmt/format.h>
 
@@ -42,6 +43,11 @@ std::optional<std::string> value_text(const Expression& value, const std::string
   if (value.kind == kBits && cutover::base_type(type) == "bit") {
     const auto width = static_cast<std::size_t>(cutover::type_length(type));
     return std::string(width - std::min(width, value.text.size()), '0') + value.text;
+  }
+  if (value.kind == kBits && cutover::is_number_type(type)) {
+    std::uint64_t number = 0;
+    const bool fits = std::from_chars(value.text.data(), value.text.data() + value.text.size(), number, 2).ec == std::errc();
+    return fits ? std::optional(std::to_string(number)) : std::nullopt;
   }
   if (from_mysql && (type == "date" || type.starts_with("timestamp")) && sql::is_zero_date(value.text)) return "-infinity";
   return value.text;
@@ -163,6 +169,9 @@ std::string PostgresPlanner::test_conversion(const cutover::Column& column, cons
     return found.empty() ? "" : "a value would be rounded or cut";
   } catch (const SqlError& error) {
     if (error.sqlstate() != "57014") return error.what();
+    // These conversions fail instead of changing a value.
+    const bool is_exact = only_parses || (column.type.starts_with("timestamp") && type == "timestamp with time zone");
+    if (!is_exact) return "the table is too large to test whether a value would be rounded or cut; convert the column by hand";
     note("The table is too large to test its values before the conversion", column.name);
     return "";
   }
@@ -307,7 +316,7 @@ std::string PostgresPlanner::adapt(Index& index) {
   index.method = "btree";
   for (IndexPart& part : index.parts) {
     const std::int64_t prefix = std::exchange(part.prefix, 0);
-    if (prefix == 0) continue;
+    if (prefix == 0 || part.column.empty()) continue;
     const std::string& type = target().column(part.column)->type;
     const bool is_string = type == "bytea" || cutover::is_text_type(type);
     const std::int64_t length = cutover::type_length(type);

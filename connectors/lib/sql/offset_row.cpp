@@ -33,7 +33,12 @@ OffsetHistory OffsetRow::history(Session& sql, const Dialect& dialect, std::stri
 }
 
 OffsetRow::OffsetRow(Session& sql, const Dialect& dialect, std::string_view table, std::string_view connector, const Assignment& part)
-    : dialect_(&dialect), table_(quote(table, dialect.name_quote)), stream_(part.stream()), topic_(part.topic()), connector_(connector) {
+    : dialect_(&dialect),
+      table_(quote(table, dialect.name_quote)),
+      stream_(part.stream()),
+      topic_(part.topic()),
+      connector_(connector),
+      of_job_(fmt::format("cluster_id LIKE '{}%'", job_of(part.cluster_id()))) {
   sql.create_offsets_table_if_missing();
   const std::string topic = sql.literal(stream_ + '/' + topic_);
   const std::string partition = partition_filter(sql, dialect, connector, part);
@@ -57,7 +62,8 @@ OffsetRow::OffsetRow(Session& sql, const Dialect& dialect, std::string_view tabl
 }
 
 bool OffsetRow::was_cut_over(Session& sql) const {
-  return !sql.query(fmt::format("SELECT 1 FROM {} WHERE connector = {} LIMIT 1", table_, sql.literal(cutover::retired_name(connector_))))
+  return !sql.query(fmt::format("SELECT 1 FROM {} WHERE connector = {} AND {} LIMIT 1", table_,
+                                sql.literal(cutover::retired_name(connector_)), of_job_))
               .empty();
 }
 
@@ -66,8 +72,8 @@ Progress OffsetRow::lock(Session& sql) const {
   if (rows.empty() && was_cut_over(sql)) {
     throw FatalError(std::string(dialect_->offset_error), "the target was cut over, so the sink no longer writes to it",
                      {.hint = fmt::format("Remove the connector. To mirror again, which can overwrite the application's writes, run "
-                                          "UPDATE {} SET connector = {} WHERE connector = {} on the target, and restart the sink.",
-                                          table_, sql.literal(connector_), sql.literal(cutover::retired_name(connector_)))});
+                                          "UPDATE {} SET connector = {} WHERE connector = {} AND {} on the target, and restart the sink.",
+                                          table_, sql.literal(connector_), sql.literal(cutover::retired_name(connector_)), of_job_)});
   }
   if (rows.empty() || std::stoull(rows[0][0]) < committed_) {
     const std::string text = fmt::format(fmt::runtime(rows.empty() ? dialect_->offset_missing : dialect_->offset_went_back),

@@ -44,6 +44,7 @@ class OffsetRow {
   std::string stream_;
   std::string topic_;
   std::string connector_;
+  std::string of_job_;  // a condition
   std::string where_;
   std::uint64_t committed_ = 0;
 };

@@ -29,7 +29,7 @@ MYSQL_SCHEMA = f"""
     CREATE TABLE film (id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, title VARCHAR(100) NOT NULL, shop_id INT, story TEXT,
         rating ENUM('G', 'it''s R') NOT NULL DEFAULT 'G', extras SET('a', 'b') DEFAULT 'a,b', price DECIMAL(5, 2) NOT NULL DEFAULT 4.99,
         active BOOLEAN NOT NULL DEFAULT TRUE, stars TINYINT(1) DEFAULT 3, motto VARCHAR(40) DEFAULT 'it''s \\\\ é😀?', flags BIT(4) DEFAULT b'101',
-        magic VARBINARY(4) DEFAULT 0x00ff, tags JSON DEFAULT (JSON_ARRAY()), lucky DOUBLE DEFAULT (RAND()), twice DECIMAL(6, 2) AS (price * 2) STORED,
+        mask BIT(4) DEFAULT b'101', magic VARBINARY(4) DEFAULT 0x00ff, tags JSON DEFAULT (JSON_ARRAY()), lucky DOUBLE DEFAULT (RAND()), twice DECIMAL(6, 2) AS (price * 2) STORED,
         changed TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3) ON UPDATE CURRENT_TIMESTAMP(3),
         KEY by_name (title), KEY {LONG_NAME}1 (story(20)), KEY {LONG_NAME}2 (price DESC), KEY `a"b``c; --` (title, price), FULLTEXT KEY words (story),
         CONSTRAINT fair_price CHECK (price BETWEEN 0 AND 100 AND active IN (0, 1) AND CHAR_LENGTH(title) > 0 AND title <> 'x''y'),
@@ -147,7 +147,7 @@ class Cutover(unittest.TestCase):
                             ("film.price=integer", "would be rounded")]:
             found, _, err = job.daemon.run("mirror", "cutover", "capture", "mirror", "--yes", "--skip-verify", "--type", rule)
             self.assertTrue(found != 0 and error in err, err)
-        options = ("--type", "char(32)=uuid", "--type", "*.open*:datetime*=timestamptz", "--defer-foreign-keys")
+        options = ("--type", "char(32)=uuid", "--type", "*.open*:datetime*=timestamptz", "--type", "film.mask=integer", "--defer-foreign-keys")
         before = job.target.columns("film")
         printed = self.cutover(*options)
         self.assertRegex(printed, r'(?s)4 equal.*CREATE INDEX "film_by_name".*Not carried over:.*Nothing was changed')
@@ -163,7 +163,7 @@ class Cutover(unittest.TestCase):
         self.assertIn("(film_id, shop_id)", job.target.value("SELECT pg_get_indexdef('copies_pkey'::regclass)"))
         job.target("INSERT INTO rental VALUES (1, 7); INSERT INTO copies VALUES (7, 1); DELETE FROM copies WHERE shop_id = 7; DELETE FROM rental WHERE shop_id = 7")
         self.assert_application_works("it's \\ é😀?")
-        self.assertEqual(job.target("INSERT INTO film (title) VALUES ('D') RETURNING extras, flags, tags::text"), [("a,b", "0101", "[]")])
+        self.assertEqual(job.target("INSERT INTO film (title) VALUES ('D') RETURNING extras, flags, mask, tags::text"), [("a,b", "0101", 5, "[]")])
         self.assertEqual(job.target.value("INSERT INTO rental VALUES (2, 2) RETURNING returned::text"), "-infinity")
         self.assert_refused("UPDATE film SET extras = 'a,c'")
         self.assert_finished(*options)
@@ -189,6 +189,11 @@ class Cutover(unittest.TestCase):
 
     def test_postgres_into_postgres(self):
         job = self.start(MirrorJob(BUILD, shared_server(), whole_transactions=True), POSTGRES_SCHEMA)
+        neighbor = self.enterContext(MirrorJob(BUILD, shared_server(), whole_transactions=True))
+        neighbor.source("CREATE TABLE items (id int PRIMARY KEY); INSERT INTO items VALUES (1)")
+        neighbor.capture["tables"] = ["items"]
+        neighbor.sink |= {"connection": job.target.uri(), "schema": "neighbor"}
+        neighbor.start().settle()
         self.assert_waits_for_a_quiet_and_equal_source(job)
         job.target("CREATE VIEW cheap AS SELECT 1; CREATE TABLE shop_code_key ()")
         self.assert_left_out(self.report("--yes"), "by_secret", "not_public", "rental_staff", "stamp", "restock", "keep", "lucky", "rating")
@@ -198,7 +203,12 @@ class Cutover(unittest.TestCase):
         self.assertEqual(job.target("INSERT INTO shop (code) VALUES ('west') RETURNING ticket"), [(190,)], "the tables share a sequence")
         self.assert_actions_run_no_sql_of_the_caller(job)
         hint = self.assert_finished().hint
+        # Another job with the same key and offsets table goes on, and is cut over separately.
+        neighbor.source("INSERT INTO items VALUES (2)")
+        neighbor.wait(lambda: job.target.value("SELECT count(*) FROM neighbor.items") == 2, "the other job's row")
+        self.assertTrue(neighbor.daemon.run_json("mirror", "cutover", "capture", "mirror", "--yes")["verification"]["equal"])
         job.target(re.search("run (UPDATE .*) on the target", hint)[1])
+        self.assertTrue(neighbor.daemon.run_json("mirror", "cutover", "capture", "mirror")["sink_retired"])
         job.restart("mirror")
         job.wait(lambda: job.target("SELECT code FROM shop WHERE id = 1") == [("late",)], "the mirror to continue")
 
@@ -227,6 +237,8 @@ class Cutover(unittest.TestCase):
                  "checks": [{"name": "new", "expression": expression} for expression in expressions]}
         result = job.daemon.post("connectors/mirror/actions/cutover", stage="table", apply=True, schema="public", name="film", table=table)
         self.assertEqual((result["statements"], len(result["notes"])), ([], 1 + len(expressions)))
+        table = {"dialect": "mysql", "indexes": [{"name": "odd", "parts": [{"expression": "1", "prefix": 5}]}]}
+        job.daemon.post("connectors/mirror/actions/cutover", stage="table", schema="public", name="film", table=table)
 
     def test_postgres_into_mysql(self):
         job = self.start(PostgresIntoMysql(), POSTGRES_SCHEMA)

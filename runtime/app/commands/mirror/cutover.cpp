@@ -6,6 +6,7 @@
 
 #include "runtime/api/http/errc.hpp"
 #include "runtime/app/commands/mirror/remote_schema.hpp"
+#include "runtime/app/commands/mirror/survey.hpp"
 #include "runtime/app/commands/mirror/type_rule.hpp"
 #include "runtime/app/commands/mirror/verify.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
@@ -43,7 +44,8 @@ class Cutover {
       : console_(console), remote_(remote), mirror_(mirror), options_(options), sink_(mirror.options().sink) {}
 
   Result<ExitCode> run(const std::vector<TypeRule>& rules) {
-    SLUICE_TRY(const auto status, mirror_.act(mirror::Side::kTarget, "cutover", {{"stage", "status"}}));
+    SLUICE_TRY(tables_, mirror_.tables());
+    SLUICE_TRY(const auto status, call_for_job("status"));
     retired_ = value_field(status, "retired") == true;
     if (value_field(status, "busy") == true) await_statement_notice();
     SLUICE_CHECK(await_idle_target());
@@ -87,9 +89,17 @@ class Cutover {
     return count;
   }
 
+  // Any mirrored table shows the sink which job is meant.
+  [[nodiscard]] Result<json::value> call_for_job(std::string_view stage) const {
+    json::object arguments = tables_.front().arguments();
+    arguments["stage"] = stage;
+    arguments["apply"] = stage == "retire";
+    return mirror_.act(mirror::Side::kTarget, "cutover", arguments);
+  }
+
   [[nodiscard]] Result<void> await_idle_target() const {
     while (true) {
-      SLUICE_TRY(const auto status, mirror_.act(mirror::Side::kTarget, "cutover", {{"stage", "status"}}));
+      SLUICE_TRY(const auto status, call_for_job("status"));
       if (value_field(status, "busy") != true) return {};
       SLUICE_CHECK(mirror_.pause_until(std::chrono::steady_clock::now() + std::chrono::seconds(1)));
     }
@@ -116,13 +126,25 @@ class Cutover {
     return position;
   }
 
+  // The part of a verification that reads no rows.
+  Result<void> check_source() {
+    SLUICE_TRY(const std::optional<StaleReplica> stale, await_replica(mirror_));
+    SLUICE_TRY(const Survey survey, survey_source(mirror_));
+    if (stale) add_problem(stale->problem.text, stale->problem.hint);
+    for (const MirrorProblem& problem : survey.problems) add_problem(problem.text, problem.hint);
+    for (const MirroredTable& table : survey.tables) {
+      if (table.problem) add_problem(fmt::format("{}: {}", table.label(), table.problem->text), table.problem->hint);
+    }
+    return {};
+  }
+
   // After a cut-over the target has the application's writes, so a comparison would fail.
   Result<void> wait_and_verify() {
-    SLUICE_TRY(tables_, mirror_.tables());
     if (retired_) {
       print(fmt::format("Connector {} was cut over earlier, so the rows are not compared again.\n", sink_));
       return {};
     }
+    if (options_.skip_verify) SLUICE_CHECK(check_source());
     for (const MirroredTable& table : tables_) {
       if (auto caught_up = mirror_.catch_up(table, RemoteMirror::Snapshots::kAwait); !caught_up) {
         return fail(std::move(caught_up).error().with("table", table.label()));
@@ -146,8 +168,8 @@ class Cutover {
     SLUICE_CHECK(mirror_.pause_until(quiet_until_));
     SLUICE_CHECK(mirror_.catch_up(tables_.front(), RemoteMirror::Snapshots::kAwait));
     SLUICE_TRY(const SinkPosition now, sink_position());
-    if (now.end > start_.end) {
-      add_problem(fmt::format("the source is still being written: {} events arrived during this command", now.end - start_.end),
+    if (now.end > start_->end) {
+      add_problem(fmt::format("the source is still being written: {} events arrived during this command", now.end - start_->end),
                   "Stop the application's writes, and run the command again.");
     }
     return {};
@@ -161,6 +183,9 @@ class Cutover {
     if (now.unapplied > 0) {
       add_problem(fmt::format("the source was written after the cut-over: the target lacks {} events", now.unapplied),
                   "Find the writer, and apply its changes to the target by hand. `sluice consume` shows them.");
+    } else if (start_ && now.end > start_->end) {
+      add_problem("the source was written during the cut-over: the target has the changes, but its sequences may be behind",
+                  "Find the writer, and run the command again.");
     }
     return {};
   }
@@ -194,7 +219,7 @@ class Cutover {
   // The pause keeps the sink quiet. The mark in the target keeps it out even if someone resumes it.
   Result<void> retire_sink() {
     SLUICE_TRY(const auto sink, remote_.get(connector_target(sink_)));
-    if (!retired_) SLUICE_CHECK(mirror_.act(mirror::Side::kTarget, "cutover", {{"stage", "retire"}, {"apply", true}}));
+    if (!retired_) SLUICE_CHECK(call_for_job("retire"));
     retired_ = true;
     if (raw_field(sink, "state") == "paused") return {};
     const auto paused = remote_.post(connector_target(sink_) + "/pause", json::object());
@@ -299,7 +324,7 @@ class Cutover {
   const CutoverOptions& options_;
   const std::string sink_;
   bool retired_ = false;
-  SinkPosition start_;
+  std::optional<SinkPosition> start_;  // nothing if an earlier run stopped the sink
   std::chrono::steady_clock::time_point quiet_until_;
   std::vector<MirroredTable> tables_;
   std::vector<TableSchema> schemas_;
