@@ -154,21 +154,24 @@ std::optional<std::string> bulk_statement(const BulkOperation& operation, BulkDi
   return BulkRenderer(operation, dialect).statement();
 }
 
-std::vector<LookupColumn> lookup_columns(const BulkOperation& operation) {
+std::vector<Lookup> lookups_of(const BulkOperation& operation) {
   const BulkChange& change = operation.change;
-  std::vector<LookupColumn> columns;
-  if (change.kind == BulkChange::Kind::kTruncate) return columns;
-  if (change.path.empty()) {
-    for (const BulkChange::Term& term : change.terms)
-      columns.push_back({.name = term.column, .folded = term.test == BulkChange::Term::Test::kEqualIgnoringCase});
-    return columns;
+  const mirror::TrackedTable* const changed = operation.tables.at(0);
+  std::vector<Lookup> lookups;
+  for (std::size_t level = 0; level < change.path.size(); ++level) {
+    if (operation.tables[level] != changed) continue;
+    Lookup& lookup = lookups.emplace_back();
+    for (const mirror::TrackedColumn& column : changed->columns) {
+      if (std::ranges::count(change.path[level].columns, column.target_name()) == 0) continue;
+      const bool is_text = column.exact_type().kind == TypeKind::kString;
+      lookup.push_back({.name = column.target_name(), .folded = change.path[level].ignores_case && is_text});
+    }
   }
-  for (const mirror::TrackedColumn& column : operation.tables.at(0)->columns) {
-    if (std::ranges::count(change.path[0].columns, column.target_name()) == 0) continue;
-    const bool is_text = column.exact_type().kind == TypeKind::kString;
-    columns.push_back({.name = column.target_name(), .folded = change.path[0].ignores_case && is_text});
-  }
-  return columns;
+  if (operation.tables.back() != changed || change.terms.empty() || change.kind == BulkChange::Kind::kTruncate) return lookups;
+  Lookup& lookup = lookups.emplace_back();
+  for (const BulkChange::Term& term : change.terms)
+    lookup.push_back({.name = term.column, .folded = term.test == BulkChange::Term::Test::kEqualIgnoringCase});
+  return lookups;
 }
 
 }  // namespace sluice::sql

@@ -44,8 +44,9 @@ struct LookupColumn {
   std::string name;
   bool folded = false;  // it is compared through BulkDialect::fold
 };
-// The columns of a foreign key by which the operation finds rows of the changed table, so they need an index. Empty for the change of a
-// migration, which does not recur.
-[[nodiscard]] std::vector<LookupColumn> lookup_columns(const BulkOperation& operation);
+using Lookup = std::vector<LookupColumn>;
+// The foreign keys by which the operation finds rows of the changed table, so each needs an index. The change of a migration does not
+// recur, and has none.
+[[nodiscard]] std::vector<Lookup> lookups_of(const BulkOperation& operation);
 
 }  // namespace sluice::sql

@@ -224,11 +224,13 @@ void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptio
 bool MirrorTables::write_bulk(const mirror::BulkOperation& operation, WriteOptions options) {
   writer_.flush();
   const TargetName& target = operation.tables.at(0)->target;
-  std::vector<std::string> lookup;
-  for (const sql::LookupColumn& column : sql::lookup_columns(operation)) {
-    if (!column.folded) lookup.push_back(column.name);
+  for (const sql::Lookup& lookup : sql::lookups_of(operation)) {
+    std::vector<std::string> columns;
+    for (const sql::LookupColumn& column : lookup) {
+      if (!column.folded) columns.push_back(column.name);
+    }
+    if (settings_.create_tables && !options.staging) indexes_.require(target.table, std::move(columns));
   }
-  if (settings_.create_tables && !options.staging) indexes_.require(target.table, std::move(lookup));
   for (const sql::TrackedTable* const table : operation.tables) ddl_.note_use(table->target.table);
   mirror::BulkOperation written = operation;
   std::erase_if(written.change.values, [&](const cdc::ColumnValue& value) {

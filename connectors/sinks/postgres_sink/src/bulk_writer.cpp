@@ -47,7 +47,7 @@ bool BulkWriter::run(const std::function<void()>& before_ddl) {
   if (std::ranges::any_of(values, [&](const cdc::ColumnValue& value) { return column_at(0, value.column).identity_always; })) return false;
   const std::optional<std::string> statement = sql::bulk_statement(operation_, *this);
   if (!statement) return false;
-  if (config_.create_tables || !staging_.empty()) create_missing_index(before_ddl);
+  if (config_.create_tables || !staging_.empty()) create_missing_indexes(before_ddl);
   sql_.query(*statement);
   return true;
 }
@@ -108,14 +108,18 @@ std::string BulkWriter::fold(const std::string& expression) {
   return fmt::format(R"(lower({}::text COLLATE "C"))", expression);
 }
 
+void BulkWriter::create_missing_indexes(const std::function<void()>& before_ddl) {
+  for (const sql::Lookup& columns : sql::lookups_of(operation_)) create_missing_index(columns, before_ddl);
+}
+
 // An index with a folded column is recognized by its name, which survives renames of the table and its columns.
-void BulkWriter::create_missing_index(const std::function<void()>& before_ddl) {
+void BulkWriter::create_missing_index(const sql::Lookup& columns, const std::function<void()>& before_ddl) {
   std::string expressions;
   std::string plain_names;
   bool folds = false;
   cdc::Fingerprint identity;
   const std::vector<mirror::TrackedColumn>& tracked = operation_.tables.at(0)->columns;
-  for (const sql::LookupColumn& lookup : sql::lookup_columns(operation_)) {
+  for (const sql::LookupColumn& lookup : columns) {
     const Column& found = column_at(0, lookup.name);
     append_item(expressions, lookup.folded ? fold(found.quoted) : found.quoted);
     append_item(plain_names, cdc::json_quote(found.name));

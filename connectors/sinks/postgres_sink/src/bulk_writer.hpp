@@ -20,6 +20,7 @@ class BulkWriter final : private sql::BulkDialect {
   [[nodiscard]] bool run(const std::function<void()>& before_ddl);
 
  private:
+  void create_missing_index(const sql::Lookup& columns, const std::function<void()>& before_ddl);
   [[nodiscard]] bool joins_inline() const override { return false; }
   [[nodiscard]] std::string table(std::size_t level) override { return table_at(level).own_rows(); }
   [[nodiscard]] std::string column(std::size_t level, const std::string& name) override { return column_at(level, name).quoted; }
@@ -31,7 +32,7 @@ class BulkWriter final : private sql::BulkDialect {
   [[nodiscard]] const Column& column_at(std::size_t level, const std::string& name);
   [[nodiscard]] bool can_select();
   void add_staged_columns();
-  void create_missing_index(const std::function<void()>& before_ddl);
+  void create_missing_indexes(const std::function<void()>& before_ddl);
 
   Connection& sql_;
   const SinkConfig& config_;
