@@ -84,7 +84,7 @@ TEST(LevelAgreement, CoversEveryFormatVersion) {
   EXPECT_EQ(std::variant_size_v<metadata::Command>, 12U);
   EXPECT_EQ(partition::kOpVersion, 6);
   EXPECT_EQ(std::variant_size_v<partition::PartitionOp>, 9U);  // RegisterGroup goes only to added partitions, which need level 2
-  EXPECT_EQ(partition::kEnvelopeVersion, 3);  // a patch needs level 3
+  EXPECT_EQ(partition::kEnvelopeVersion, 3);                   // a patch needs level 3
   EXPECT_EQ(log::kSegmentVersion, 2U);
   EXPECT_EQ(kReplicatedDirectoryFormat, 2U);
   EXPECT_EQ(bus::kProtocolVersion, 1);
