@@ -39,7 +39,7 @@ class RoutineWork(CaptureCase):
                       ALTER TABLE items ADD n DECIMAL(4, 2) DEFAULT 1.5, ADD v VARCHAR(9) DEFAULT 'a''\\\\', ADD day DATE DEFAULT '2024-02-29'""")
         job.converges("middle", "items")
         self.assertEqual([job.snapshots(table) for table in ("middle", "items")], [1, 1])
-        self.assertRegex(job.target("SHOW CREATE TABLE middle")[0][1], "KEY `sluice_lookup_")
+        self.assertRegex(job.target("SHOW CREATE TABLE middle")[0][1], "KEY `sluice_index_")
         self.assertNotIn("DEFAULT '", job.target("SHOW CREATE TABLE items")[0][1])
         job.no_complaints()
 

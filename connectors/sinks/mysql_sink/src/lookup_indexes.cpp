@@ -13,7 +13,7 @@
 namespace sluice::mysql_sink {
 namespace {
 
-constexpr std::string_view kLookupPrefix = "sluice_lookup_";
+constexpr std::string_view kLookupPrefix = "sluice_index_";
 // InnoDB allows 16 parts and 3072 bytes, at four bytes for a character.
 constexpr std::size_t kIndexPartsMax = 16;
 constexpr std::int64_t kPrefixCharacters = 46;
