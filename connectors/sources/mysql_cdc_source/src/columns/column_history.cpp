@@ -96,8 +96,7 @@ TableMap ColumnHistory::complete(const TableName& name, Lookup& lookup, std::str
     if (lookup.catalog.empty() || has_same_names(*shape, lookup.catalog) || is_changed_later()) {
       try {
         return parse_with([&](std::size_t /*count*/) { return from_shape(name, *shape, lookup.catalog); });
-      } catch (const Undecodable&) {
-        // The catalog also has the places of columns that the user may not see.
+      } catch (const Undecodable&) {  // NOLINT(bugprone-empty-catch): the catalog also has the places of hidden columns
       }
     } else {
       lookup.is_unlogged = true;
@@ -121,7 +120,7 @@ std::vector<KnownColumn> ColumnHistory::from_shape(const TableName& name, const 
     if (!server_.is_mariadb() || !column.is_text()) continue;
     std::string charset = column.charset();
     if (charset.empty() || charset == kUnknownCollation) {
-      // A wrong guess makes the length of a CHAR or VARCHAR differ, and a later conversion needs a snapshot anyway.
+      // A wrong guess makes the length of a CHAR or VARCHAR differ, and TableTracker::alter takes a snapshot after a conversion.
       const Column* const current = find_column(catalog, column.name);
       if (current != nullptr) {
         charset = current->catalog_charset;

@@ -92,12 +92,6 @@ class Migrator {
     return std::ranges::find_if(shape_.columns, [&](const Column& column) { return sql::same_ignoring_case(column.name, name); });
   }
 
-  // Without row metadata, MariaDB's rows of a column with an unknown character set were read in that of the catalog.
-  [[nodiscard]] bool may_change_characters(const DeclaredColumn& before, const DeclaredColumn& after) const {
-    const bool was_guessed = is_mariadb_ && before.is_text() && before.collation.empty() && !after.collation.empty();
-    return was_guessed || (!strict_ && !keeps_characters(before, after));
-  }
-
   // The server makes a TEXT column larger if its characters need more bytes.
   void convert() {
     const bool keeps = shape_.collation.starts_with("utf8mb4") && effect_.columns.empty();
@@ -108,7 +102,7 @@ class Migrator {
       const DeclaredColumn old = column;
       column.collation = shape_.collation;
       if (column.size != 0 && old.charset() != column.charset()) column.size = std::min(column.size + 1, 4U);
-      if (may_change_characters(old, column)) rewrites("the column " + column.name + " was converted");
+      if (!strict_ && !keeps_characters(old, column)) rewrites("the column " + column.name + " was converted");
     }
   }
 
@@ -122,7 +116,7 @@ class Migrator {
     const bool replaces_null =
         before.nullable && (!after.nullable || change.definition->may_be_required) && (!strict_ || after.type == Type::kTimestamp);
     if (replaces_null || before.is_generated || after.is_generated || (after.auto_increment && !before.auto_increment) ||
-        !keeps_type_values(before, after, strict_) || may_change_characters(before, after)) {
+        !keeps_type_values(before, after, strict_) || (!strict_ && !keeps_characters(before, after))) {
       rewrites("the column " + change.from + " was converted");
     }
     return after;

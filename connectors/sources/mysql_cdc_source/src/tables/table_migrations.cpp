@@ -119,6 +119,14 @@ void TableTracker::alter(const Effect& effect, Migration migration, Stamp& stamp
   for (const ColumnChange& change : effect.columns) {
     if (known->guessed && !change.from.empty()) migration.rewrite = fmt::format("the column {} may have been converted", change.from);
   }
+  // Without row metadata, MariaDB's rows of a column with an unknown character set were read in that of the catalog.
+  if (parts_.server.variable("binlog_row_metadata") == "NO_LOG" && known->shape && migration.shape) {
+    for (const DeclaredColumn& before : known->shape->columns) {
+      const auto after = std::ranges::find(migration.shape->columns, before.name, &DeclaredColumn::name);
+      if (before.is_text() && before.collation.empty() && after != migration.shape->columns.end() && !after->collation.empty())
+        migration.rewrite = fmt::format("the column {} may have been converted", before.name);
+    }
+  }
   follow_columns(effect, migration, stamp);
   if (!known->has_no_rows() || effect.is_opaque) return update_rows(effect, migration, stamp);
   const auto layout = layout_of(name);
