@@ -162,8 +162,7 @@ std::string ColumnHistory::exact_label(const TableName& name, const Column& colu
           take_until(text, ',');
         return labels[label] = is_set ? take_until(text, ',') : text;
       }
-    } catch (const mysql::ServerError&) {
-      // A migration has removed the column, or holds the table's lock.
+    } catch (const mysql::ServerError&) {  // NOLINT(bugprone-empty-catch): a migration has removed the column, or holds the lock
     }
   }
   unconfirmed_.insert(name);
