@@ -2,11 +2,11 @@
 // The actions that `sluice mirror cutover` calls. docs/internals/mirror-cutover.md describes their arguments.
 #pragma once
 
-#include <algorithm>
 #include <array>
 #include <functional>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include <sluice/compare/actions.hpp>
 
@@ -18,10 +18,7 @@ inline constexpr Action kCutOver{"cutover", "Plans or applies one stage of `slui
 
 template <std::size_t Count>
 [[nodiscard]] constexpr std::array<Action, Count + 1> with_action(const std::array<Action, Count>& actions, const Action& added) {
-  std::array<Action, Count + 1> all{};
-  std::ranges::copy(actions, all.begin());
-  all.back() = added;
-  return all;
+  return std::apply([&](const auto&... own) { return std::array<Action, Count + 1>{own..., added}; }, actions);
 }
 
 inline constexpr auto kSourceActions = with_action(compare::kSourceActions, kSchema);
