@@ -28,6 +28,7 @@ struct TlsConfig : TlsSettings {
     b.optional("verify_hostname", &TlsConfig::verify_hostname, true,
                "With `false`, accept any certificate that `ca_file` has signed. MySQL's generated certificate needs that.");
   }
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): the binding calls it on this type
   void validate() const {
     TlsSettings::validate();
     if (!verify_hostname && ca_file.empty())

@@ -213,6 +213,7 @@ void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptio
   if (options.staging) return staging_.write(target, change);
   if (change.match_whole_row && settings_.create_tables && !change.match.empty()) {
     std::vector<std::string> columns;
+    columns.reserve(change.match.size());
     for (const Field& field : change.match) columns.emplace_back(field.name);
     indexes_.require(target.table, std::move(columns));
   }
