@@ -195,7 +195,7 @@ bool PostgresPlanner::looks_boolean(const cutover::Column& source, const cutover
 std::string PostgresPlanner::new_type(const cutover::Column& source, const cutover::Column& target) {
   if (source.wanted_type == "keep") return "";
   if (source.wanted_type.empty()) return !is_decided() && looks_boolean(source, target) ? "boolean" : "";
-  const std::string type = canonical_type(source.wanted_type);
+  std::string type = canonical_type(source.wanted_type);
   if (type == target.type || (target.type == "enum" && !cutover::is_text_type(type))) return "";
   if (const std::string problem = is_decided() ? "" : test_conversion(target, type); !problem.empty()) {
     compare::reject_request(fmt::format("column {} cannot become {}: {}", source.name, type, problem));

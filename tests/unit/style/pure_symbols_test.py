@@ -12,7 +12,7 @@ import sys
 PURE = ("core_entry", "core_metadata", "core_partition", "core_vsr")
 # What a pure folder may ask of the world, as patterns over demangled names. Clocks, files, threads and randomness are not among them.
 ALLOWED = [
-    r"operator (new|delete)", r"mem(cpy|move|set|cmp|chr)$", r"str(len|cmp)$", r"__(cxa|gxx_personality|stack_chk|dso_handle)", r"_Unwind_Resume$",
+    r"operator (new|delete)", r"mem(cpy|move|set|cmp|chr|mem)$", r"str(len|cmp)$", r"__(cxa|gxx_personality|stack_chk|dso_handle)", r"_Unwind_Resume$",
     r"__(asan|ubsan|tsan|lsan|sanitizer)_", r"__(start|stop)_asan_globals$", r"(vtable|typeinfo)( name)? for ", r"_GLOBAL_OFFSET_TABLE_$", r"__odr_asan_gen_", r"__(bcmp|assert_fail)$", r"bcmp$",
     r"std::(__cxx11::basic_string|__throw_|terminate|exception|bad_alloc|length_error|logic_error|runtime_error|out_of_range|bad_expected|__detail::|_Rb_tree_|"
     r"_Hash_bytes|__once_|nothrow|bad_function_call|bad_optional_access|bad_variant_access|get_terminate)",
