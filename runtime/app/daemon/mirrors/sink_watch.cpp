@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "runtime/app/daemon/mirrors/shell_word.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/changes/json_fields.hpp"
@@ -34,15 +35,8 @@ std::string list_of_tables(const std::map<std::string, std::string>& tables) {
 
 std::string snapshot_arguments(const std::map<std::string, std::string>& tables) {
   if (tables.size() > kNamedTablesMax) return " '*'";
-  const auto is_plain = [](char c) {
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' || c == '.';
-  };
   std::string text;
-  for (const auto& [table, topic] : tables) {
-    std::string escaped;
-    for (const char c : table) escaped += c == '\'' ? std::string(R"('\'')") : std::string(1, c);
-    text += std::ranges::all_of(table, is_plain) ? ' ' + table : " '" + escaped + '\'';
-  }
+  for (const auto& [table, topic] : tables) text += ' ' + as_shell_word(table);
   return text;
 }
 

@@ -46,7 +46,7 @@ json::object encode_history(const std::string& source, const VerifyHistory& hist
   return out;
 }
 
-// A damaged history only makes the schedule start anew.
+// A damaged history only restarts the schedule.
 std::map<std::string, VerifyHistory> decode_histories(std::string_view text) {
   using changes::integer_of, changes::text_of;
   std::map<std::string, VerifyHistory> histories;

@@ -10,6 +10,7 @@
 #include "runtime/api/http/errc.hpp"
 #include "runtime/app/commands/mirror/survey.hpp"
 #include "runtime/app/commands/mirror/table_verifier.hpp"
+#include "runtime/app/daemon/mirrors/shell_word.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/changes/json_fields.hpp"
@@ -39,14 +40,6 @@ Remote remote_in_process(const http::Router& router, const std::stop_token& stop
     if (stop.stop_requested()) return fail(http::Errc::kNoDaemon, "the comparison was stopped");
     return response;
   });
-}
-
-std::string as_shell_word(const std::string& text) {
-  constexpr std::string_view kPlain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.";
-  if (text.find_first_not_of(kPlain) == std::string::npos) return text;
-  std::string word = "'";
-  for (const char c : text) word += c == '\'' ? std::string(R"('\'')") : std::string(1, c);
-  return word + '\'';
 }
 
 // What keeps a table from being equal although none of its rows is known to differ. `mismatch`: only a difference of the definitions.
