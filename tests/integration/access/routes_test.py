@@ -48,6 +48,9 @@ class Routes(ClusterTest):
                     for key in (None, ADMIN):
                         self.assertEqual(send(metrics, route.format_map(PARAMETERS), key).status, 200 if route in MONITORING else 404)
             self.assertEqual(send(api, "GET /api/v1/topics", WRONG).status, 401)
+            for route in set(routes) - set(PUBLIC):  # a key that is repeated quickly is throttled
+                reply = send(api, route.format_map(PARAMETERS), WRONG)
+                self.assertIn((reply.status, reply.body["code"]), [(401, "http.unauthorized"), (429, "http.login_throttled")], route)
             self.assertEqual(node.get("connectors/drain")["state"], "running")
             self.assertEqual(send(api, "POST /api/v1/connectors/drain/pause", ADMIN).body["node"], "n2")
         self.assertRegex(node.log(), r"admin: POST /api/v1/connectors/drain/pause by 127\.0\.0\.1:\d+ with key 'ops': 200")
