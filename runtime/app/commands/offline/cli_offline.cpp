@@ -35,6 +35,7 @@ void add_init_command(CLI::App& app, CommandLine& line) {
   command->add_option("--sink", init.sink, "Sink plugin, such as stdout or postgres_sink")->required();
   command->add_option("--topic", init.topic, "The stream/topic between them")->capture_default_str();
   command->add_option("--dir", init.dir, "Directory to write to; created if missing")->capture_default_str();
+  command->add_flag("--full", init.full, "List every setting, not only those that the job needs");
   command->add_option("--plugin-path", init.plugin_path, "Search this directory for plugins first; may be repeated");
 }
 
