@@ -234,11 +234,15 @@ std::string Statement::assignments(const TargetTable& table, const RowChange& ch
 std::string Statement::condition(const TargetTable& table, const RowChange& change) {
   std::string terms;
   std::string texts;
+  std::string scan_terms;
   for (std::size_t i = 0; i < change.match.size(); ++i) {
     const Column* const column = table.column(change.match[i].name);
     if (column == nullptr) continue;
     const std::string value = parameter(/*from_match=*/true, i, *column);
     append_item(texts, fmt::format("{}::{}::text", value, column->type));
+    // A subquery converts the value once per scan. Otherwise the generic plan's cost grows with the table, and the server plans each row.
+    append_item(scan_terms, fmt::format("{}::text IS NOT DISTINCT FROM (SELECT {}::{}::text)", column->quoted, value, column->type),
+                " AND ");
     // Whole rows are compared as text: json and point have no equality, and 1.0 must not match 1.00.
     append_item(terms,
                 change.match_whole_row ? fmt::format("{}::text IS NOT DISTINCT FROM {}::{}::text", column->quoted, value, column->type)
@@ -248,7 +252,7 @@ std::string Statement::condition(const TargetTable& table, const RowChange& chan
   if (terms.empty()) reject_record("the record has no fields that identify a row");
   if (!change.match_whole_row) return terms;
   // One event changes only one of several identical rows.
-  const std::string scan = fmt::format("(SELECT tableoid, ctid FROM {} WHERE {} LIMIT 1)", table.own_rows(), terms);
+  const std::string scan = fmt::format("(SELECT tableoid, ctid FROM {} WHERE {} LIMIT 1)", table.own_rows(), scan_terms);
   if (locator_.empty()) return "(tableoid, ctid) = " + scan;
   // ORDER BY makes the planner use the locator's index, and OFFSET keeps it from joining the whole table.
   locate_ = fmt::format(
