@@ -114,7 +114,11 @@ ScanResult TrackedFile::read(const Now& now, readers::Consumer& consumer) {
 ScanResult TrackedFile::scan(const Now& now, readers::Consumer& consumer) {
   ScanResult result = ScanResult::kEnd;
   if (!content_.is_compressed() || position_.point != compressed_end_) {
-    if (!scanner_) scanner_ = std::make_unique<RecordScanner>(content_, options_.scan, position_.point);
+    if (!scanner_) scanner_ = std::make_unique<RecordScanner>(content_, options_.scan, position_.point, survey_.table());
+    if (!survey()) {
+      unread_ = true;
+      return ScanResult::kMore;
+    }
     const TrackedFilePtr next = successor_.lock();
     const bool has_next = next && next->state_ != State::kRetired && !next->scanner_;
     Flush flush = due_flush(now);
@@ -139,6 +143,14 @@ ScanResult TrackedFile::scan(const Now& now, readers::Consumer& consumer) {
   if (content_.is_compressed()) position_.point = compressed_end_;
   content_.release_buffers();
   return result;
+}
+
+bool TrackedFile::survey() {
+  constexpr int kChunksPerCall = 512;
+  // A restart does not read finished files again.
+  if (!content_.is_compressed() && position_.point.offset >= status_.size) return true;
+  for (int i = 0; i < kChunksPerCall && !survey_.finished(); ++i) survey_.feed(content_.read(survey_.offset(), kChunkBytes));
+  return survey_.finished();
 }
 
 void TrackedFile::verify() {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "connectors/lib/readers/csv_survey.hpp"
 #include "reading/file_content.hpp"
 #include "reading/record_scanner.hpp"
 #include "rotation/log_name.hpp"
@@ -109,10 +110,13 @@ class TrackedFile {
   [[nodiscard]] bool has_stopped_growing(const Now& now) const;
   [[nodiscard]] Flush due_flush(const Now& now) const;
   [[nodiscard]] ScanResult scan(const Now& now, readers::Consumer& consumer);
+  // Returns false if it has paused.
+  [[nodiscard]] bool survey();
   void fail(std::string error);
 
   const TailOptions& options_;
   FileContent content_;
+  readers::CsvSurvey survey_{options_.scan, content_.path()};
   FilePosition position_;
   Point compressed_end_;  // the position of a finished compressed file, which a restart can verify without decompressing it
   std::string path_;

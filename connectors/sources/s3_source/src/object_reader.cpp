@@ -29,7 +29,7 @@ void ObjectReader::read_range(std::uint64_t offset, char* out, std::size_t size)
 }
 
 void ObjectReader::restart(readers::Position start) {
-  reader_.emplace(options_, object_.key, start);
+  reader_.emplace(options_, object_.key, start, survey_.table());
   resume_ = readers::resume_offset(start);
   downloaded_ = decoded_ = 0;
   input_ = {};
@@ -42,6 +42,10 @@ ObjectReader::Step ObjectReader::read(readers::Consumer& consumer) {
     if (parquet_->step(consumer) == readers::Step::kFull) return Step::kFull;
     return parquet_->finished() ? Step::kEnd : Step::kMore;
   }
+  if (!survey_.finished()) {
+    survey();
+    return Step::kMore;
+  }
   const bool at_end = input_.empty() && !output_pending_ && downloaded_ >= object_.size;
   readers::Step step = reader_->drain(consumer);
   if (step == readers::Step::kMore && at_end) {
@@ -53,6 +57,18 @@ ObjectReader::Step ObjectReader::read(readers::Consumer& consumer) {
   if (step == readers::Step::kFull) return Step::kFull;
   step == readers::Step::kRestart ? restart(position()) : fill();
   return Step::kMore;
+}
+
+void ObjectReader::survey() {
+  if (input_.empty() && !output_pending_ && downloaded_ >= object_.size) {
+    survey_.feed({});
+  } else {
+    if (input_.empty() && !output_pending_) download();
+    if (parquet_) return;
+    const std::string_view chunk = decompressor_ ? decompress() : std::exchange(input_, {});
+    if (!chunk.empty()) survey_.feed(chunk);
+  }
+  if (survey_.finished()) restart(position());
 }
 
 void ObjectReader::fill() {

@@ -5,6 +5,7 @@
 #include <optional>
 #include <stdexcept>
 
+#include "connectors/lib/readers/csv_survey.hpp"
 #include "connectors/lib/readers/decompressor.hpp"
 #include "connectors/lib/readers/parquet_reader.hpp"
 #include "connectors/lib/readers/reader.hpp"
@@ -28,6 +29,7 @@ class ObjectReader {
 
  private:
   void restart(readers::Position start);
+  void survey();
   void fill();
   void detect_parquet();
   void read_range(std::uint64_t offset, char* out, std::size_t size);
@@ -37,6 +39,7 @@ class ObjectReader {
   Client& client_;
   ObjectInfo object_;
   const readers::Options& options_;
+  readers::CsvSurvey survey_{options_, object_.key};
   std::optional<readers::Reader> reader_;
   std::optional<readers::ParquetReader> parquet_;  // replaces reader_
   std::uint64_t resume_ = 0;

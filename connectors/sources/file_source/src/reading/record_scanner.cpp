@@ -47,8 +47,8 @@ Point last_line_end(FileContent& content, const LineOptions& options) {
 
 }  // namespace
 
-RecordScanner::RecordScanner(FileContent& content, const readers::Options& options, Point& point)
-    : content_(content), options_(options), point_(point), reader_(options, content.path(), {point.offset, point.detail}) {}
+RecordScanner::RecordScanner(FileContent& content, const readers::Options& options, Point& point, readers::CsvTable* csv_table)
+    : content_(content), options_(options), point_(point), reader_(options, content.path(), {point.offset, point.detail}, csv_table) {}
 
 RecordScanner::~RecordScanner() = default;
 

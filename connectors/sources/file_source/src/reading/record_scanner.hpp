@@ -39,8 +39,8 @@ class ParquetScanner;
 // truncated meanwhile never yields a mixture of old and new content. Throws what Reader and FileContent throw.
 class RecordScanner {
  public:
-  // The scanner moves `point` past each consumed record. All three arguments must outlive it.
-  RecordScanner(FileContent& content, const readers::Options& options, Point& point);
+  // The scanner moves `point` past each consumed record. All arguments must outlive it.
+  RecordScanner(FileContent& content, const readers::Options& options, Point& point, readers::CsvTable* csv_table = nullptr);
   ~RecordScanner();
 
   [[nodiscard]] ScanResult scan(const Flush& flush, readers::Consumer& consumer, const Successor& successor = {});
