@@ -147,7 +147,7 @@ def _type_schema(kind: Any) -> dict[str, Any]:
         return {"type": "string", "enum": list(arguments)}
     if origin is list and arguments[0] in (str, int, Path):
         return {"type": "array", "items": _type_schema(arguments[0])}
-    if origin is dict and arguments[0] is str and arguments[1] in (str, Secret):
+    if origin is dict and arguments[0] is str and (arguments[1] in (str, Secret) or _is_section(arguments[1])):
         return {"type": "object", "additionalProperties": _type_schema(arguments[1])}
     raise TypeError(f"a setting cannot have the type {kind}")
 
@@ -177,6 +177,16 @@ def _read_field(field: "dataclasses.Field[Any]", kind: Any, raw: Any, default: A
     return value
 
 
+def _read_entry(section: Any, name: str, raw: Any) -> Any:
+    if not isinstance(raw, dict):
+        raise ValueError(f"must have a table for `{name}`")
+    try:
+        return section.parse(raw)
+    except ConfigError as error:
+        error.pointer = f"/{name.replace('~', '~0').replace('/', '~1')}{error.pointer}"
+        raise
+
+
 def _read(kind: Any, raw: Any) -> Any:
     schema, arguments = _type_schema(kind), typing.get_args(kind)
     expected = {"boolean": (bool,), "integer": (int,), "number": (int, float), "string": (str,), "array": (list,), "object": (dict,)}[schema["type"]]
@@ -193,6 +203,8 @@ def _read(kind: Any, raw: Any) -> Any:
         return timedelta(milliseconds=amount) if kind is timedelta else Size(amount)
     if isinstance(raw, list):
         return [_read(arguments[0], item) for item in raw]
+    if isinstance(raw, dict) and _is_section(arguments[1]):
+        return {name: _read_entry(arguments[1], name, item) for name, item in raw.items()}
     if isinstance(raw, dict):
         return {name: _read(arguments[1], item) for name, item in raw.items()}
     return kind(raw)

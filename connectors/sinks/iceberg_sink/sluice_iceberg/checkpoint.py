@@ -6,7 +6,7 @@ import json
 from typing import Any
 
 from pyiceberg.table.metadata import TableMetadata
-from pyiceberg.table.snapshots import Operation, ancestors_of
+from pyiceberg.table.snapshots import ancestors_of
 from sluice import FatalError
 
 
@@ -47,31 +47,3 @@ def decode_checkpoint(text: str, key: str, table: str) -> Checkpoint:
         raise FatalError("iceberg.state", f"the property {key} of table {table} is corrupt: {error}",
                          hint="Remove the property. The sink then uses the copy in its last snapshot's summary.") from None
     return checkpoint
-
-
-def find_interference(metadata: TableMetadata, checkpoint: Checkpoint, is_mirror: bool) -> tuple[str, str] | None:
-    """Returns a condition's code and text if the table has lost the content of the connector's last snapshot, or may have."""
-
-    def changed(how: str) -> tuple[str, str]:
-        return "iceberg.table_changed", f"no longer has the rows that the connector wrote: {how}"
-
-    oldest = None
-    for snapshot in ancestors_of(metadata.current_snapshot(), metadata):
-        if snapshot.snapshot_id == checkpoint.snapshot:
-            return None
-        if (snapshot.sequence_number or 0) < checkpoint.sequence:
-            return changed(f"it was rolled back to before snapshot {checkpoint.snapshot}")
-        if is_mirror and snapshot.summary and snapshot.summary.operation != Operation.REPLACE:
-            return changed(f"another writer changed its rows in snapshot {snapshot.snapshot_id}")
-        oldest = snapshot
-    if oldest is None:
-        return changed(f"it was replaced after snapshot {checkpoint.snapshot}")
-    if oldest.parent_snapshot_id == checkpoint.snapshot:
-        return None
-    # The snapshots in between have expired, or the table was replaced. Only the row count is left to compare.
-    rows = int(oldest.summary["total-records"] or checkpoint.rows) if oldest.summary else checkpoint.rows
-    if rows < checkpoint.rows or (is_mirror and rows != checkpoint.rows):
-        return changed(f"it has {rows} rows instead of {checkpoint.rows} after snapshot {checkpoint.snapshot}, and its history no longer shows why")
-    doubt = "may differ from its source" if is_mirror else "may lack rows that the connector wrote"
-    return "iceberg.history_expired", (f"{doubt}: another writer's snapshots before {oldest.snapshot_id} expired before the connector could "
-                                       f"rule out {'a change of rows' if is_mirror else 'a rollback'}")

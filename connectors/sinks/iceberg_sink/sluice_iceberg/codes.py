@@ -15,6 +15,7 @@ CODES = [
     Code("iceberg.no_table", CodeKind.RETRY, "The table does not exist. Create it, or set `create_tables`."),
     Code("iceberg.repeated_rows", CodeKind.CONFLICT, "Sluice was restored from a backup, so the table may have some records twice."),
     Code("iceberg.seek_ignored", CodeKind.CONFLICT, "A seek went back to records that a table already has. They are not written again."),
+    Code("iceberg.setting_ignored", CodeKind.CONFLICT, "A table contradicts `columns`, `partition_by` or `table_properties`, and the sink cannot alter it."),
     Code("iceberg.state", CodeKind.GIVE_UP, "A table property of iceberg_sink is corrupt. Remove it."),
     Code("iceberg.storage", CodeKind.RETRY, "The table's files cannot be read or written. Check the [s3] settings."),
     Code("iceberg.table_changed", CodeKind.CONFLICT, "The table was rolled back, or another writer changed a mirror's rows."),

@@ -2,23 +2,25 @@
 # mypy: disable-error-code="import-not-found, import-untyped"
 """The namespace in the REST catalog."""
 import contextlib
-from collections.abc import Iterator
+import functools
+from collections.abc import Callable, Iterator
+from http import HTTPStatus
 from typing import Any
 
 import requests
 from pyiceberg import exceptions
 from pyiceberg.catalog.rest import RestCatalog
+from pyiceberg.catalog.rest.auth import LegacyOAuth2AuthManager
 from pyiceberg.io.pyarrow import PyArrowFileIO
-from pyiceberg.partitioning import PartitionField, PartitionSpec
 from pyiceberg.schema import Schema
 from pyiceberg.table import Table
 from pyiceberg.table.update import AssertTableUUID, TableRequirement, TableUpdate
-from pyiceberg.transforms import parse_transform
 from pyiceberg.types import NestedField
 from sluice import ConfigError, ConnectorError
 
 from .column_types import parse_type
-from .settings import Settings
+from .partition_spec import new_spec, resolve
+from .settings import Settings, TableSettings
 
 _TABLE_PROPERTIES = {"write.metadata.delete-after-commit.enabled": "true", "write.metadata.previous-versions-max": "100"}
 _CREDENTIALS = (".access-key-id", ".secret-access-key", ".session-token", ".role-arn", ".profile-name", ".anonymous")
@@ -39,7 +41,9 @@ class _Catalog(RestCatalog):  # type: ignore[misc]
     def __init__(self, timeout: float, properties: dict[str, Any]) -> None:
         self._timeout = timeout
         self._own = properties
+        self._can_renew = False
         super().__init__("sluice", **properties)
+        self._can_renew = "credential" in properties
 
     def _load_file_io(self, properties: dict[str, str], location: str | None = None) -> _S3FileIO:
         """The settings take precedence over the catalog's properties. pyiceberg would import the class that an `impl` names."""
@@ -58,8 +62,42 @@ class _Catalog(RestCatalog):  # type: ignore[misc]
     def _config_headers(self, session: requests.Session) -> None:
         super()._config_headers(session)
         session.trust_env = False  # REQUESTS_CA_BUNDLE would override tls.ca_file
-        send = session.send
-        session.send = lambda request, **options: send(request, **options | {"timeout": self._timeout})
+        session.send = functools.partial(self._send, session.send)
+
+    def _send(self, send: Callable[..., requests.Response], request: requests.PreparedRequest, **options: Any) -> requests.Response:
+        """pyiceberg renews the token after a 401, but some gateways respond to an expired one with 403."""
+        options["timeout"] = self._timeout
+        response = send(request, **options)
+        if response.status_code == HTTPStatus.FORBIDDEN and self._can_renew:
+            self._refresh_token()
+            response = send(self._session.auth(request), **options)
+        return response
+
+    def _refresh_token(self) -> None:
+        """pyiceberg would send the expired token along, which a gateway rejects again."""
+        auth, could_renew = self._session.auth, self._can_renew
+        self._session.auth, self._can_renew = None, False
+        try:
+            if isinstance(auth.auth_manager, LegacyOAuth2AuthManager):
+                auth.auth_manager._refresh_token()
+        finally:
+            self._session.auth, self._can_renew = auth, could_renew
+
+    def _init_sigv4(self, session: requests.Session) -> None:
+        """Without a region or credentials, pyiceberg would fail inside its first request."""
+        from botocore.exceptions import BotoCoreError
+
+        try:
+            super()._init_sigv4(session)
+            aws = session.get_adapter(self.uri)._boto_session
+            if not self.properties.get("rest.signing-region") and not aws.region_name:
+                raise ConfigError("/properties", "SigV4 needs the catalog's region", hint='Add "rest.signing-region" to `properties`.')
+            problem = "" if aws.get_credentials() else "none were found"
+        except BotoCoreError as error:
+            problem = str(error)
+        if problem:
+            raise ConnectorError("iceberg.denied", f"SigV4 needs AWS credentials: {problem}",
+                                 hint='Give the daemon a role or AWS_ACCESS_KEY_ID, or add "client.access-key-id" and "client.secret-access-key" to `properties`.')
 
 
 @contextlib.contextmanager
@@ -74,19 +112,6 @@ def retried_errors() -> Iterator[None]:
         raise ConnectorError("iceberg.catalog", f"a request to the catalog failed: {error}", hint="Check `url` and the catalog's log.") from error
     except OSError as error:
         raise ConnectorError("iceberg.storage", f"cannot access a table's files: {error}", hint="Check the [s3] settings and the bucket.") from error
-
-
-def _partition_spec(schema: Schema, partitions: list[tuple[str, str]], table: str) -> PartitionSpec:
-    fields = []
-    columns = {field.name: field for field in schema.fields}
-    for number, (transform_name, name) in enumerate(partitions):
-        transform = parse_transform(transform_name)
-        if name not in columns or not transform.can_transform(columns[name].field_type):
-            raise ConfigError("/partition_by", f"the new table {table} has no column {name} to which {transform_name} applies",
-                              hint="Declare the column and its type in `columns`.")
-        suffix = "" if transform_name == "identity" else "_" + transform_name.partition("[")[0]
-        fields.append(PartitionField(columns[name].field_id, 1000 + number, transform, name + suffix))
-    return PartitionSpec(*fields)
 
 
 class Lake:
@@ -110,8 +135,9 @@ class Lake:
 
     def create(self, name: str, columns: dict[str, str], is_data: bool = True) -> Table:
         schema = Schema(*(NestedField(number, column, parse_type(kind)) for number, (column, kind) in enumerate(columns.items(), 1)))
-        spec = _partition_spec(schema, self._settings.partitions() if is_data else [], self.label(name))
-        properties = _TABLE_PROPERTIES | (dict(self._settings.table_properties) if is_data else {}) | {"format-version": "2"}
+        settings = self._settings.of_table(name) if is_data else TableSettings()
+        spec = new_spec(schema, resolve(schema, settings.partitions())[0])  # table_settings.py reports the fields that are left out
+        properties = _TABLE_PROPERTIES | settings.table_properties | {"format-version": "2"}
         for depth in range(1, len(self._namespace) + 1):
             if not self._catalog.namespace_exists(self._namespace[:depth]):
                 self._catalog.create_namespace_if_not_exists(self._namespace[:depth])

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """The keys of [plugin_config]."""
+import dataclasses
 import datetime
 import re
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any, Literal
 
@@ -12,6 +14,12 @@ from .names import TableTemplate
 
 _TYPE = re.compile(r"boolean|int|long|float|double|date|time|timestamp|timestamptz|string|uuid|binary|decimal\(([1-9][0-9]?), ?([0-9]{1,2})\)")
 _PARTITION = re.compile(r"(?P<unit>year|month|day|hour)\((?P<time>.+)\)|(?P<sized>bucket|truncate)\((?P<size>[1-9][0-9]{0,8}), ?(?P<value>.+)\)|[^()]+")
+
+
+def _refuse_classes(pointer: str, names: Iterable[str]) -> None:
+    """pyiceberg imports the classes that such properties name, and a connector's definition must not choose code to run."""
+    if chosen := [name for name in names if name.endswith("impl")]:
+        raise ConfigError(pointer, f"the property {chosen[0]} is not supported")
 
 
 class S3Settings(sluice.Settings):
@@ -39,18 +47,46 @@ class TlsSettings(sluice.Settings):
         return {"cabundle": self.ca_file and str(self.ca_file), "client": client}
 
 
+class TableSettings(sluice.Settings):
+    columns: dict[str, str] = setting("Types of this table's columns, in addition to `columns`.", default={})
+    partition_by: list[str] | None = setting("Replaces `partition_by` for this table. An empty list means no partitioning.", default=None)
+    table_properties: dict[str, str] = setting("Properties of this table, in addition to `table_properties`.", default={})
+
+    def validate(self) -> None:
+        for name, kind in self.columns.items():
+            found = _TYPE.fullmatch(kind)
+            if not name or not found or (found[1] and not int(found[2]) <= int(found[1]) <= 38):
+                raise ConfigError("/columns", f"{kind!r} is not a type for column {name!r}",
+                                  hint="Use boolean, int, long, float, double, decimal(P, S), date, time, timestamp, timestamptz, string, uuid or binary.")
+        _refuse_classes("/table_properties", self.table_properties)
+        self.partitions()
+
+    def partitions(self) -> list[tuple[str, str]]:
+        """Iceberg's name of each transform, and its column."""
+        partitions = []
+        for text in self.partition_by or ():
+            if not (found := _PARTITION.fullmatch(text)):
+                raise ConfigError("/partition_by", f"{text!r} is not a partition field", hint="Write it like region, day(created_at) or bucket(16, id).")
+            transform = found["unit"] or (f"{found['sized']}[{found['size']}]" if found["sized"] else "identity")
+            partitions.append((transform, found["time"] or found["value"] or text))
+        return partitions
+
+
 class Settings(sluice.Settings):
     url: str = setting("URL of the REST catalog, without `/v1`.")
     warehouse: str = setting("Warehouse to ask the catalog for.", default="")
     namespace: str = setting("Namespace of the tables, with dots between its levels. The sink creates it if it is missing.")
     table: str = setting("Name template of the table. Empty means `{topic}`, or `{field.source.table}` in `cdc` mode.", default="")
-    mode: Literal["append", "cdc"] = setting("Append each record as a row, or apply it as a change event.", default="append")
+    mode: Literal["append", "cdc", "upsert"] = setting("Append each record as a row, apply it as a change event, or replace the row with its key.",
+                                                       default="append")
     create_tables: bool = setting("Create tables and alter their columns.", default=True)
     follow_migrations: bool = setting("In `cdc` mode, rename a table when the source renames it. Otherwise the old copy stays beside a new one.", default=False)
     columns: dict[str, str] = setting("Iceberg types of columns, such as `timestamptz` or `decimal(12, 2)`.", default={})
-    partition_by: list[str] = setting("Partitioning of new tables: `COLUMN`, `day(COLUMN)` and likewise `year`, `month` and `hour`, "
+    partition_by: list[str] = setting("Partitioning of the tables: `COLUMN`, `day(COLUMN)` and likewise `year`, `month` and `hour`, "
                                       "`bucket(N, COLUMN)` or `truncate(N, COLUMN)`.", default=[])
-    table_properties: dict[str, str] = setting("Properties of new tables.", default={})
+    table_properties: dict[str, str] = setting("Properties of the tables.", default={})
+    tables: dict[str, TableSettings] = setting("`columns`, `partition_by` and `table_properties` for single tables, by their names in the namespace.",
+                                               default={})
     max_tables: int = setting("Most tables that the connector writes. A record for a further one is dead-lettered.", default=1000, min=1, max=100000)
     buffer_size: Size = setting("Memory for the uncommitted rows of all tables.", default=Size(128 << 20), min=Size(64 << 10), max=Size(16 << 30))
     acknowledge_gaps_before: str = setting("Clears the conditions that were found before this RFC 3339 time.", default="")
@@ -71,31 +107,26 @@ class Settings(sluice.Settings):
             raise ConfigError("/url", "`url` must start with http:// or https:// and a host, without a user name")
         if not all(re.fullmatch(r"[\w-]+", level) for level in self.namespace.split(".")):
             raise ConfigError("/namespace", f"{self.namespace!r} is not a valid namespace", hint="Use letters, digits, _ and -, and dots between levels.")
-        for name, kind in self.columns.items():
-            found = _TYPE.fullmatch(kind)
-            if not name or not found or (found[1] and not int(found[2]) <= int(found[1]) <= 38):
-                raise ConfigError("/columns", f"{kind!r} is not a type for column {name!r}",
-                                  hint="Use boolean, int, long, float, double, decimal(P, S), date, time, timestamp, timestamptz, string, uuid or binary.")
-        # pyiceberg imports the classes that these name, and a connector's definition must not choose code to run.
-        for pointer, properties in (("/properties", self.properties), ("/table_properties", self.table_properties)):
-            if chosen := [name for name in properties if name.endswith("impl")]:
-                raise ConfigError(pointer, f"the property {chosen[0]} is not supported")
+        for name in self.tables:
+            if not re.fullmatch(r"[\w-]+", name):
+                raise ConfigError("/tables", f"{name!r} is not the name of a table", hint="Use the name that `table` gives, without the namespace.")
+        _refuse_classes("/properties", self.properties)
+        self.of_table("").validate()
         self.table_template()
-        self.partitions()
         self._check_acknowledgement()
 
     def table_template(self) -> TableTemplate:
         return TableTemplate(self.table or ("{field.source.table}" if self.mirrors else "{topic}"), self.mirrors)
 
-    def partitions(self) -> list[tuple[str, str]]:
-        """Iceberg's name of each transform, and its column."""
-        partitions = []
-        for text in self.partition_by:
-            if not (found := _PARTITION.fullmatch(text)):
-                raise ConfigError("/partition_by", f"{text!r} is not a partition field", hint="Write it like region, day(created_at) or bucket(16, id).")
-            transform = found["unit"] or (f"{found['sized']}[{found['size']}]" if found["sized"] else "identity")
-            partitions.append((transform, found["time"] or found["value"] or text))
-        return partitions
+    def of_table(self, name: str) -> TableSettings:
+        """`partition_by` is None if no setting chooses the partitioning."""
+        own = self.tables.get(name) or TableSettings()
+        return dataclasses.replace(own, columns=self.columns | own.columns, table_properties=self.table_properties | own.table_properties,
+                                   partition_by=(self.partition_by or None) if own.partition_by is None else own.partition_by)
+
+    @property
+    def signs_requests(self) -> bool:
+        return self.properties.get("rest.sigv4-enabled", Secret()).reveal().lower() in ("y", "yes", "t", "true", "on", "1")
 
     def _check_acknowledgement(self) -> None:
         """The daemon applies the setting."""
@@ -111,5 +142,5 @@ class Settings(sluice.Settings):
         named = {"uri": self.url, "warehouse": self.warehouse, "token": self.token.reveal(), "credential": self.credential.reveal(),
                  "ssl": self.tls.properties(), "s3.endpoint": self.s3.endpoint, "s3.region": self.s3.region,
                  "s3.access-key-id": self.s3.access_key_id, "s3.secret-access-key": self.s3.secret_access_key.reveal(),
-                 "s3.connect-timeout": seconds, "s3.request-timeout": seconds}
+                 "s3.connect-timeout": seconds, "s3.request-timeout": seconds, "rest.sigv4.max-retries": "0"}
         return {name: value for name, value in named.items() if value} | {name: value.reveal() for name, value in self.properties.items()}

@@ -13,7 +13,8 @@ from pyiceberg.table import Table
 from pyiceberg.table import update as rest
 from sluice import ConfigError, ConnectorError, Context, FatalError, SluiceError
 
-from .checkpoint import Checkpoint, find_interference, read_checkpoint
+from .checkpoint import Checkpoint, read_checkpoint
+from .history import History
 from .lake import Lake
 from .message import Log, Message
 from .names import REGISTRY_TABLE
@@ -69,6 +70,8 @@ class Target:
         self.session = session
         self.name = name
         self.label = session.lake.label(name)
+        self.settings = session.settings.of_table(name)
+        self.history = History(session.context.connector_key, session.settings.mirrors)
         self.state = Checkpoint()
         self.buffered_logs: set[str] = set()
         self._table: Table | None = None
@@ -83,6 +86,9 @@ class Target:
     def exists(self) -> bool:
         return self._table is not None
 
+    def is_claimed(self) -> bool:
+        return self._is_claimed
+
     def buffered_bytes(self) -> int:
         raise NotImplementedError
 
@@ -95,6 +101,10 @@ class Target:
 
     def replaces_all_rows(self) -> bool:
         return False
+
+    def ignored_types(self) -> dict[str, str]:
+        """The columns that lack the type in the settings, each with the reason."""
+        return {}
 
     def cure(self) -> str:
         """How to get back rows that the table has lost."""
@@ -209,7 +219,7 @@ class Target:
                              hint="Run its other writers and its maintenance less often.")
 
     def _check_history(self, stored: Checkpoint) -> None:
-        if found := find_interference(self.table.metadata, stored, self.session.settings.mirrors):
+        if found := self.history.find_interference(self.table, stored):
             self.report_once(found[0], f"table {self.label} {found[1]}")
 
     def _try_claim(self, columns: Callable[[], dict[str, str]]) -> None:
