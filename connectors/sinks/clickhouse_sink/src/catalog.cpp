@@ -58,7 +58,7 @@ void Catalog::report_truncated_time(const Table& table, const std::string& colum
 }
 
 void Catalog::check_target() {
-  if (template_.is_constant() && settings_.mode == Mode::kInsert) {
+  if (template_.is_constant() && settings_.mode == Mode::kInsert && !settings_.create_tables) {
     begin_batch();
     name_ = template_.example();
     (void)find(name_);
@@ -74,10 +74,18 @@ void Catalog::begin_batch() {
   failures_.clear();
 }
 
-void Catalog::with_table(const Batch& batch, const Record& record, const std::function<void(const Table&)>& use) {
+void Catalog::with_table(const Batch& batch, const Record& record, JsonValue row, const std::function<void(const Table&)>& use) {
   if (name_.empty() || !template_.is_constant()) {
     template_.render(batch, record, name_);
     require_table_name(name_, /*is_reserved=*/false);
+  }
+  if (settings_.create_tables && !failures_.contains(name_)) {
+    try {
+      if (creator_.prepare(name_, record, row)) tables_.erase(name_);
+    } catch (const TransientError& error) {
+      failures_.emplace(name_, error.outcome());
+      throw;
+    }
   }
   const Table& cached = find(name_);
   try {

@@ -9,6 +9,7 @@
 
 #include "column_type.hpp"
 #include "server.hpp"
+#include "table_creator.hpp"
 
 namespace sluice::clickhouse_sink {
 
@@ -37,13 +38,14 @@ class Catalog {
   Catalog(const Settings& settings, const Context& context, Server& server)
       : settings_(settings), context_(context), server_(server), template_(settings.table_template()) {}
 
-  // Checks what does not depend on a record: the table, or the database in cdc mode and if `table` is a template.
+  // Checks what does not depend on a record: the table, or the database in cdc mode, with create_tables or a template.
   void check_target();
   // Lets a failed lookup be tried again, and a definition be read again if a record does not fit it.
   void begin_batch();
+  // With create_tables, first gives the table the columns that `row` needs.
   // Calls `use` with the record's table. If it throws because of an old definition, it is called again with the current one.
   // Throws RecordError for an invalid name, and as Server does if the table is missing or unsuitable.
-  void with_table(const Batch& batch, const Record& record, const std::function<void(const Table&)>& use);
+  void with_table(const Batch& batch, const Record& record, JsonValue row, const std::function<void(const Table&)>& use);
 
   // These build a definition with the checks that the settings ask for.
   [[nodiscard]] Table new_table(const std::string& name);
@@ -59,6 +61,7 @@ class Catalog {
   const Context& context_;
   Server& server_;
   NameTemplate template_;
+  TableCreator creator_{settings_, server_};
   std::string name_;
   std::map<std::string, Table> tables_;
   std::set<std::string> reported_times_;     // tables

@@ -42,7 +42,7 @@ void ClickhouseSink::encode_row(QueuedBatch& queued, const Record& record, std::
     throw RecordError("clickhouse.rejected", "the record already has the field " + settings_.id_column,
                       {.hint = "choose another id_column"});
   }
-  catalog_.with_table(queued.batch, record, [this, &queued, &row](const Table& table) {
+  catalog_.with_table(queued.batch, record, row, [this, &queued, &row](const Table& table) {
     JsonValue replaced;
     for (const JsonValue member : row) {
       if (table.check_loss(member.key(), member) == Loss::kNull) replaced = member;

@@ -26,7 +26,7 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("settings", &Settings::settings, {}, {.min = 0, .max = 64}, "ClickHouse settings for each INSERT, such as `insert_quorum`.");
   b.optional("apply_truncates", &Settings::apply_truncates, true,
              "In `cdc` mode, let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");
-  b.optional("create_tables", &Settings::create_tables, false, "In `cdc` mode, create missing tables and columns, and widen columns.");
+  b.optional("create_tables", &Settings::create_tables, false, "Create missing tables and columns, and widen columns.");
   b.optional("follow_migrations", &Settings::follow_migrations, false,
              "In `cdc` mode, rename and drop columns, and rename tables, as the source does.");
   b.optional("checkpoint_table", &Settings::checkpoint_table, "sluice_checkpoints", {.min = 1, .max = 255},

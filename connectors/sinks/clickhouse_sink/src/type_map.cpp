@@ -108,6 +108,13 @@ std::string_view bare_type(std::string_view type) {
   return type;
 }
 
+std::string common_column_type(std::string_view current, const Type& type) {
+  const std::string_view bare = bare_type(current);
+  const std::string wanted = bare_type_for(type);
+  const std::string common = wanted == bare ? wanted : widened_type(bare, wanted).value_or("String");
+  return common == bare ? std::string(current) : fmt::format("Nullable({})", common);
+}
+
 std::optional<std::string> changed_column_type(std::string_view current, const Type& before, const Type& after, bool is_own) {
   const std::string_view bare = bare_type(current);
   const std::string wanted = bare_type_for(after);

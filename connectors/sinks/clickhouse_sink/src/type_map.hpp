@@ -15,6 +15,9 @@ namespace sluice::clickhouse_sink {
 // Removes Nullable and LowCardinality.
 [[nodiscard]] std::string_view bare_type(std::string_view type);
 
+// The type for a column outside the key that holds both its current values and those of `type`.
+[[nodiscard]] std::string common_column_type(std::string_view current, const Type& type);
+
 // The type that a column needs after its source has changed from `before` to `after`. That is `current` if it fits, and nothing if the
 // stored values cannot be converted. `is_own`: the sink has chosen `current`.
 [[nodiscard]] std::optional<std::string> changed_column_type(std::string_view current, const Type& before, const Type& after, bool is_own);

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -99,9 +100,15 @@ void ElasticsearchSink::begin_item(std::string_view action, std::string& out) co
   append_action(action, index_, id_, out);
 }
 
+bool ElasticsearchSink::is_row_without_key(const Record& record) {
+  if (record.has_key() || record.is_tombstone()) return false;
+  const TableSchema* const table = schemas_.read(record);
+  return table != nullptr && std::ranges::none_of(table->columns, &TableColumn::key);
+}
+
 void ElasticsearchSink::encode_document(const Batch& batch, const Record& record, std::string& out) {
   select_index(batch, record);
-  if (settings_.id.empty()) {
+  if (settings_.id.empty() || (settings_.id == "{key}" && is_row_without_key(record))) {
     id_.clear();
     append_dedup_key(batch, record, id_);
   } else {

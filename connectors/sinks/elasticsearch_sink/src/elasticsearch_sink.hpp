@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include <sluice/change/table_schema.hpp>
 #include <sluice/mirror/mirror.hpp>
 #include <sluice/mirror/verify.hpp>
 #include <sluice/name_template.hpp>
@@ -38,6 +39,7 @@ class ElasticsearchSink : public Sink {
 
  private:
   void encode_document(const Batch& batch, const Record& record, std::string& out);
+  [[nodiscard]] bool is_row_without_key(const Record& record);
   void refuse_shared_indexes(std::span<const Assignment> parts);
   void select_index(const Batch& batch, const Record& record);
   void begin_item(std::string_view action, std::string& out) const;
@@ -49,6 +51,7 @@ class ElasticsearchSink : public Sink {
   NameTemplate index_template_;
   NameTemplate id_template_;
   PayloadObject payload_;
+  TableSchemaReader schemas_;
   BulkBody body_;
   std::string index_;  // of the record being encoded
   std::string id_;

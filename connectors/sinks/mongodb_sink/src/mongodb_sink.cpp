@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "mongodb_sink.hpp"
 
+#include <algorithm>
 #include <bit>
 
 namespace sluice::mongodb_sink {
@@ -84,7 +85,11 @@ Document MongodbSink::document_id(const Batch& batch, const Record& record, Json
   }
   if (own_id.is_null()) reject_record("the field _id is null");
   if (own_id.exists()) return single("_id", own_id);
-  if (settings_.mode == Mode::kUpsert) reject_record("an upsert needs a record key or the field _id");
+  if (settings_.mode == Mode::kUpsert) {
+    const TableSchema* const table = record.is_tombstone() ? nullptr : schemas_.read(record);
+    if (table == nullptr || std::ranges::any_of(table->columns, &TableColumn::key))
+      reject_record("an upsert needs a record key or the field _id");
+  }
   return single("_id", dedup_key(batch, record));
 }
 

@@ -5,6 +5,7 @@
 #include <optional>
 #include <vector>
 
+#include <sluice/change/table_schema.hpp>
 #include <sluice/mirror/mirror.hpp>
 #include <sluice/mirror/verify.hpp>
 #include <sluice/plugin.hpp>
@@ -44,6 +45,7 @@ class MongodbSink final : public Sink {
   Collections collections_{settings_};
   JsonDocument payload_;
   JsonDocument key_;
+  TableSchemaReader schemas_;
   std::vector<JsonValue> fields_;
   bool after_rejection_ = false;
   std::optional<Client> client_;
