@@ -8,7 +8,6 @@ get_target_property(app_sources sluice_runtime_app SOURCES)
 list(FILTER app_sources EXCLUDE REGEX "/main\\.cpp$")
 set_property(TARGET sluice_runtime_app PROPERTY SOURCES ${app_sources})
 target_compile_definitions(sluice_runtime_app PRIVATE SLUICE_VERSION="${SLUICE_VERSION}" SLUICE_SANITIZERS="${SLUICE_SANITIZE}")
-include(commands/init/presets.cmake)
 
 add_executable(sluice main.cpp)
 target_link_libraries(sluice PRIVATE sluice::runtime_app)

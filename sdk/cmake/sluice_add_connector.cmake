@@ -1,6 +1,36 @@
 # SPDX-License-Identifier: Apache-2.0
 include_guard(GLOBAL)
 
+# Embeds the folder's job declarations in the plugin NAME: ID.job.toml for the connector ID, and job.toml for any other.
+function(sluice_embed_job_declarations name)
+  file(GLOB files CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/job.toml ${CMAKE_CURRENT_SOURCE_DIR}/*.job.toml)
+  if(NOT files)
+    return()
+  endif()
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${files})
+  set(cases "")
+  set(fallback nullptr)
+  foreach(file IN LISTS files)
+    file(READ ${file} text HEX)
+    string(REGEX REPLACE "(..)" "\\\\x\\1" text "${text}")
+    if(file MATCHES "/([a-z0-9_]+)\\.job\\.toml$")
+      string(APPEND cases "  if (std::strcmp(id, \"${CMAKE_MATCH_1}\") == 0) return \"${text}\";\n")
+    else()
+      set(fallback "\"${text}\"")
+    endif()
+  endforeach()
+  file(CONFIGURE OUTPUT ${name}_job.cpp @ONLY CONTENT [[#include <cstring>
+namespace sluice::detail {
+const char* job_declaration(const char* id);
+const char* job_declaration(const char* id) {
+  (void)id;
+@cases@  return @fallback@;
+}
+}
+]])
+  target_sources(${name} PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${name}_job.cpp)
+endfunction()
+
 # sluice_add_connector(NAME [DEPS target…]): the plugin NAME.so from src/*.cpp of the current folder, exporting the plugin's entry and nothing
 # else. If BUILD_TESTING, the same objects and tests/*.cpp become NAME_test, which runs them without dlopen; each test is known to CTest, and
 # SLUICE_CONNECTOR_DIR is the folder. DEPS are the libraries of the back end.
@@ -15,6 +45,7 @@ function(sluice_add_connector name)
   add_library(${name} MODULE $<TARGET_OBJECTS:${name}_objects>)
   target_link_libraries(${name} PRIVATE sluice::sdk ${ARG_DEPS})
   set_target_properties(${name} PROPERTIES PREFIX "")
+  sluice_embed_job_declarations(${name})
   target_link_options(${name} PRIVATE -Wl,--version-script=${CMAKE_CURRENT_FUNCTION_LIST_DIR}/plugin.version)
   # What a sanitizer needs is in the program that loads the plugin.
   if(NOT SLUICE_SDK_SANITIZE AND NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize")

@@ -5,11 +5,16 @@
 
 #include <sluice/abi/config_validator.h>
 #include <sluice/abi/traits.h>
+#include <sluice/json_document.hpp>
 #include <sluice/plugin.hpp>
 
 #include "thunk.hpp"
 
 namespace sluice::detail {
+
+// The text of the connector's job.toml, or null. sluice_add_connector generates a definition that replaces the weak one.
+const char* job_declaration(const char* connector_id);
+
 namespace {
 
 const Registration* registration_at(std::uint32_t index) {
@@ -26,7 +31,12 @@ sluice_status factory_config_schema(std::uint32_t index, const sluice_bytes_writ
   try {
     const Registration* registration = registration_at(index);
     if (registration == nullptr) return SLUICE_FAILED;
-    const std::string schema = registration->schema();
+    std::string schema = registration->schema();
+    if (const char* job = job_declaration(registration->descriptor.id)) {
+      std::string member = R"(,"x-sluice-job":)";
+      append_json_string(job, member);
+      schema.insert(schema.rfind('}'), member);
+    }
     return out->write(out->host_data, schema.data(), schema.size());
   } catch (...) {
     return SLUICE_FAILED;
@@ -106,6 +116,10 @@ const sluice_code* code_at(std::uint32_t number) noexcept {
 // SLUICE_CODES replaces this definition.
 [[gnu::weak]] std::span<const CodeList> code_lists() {
   return {};
+}
+
+[[gnu::weak]] const char* job_declaration(const char* /*connector_id*/) {
+  return nullptr;
 }
 
 sluice_status entry_init(const sluice_host* /*host*/, const sluice_outcome_writer* failure) noexcept {

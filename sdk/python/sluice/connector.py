@@ -34,6 +34,7 @@ class Connector(abc.ABC, Generic[S]):
     node_local: ClassVar[bool] = False
     bulk: ClassVar[bool] = False
     detached_actions: ClassVar[Sequence[Action]] = ()
+    job_declaration: ClassVar[str] = ""  # TOML that tells `sluice init` what the connector produces or accepts
 
     def __init_subclass__(cls) -> None:
         """Refuses a method whose call would return at once without running, because its records would count as delivered."""

@@ -22,6 +22,11 @@ class SinkTemplate(sluice.ChunkedSink[SinkTemplateSettings]):
     replay_idempotent = True
     # After a status such as 400 or 422 in `push`, the SDK finds the rejected record. Sluice retries a 401 or 503, so those lose nothing.
     http_errors_reject_records = True
+    # Tells `sluice init` that the sink needs JSON payloads.
+    job_declaration = """
+        accepts.objects.wants = ["columns"]
+        accepts.changes.wants = ["no_tombstones"]
+    """
 
     def open(self) -> None:
         sluice.check_connectivity(self.context, self.settings.connect, lambda: self.post([]))

@@ -22,6 +22,8 @@ class SourceTemplateSettings(sluice.Settings):
 class SourceTemplate(sluice.PagedSource[SourceTemplateSettings]):
     """Reads the items of a paged JSON API."""
 
+    job_declaration = 'produces = "objects"'  # tells `sluice init` which sinks fit
+
     def connect(self) -> None:
         sluice.check_connectivity(self.context, self.settings.connect, lambda: self.get(limit=1))
 

@@ -13,6 +13,20 @@ from pathlib import Path
 
 from tests.support.command_line import BUILD, PROGRAM, main
 
+PYTHON_PLUGIN = """
+import sluice
+
+class Settings(sluice.Settings):
+    mode: str = sluice.setting("Mode.", default="plain")
+    session: str = sluice.setting("Session.", default="")
+
+class Acme(sluice.Sink[Settings]):
+    job_declaration = {!r}
+
+    def write(self, batch, result):
+        pass
+"""
+
 
 class Init(unittest.TestCase):
     def setUp(self):
@@ -35,9 +49,11 @@ class Init(unittest.TestCase):
     def test_every_plugin_is_valid_and_its_optional_lines_can_be_uncommented(self):
         sources, sinks = (sorted(path.stem for path in Path(BUILD, "plugins").glob(f"*_{kind}.so")) for kind in ("source", "sink"))
         self.assertTrue(sources and sinks)
-        for number, (source, sink) in enumerate(itertools.zip_longest(sources, sinks, fillvalue="file")):
+        sources.remove("random_source")  # some sinks refuse its payloads
+        sinks.sort(key=lambda sink: sink != "influxdb_sink")  # it refuses change events, and the first source is a tap
+        for number, (source, sink) in enumerate([("random", "null"), *itertools.zip_longest(sources, sinks, fillvalue="file")]):
             with self.subTest(source=source, sink=sink):
-                result = json.loads(self.init(source, sink, "--dir", f"jobs/{number}", "--json"))
+                result = json.loads(self.init(source, sink, "--dir", f"jobs/{number}", "--full", "--json"))
                 self.assertEqual((result["ok"], result["findings"]), (True, []))
                 for name in result["files"][1:]:
                     uncommented = tomllib.loads(re.sub(r"(?m)^#(?=\S)", "", (self.root / name).read_text()))
@@ -96,6 +112,51 @@ class Init(unittest.TestCase):
         first, second = (self.job("postgres_cdc", sink)[0]["plugin_config"] for sink in ("postgres", "null"))
         self.assertNotEqual(first["slot"], second["slot"])
         self.assertNotEqual(first["publication"], second["publication"])
+
+    def python_sink(self, declaration):
+        (self.root / "acme.py").write_text(PYTHON_PLUGIN.format(declaration))
+        return str(self.root / "acme.py")
+
+    def test_files_are_short_unless_full(self):
+        self.init("file", "postgres", "--dir", "short")
+        self.init("file", "postgres", "--dir", "full", "--full")
+        for name in ("file_source", "postgres_sink"):
+            short, full = ((self.root / f"{job}/connectors.d/{name}.toml").read_text() for job in ("short", "full"))
+            self.assertLess(len(short.splitlines()), 35, short)
+            self.assertEqual(tomllib.loads(short), tomllib.loads(full))
+        self.assertIn("\n#offsets_table = ", full)
+
+    def test_a_tap_sends_changes_to_a_mirror_and_rows_to_other_sinks(self):
+        source, sink = self.job("singer", "postgres")
+        self.assertEqual((source["plugin_config"]["records"], sink["plugin_config"]["mode"]), ("changes", "cdc"))
+        self.assertEqual(sink["streams"], [{"stream": "shop", "topic_pattern": "*"}])
+        self.assertNotIn("verify", sink)
+        source, sink = self.job("singer", "file")
+        self.assertNotIn("records", source["plugin_config"])
+        self.assertEqual(sink["streams"], [{"stream": "shop", "topic_pattern": "*"}])
+
+    def test_a_pair_that_cannot_work_is_refused_with_the_reason(self):
+        self.assertIn("`postgres_cdc_source` produces change events, but `influxdb_sink` accepts only JSON objects",
+                      self.init("postgres_cdc", "influxdb", code=1))
+        self.assertIn("accepts only change events", self.init("file", str(BUILD / "templates/mirror_template/mirror_template.so"), code=1))
+        self.assertEqual(list(self.root.iterdir()), [])
+
+    def test_a_users_plugin_declares_its_modes_and_unique_names(self):
+        plugin = self.python_sink('unique_names = ["session"]\nstart.process.call_timeout = "9m"\n'
+                                  'accepts.bytes = {}\naccepts.rows.plugin_config.mode = "merge"')
+        plain, keyed = (self.job(source, plugin)[1] for source in ("file", "postgres"))
+        self.assertEqual([sink["plugin_config"].get("mode") for sink in (plain, keyed)], [None, "merge"])
+        self.assertNotEqual(plain["plugin_config"]["session"], keyed["plugin_config"]["session"])
+        self.assertEqual(plain["process"], {"call_timeout": "9m"})
+
+    def test_a_plugin_that_declares_nothing_takes_any_source(self):
+        self.assertEqual(self.job("postgres_cdc", self.python_sink(""))[1]["streams"], [{"stream": "shop", "topic_pattern": "*.*"}])
+
+    def test_an_invalid_declaration_is_explained(self):
+        for declaration, reason in {"accepts = [": "job.toml", "accepts.tables = {}": "`tables` is not one of", 'produces = "rows"': "no key `produces`",
+                                    "accepts.rows.wants = [1]": "list of strings", "start = 1": "table", 'directory = "../x"': "plain name"}.items():
+            with self.subTest(declaration):
+                self.assertRegex(self.init("file", self.python_sink(declaration), code=1), f"job declaration of `acme` is invalid: .*{reason}")
 
     def test_mistakes_write_nothing(self):
         self.assertRegex(self.init("null_sink", "null", code=1), "not an installed source plugin; choose one of .*file_source")

@@ -98,9 +98,9 @@ class Vocabulary(unittest.TestCase):
 
     def test_init_writes_and_offers_no_deprecated_key(self):
         for name, keys in self.keys.items():
-            source, sink = (name, "null_sink") if name.endswith("_source") else ("random_source", name)
+            source, sink = (name, "null_sink") if name.endswith("_source") else ("file_source", name)
             with self.subTest(name), tempfile.TemporaryDirectory() as directory:
-                done = sluice("init", "--source", source, "--sink", sink, "--dir", directory, "--plugin-path", Path(BUILD) / "plugins")
+                done = sluice("init", "--source", source, "--sink", sink, "--full", "--dir", directory, "--plugin-path", Path(BUILD) / "plugins")
                 self.assertNotIn("same setting", done.stdout + done.stderr)
                 text = (Path(directory) / f"connectors.d/{name}.toml").read_text(encoding="utf-8")
                 self.assertEqual(deprecated_settings(tomllib.loads(text).get("plugin_config", {}), keys), [])

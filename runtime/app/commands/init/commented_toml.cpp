@@ -17,9 +17,11 @@ namespace {
 
 constexpr std::size_t kCommentColumns = 98;
 
-std::string toml_key_text(std::string_view key) {
-  constexpr std::string_view kBare = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
-  return !key.empty() && key.find_first_not_of(kBare) == std::string_view::npos ? std::string(key) : json::serialize(json::string(key));
+// TOML, unlike JSON, allows no DEL in a string.
+std::string toml_scalar_text(const json::value& value) {
+  std::string text = json::serialize(value);
+  for (std::size_t at = text.find('\x7f'); at != std::string::npos; at = text.find('\x7f', at)) text.replace(at, 1, "\\u007f");
+  return text;
 }
 
 std::string toml_value_text(const json::value& value) {
@@ -32,7 +34,7 @@ std::string toml_value_text(const json::value& value) {
     for (const auto& member : *table) parts.push_back(toml_key_text(member.key()) + " = " + toml_value_text(member.value()));
     return parts.empty() ? "{}" : fmt::format("{{ {} }}", fmt::join(parts, ", "));
   }
-  return value.is_double() ? fmt::to_string(value.get_double()) : json::serialize(value);
+  return value.is_double() ? fmt::to_string(value.get_double()) : toml_scalar_text(value);
 }
 
 json::value placeholder_for(const json::value& rules, bool required) {
@@ -64,13 +66,25 @@ std::string setting_comment(const json::value& rules, bool required) {
   return toml_comment(fmt::to_string(fmt::join(sentences, " ")));
 }
 
-struct SettingBlocks {
-  std::string active{};
-  std::string optional{};
-};
+std::string dotted_assignments(const std::string& path, const json::value& value) {
+  if (!value.is_object() || value.get_object().empty()) return fmt::format("{} = {}\n", path, toml_value_text(value));
+  std::string lines;
+  for (const auto& member : value.get_object()) lines += dotted_assignments(path + "." + toml_key_text(member.key()), member.value());
+  return lines;
+}
+
+// A value that the schema does not list is written too, so that `sluice check` can judge it.
+void add_unlisted_settings(const json::value& schema, const json::value& values, const std::string& prefix, SettingsText& out) {
+  if (!values.is_object()) return;
+  for (const auto& member : values.get_object()) {
+    if (value_field(value_field(schema, "properties"), member.key()).is_null())
+      out.active += "\n" + dotted_assignments(prefix + toml_key_text(member.key()), member.value());
+  }
+}
 
 // Nested tables use dotted keys, so that any line can be uncommented by itself. Keys are required only in a table that is in use.
-void add_setting_blocks(const json::value& schema, const json::value& values, const std::string& prefix, bool in_use, SettingBlocks& out) {
+void add_setting_blocks(const json::value& schema, const json::value& values, const std::string& prefix, bool in_use, SettingsText& out) {
+  add_unlisted_settings(schema, values, prefix, out);
   const json::object* properties = value_field(schema, "properties").if_object();
   if (properties == nullptr) return;
   for (const auto& property : *properties) {
@@ -92,8 +106,13 @@ void add_setting_blocks(const json::value& schema, const json::value& values, co
 
 }  // namespace
 
+std::string toml_key_text(std::string_view key) {
+  constexpr std::string_view kBare = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
+  return !key.empty() && key.find_first_not_of(kBare) == std::string_view::npos ? std::string(key) : toml_scalar_text(json::string(key));
+}
+
 std::string toml_assignment(std::string_view key, const json::value& value) {
-  return fmt::format("{} = {}\n", toml_key_text(key), toml_value_text(value));
+  return dotted_assignments(toml_key_text(key), value);
 }
 
 std::string toml_comment(std::string_view text) {
@@ -107,11 +126,10 @@ std::string toml_comment(std::string_view text) {
   return out;
 }
 
-std::string commented_settings(const json::value& schema, const json::value& values) {
-  SettingBlocks blocks;
-  add_setting_blocks(schema, values, "", true, blocks);
-  if (blocks.optional.empty()) return blocks.active;
-  return blocks.active + "\n# ---- Optional settings, with their defaults where they have one ----\n" + blocks.optional;
+SettingsText commented_settings(const json::value& schema, const json::value& values) {
+  SettingsText text;
+  add_setting_blocks(schema, values, "", true, text);
+  return text;
 }
 
 }  // namespace sluice::app

@@ -9,13 +9,21 @@
 
 namespace sluice::app {
 
-// One `key = value` line.
+// The key, quoted if necessary.
+[[nodiscard]] std::string toml_key_text(std::string_view key);
+
+// One `key = value` line, or a line with a dotted key for each member of a table.
 [[nodiscard]] std::string toml_assignment(std::string_view key, const boost::json::value& value);
 
 // The text as wrapped comment lines.
 [[nodiscard]] std::string toml_comment(std::string_view text);
 
-// Every key of `schema` below its description. Keys in `values` and required keys come first; the others are commented out.
-[[nodiscard]] std::string commented_settings(const boost::json::value& schema, const boost::json::value& values);
+struct SettingsText {
+  std::string active{};    // the required keys, and those that have a value
+  std::string optional{};  // the others, commented out
+};
+
+// Every key of `schema` below its description.
+[[nodiscard]] SettingsText commented_settings(const boost::json::value& schema, const boost::json::value& values);
 
 }  // namespace sluice::app

@@ -15,6 +15,7 @@ struct InitOptions {
   std::string topic = "main/records";
   std::filesystem::path dir = ".";
   std::vector<std::filesystem::path> plugin_path{};
+  bool full = false;  // list every setting
 };
 
 // `sluice init`: writes sluice.toml and two connector files, then validates them. Writes nothing if one of them exists.

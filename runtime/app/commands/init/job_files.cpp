@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/commands/init/job_files.hpp"
 
-#include <random>
+#include <algorithm>
+#include <array>
+#include <utility>
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
@@ -33,49 +35,41 @@ constexpr const char* kTransformTemplate = R"(
 #fields = { env = "prod" }
 )";
 
-constexpr const char* kChangeRetention = R"(# Events that every sink has committed are deleted after a day, or once a topic exceeds 64 MiB.
-# The Kafka back end would delete undelivered events too, so remove these limits before using it.
-retention.age = "1d"
-retention.bytes = "64MiB"
-segment_bytes = "16MiB"
-)";
+constexpr auto kConnectorKeyComments = std::to_array<std::pair<std::string_view, std::string_view>>({
+    {"request_snapshots", "Ask the source for the snapshots that the target lacks."},
+    {"verify", "Compare each table with its source, and warn of a difference. `repair = true` also fixes it."},
+    {"retention",
+     "Events that every sink has committed are deleted at either limit. The Kafka back end would delete undelivered events too, so "
+     "remove these limits before using it."},
+});
 
-constexpr const char* kVerifySchedule = R"(
-# Compare each table with its source once a day, and warn of a difference.
-[verify]
-interval = "1d"
-rows_per_second = 5000
-#repair = true
-)";
-
-std::string text_assignment(std::string_view key, std::string_view text) {
-  return toml_assignment(key, json::string(text));
+std::string connector_key_comment(std::string_view key) {
+  const auto* const found = std::ranges::find(kConnectorKeyComments, key, &decltype(kConnectorKeyComments)::value_type::first);
+  return found == kConnectorKeyComments.end() ? "" : toml_comment(found->second);
 }
 
-// `streams` may begin with further top-level keys.
-std::string job_connector_text(const JobConnector& connector, const std::string& streams) {
-  const plugin::ConnectorDescriptor& descriptor = connector.descriptor;
-  std::string out = toml_comment(descriptor.summary) + text_assignment("key", connector.key) +
-                    text_assignment("type", descriptor.is_sink ? "sink" : "source") + text_assignment("plugin", connector.plugin);
-  if (descriptor.id != connector.plugin) out += text_assignment("connector", descriptor.id);
-  if (!connector.preset.ordering.empty()) out += text_assignment("ordering", connector.preset.ordering);
-  out += "\n" + streams + kTransformTemplate;
-  if (!connector.preset.batching.empty()) out += "\n[batching]\n";
-  for (const auto& member : connector.preset.batching) out += toml_assignment(member.key(), member.value());
-  boost::system::error_code no_schema;
-  const std::string settings = commented_settings(json::parse(descriptor.config_schema_json, no_schema), connector.preset.plugin_config);
-  if (!settings.empty())
-    out += "\n# Keep secrets out of this file with \"${env:NAME}\" or \"${file:/path}\".\n[plugin_config]\n" + settings;
+std::string toml_section(std::string_view header, const json::object& table) {
+  std::string out = fmt::format("{}\n", header);
+  for (const auto& member : table) out += connector_key_comment(member.key()) + toml_assignment(member.key(), member.value());
   return out;
 }
 
-// A third-party sink has no preset. It is a mirror if `sluice mirror verify` can read its tables.
-bool is_mirror_job(const JobConnector& source, const JobConnector& sink) {
-  return !source.preset.for_mirror.empty() && (sink.preset.mirrors || sink.descriptor.action("compare_describe") != nullptr);
+bool is_array_of_tables(const json::value& value) {
+  return value.is_array() && !value.get_array().empty() &&
+         std::ranges::all_of(value.get_array(), [](const json::value& item) { return item.is_object(); });
 }
 
-bool shares_one_topic(const JobConnector& source, const JobConnector& sink) {
-  return is_mirror_job(source, sink) && sink.preset.whole_transactions;
+std::string plugin_config_section(const plugin::ConnectorDescriptor& connector, const json::object& file, bool full) {
+  boost::system::error_code no_schema;
+  const json::value schema = json::parse(connector.config_schema_json, no_schema);
+  const json::value* const values = file.if_contains("plugin_config");
+  const SettingsText settings = commented_settings(schema, values != nullptr ? *values : json::value());
+  if (settings.active.empty() && settings.optional.empty()) return "";
+  std::string out = "\n# Keep secrets out of this file with \"${env:NAME}\" or \"${file:/path}\".\n";
+  if (!full && !settings.optional.empty()) out += "# `sluice init --full` also lists the optional settings.\n";
+  out += "[plugin_config]\n" + settings.active;
+  if (!full || settings.optional.empty()) return out;
+  return out + "\n# ---- Optional settings, with their defaults where they have one ----\n" + settings.optional;
 }
 
 }  // namespace
@@ -86,35 +80,24 @@ std::string daemon_file_text(const std::vector<std::filesystem::path>& plugin_pa
   return kDaemonTemplate + (directories.empty() ? "" : "\n[plugins]\n" + toml_assignment("path", directories));
 }
 
-std::string source_file_text(JobConnector source, const JobConnector& sink, const client::TopicName& topic) {
-  json::object& settings = source.preset.plugin_config;
-  for (const json::object& added : {source.preset.for_mirror, sink.preset.for_source}) {
-    for (const auto& member : is_mirror_job(source, sink) ? added : json::object()) settings[member.key()] = member.value();
+std::string connector_file_text(const plugin::ConnectorDescriptor& connector, const json::object& file, std::string_view streams_comment,
+                                bool full) {
+  std::string keys = toml_comment(connector.summary);
+  std::string sections;
+  for (const auto& member : file) {
+    const std::string_view key = member.key();
+    if (key == "plugin_config") continue;
+    const std::string comment = key == "streams" ? toml_comment(streams_comment) : connector_key_comment(key);
+    if (is_array_of_tables(member.value())) {
+      for (const json::value& item : member.value().get_array())
+        sections += "\n" + comment + toml_section(fmt::format("[[{}]]", toml_key_text(key)), item.get_object());
+    } else if (member.value().is_object()) {
+      sections += "\n" + comment + toml_section(fmt::format("[{}]", toml_key_text(key)), member.value().get_object());
+    } else {
+      keys += (comment.empty() ? "" : "\n" + comment) + toml_assignment(key, member.value());
+    }
   }
-  // Default names come from the connector's key, which is the same in every job.
-  const std::string unique = fmt::format("sluice_{:08x}", std::random_device()());
-  for (const std::string& setting : source.preset.unique_names) settings[setting] = unique;
-  if (shares_one_topic(source, sink)) settings["whole_transactions"] = true;
-  const bool captures_changes = !source.preset.change_topics.empty();
-  const char* purpose = !captures_changes ? "The topic that this source writes. By default it keeps the newest 10 GiB of each partition."
-                        : shares_one_topic(source, sink)
-                            ? "The topic that this source writes."
-                            : "This topic holds the source's position. Each table gets its own topic in the same stream.";
-  return job_connector_text(source, toml_comment(purpose) + "[[streams]]\n" + text_assignment("stream", topic.stream) +
-                                        text_assignment("topic", topic.topic) +
-                                        (captures_changes ? kChangeRetention : "#retention.age = \"7d\"\n"));
-}
-
-std::string sink_file_text(JobConnector sink, const JobConnector& source, const client::TopicName& topic) {
-  if (!sink.descriptor.ordered && !is_mirror_job(source, sink)) sink.preset.ordering = "none";
-  std::string streams = "# The records that this sink reads.\n[[streams]]\n" + text_assignment("stream", topic.stream);
-  if (source.preset.change_topics.empty()) return job_connector_text(sink, streams + text_assignment("topic", topic.topic));
-  for (const auto& member : sink.preset.for_change_events) sink.preset.plugin_config[member.key()] = member.value();
-  if (is_mirror_job(source, sink))
-    streams.insert(0, "# Ask the source for the snapshots that the target lacks.\n" + toml_assignment("request_snapshots", true) + "\n");
-  streams += shares_one_topic(source, sink) ? text_assignment("topic", topic.topic)
-                                            : text_assignment("topic_pattern", source.preset.change_topics);
-  return job_connector_text(sink, is_mirror_job(source, sink) ? streams + kVerifySchedule : streams);
+  return keys + sections + (full ? kTransformTemplate : "") + plugin_config_section(connector, file, full);
 }
 
 }  // namespace sluice::app

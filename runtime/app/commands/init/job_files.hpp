@@ -1,27 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
-// The text of the files that `sluice init` writes.
+// The text of a job's files.
 #pragma once
 
 #include <filesystem>
 #include <string>
+#include <string_view>
 #include <vector>
 
-#include "core/client/topic.hpp"
-#include "runtime/app/commands/init/preset.hpp"
+#include <boost/json/object.hpp>
+
 #include "runtime/plugin/plugin.hpp"
 
 namespace sluice::app {
 
-struct JobConnector {
-  std::string key{};
-  std::string plugin{};  // an id or an absolute path
-  plugin::ConnectorDescriptor descriptor{};
-  Preset preset{};
-};
-
 [[nodiscard]] std::string daemon_file_text(const std::vector<std::filesystem::path>& plugin_path);
-[[nodiscard]] std::string source_file_text(JobConnector source, const JobConnector& sink, const client::TopicName& topic);
-// The sink reads the topics that `source` writes.
-[[nodiscard]] std::string sink_file_text(JobConnector sink, const JobConnector& source, const client::TopicName& topic);
+
+// Writes `file` as TOML with comments. `streams_comment` goes above [[streams]]. `full` adds the other settings as comments.
+[[nodiscard]] std::string connector_file_text(const plugin::ConnectorDescriptor& connector, const boost::json::object& file,
+                                              std::string_view streams_comment, bool full);
 
 }  // namespace sluice::app

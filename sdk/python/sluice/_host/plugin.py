@@ -94,6 +94,8 @@ class Plugin:
         if not all(_ID.fullmatch(each.name) for each in connector.detached_actions):
             raise BadPlugin(f"{connector.__name__} has an action whose name is not [a-z][a-z0-9_]*")
         schema = {"$schema": "http://json-schema.org/draft-07/schema#"} | connector.settings_class().schema()
+        if connector.job_declaration:
+            schema["x-sluice-job"] = connector.job_declaration
         return {"id": id_of(connector), "kind": kind_of(connector), "summary": (connector.__doc__ or "").strip().partition("\n")[0][:256],
                 "version": self.version, "drains": False, "actions": actions, "batches_in_flight_max": in_flight, "state_version": state_version,
                 "required_extensions": [], "refusal": "", "config_schema": json.dumps(schema),

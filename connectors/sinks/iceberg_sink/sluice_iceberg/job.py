@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What `sluice init` writes for this sink. See docs/reference/job-declaration.md."""
+
+JOB = """
+[start]
+plugin_config = { url = "http://127.0.0.1:8181", namespace = "shop", s3.region = "us-east-1" }
+
+[accepts.objects]
+wants = ["columns"]
+
+# It cannot apply bulk changes.
+[accepts.changes]
+wants = ["mirror"]
+plugin_config = { mode = "cdc", follow_migrations = true }
+"""
