@@ -11,7 +11,11 @@ namespace {
 class CsvDecoder final : public Decoder {
  public:
   explicit CsvDecoder(const Start& start)
-      : options_(start.options), input_(start, Kind::kCsv), rows_(start.options.csv), header_lines_(start.options.lines) {}
+      : options_(start.options),
+        input_(start, Kind::kCsv),
+        rows_(start.options.csv, start.csv_table),
+        header_lines_(start.options.lines),
+        counts_lines_(start.csv_table != nullptr && start.position.offset == 0) {}
 
   bool review(std::string_view chunk, bool last) override {
     header_lines_.feed(chunk);
@@ -60,6 +64,7 @@ class CsvDecoder final : public Decoder {
       const bool had_header = rows_.has_header();
       row_ = input_.mid_line() && line.full_bytes == 0 ? CsvRows::Step::kSkip : rows_.add_line(line.text);
       line_end_ = line.end_offset;
+      ++lines_read_;
       if (!had_header && rows_.has_header() && rows_.last_title_line() > 0) {
         consumer.warn(
             fmt::format("skipped a title up to line {} and took the next row as the CSV header; set csv.header_line to choose the header",
@@ -72,22 +77,27 @@ class CsvDecoder final : public Decoder {
   Step emit(bool partial, Consumer& consumer) {
     using enum CsvRows::Step;
     if (row_ == kBadRow && !options_.csv.keep_bad_rows) stop(rows_.problem());
-    if (row_ == kRow || row_ == kBadRow) {
+    if ((row_ == kRow || row_ == kBadRow) && !rows_.is_surveying()) {
       const Record record{.text = rows_.text(),
                           .end_offset = line_end_,
                           .partial = partial,
                           .continued = input_.mid_line(),
                           .json = row_ == kRow,
-                          .csv_error = rows_.problem()};
+                          .csv_error = rows_.problem(),
+                          .table_schema = row_ == kRow ? rows_.description() : std::string_view()};
       if (!consumer.consume(record)) return Step::kFull;
     }
-    if (row_ != kPending) input_.advance(line_end_);
+    if (row_ != kPending) {
+      input_.advance(line_end_);
+      lines_consumed_ = lines_read_;
+    }
     row_.reset();
     return Step::kMore;
   }
 
   [[noreturn]] void stop(std::string_view problem) const {
-    throw CsvError(fmt::format("the row at byte {} {}", input_.consumed(), problem));
+    const std::string line = counts_lines_ ? fmt::format(" (line {})", lines_consumed_ + 1) : "";
+    throw CsvError(fmt::format("the row at byte {}{} {}", input_.consumed(), line, problem));
   }
 
   const Options& options_;
@@ -96,6 +106,9 @@ class CsvDecoder final : public Decoder {
   LineDecoder header_lines_;
   std::optional<CsvRows::Step> row_;  // kept while the consumer refuses the row
   std::uint64_t line_end_ = 0;
+  bool counts_lines_;
+  std::uint64_t lines_read_ = 0;
+  std::uint64_t lines_consumed_ = 0;
 };
 
 }  // namespace

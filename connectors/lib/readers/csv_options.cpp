@@ -21,6 +21,8 @@ void CsvOptions::bind(Binding<CsvOptions>& b) {
              "Unquoted cells that mean null, such as `NULL` or the empty string.");
   b.optional("keep_bad_rows", &CsvOptions::keep_bad_rows, false,
              "Deliver a malformed row as text with a `csv_error` header, instead of stopping the file there.");
+  b.optional("infer_types", &CsvOptions::infer_types, false,
+             "Read each file as a table: find the column types in a first pass, and deliver typed values with their description.");
 }
 
 void CsvOptions::check(bool used) const {

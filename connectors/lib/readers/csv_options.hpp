@@ -25,6 +25,7 @@ struct CsvOptions {
   std::string escape = {};
   std::vector<std::string> null_values = {};
   bool keep_bad_rows = false;
+  bool infer_types = false;
 
   static void bind(Binding<CsvOptions>& b);
   // Throws ConfigError. `used` tells whether the connector can read CSV.

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <span>
 
@@ -27,6 +28,15 @@ std::ptrdiff_t count_filled(std::span<const std::string> cells) {
   return std::ranges::count_if(cells, [](const std::string& cell) { return !trim_cell(cell).empty(); });
 }
 
+bool has_filled(std::span<const CsvCell> cells) {
+  return std::ranges::any_of(cells, [](const CsvCell& cell) { return !trim_cell(cell.text).empty(); });
+}
+
+std::string folded_name(std::string name) {
+  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return name;
+}
+
 bool is_number_or_date(std::string_view cell) {
   return cell.find_first_of("0123456789") != std::string_view::npos &&
          cell.find_first_not_of("0123456789.,+-/: ") == std::string_view::npos;
@@ -34,9 +44,15 @@ bool is_number_or_date(std::string_view cell) {
 
 }  // namespace
 
-CsvRows::CsvRows(const CsvOptions& options) : options_(options), delimiters_(options.delimiter == "auto" ? ",;\t|" : options.delimiter) {
+CsvRows::CsvRows(const CsvOptions& options, CsvTable* table)
+    : options_(options),
+      table_(table),
+      null_values_(options.null_values),
+      delimiters_(options.delimiter == "auto" ? ",;\t|" : options.delimiter) {
+  if (table != nullptr) null_values_.emplace_back();
   if (options.columns.empty() || options.header_line > 0) return;
   names_ = options.columns;
+  prepare_members();
   delimiter_ = delimiters_.front();
   parser_.emplace(dialect(delimiter_));
 }
@@ -46,7 +62,7 @@ CsvDialect CsvRows::dialect(char delimiter, bool padded) const {
           .trim_spaces = padded,
           .quoting = options_.quoting != Quoting::kNone,
           .escape = options_.escape.empty() ? '\0' : options_.escape.front(),
-          .null_values = options_.null_values};
+          .null_values = null_values_};
 }
 
 CsvRows::Step CsvRows::add_line(std::string_view line) {
@@ -57,6 +73,7 @@ CsvRows::Step CsvRows::add_line(std::string_view line) {
     row_.assign(line);
   }
   if (!has_header()) return find_header();
+  if (!open_ && split_simple_row()) return convert();
   const CsvParser::Row row = parser_->parse(line);
   open_ = row == CsvParser::Row::kOpenQuote;
   if (open_) return Step::kPending;
@@ -66,7 +83,32 @@ CsvRows::Step CsvRows::add_line(std::string_view line) {
     return reject(
         R"(has a quoted cell whose lines each look like a row; set csv.quoting to "none" if they are rows, otherwise to "double")");
   }
-  return convert(parser_->fields());
+  cells_.clear();
+  for (const std::string& field : parser_->fields()) cells_.push_back({.text = field, .is_null = parser_->is_null(cells_.size())});
+  return convert();
+}
+
+// Splits a row whose cells need no decoding, without copying them. Returns false for any other row, which the parser then reads.
+bool CsvRows::split_simple_row() {
+  if (padded_ || !options_.escape.empty() || row_.empty()) return false;
+  const std::string_view row = row_;
+  const bool quoting = options_.quoting != Quoting::kNone;
+  cells_.clear();
+  for (std::size_t start = 0; cells_.size() < CsvParser::kFieldsMax;) {
+    std::size_t end = 0;
+    if (quoting && start < row.size() && row[start] == '"') {
+      end = row.find('"', start + 1);
+      if (end == std::string_view::npos || (++end < row.size() && row[end] != delimiter_)) return false;
+      cells_.push_back({.text = row.substr(start + 1, end - start - 2)});
+    } else {
+      end = std::min(row.find(delimiter_, start), row.size());
+      const std::string_view text = row.substr(start, end - start);
+      cells_.push_back({.text = text, .is_null = std::ranges::find(null_values_, text) != null_values_.end()});
+    }
+    if (end == row.size()) return true;
+    start = end + 1;
+  }
+  return false;
 }
 
 // Databases separate with tabs or vertical bars without quoting. A cell that starts with a quote then swallows the rows up to the next
@@ -85,9 +127,9 @@ bool CsvRows::may_be_several_rows() const {
 }
 
 // With null markers or without quoting, a row of empty cells is a row of a table, not a spreadsheet's padding.
-bool CsvRows::is_empty_row(const std::vector<std::string>& cells) const {
-  if (options_.null_values.empty() && options_.quoting != Quoting::kNone) return count_filled(cells) == 0;
-  return cells.size() != names_.size() && count_filled(cells) == 0;
+bool CsvRows::is_empty_row() const {
+  if (null_values_.empty() && options_.quoting != Quoting::kNone) return !has_filled(cells_);
+  return cells_.size() != names_.size() && !has_filled(cells_);
 }
 
 CsvRows::Step CsvRows::find_header() {
@@ -115,7 +157,7 @@ CsvRows::Step CsvRows::find_header() {
     if (!splits_quotes) fitting += delimiter;
   }
   if (open_) return Step::kPending;
-  if (fitting.empty() && options_.header_line == 0) {
+  if (fitting.empty() && options_.header_line == 0 && (table_ == nullptr || !table_->has_one_column)) {
     skip_title();
     return Step::kPending;
   }
@@ -135,6 +177,7 @@ CsvRows::Step CsvRows::find_header() {
     throw CsvError(fmt::format("line {} may be the header, or a value with a comma in a single column; set csv.header_line", lines_));
   }
   if (padded && options_.header_line == 0) padded_delimiter_ = {delimiter, ' '};
+  padded_ = padded;
   delimiter_ = delimiter;
   parser_.emplace(dialect(delimiter, padded));
   if (parser_->parse(row_) != CsvParser::Row::kComplete) throw CsvError(fmt::format("the header in line {} has an open quote", lines_));
@@ -157,53 +200,82 @@ void CsvRows::set_header(const std::vector<std::string>& cells) {
   names_ = options_.columns.empty() ? cells : options_.columns;
   while (!names_.empty() && trim_cell(names_.back()).empty()) names_.pop_back();
   std::set<std::string> seen;
-  for (std::string& name : names_) {
+  for (std::size_t number = 1; std::string & name : names_) {
     name = std::string(trim_cell(name));
-    if (name.empty()) name = fmt::format("column_{}", seen.size() + 1);
+    if (name.empty()) name = fmt::format("column_{}", number);
+    ++number;
     if (options_.header_line == 0 && is_number_or_date(name)) {
       throw CsvError(fmt::format(
           "line {} may not be the header, because it contains \"{:.60}\"; set csv.header_line, or csv.columns if there is no header",
           lines_, name));
     }
-    if (!seen.insert(name).second) {
+    if (table_ == nullptr && !seen.insert(name).second) {
       throw CsvError(
           fmt::format("the header in line {} has the column \"{:.60}\" twice; set csv.header_line and csv.columns to rename the columns",
                       lines_, name));
     }
   }
+  if (table_ != nullptr) rename_duplicates();
+  prepare_members();
+}
+
+// Ignores case, as MySQL and most query engines do. A new name never takes that of a later column.
+void CsvRows::rename_duplicates() {
+  std::set<std::string> taken;
+  for (const std::string& name : names_) taken.insert(folded_name(name));
+  std::map<std::string, std::size_t> uses;
+  for (std::string& name : names_) {
+    std::size_t& number = uses[folded_name(name)];
+    if (++number == 1) continue;
+    while (!taken.insert(folded_name(fmt::format("{}_{}", name, number))).second) ++number;
+    name = fmt::format("{}_{}", name, number);
+  }
+}
+
+void CsvRows::prepare_members() {
+  for (const std::string& name : names_) {
+    std::string& member = members_.emplace_back(members_.empty() ? "" : ",");
+    append_json_string(name, member);
+    member += ':';
+  }
 }
 
 void CsvRows::require_header() const {
   if (has_header() || lines_searched_ == 0) return;
-  throw CsvError(fmt::format(
+  throw CsvHeaderMissing(fmt::format(
       "no header with two or more columns in the first {} lines; set csv.delimiter, or csv.header_line for a single column", lines_));
 }
 
-CsvRows::Step CsvRows::convert(const std::vector<std::string>& cells) {
+CsvRows::Step CsvRows::convert() {
   // Concatenated files repeat their header.
-  if (is_empty_row(cells) || (names_.size() > 1 && cells == header_cells_)) return Step::kSkip;
+  if (is_empty_row() || (names_.size() > 1 && std::ranges::equal(cells_, header_cells_, {}, &CsvCell::text))) return Step::kSkip;
   if (!is_utf8(row_)) return reject(kNotUtf8);
-  if (cells.size() < names_.size() || count_filled(std::span(cells).subspan(names_.size())) > 0) {
-    if (lines_ == 0) return reject(fmt::format("has {} fields, but csv.columns has {}; check csv.delimiter", cells.size(), names_.size()));
+  if (cells_.size() < names_.size() || has_filled(std::span(cells_).subspan(names_.size()))) {
+    if (lines_ == 0) return reject(fmt::format("has {} fields, but csv.columns has {}; check csv.delimiter", cells_.size(), names_.size()));
     return reject(fmt::format("has {} fields, but the header in line {} has {}; if that line is not the header, set csv.header_line",
-                              cells.size(), lines_, names_.size()));
+                              cells_.size(), lines_, names_.size()));
   }
-  if (row_.find(padded_delimiter_) == std::string::npos && count_filled(std::span(cells).subspan(1)) > 0) {
+  if (row_.find(padded_delimiter_) == std::string::npos && has_filled(std::span(cells_).subspan(1))) {
     return reject(fmt::format("has no spaces after its delimiters, unlike line {}, which may be a title; set csv.header_line", lines_));
   }
-  json_ = "{";
+  if (table_ != nullptr) table_->add_row(std::span(cells_).first(names_.size()));
+  if (!is_surveying()) write_json();
+  return Step::kRow;
+}
+
+void CsvRows::write_json() {
+  json_ = '{';
   for (std::size_t i = 0; i < names_.size(); ++i) {
-    if (i > 0) json_ += ',';
-    append_json_string(names_[i], json_);
-    json_ += ':';
-    if (parser_->is_null(i)) {
+    json_ += members_[i];
+    if (table_ != nullptr) {
+      table_->column(i).append_json(cells_[i], json_);
+    } else if (cells_[i].is_null) {
       json_ += "null";
     } else {
-      append_json_string(cells[i], json_);
+      append_json_string(cells_[i].text, json_);
     }
   }
   json_ += '}';
-  return Step::kRow;
 }
 
 CsvRows::Step CsvRows::abandon_row() {

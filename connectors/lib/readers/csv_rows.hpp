@@ -9,6 +9,7 @@
 
 #include <sluice/csv_parser.hpp>
 
+#include "connectors/lib/readers/csv_types.hpp"
 #include "connectors/lib/readers/reader.hpp"
 
 namespace sluice::readers {
@@ -18,14 +19,19 @@ struct CsvError : ReadError {
   explicit CsvError(const std::string& message) : ReadError(Cause::kCsv, message) {}
 };
 
+// No line at the start of the file has two or more values.
+struct CsvHeaderMissing : CsvError {
+  using CsvError::CsvError;
+};
+
 // Turns the lines of one CSV file into JSON objects. The choice of header never depends on later lines, so rereading the
 // start of the file finds the same header however much has been appended.
 class CsvRows {
  public:
   enum class Step : std::uint8_t { kPending, kSkip, kRow, kBadRow };
 
-  // `options` must outlive this object.
-  explicit CsvRows(const CsvOptions& options);
+  // Both must outlive this object. With a `table`, values are typed, and each row widens its types.
+  explicit CsvRows(const CsvOptions& options, CsvTable* table = nullptr);
 
   // Throws CsvError if the header is missing or ambiguous.
   [[nodiscard]] Step add_line(std::string_view line);
@@ -40,30 +46,42 @@ class CsvRows {
   [[nodiscard]] std::size_t open_row_bytes() const { return open_ ? row_.size() : 0; }
   // After kRow, the JSON object. After kBadRow, the row as it was written.
   [[nodiscard]] std::string_view text() const { return problem_.empty() ? json_ : row_; }
+  // After kRow, the value of cdc::kTableSchemaHeader. Empty without a table.
+  [[nodiscard]] std::string_view description() const { return table_ != nullptr ? table_->description(names_) : std::string_view(); }
+  [[nodiscard]] bool is_surveying() const { return table_ != nullptr && table_->is_surveying; }
   [[nodiscard]] const std::string& problem() const { return problem_; }
 
  private:
   [[nodiscard]] Step find_header();
   [[nodiscard]] CsvDialect dialect(char delimiter, bool padded = false) const;
-  [[nodiscard]] bool is_empty_row(const std::vector<std::string>& cells) const;
+  [[nodiscard]] bool is_empty_row() const;
+  [[nodiscard]] bool split_simple_row();
   [[nodiscard]] bool may_be_several_rows() const;
   void skip_title();
   void set_header(const std::vector<std::string>& cells);
-  [[nodiscard]] Step convert(const std::vector<std::string>& cells);
+  void rename_duplicates();
+  void prepare_members();
+  [[nodiscard]] Step convert();
+  void write_json();
   [[nodiscard]] Step reject(std::string problem);
 
   const CsvOptions& options_;
+  CsvTable* table_;
+  std::vector<std::string> null_values_;
   std::string delimiters_;  // the candidates
   char delimiter_ = ',';
   std::optional<CsvParser> parser_;
   std::vector<std::string> header_cells_;
   std::vector<std::string> names_;
+  std::vector<std::string> members_;  // the JSON before each value
+  std::vector<CsvCell> cells_;        // point into row_ or the parser
   std::string row_;
   std::string json_;
   std::string problem_;
   std::uint64_t lines_ = 0;
   std::uint32_t lines_searched_ = 0;
   bool open_ = false;
+  bool padded_ = false;
   std::uint64_t last_title_line_ = 0;
   bool title_has_comma_ = false;
   std::string padded_delimiter_;  // set if a detected header has a space after each delimiter

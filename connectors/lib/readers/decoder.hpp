@@ -31,6 +31,7 @@ struct Start {
   Position position;
   bool detected = false;      // the format was not configured
   bool joins_quotes = false;  // for lines: a line break inside a quoted CSV cell does not end the record
+  CsvTable* csv_table = nullptr;
 };
 
 // The functions have the contracts of Reader's.

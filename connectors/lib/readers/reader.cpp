@@ -94,8 +94,12 @@ void Options::check() const {
   if (format == FileFormat::kParquet) parquet::require_library();
 }
 
-Reader::Reader(const Options& options, std::string_view name, Position start)
-    : options_(options), start_(start), extension_(format_extension(name)), needs_review_(resume_offset(start) > 0) {}
+Reader::Reader(const Options& options, std::string_view name, Position start, CsvTable* csv_table)
+    : options_(options),
+      start_(start),
+      csv_table_(csv_table),
+      extension_(format_extension(name)),
+      needs_review_(resume_offset(start) > 0) {}
 
 Reader::~Reader() = default;
 
@@ -132,7 +136,8 @@ void Reader::choose(bool idle, bool complete) {
                           .head = head,
                           .position = hole_ > 0 ? Position{hole_, 0} : start_,
                           .detected = detected,
-                          .joins_quotes = detected && extension_ == ".csv" && !options_.multiline.enabled() && !reads_raw_bytes(options_)});
+                          .joins_quotes = detected && extension_ == ".csv" && !options_.multiline.enabled() && !reads_raw_bytes(options_),
+                          .csv_table = csv_table_});
 }
 
 void Reader::review(std::string_view chunk) {

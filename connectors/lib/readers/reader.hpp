@@ -122,6 +122,7 @@ struct LineContext {
   bool after_return = false;  // that is a CR, and no LF follows it
 };
 
+class CsvTable;
 class Decoder;
 
 // Turns the bytes of one file or object into records, in bounded memory and however the bytes are divided into chunks. Not thread-safe.
@@ -134,8 +135,8 @@ class Decoder;
 // Any step may throw ReadError or TextError. Only position() is valid afterwards.
 class Reader {
  public:
-  // `options` must outlive the reader. `name` is the input's path or key.
-  Reader(const Options& options, std::string_view name, Position start = {});
+  // `options` must outlive the reader. `name` is the input's path or key. `csv_table` comes from a CsvSurvey.
+  Reader(const Options& options, std::string_view name, Position start = {}, CsvTable* csv_table = nullptr);
   Reader(const Reader&) = delete;
   Reader& operator=(const Reader&) = delete;
   ~Reader();
@@ -168,6 +169,7 @@ class Reader {
 
   const Options& options_;
   Position start_;
+  CsvTable* csv_table_;
   std::string extension_;
   bool needs_review_;
   bool line_based_ = true;
