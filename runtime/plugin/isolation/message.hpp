@@ -77,7 +77,8 @@ enum class ChildEvent : std::uint8_t {
   kTable = 5,
   kLastingRequest = 6,
   kFinished = 7,
-  kSecretRequest = 8
+  kSecretRequest = 8,
+  kProgress = 9
 };
 enum class HostEvent : std::uint8_t { kCancel = 1, kResponse = 2 };
 

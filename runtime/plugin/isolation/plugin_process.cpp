@@ -149,8 +149,10 @@ void PluginProcess::cancel() {
   (void)::send(events_.get(), &event, 1, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-PluginProcess::Waited PluginProcess::wait_for_answer(Instant until) {
+PluginProcess::Waited PluginProcess::wait_for_answer(Instant began, Instant deadline) {
+  const auto timeout = [&] { return std::max(began, last_progress_.load()) + options_.call_timeout; };
   for (;;) {
+    const Instant until = std::min(deadline, timeout());
     // An eventfd that was seen stays readable and would end every wait.
     std::array<pollfd, 3> fds{{{calls_.get(), POLLIN, 0}, {watched_.get(), POLLIN, 0}, {cancel_seen_ ? -1 : cancelled_.get(), POLLIN, 0}}};
     if (::poll(fds.data(), fds.size(), milliseconds_until(until)) < 0 && errno != EINTR) return Waited::kEnded;
@@ -159,9 +161,10 @@ PluginProcess::Waited PluginProcess::wait_for_answer(Instant until) {
     const Instant now = std::chrono::steady_clock::now();
     if (fds[2].revents != 0) {
       cancel_seen_ = true;
-      until = std::min(until, now + (now < may_refresh_until_.load() ? kRefreshCancelGrace : kCancelGrace));
+      deadline = std::min(deadline, now + (now < may_refresh_until_.load() ? kRefreshCancelGrace : kCancelGrace));
     }
-    if (now >= until) return Waited::kLate;
+    if (now >= deadline) return Waited::kLate;
+    if (now >= timeout()) return Waited::kTimedOut;
   }
 }
 
@@ -179,19 +182,21 @@ plugin::CallResult<PluginProcess::Answer> PluginProcess::call(CallKind kind, con
   if (::send(calls_.get(), packet.data(), packet.size(), MSG_NOSIGNAL) != static_cast<ssize_t>(packet.size()))
     return std::unexpected(ended_during(kind));
 
-  Instant until = std::max(began, Instant(std::chrono::nanoseconds(wait_until_ns))) + options_.call_timeout;
+  Instant until = Instant::max();
   if (call.deadline_ns != SLUICE_NO_DEADLINE) {
     const auto deadline = static_cast<std::int64_t>(std::min<std::uint64_t>(call.deadline_ns, INT64_MAX));
-    until = std::min(until, std::max(began, Instant(std::chrono::nanoseconds(deadline))));
+    until = std::max(began, Instant(std::chrono::nanoseconds(deadline)));
   }
-  switch (wait_for_answer(until)) {
+  const Waited waited = wait_for_answer(std::max(began, Instant(std::chrono::nanoseconds(wait_until_ns))), until);
+  switch (waited) {
     case Waited::kAnswer:
       break;
     case Waited::kEnded:
       return std::unexpected(ended_during(kind));
     case Waited::kLate:
+    case Waited::kTimedOut:
       return std::unexpected(
-          hung_in(kind, std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::steady_clock::now() - began)));
+          hung_in(kind, std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::steady_clock::now() - began), waited));
   }
   std::array<std::byte, 32> answer{};
   const ssize_t got = ::recv(calls_.get(), answer.data(), answer.size(), MSG_TRUNC);
@@ -218,10 +223,14 @@ plugin::Outcome PluginProcess::ended_during(CallKind kind) {
   return *ended_;
 }
 
-plugin::Outcome PluginProcess::hung_in(CallKind kind, std::chrono::milliseconds time) {
+plugin::Outcome PluginProcess::hung_in(CallKind kind, std::chrono::milliseconds time, Waited waited) {
   end();
   ended_ = lost(plugin::kProcessHungCode, fmt::format("{} did not return within {} ms, so the plugin process was killed; {}", name_of(kind),
                                                       time.count(), plugin::last_words(stderr_tail_)));
+  if (waited == Waited::kTimedOut) {
+    ended_->hint = fmt::format("If the call was only slow, raise process.call_timeout ({} ms) in the connector's file. {}",
+                               options_.call_timeout.count(), ended_->hint);
+  }
   return *ended_;
 }
 
@@ -316,6 +325,9 @@ void PluginProcess::handle(Bytes event) {
       return;
     case ChildEvent::kFinished:
       forward_finished(in, host_);
+      return;
+    case ChildEvent::kProgress:
+      last_progress_ = std::chrono::steady_clock::now();
       return;
     case ChildEvent::kWake:
       host_.wake(host_.host_data);

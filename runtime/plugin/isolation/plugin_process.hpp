@@ -59,16 +59,17 @@ class PluginProcess {
 
  private:
   using Instant = std::chrono::steady_clock::time_point;
-  enum class Waited : std::uint8_t { kAnswer, kEnded, kLate };
+  enum class Waited : std::uint8_t { kAnswer, kEnded, kLate, kTimedOut };
 
   PluginProcess(ProcessOptions options, const sluice_host& host, SharedArea area)
       : options_(std::move(options)), host_(host), area_(std::move(area)) {}
   [[nodiscard]] Result<void> launch();
-  [[nodiscard]] Waited wait_for_answer(Instant until);
+  // `call_timeout` counts from `began` or from the child's last progress. Nothing extends `deadline`.
+  [[nodiscard]] Waited wait_for_answer(Instant began, Instant deadline);
   // Kills and reaps it, and takes what it has said until then.
   void end();
   [[nodiscard]] plugin::Outcome ended_during(CallKind kind);
-  [[nodiscard]] plugin::Outcome hung_in(CallKind kind, std::chrono::milliseconds time);
+  [[nodiscard]] plugin::Outcome hung_in(CallKind kind, std::chrono::milliseconds time, Waited waited);
 
   // On the thread of the events.
   void take_events();
@@ -89,6 +90,7 @@ class PluginProcess {
   plugin::Fd finish_;
   bool cancel_seen_ = false;
   std::atomic<Instant> may_refresh_until_{};  // shortly after a request for secret state
+  std::atomic<Instant> last_progress_{};
   std::thread thread_;
   std::string stderr_tail_;  // the thread's, until it is joined
   std::string stderr_line_;

@@ -160,5 +160,8 @@ class Context:
     def retrying(self, attempt: int, wait: float, error: SluiceError) -> None:
         """Shows a retry in `sluice connector why`."""
 
+    def report_progress(self) -> None:
+        """Restarts `process.call_timeout` for the current call. Call it after each step of long work, and never from a timer."""
+
     def wake(self) -> None:
         """Asks the daemon to poll this source now."""

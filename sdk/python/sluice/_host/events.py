@@ -103,6 +103,9 @@ class DaemonContext(Context):
     def retrying(self, attempt: int, wait: float, error: SluiceError) -> None:
         self._send(struct.pack("<BIQ", 3, attempt, int(wait * 1000)) + wire.outcome(error))
 
+    def report_progress(self) -> None:
+        self._send(b"\x09")
+
     def wake(self) -> None:
         self._send(b"\2")
 
