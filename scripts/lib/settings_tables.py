@@ -29,6 +29,8 @@ def text(value: object) -> str:
 def type_name(field: Json) -> str:
     if field["type"] == "array":
         return f"list of {type_name(field['items'])}s"
+    if "properties" in field:
+        return "table"
     if field["type"] == "object":
         return f"table of {type_name(field['additionalProperties'])}s"
     if field.get("writeOnly"):

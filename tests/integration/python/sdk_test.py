@@ -283,6 +283,7 @@ class Example(sluice.Settings):
     size: sluice.Size = sluice.setting("A size.", default=sluice.Size(1 << 20))
     headers: dict[str, sluice.Secret] = sluice.setting("Headers.", default={})
     limit: int | None = None
+    hosts: dict[str, sluice.RetryPolicy] = sluice.setting("Retries by host.", default={})
     connect: sluice.RetryPolicy = sluice.setting("Retries.", default=sluice.RetryPolicy(max_attempts=9))
 
 
@@ -291,11 +292,13 @@ class Declarations(unittest.TestCase):
         parsed = Example.parse({"url": "u", "wait": "1m500ms", "size": "2KB", "headers": {"a": "hidden"}, "connect": {"max_delay": "1m"}})
         self.assertEqual((parsed.wait.total_seconds(), parsed.size, parsed.limit, parsed.connect.max_attempts), (60.5, 2000, None, 9))
         self.assertNotIn("hidden", repr(parsed))
+        self.assertEqual(Example.parse({"url": "u", "hosts": {"a": {"max_attempts": 2}}}).hosts["a"].max_attempts, 2)
         self.assertRaisesRegex(TypeError, "reveal", "Bearer {}".format, parsed.headers["a"])
 
     def test_an_error_points_to_its_key(self):
         cases = {"/mode": {"mode": "c"}, "/wait": {"wait": "2h"}, "/size": {"size": "2"}, "/limit": {"limit": True}, "/uri": {"uri": ""},
-                 "/connect/base_delay": {"connect": {"base_delay": "1m"}}, "/connect/max_attempts": {"connect": {"max_attempts": 0}}}
+                 "/connect/base_delay": {"connect": {"base_delay": "1m"}}, "/connect/max_attempts": {"connect": {"max_attempts": 0}},
+                 "/hosts": {"hosts": {"a": 1}}, "/hosts/a~1b/max_attempts": {"hosts": {"a/b": {"max_attempts": 0}}}}
         for pointer, config in cases.items():
             with self.assertRaises(sluice.ConfigError) as raised:
                 Example.parse({"url": "u"} | config)

@@ -40,7 +40,8 @@ function mapEditor({ additionalProperties: values }, name) {
   const entries = [];
   const add = button('Add entry', () => {
     const key = h('input', { placeholder: 'Name', 'aria-label': 'Name' });
-    const value = scalarEditor(typeof values === 'object' ? values : {}, name);
+    const schema = typeof values === 'object' ? values : {};
+    const value = (schema.properties ? schemaEditor : scalarEditor)(schema, name);
     value.element.ariaLabel = 'Value';
     entries.push({ key, value });
     add.before(h('div', { class: 'pair' }, key, value.element));
