@@ -52,7 +52,7 @@ RUN --mount=type=bind,from=packages,target=/packages \
 # This interpreter runs the Python plugins and transforms that have no .venv of their own.
 ENV PATH=/opt/sluice-python/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 RUN /usr/bin/python3 -m venv /opt/sluice-python \
-    && pip install --no-cache-dir 'pyiceberg[pyarrow,pyiceberg-core]==0.12.*' 'httpx==0.28.*' \
+    && pip install --no-cache-dir 'pyiceberg[pyarrow,pyiceberg-core]==0.12.*' 'boto3==1.*' 'httpx==0.28.*' \
     && XDG_CACHE_HOME=/tmp/cache sluice-librdkafka install \
     && rm -r /tmp/cache
 ENV SLUICE__HTTP__METRICS_ADDRESS=0.0.0.0:9464

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The plugin file. It imports pyiceberg only in `open`, so that it can describe itself without it."""
+import contextlib
 import importlib.metadata
+import importlib.util
 import os
 import sys
 from collections.abc import Mapping, Sequence
@@ -9,6 +11,8 @@ from typing import Any
 import sluice
 from sluice.mirror import VERIFY_ACTIONS, verify_action
 from sluice_iceberg.codes import CODES
+from sluice_iceberg.job import JOB
+from sluice_iceberg.progress import TrafficMonitor
 from sluice_iceberg.settings import Settings
 
 __version__ = sluice.__version__
@@ -28,6 +32,8 @@ class CheckedSettings(Settings):
             raise sluice.ConfigError("", f"iceberg_sink needs pyiceberg {_PYICEBERG}, but {sys.executable} {problem}",
                                      hint=f"Run `pip install 'pyiceberg[pyarrow,pyiceberg-core]=={_PYICEBERG}.*'` in a virtual environment, "
                                           "and set [plugins] python in sluice.toml to its interpreter.")
+        if self.signs_requests and not importlib.util.find_spec("boto3"):
+            raise sluice.ConfigError("/properties", f"SigV4 needs boto3, which {sys.executable} lacks", hint=f"Run `{sys.executable} -m pip install boto3`.")
 
 
 def _limit_libraries() -> None:
@@ -41,6 +47,7 @@ class IcebergSink(sluice.Sink[CheckedSettings]):
 
     own_positions = True
     writes_objects = True
+    job_declaration = JOB
     detached_actions = VERIFY_ACTIONS
 
     @classmethod
@@ -51,7 +58,7 @@ class IcebergSink(sluice.Sink[CheckedSettings]):
         from sluice_iceberg.lake import retried_errors
         from sluice_iceberg.mirror import LakeTarget
 
-        with retried_errors():
+        with contextlib.closing(TrafficMonitor(context)), retried_errors():
             return verify_action(LakeTarget(settings, context), context, name, arguments)
 
     def open(self) -> None:
@@ -61,23 +68,26 @@ class IcebergSink(sluice.Sink[CheckedSettings]):
         from sluice_iceberg.writer import AppendWriter
 
         self._retried_errors = retried_errors
+        self._traffic = TrafficMonitor(self.context)
         with retried_errors():
             self._writer = MirrorWriter(self.settings, self.context) if self.settings.mirrors else AppendWriter(self.settings, self.context)
 
     def assign(self, assignments: Sequence[sluice.Assignment]) -> Mapping[sluice.Assignment, int]:
-        with self._retried_errors():
+        with self._writer.lock, self._retried_errors():
             return self._writer.assign(assignments)
 
     def write(self, batch: sluice.Batch, result: sluice.WriteResult) -> None:
-        with self._retried_errors():
+        with self._writer.lock, self._retried_errors():
             self._writer.write(batch, result)
 
     def flush(self) -> None:
-        with self._retried_errors():
+        with self._writer.lock, self._retried_errors():
             self._writer.flush()
 
     def revoke(self, assignments: Sequence[sluice.Assignment]) -> None:
-        self._writer.revoke(assignments)
+        with self._writer.lock:
+            self._writer.revoke(assignments)
 
     def close(self) -> None:
         self._writer.close()
+        self._traffic.close()

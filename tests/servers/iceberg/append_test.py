@@ -226,7 +226,7 @@ class Commits(SinkCase):
         self.table.engine("remove_property", "sluice.checkpoint.lake")
         self.daemon.command("connector", "seek", "lake", "--offset", "earliest")
         self.write_numbers(5, 6)
-        self.assertEqual((self.table.values("n"), sorted(self.conditions())), (list(range(6)), ["iceberg.history_expired", "iceberg.seek_ignored"]))
+        self.assertEqual((self.table.values("n"), sorted(self.conditions())), (list(range(6)), ["iceberg.seek_ignored"]))
 
     def test_a_backward_seek_is_shown_until_it_is_acknowledged(self):
         self.start()
@@ -329,6 +329,11 @@ class Commits(SinkCase):
         for operation in ("append_copy", "expire"):
             self.table.engine(operation)
         self.start()
+        self.assertIn("rolled back", self.conditions()["iceberg.table_changed"]["text"])
+        self.acknowledge("iceberg.table_changed")
+        self.assertEqual(self.daemon.stop(), 0)
+        self.table.forget_metadata()
+        self.start()
         self.assertEqual(self.table.values("n"), [0, 0])
         self.assertIn("a rollback", self.conditions()["iceberg.history_expired"]["text"])
         self.acknowledge("iceberg.history_expired")
@@ -368,7 +373,8 @@ class Setup(SinkCase):
 
     def test_check_names_a_bad_setting(self):
         for name, value in {"table": "a.b", "partition_by": ["week(at)"], "columns.a": "varchar", "url": "localhost", "namespace": "a..b",
-                            "acknowledge_gaps_before": "today", "s3.secret_access_key": ""}.items():
+                            "acknowledge_gaps_before": "today", "tables.a.partition_by": ["week(at)"], 'tables."a.b".columns.a': "int",
+                            "s3.secret_access_key": ""}.items():
             with self.subTest(name):
                 self.assertIn(name.removeprefix("s3.").split(".")[0], self.check(self.daemon, **{name: value}))
 

@@ -1,14 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """Apache Iceberg's REST catalog on MinIO, and a proxy that disturbs commits."""
 import atexit
+import contextlib
 import functools
 import http.client
 import http.server
 import json
 import os
 import shutil
+import socket
+import socketserver
 import tempfile
 import threading
+import time
 import urllib.parse
 from pathlib import Path
 
@@ -111,9 +115,50 @@ class LakeTable:
     def drop(self):
         self.catalog.request("DELETE", self.path)
 
+    def forget_metadata(self):
+        """Deletes the earlier metadata files, which list the expired snapshots."""
+        for entry in self.metadata()["metadata-log"]:
+            self.catalog.minio.s3.delete_object(Bucket="lake", Key=entry["metadata-file"].removeprefix("s3://lake/"))
+
     def data_objects(self):
         listed = self.catalog.minio.s3.list_objects_v2(Bucket="lake", Prefix=f"{self.namespace}/{self.name}/data/")["Contents"]
         return sum(entry["Key"].endswith(".parquet") for entry in listed)
+
+
+class SlowLink(socketserver.ThreadingTCPServer):
+    """Passes connections to a server while `flowing` is set."""
+
+    daemon_threads = True
+
+    def __init__(self, url):
+        super().__init__(("127.0.0.1", 0), None)
+        self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        self.url, self.target = f"http://127.0.0.1:{self.server_address[1]}", ("127.0.0.1", urllib.parse.urlsplit(url).port)
+        self.flowing, self.slow_until = threading.Event(), 0
+        self.flowing.set()
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def crawl_for(self, seconds):
+        """Passes 10 kB a second."""
+        self.slow_until = time.monotonic() + seconds
+
+    def finish_request(self, client, _):
+        with socket.create_connection(self.target) as server:
+            threading.Thread(target=self.pump, args=(server, client), daemon=True).start()
+            self.pump(client, server)
+
+    def pump(self, source, sink):
+        with contextlib.suppress(OSError):
+            while self.flowing.wait() and (data := source.recv(1000)):
+                if time.monotonic() < self.slow_until:
+                    time.sleep(0.1)
+                sink.sendall(data)
+            sink.shutdown(socket.SHUT_WR)
+
+    def __exit__(self, *_):
+        self.flowing.set()
+        self.shutdown()
+        self.server_close()
 
 
 class CommitProxy(http.server.ThreadingHTTPServer):
@@ -129,6 +174,7 @@ class CommitProxy(http.server.ThreadingHTTPServer):
             self.socket = tls.wrap_socket(self.socket, server_side=True)
         self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.server_port}"
         self.token = token
+        self.guard = lambda request, body: None  # may return the response to any request
         self.faults = []
         self.properties = {}  # added to the catalog's configuration, and to that of each table
         threading.Thread(target=self.serve_forever, daemon=True).start()
@@ -144,7 +190,7 @@ class _ProxyHandler(http.server.BaseHTTPRequestHandler):
         forward = functools.partial(send, shared_catalog().port, self.command, self.path, body or None)
         if self.server.token and self.headers["Authorization"] != f"Bearer {self.server.token}":
             response = 401, b"{}"
-        else:
+        elif not (response := self.server.guard(self, body)):
             response = self.server.faults.pop(0)(forward) if b'"added-records"' in body and self.server.faults else forward()
         if self.server.properties and response[0] == 200 and response[1]:
             document = json.loads(response[1])

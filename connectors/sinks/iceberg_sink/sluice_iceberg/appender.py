@@ -14,9 +14,10 @@ from sluice.table_schema import TableSchema, read_table_schema
 
 from .arrays import to_columns, to_table
 from .checkpoint import Checkpoint
-from .column_types import check_new_names, described_types, infer_type, new_field, parse_type, source_types, widened
+from .column_types import can_widen, check_new_names, described_types, infer_type, is_numeric, new_field, parse_type, source_types, widened
 from .data_files import FileWriter
 from .message import Log, Message
+from .retype import obstacle, retype
 from .snapshot import FileChanges
 from .target import Session, Target
 from .values import Column, Row
@@ -25,6 +26,10 @@ _OPEN_BYTES_MAX = 2 << 20
 _VALUE_OVERHEAD = 100  # of a Python object in a dict
 
 Later = Callable[[], Iterable[dict[str, Any]]]
+
+
+def is_envelope(fields: dict[str, Any]) -> bool:
+    return fields.keys() >= {"op", "source"} and isinstance(fields["source"], dict) and "table" in fields["source"]
 
 
 def _fits(name: str, kind: IcebergType, value: Any) -> bool:
@@ -43,6 +48,8 @@ class Appender(Target):
         self._required: list[Column] = []
         self._layout: tuple[int, bytes, TableSchema | None] | None = None  # the schema id and the descriptions that were compared last
         self._checked_logs: set[Log] = set()
+        self.rewrites = 0  # how often a column was replaced
+        self._refused: dict[tuple[str, str], str] = {}  # why a column cannot have a type, by both names
         self.clear_buffer()
 
     def buffered_bytes(self) -> int:
@@ -52,6 +59,14 @@ class Appender(Target):
         self._rows: list[Row] = []
         self._sealed: list[tuple[dict[int, pa.Array], int]] = []
         self._open_bytes = self._sealed_bytes = 0
+
+    def has_envelopes(self) -> bool:
+        return self.exists() and {"op", "source"} <= {field.name for field in self.table.schema().fields}
+
+    def ignored_types(self) -> dict[str, str]:
+        declared = self.settings.columns
+        return {field.name: reason for field in self.table.schema().fields
+                if field.name in declared and (kind := parse_type(declared[field.name])) != field.field_type and (reason := self._obstacle(field, kind))}
 
     def write_files(self) -> FileChanges:
         self._seal()
@@ -63,12 +78,11 @@ class Appender(Target):
     def prepare(self, message: Message, fields: dict[str, Any], later: Callable[[], Iterable[dict[str, Any]]]) -> Callable[[], None] | None:
         """Returns the function that buffers the row, or None if the table has it. `later` gives the rest of the batch."""
         header = message.headers.get(COLUMNS_HEADER, b"")
-        is_envelope = fields.keys() >= {"op", "source"} and isinstance(fields["source"], dict) and "table" in fields["source"]
         # unwrap_envelope leaves out an unchanged TOAST value, which must not pass for a null.
-        if header and not is_envelope and (absent := [name for name in source_types(header) if name not in fields]):
+        if header and not is_envelope(fields) and (absent := [name for name in source_types(header) if name not in fields]):
             fields = fields | {"__absent": absent}
         source = read_table_schema(message.headers)
-        if is_envelope and source and source.has_database_text:
+        if source and source.has_database_text and is_envelope(fields):
             header, source = b"", None  # they describe the rows inside the envelope
         if not self.session.settings.create_tables:
             source = None
@@ -94,7 +108,11 @@ class Appender(Target):
         return lambda: self._add(message, row)
 
     def _convert(self, fields: dict[str, Any]) -> Row:
-        return {column.id: column.convert(value) for name, value in fields.items() if (column := self._columns.get(name))}
+        try:
+            return {column.id: column.convert(value) for name, value in fields.items() if (column := self._columns.get(name))}
+        except RecordError as error:
+            error.hint = "Convert the field with a transform, or give the column another type in `columns` and run `sluice dlq retry`."
+            raise
 
     def _add(self, message: Message, row: Row) -> None:
         self._rows.append(row)
@@ -126,7 +144,7 @@ class Appender(Target):
         # A first value that the type would reject, such as a time without a zone, is better off with the inferred type.
         described = {name: kind for name, kind in described_types(source).items()
                      if name in known or "struct" in kind or _fits(name, parse_type(kind), fields.get(name))}
-        described |= dict(self.session.settings.columns)
+        described |= self.settings.columns
         new = {name: described.get(name) or infer_type(value, (other.get(name) for other in later()))
                for name, value in fields.items() if name not in known and (value is not None or name in described)}
         check_new_names(known, new)
@@ -135,10 +153,35 @@ class Appender(Target):
         return new
 
     def _first_columns(self, source: TableSchema | None, fields: dict[str, Any], later: Later) -> dict[str, str]:
-        columns = self._new_columns((), source, fields, later) | dict(self.session.settings.columns)
+        columns = self._new_columns((), source, fields, later) | self.settings.columns
         if not columns:
             raise RecordError("iceberg.column", f"the record has no value from which to create table {self.label}")
         return columns
+
+    def _obstacle(self, field: NestedField, kind: IcebergType) -> str:
+        if not self.session.settings.create_tables:
+            return f"it is {field.field_type} and `create_tables` is off"
+        return "" if can_widen(field.field_type, kind) else self._refused.get((field.name, str(kind))) or obstacle(self.table, field, kind)
+
+    def _replace_columns(self, described: dict[str, str], fields: dict[str, Any]) -> None:
+        """A column gets its declared type. A numeric one gets its described type if a number needs that."""
+        for field in self.table.schema().fields:
+            name, old = field.name, field.field_type
+            if name in self.settings.columns:
+                kind = parse_type(self.settings.columns[name])
+            elif name in described and is_numeric(old) and not _fits(name, old, fields.get(name)):
+                kind = parse_type(described[name])
+                if not is_numeric(kind) or not _fits(name, kind, fields.get(name)):
+                    continue
+            else:
+                continue
+            if kind != old and not can_widen(old, kind) and not self._obstacle(field, kind):
+                self.commit()
+                try:
+                    retype(self, name, kind)
+                    self.rewrites += 1
+                except RecordError as error:
+                    self._refused[name, str(kind)] = f"the stored value {error.text}"
 
     def _fit(self, header: bytes, source: TableSchema | None, fields: dict[str, Any], later: Later, has_misfit: bool = False) -> None:
         """Existing columns follow the settings and a database's `header`. They follow `source` only to take a value that does not fit."""
@@ -151,7 +194,7 @@ class Appender(Target):
                     raise RecordError("iceberg.column", f"table {self.label} has no column {unknown[0]}", hint="Add it, or set `create_tables`.")
                 return Schema(*old)
             ids = itertools.count(self.table.metadata.last_column_id + 1)
-            binding = source_types(header) | dict(self.session.settings.columns)
+            binding = source_types(header) | self.settings.columns
             described = described_types(source) if has_misfit else {}
 
             def follow(field: NestedField) -> NestedField:
@@ -165,6 +208,7 @@ class Appender(Target):
 
             return Schema(*map(follow, old), *(new_field(name, parse_type(kind), ids) for name, kind in new.items()))
 
+        self._replace_columns(described_types(source) if has_misfit else {}, fields)
         # Without create_tables, alter() only looks for a column that somebody has added.
         if not self.session.settings.create_tables or plan().fields != self.table.schema().fields:
             self.alter(plan)

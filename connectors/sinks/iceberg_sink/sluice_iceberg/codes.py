@@ -11,6 +11,7 @@ CODES = [
     Code("iceberg.fenced", CodeKind.CONFLICT, "A newer instance of a connector with the same key has taken over the table."),
     Code("iceberg.history_expired", CodeKind.CONFLICT, "Another writer's snapshots of a table expired before the sink could check them."),
     Code("iceberg.late_start", CodeKind.CONFLICT, "The connector started in the middle of a topic, and its namespace lacks the earlier records."),
+    Code("iceberg.maintenance", CodeKind.RETRY, "The compaction or snapshot expiry of a table keeps failing. Its rows are not affected."),
     Code("iceberg.migration", CodeKind.CONFLICT, "The table cannot follow a change of its source's columns. The hint says how to alter it."),
     Code("iceberg.no_table", CodeKind.RETRY, "The table does not exist. Create it, or set `create_tables`."),
     Code("iceberg.repeated_rows", CodeKind.CONFLICT, "Sluice was restored from a backup, so the table may have some records twice."),

@@ -119,6 +119,10 @@ def can_widen(old: types.IcebergType, new: types.IcebergType) -> bool:
     return (str(old), str(new)) in (("int", "long"), ("float", "double"))
 
 
+def is_numeric(kind: types.IcebergType) -> bool:
+    return isinstance(kind, types.IntegerType | types.LongType | types.FloatType | types.DoubleType | types.DecimalType)
+
+
 def check_new_names(existing: Iterable[str], new: Iterable[str]) -> None:
     """Most query engines cannot open a table with two names that differ only in case."""
     known = {name.lower(): name for name in existing}

@@ -16,7 +16,7 @@ def _changed(how: str) -> tuple[str, str]:
 
 
 class History:
-    """A snapshot that was found harmless ends later checks. It is kept as a mark: the id of the connector's snapshot, and its own."""
+    """A snapshot that was checked ends later checks. It is kept as a mark: the id of the connector's snapshot, and its own."""
 
     def __init__(self, connector_key: str, is_mirror: bool) -> None:
         self._property = f"sluice.checked.{connector_key}"
@@ -28,11 +28,14 @@ class History:
         """Returns a condition's code and text if the table has lost the content of the connector's last snapshot, or may have."""
         found = self._check(table, checkpoint)
         if not found:
-            self._mark, self._expired = f"{checkpoint.snapshot} {table.metadata.current_snapshot_id}", {}
+            self.mark_checked(table, checkpoint)
         return found
 
+    def mark_checked(self, table: Table, checkpoint: Checkpoint) -> None:
+        self._mark, self._expired = f"{checkpoint.snapshot} {table.metadata.current_snapshot_id}", {}
+
     def unsaved(self, table: Table, checkpoint: Checkpoint) -> dict[str, str]:
-        """The property that a restart needs after a successful check, if the snapshots where its check would end have expired."""
+        """The property that a restart needs after mark_checked, if the snapshots where its check would end have expired."""
         known = self._harmless(checkpoint, table.properties.get(self._property, ""))
         return {} if any(map(table.snapshot_by_id, known)) else {self._property: self._mark}
 
@@ -60,7 +63,8 @@ class History:
     def _compare_counts(self, oldest: Snapshot, checkpoint: Checkpoint) -> tuple[str, str]:
         """The snapshots before `oldest` are unknown, or the table was replaced."""
         rows = int(oldest.summary["total-records"] or checkpoint.rows) if oldest.summary else checkpoint.rows
-        if rows < checkpoint.rows or (self._is_mirror and rows != checkpoint.rows):
+        deleted = int(oldest.summary["total-position-deletes"] or 0) if oldest.summary else 0  # a compaction may leave deletes that apply to no file
+        if rows < checkpoint.rows or (self._is_mirror and rows - deleted > checkpoint.rows):
             return _changed(f"it has {rows} rows instead of {checkpoint.rows} after snapshot {checkpoint.snapshot}, and its history no longer shows why")
         doubt = "may differ from its source" if self._is_mirror else "may lack rows that the connector wrote"
         return "iceberg.history_expired", (f"{doubt}: another writer's snapshots before {oldest.snapshot_id} expired before the connector could "

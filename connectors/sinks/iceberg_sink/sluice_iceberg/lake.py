@@ -16,10 +16,11 @@ from pyiceberg.schema import Schema
 from pyiceberg.table import Table
 from pyiceberg.table.update import AssertTableUUID, TableRequirement, TableUpdate
 from pyiceberg.types import NestedField
-from sluice import ConfigError, ConnectorError
+from sluice import ConfigError, ConnectorError, TransientError
 
 from .column_types import parse_type
 from .partition_spec import new_spec, resolve
+from .policy import new_table_properties
 from .settings import Settings, TableSettings
 
 _TABLE_PROPERTIES = {"write.metadata.delete-after-commit.enabled": "true", "write.metadata.previous-versions-max": "100"}
@@ -136,12 +137,19 @@ class Lake:
     def create(self, name: str, columns: dict[str, str], is_data: bool = True) -> Table:
         schema = Schema(*(NestedField(number, column, parse_type(kind)) for number, (column, kind) in enumerate(columns.items(), 1)))
         settings = self._settings.of_table(name) if is_data else TableSettings()
+        defaults = new_table_properties(self._settings.mirrors) if is_data else {}
         spec = new_spec(schema, resolve(schema, settings.partitions())[0])  # table_settings.py reports the fields that are left out
-        properties = _TABLE_PROPERTIES | settings.table_properties | {"format-version": "2"}
+        properties = _TABLE_PROPERTIES | defaults | settings.table_properties | {"format-version": "2"}
         for depth in range(1, len(self._namespace) + 1):
             if not self._catalog.namespace_exists(self._namespace[:depth]):
                 self._catalog.create_namespace_if_not_exists(self._namespace[:depth])
-        return self._checked(self._catalog.create_table((*self._namespace, name), schema, partition_spec=spec, properties=properties))
+        try:
+            return self._checked(self._catalog.create_table((*self._namespace, name), schema, partition_spec=spec, properties=properties))
+        except exceptions.BadRequestError as error:
+            if not is_data or not self._settings.mirrors:
+                raise
+            raise TransientError("iceberg.catalog", f"the catalog refused to create table {self.label(name)}: {error}",  # holds only this table
+                                 hint="Check the table's name, `partition_by` and `table_properties`.") from error
 
     def rename(self, old: str, new: str) -> None:
         self._catalog.rename_table((*self._namespace, old), (*self._namespace, new))

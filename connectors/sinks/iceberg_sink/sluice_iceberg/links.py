@@ -35,6 +35,12 @@ class Wanted:
     is_described: bool = True  # by the source
 
 
+def pinned_fields(metadata: TableMetadata) -> set[int]:
+    """The ids of the fields that cannot be dropped."""
+    sources = {field.source_id for group in (*metadata.partition_specs, *metadata.sort_orders) for field in group.fields}
+    return sources.union(metadata.schema().identifier_field_ids)
+
+
 class Links:
     """Without `may_alter`, the table's owner changes its schema, so columns are matched by name."""
 
@@ -42,8 +48,7 @@ class Links:
         self._layout, self._may_alter = layout, may_alter
         self.fields: dict[int, NestedField] = {field.field_id: field for field in metadata.schema().fields}
         self._new_ids = itertools.count(metadata.last_column_id + 1)
-        self._pinned = {field.source_id for group in (*metadata.partition_specs, *metadata.sort_orders) for field in group.fields}
-        self._pinned.update(metadata.schema().identifier_field_ids)
+        self._pinned = pinned_fields(metadata)
         links = [Link(*entry) for entry in layout.get("columns", [])]
         self.lost = [link.name for link in links if link.field_id not in self.fields and may_alter]  # somebody has dropped their fields
         self.links = {link.name: link for link in links if link.field_id in self.fields and (may_alter or self.fields[link.field_id].name == link.name)}

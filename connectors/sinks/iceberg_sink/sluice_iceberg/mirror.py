@@ -20,6 +20,7 @@ from .settings import Settings
 from .state_store import StateStore
 from .stored_rows import RowReader
 from .table_copy import Copy
+from .watcher import Watcher
 from .writer import Writer
 
 # No table has these in its name.
@@ -142,6 +143,12 @@ class LakeTarget(engine.TableTarget):
         self._written.add(copy)
         copy.write(table, operations, self._session.logs[Log.of(partition, 0).id])
 
+    def write_puts(self, table: Table, puts: engine.Puts, partition: Partition | None) -> bool:
+        assert partition
+        copy = self._copy(table.name)
+        self._written.add(copy)
+        return copy.write_puts(table, puts, self._session.logs[Log.of(partition, 0).id])
+
     def commit(self) -> None:
         while self._written:
             self._written.pop().apply_pending()
@@ -151,6 +158,7 @@ class LakeTarget(engine.TableTarget):
             self._written.pop().discard_pending()
 
     def sync(self) -> None:
+        self.tables.follow_settings()
         for copy in self.copies():
             copy.commit()
         self._session.registry.save()
@@ -177,6 +185,8 @@ class LakeTarget(engine.TableTarget):
 
 
 class MirrorWriter:
+    """The caller holds `lock` for every method but `close`."""
+
     def __init__(self, settings: Settings, context: Context) -> None:
         self._buffer_size = settings.buffer_size
         self._has_ended_late_start = False
@@ -185,33 +195,33 @@ class MirrorWriter:
         self._mirror = engine.Mirror(self._target, context, engine.MirrorOptions(
             record_error="iceberg.event", create_tables=settings.create_tables, follow_migrations=settings.create_tables,
             rename_tables=settings.follow_migrations, exclusive_targets=True))
+        self.lock = self._mirror.lock
+        self._watcher = Watcher(self._target.tables.targets, self.lock)
 
     def assign(self, assignments: Sequence[Assignment]) -> Mapping[Assignment, int]:
-        with self._mirror.lock:
-            resume = self._target.tables.assign(assignments)
-            self._mirror.assign([dataclasses.replace(each, committed_next=resume[each]) for each in assignments])
+        resume = self._target.tables.assign(assignments)
+        self._mirror.assign([dataclasses.replace(each, committed_next=resume[each]) for each in assignments])
         return resume
 
     def revoke(self, assignments: Sequence[Assignment]) -> None:
-        with self._mirror.lock:
-            self._mirror.revoke(assignments)
-            self._target.tables.revoke(assignments)
+        self._mirror.revoke(assignments)
+        self._target.tables.revoke(assignments)
 
     def write(self, batch: Batch, result: WriteResult) -> None:
-        with self._mirror.lock:
-            copies = self._target.copies()
-            while sum(copy.buffered_bytes() for copy in copies) >= self._buffer_size:
-                max(copies, key=Copy.buffered_bytes).commit()
-            self._mirror.write(batch, result)
+        copies = self._target.copies()
+        while sum(copy.buffered_bytes() for copy in copies) >= self._buffer_size:
+            self._target.tables.follow_settings()
+            max(copies, key=Copy.buffered_bytes).commit()
+        self._mirror.write(batch, result)
 
     def flush(self) -> None:
-        with self._mirror.lock:
-            if self._mirror.tracks_tables and not self._has_ended_late_start:  # each table now shows by itself whether it lacks rows
-                self._target.tables.session.registry.resolve("*", "iceberg.late_start")
-                self._has_ended_late_start = True
-            self._mirror.flush()
-            for copy in self._target.copies():
-                copy.unsaved_loss = ""
+        if self._mirror.tracks_tables and not self._has_ended_late_start:  # each table now shows by itself whether it lacks rows
+            self._target.tables.session.registry.resolve("*", "iceberg.late_start")
+            self._has_ended_late_start = True
+        self._mirror.flush()
+        for copy in self._target.copies():
+            copy.unsaved_loss = ""
 
     def close(self) -> None:
+        self._watcher.close()
         self._mirror.close()

@@ -2,16 +2,20 @@
 """Routes records to their tables, and decides when these commit."""
 import contextlib
 import functools
+import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Generic, TypeVar
 
 from sluice import Assignment, Batch, Context, RecordError, WriteResult
+from sluice.headers import GENERATION_HEADER, MARKER_HEADER
 
-from .appender import Appender
+from .appender import Appender, is_envelope
 from .json_value import parse_object
 from .message import Log, Message
 from .settings import Settings
+from .table_settings import SettingsFollower
 from .target import Session, Target
+from .watcher import Watcher
 
 Action = Callable[[], None]
 T = TypeVar("T", bound=Target)
@@ -24,6 +28,7 @@ class Writer(Generic[T]):
         self.session = Session(settings, context)
         self.template = settings.table_template()
         self._make_target = make_target
+        self._follower = SettingsFollower()
         self.targets: dict[str, T] = {}
 
     def inspect_known(self) -> None:
@@ -31,6 +36,10 @@ class Writer(Generic[T]):
             self.session.context.raise_if_cancelled()
             self.target(name)
         self.session.registry.migrate_rest()
+
+    def follow_settings(self) -> None:
+        for target in self.targets.values():
+            self._follower.follow(target)
 
     def assign(self, assignments: Sequence[Assignment]) -> Mapping[Assignment, int]:
         resume = {each: self._assign(Log.of(each.partition, each.epoch), each.committed_next) for each in assignments}
@@ -78,11 +87,16 @@ class Writer(Generic[T]):
 
 
 class AppendWriter(Writer[Appender]):
+    """The caller holds `lock` for every method but `close`."""
+
     def __init__(self, settings: Settings, context: Context) -> None:
         super().__init__(settings, context, Appender)
         self.session.settled = self._settled
         self._accepted: dict[str, int] = {}  # the next offset, by Log.id
+        self._envelope_logs: set[str] = set()
         self.inspect_known()
+        self.lock = threading.RLock()
+        self._watcher = Watcher(self.targets, self.lock)
 
     def write(self, batch: Batch, result: WriteResult) -> None:
         """Takes all outputs of an offset or none. A RecordError belongs to the first record that was not accepted."""
@@ -104,23 +118,34 @@ class AppendWriter(Writer[Appender]):
             result.accept_until(start)
 
     def flush(self) -> None:
+        self.follow_settings()
         for target in self.targets.values():
             target.commit()
         self.session.registry.save()
 
     def close(self) -> None:
-        pass
+        self._watcher.close()
 
     def _limit_memory(self) -> None:
         while sum(target.buffered_bytes() for target in self.targets.values()) >= self.session.settings.buffer_size:
+            self.follow_settings()
             max(self.targets.values(), key=lambda target: target.buffered_bytes()).commit()
 
     def _settled(self, committing: Target) -> dict[str, int]:
         waiting = set().union(*(target.buffered_logs for target in self.targets.values() if target is not committing))
         return {self.session.settled_key(log): self._accepted[log] for log in committing.buffered_logs - waiting}
 
+    def _adds_nothing(self, tombstone: Message) -> bool:
+        """True for a marker, and for the tombstone that follows a delete event. After a restart, that event is already in a table."""
+        if MARKER_HEADER in tombstone.headers or tombstone.log.id in self._envelope_logs:
+            return True
+        return any(target.has_envelopes() and tombstone.log.id in target.state.offsets for target in self.targets.values())
+
     def _route(self, message: Message) -> tuple[str, dict[str, Any]]:
         if message.payload is None:
+            if GENERATION_HEADER in message.headers:
+                raise RecordError("record.invalid_payload", "a delete arrived as a tombstone, which cannot be appended",
+                                  hint='Set deletes = "rewrite" in unwrap_envelope, or set mode = "cdc".')
             raise RecordError("record.invalid_payload", "a tombstone cannot be appended", hint='Filter it, or set mode = "cdc".')
         fields = parse_object(message.payload, "the payload")
         return self.template.expand(message.stream, message.topic, fields), fields
@@ -134,8 +159,16 @@ class AppendWriter(Writer[Appender]):
 
     def _prepare_group(self, messages: Sequence[Message], start: int, end: int) -> list[Action]:
         actions = []
+        rewrites: dict[str, int] = {}  # by table, at its first row
         for at in range(start, end):
+            if messages[at].payload is None and self._adds_nothing(messages[at]):
+                continue
             name, fields = self._route(messages[at])
-            if action := self.target(name).prepare(messages[at], fields, functools.partial(self._rows_for, name, messages, at + 1)):
+            if is_envelope(fields):
+                self._envelope_logs.add(messages[at].log.id)
+            target = self.target(name)
+            if action := target.prepare(messages[at], fields, functools.partial(self._rows_for, name, messages, at + 1)):
                 actions.append(action)
+                if rewrites.setdefault(name, target.rewrites) != target.rewrites:  # the earlier rows have a column that is gone
+                    return self._prepare_group(messages, start, end)
         return actions
