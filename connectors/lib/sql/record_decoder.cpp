@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "connectors/lib/sql/stored_names.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
@@ -47,6 +48,9 @@ void RecordDecoder::add_key(const Record& record, std::string_view name, bool is
     if (!key_object_.exists()) key_object_ = key_.parse(record.key_or_empty());
     for (const JsonValue member : key_object_) {
       if (names_column(member.key())) key.value = member;
+    }
+    for (const JsonValue member : key_object_) {
+      if (!key.value.exists() && is_stored_as(member.key(), name)) key.value = member;
     }
     has_value = key.value.exists();
   } else {

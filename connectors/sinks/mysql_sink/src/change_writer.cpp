@@ -28,7 +28,7 @@ std::string shorten(std::string name) {
 
 ChangeWriter::ChangeWriter(Connection& sql, const Settings& settings, const Context& context)
     : sql_(sql), settings_(settings), context_(context) {
-  if (settings.mode != Mode::kCdc) return;
+  if (settings.mode != Mode::kCdc && !settings.create_tables) return;
   exact_collation_ = sql.exact_collation();
   folds_names_ = sql.query("SELECT @@lower_case_table_names").at(0).at(0) != "0";
 }

@@ -17,7 +17,7 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional<std::string>("payload_column", &Settings::payload_column, "",
                           "Store the whole payload in this column instead of mapping fields to columns.");
   b.optional<bool>("create_tables", &Settings::create_tables, false,
-                   "In `cdc` mode, create missing tables and follow the source's schema changes.");
+                   "Create missing tables and columns. In `cdc` mode, also follow the source's schema changes.");
   b.optional<bool>("drop_columns", &Settings::drop_columns, true, "With `create_tables`, drop a column that the source has dropped.");
   b.optional<bool>("ignore_unknown_fields", &Settings::ignore_unknown_fields, false, "Drop fields that have no column.");
   b.optional<bool>("apply_truncates", &Settings::apply_truncates, true,
@@ -33,7 +33,6 @@ void Settings::validate() const {
   validate_names();
   NameTemplate::refuse("/database", database);
   if (mode != Mode::kUpsert && !key_columns.empty()) throw ConfigError("/key_columns", "`key_columns` only applies in upsert mode");
-  if (mode != Mode::kCdc && create_tables) throw ConfigError("/create_tables", "`create_tables` only applies in cdc mode");
   if (table == offsets_table) throw ConfigError("/table", "`table` and `offsets_table` must differ");
 }
 

@@ -68,13 +68,16 @@ void SinkSession::start_transaction() {
   debezium_tables_.start_transaction();
   if (context_.monotonic_ns() < tables_expire_ns_) return;
   writer_.forget();
+  row_tables_.forget();
   tables_expire_ns_ = context_.monotonic_ns() + kTableLifetimeNs;
 }
 
 void SinkSession::rollback(bool first_attempt) {
   writer_.discard();
   sql_.query("ROLLBACK");
-  if (first_attempt) writer_.forget();
+  if (!first_attempt) return;
+  writer_.forget();
+  row_tables_.forget();
 }
 
 bool SinkSession::is_table_fault(const ConnectorError& error) const {
@@ -85,7 +88,7 @@ bool SinkSession::is_table_fault(const ConnectorError& error) const {
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool /*first_attempt*/) {
   const bool mirrors = settings_.mode == Mode::kCdc;
   // The table comes first, so that no record is dead-lettered while the table is missing.
-  const Table* table = mirrors ? nullptr : &writer_.table(decoder_.table_or(topic));
+  const Table* table = mirrors || settings_.create_tables ? nullptr : &writer_.table(decoder_.table_or(topic));
   RowChange* const change = debezium_tables_.decode(*this, decoder_, record, topic, applied);
   if (change == nullptr || (change->operation == ChangeOperation::kTruncate && !settings_.apply_truncates)) return;
   if (mirrors) {
@@ -98,9 +101,12 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
       writer_.prepare(*table, *removal);
       writer_.write(*table, *removal);
     }
+  } else if (settings_.create_tables) {
+    table = row_tables_.adapt(record, *change);
+    if (table == nullptr) return;
   }
   writer_.prepare(*table, *change);
-  if (settings_.mode == Mode::kUpsert) add_upsert_key(*table, record);
+  if (settings_.mode == Mode::kUpsert && change->operation != ChangeOperation::kInsert) add_upsert_key(*table, record);
   writer_.write(*table, *change);
 }
 

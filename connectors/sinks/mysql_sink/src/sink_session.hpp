@@ -7,6 +7,7 @@
 #include "connectors/lib/sql/debezium_tables.hpp"
 #include "debezium_ddl.hpp"
 #include "mirror_tables.hpp"
+#include "rows/row_tables.hpp"
 #include "settings.hpp"
 
 namespace sluice::mysql_sink {
@@ -51,6 +52,7 @@ class SinkSession final : public sql::Session {
   ChangeWriter writer_{sql_, settings_, context_};
   MirrorTables mirror_{*this, sql_, settings_, context_, writer_};
   DebeziumDdl debezium_{sql_, settings_, writer_};
+  RowTables row_tables_{sql_, settings_, writer_};
   std::uint64_t tables_expire_ns_ = 0;  // definitions are read again from time to time, to see added columns
 };
 

@@ -5,7 +5,21 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/postgres/stored_text.hpp"
+
 namespace sluice::postgres {
+namespace {
+
+std::string replace_long_name(std::string_view name) {
+  return name.size() > kIdentifierBytesMax ? sql::checksummed_name(name) : "";
+}
+
+std::string replace_long_or_reserved_name(std::string_view name) {
+  const bool is_reserved = name == "xmin" || name == "xmax" || name == "cmin" || name == "cmax" || name == "ctid" || name == "tableoid";
+  return is_reserved ? sql::unreserved_name(name) : replace_long_name(name);
+}
+
+}  // namespace
 
 SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::DebeziumTables& debezium_tables)
     : config_(config),
@@ -108,6 +122,16 @@ void SinkSession::match_other_case(RowChange& change) {
   }
 }
 
+// PostgreSQL has cut the long names in a table that its owner created.
+void SinkSession::match_cut_names(RowChange& change) {
+  for (Field& field : change.values) {
+    const std::string_view name = field.value.exists() ? field.value.key() : "";
+    if (name.size() <= kIdentifierBytesMax) continue;
+    const TargetTable& target = writer_.table(change.schema, change.table);
+    if (target.column(field.name) == nullptr && target.column(stored_name(name)) != nullptr) field.name = stored_name(name);
+  }
+}
+
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) {
   RowChange* const change = debezium_tables_.decode(*this, decoder_, record, topic, applied);
   if (change == nullptr) return;
@@ -115,9 +139,15 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   if (!config_.payload_column.empty()) change->source_columns = {};
   if (config_.mode == Mode::kCdc) match_other_case(*change);
   check_is_not_source(*change);
-  const TableSchema* const described = description_of(record, *change);
-  key_ = key_names(*change, described);  // a copy, because reloading the table's definition would invalidate the names
+  const TableSchema* described = description_of(record, *change);
+  const std::string_view header = described != nullptr ? header_or_empty(record, cdc::kTableSchemaHeader) : "";
+  if (config_.mode != Mode::kCdc && (described != nullptr || change->source_columns.empty()))
+    described = names_.rename(*change, described, header.empty() ? replace_long_name : replace_long_or_reserved_name);
+  if (config_.mode != Mode::kCdc && !config_.create_tables) match_cut_names(*change);
+  const bool may_lack_key = described != nullptr && !header.empty() && change->source_columns.empty();
+  key_ = key_names(*change, described, may_lack_key);  // a copy, because reloading the table's definition would invalidate the names
   for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1);
+  if (described != nullptr && !header.empty() && !record.is_tombstone()) widen_columns(*change, *described, header);
   if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) writer_.write(*removal, {});
   writer_.write(*change, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader), .described = described});
 }
@@ -131,12 +161,31 @@ const TableSchema* SinkSession::description_of(const Record& record, const RowCh
   return change.source_columns.empty() && !is_envelope ? schemas_.read(record) : nullptr;
 }
 
-const std::vector<std::string>& SinkSession::key_names(const RowChange& change, const TableSchema* described) {
+void SinkSession::widen_columns(const RowChange& change, const TableSchema& described, std::string_view header) {
+  TargetTable& target = writer_.table(change.schema, change.table);
+  if (target.fitted_description() == header) return;
+  if (!target.exists()) {
+    writer_.finish();
+    target.adapt(change, &described);
+  }
+  if (target.wider_columns(described).empty()) return target.set_fitted_description(header);
+  writer_.finish();
+  target.widen(described);
+  writer_.forget();
+}
+
+const std::vector<std::string>& SinkSession::key_names(RowChange& change, const TableSchema* described, bool may_lack_key) {
   if (config_.mode != Mode::kUpsert || !config_.key_columns.empty()) return config_.key_columns;
   TargetTable& target = writer_.table(change.schema, change.table);
-  if (target.primary_key().empty()) {
+  const bool appends =
+      may_lack_key && change.operation == ChangeOperation::kUpsert && std::ranges::none_of(described->columns, &TableColumn::key);
+  if (target.primary_key().empty() && !(appends && target.exists())) {
     writer_.finish();
-    target.adapt(change, described);
+    target.adapt(change, described, /*may_lack_key=*/appends);
+  }
+  if (target.primary_key().empty() && appends) {
+    change.operation = ChangeOperation::kInsert;
+    return target.primary_key();
   }
   if (target.primary_key().empty()) {
     throw ConnectorError("postgres.setup", fmt::format("table {} has no primary key to upsert by", target.sql_name()),

@@ -6,6 +6,7 @@
 
 #include "change_writer.hpp"
 #include "connectors/lib/sql/debezium_tables.hpp"
+#include "connectors/lib/sql/stored_names.hpp"
 #include "mirror_tables.hpp"
 
 namespace sluice::postgres {
@@ -41,15 +42,19 @@ class SinkSession final : public sql::Session {
  private:
   // Null if the change's own source columns describe it, or if no column will be created from a description.
   [[nodiscard]] const TableSchema* description_of(const Record& record, const RowChange& change);
-  [[nodiscard]] const std::vector<std::string>& key_names(const RowChange& change, const TableSchema* described);
+  // Makes the change an insert if neither its description nor its table has a key.
+  [[nodiscard]] const std::vector<std::string>& key_names(RowChange& change, const TableSchema* described, bool may_lack_key);
+  void widen_columns(const RowChange& change, const TableSchema& described, std::string_view header);
   void check_is_not_source(const RowChange& change);
   void match_other_case(RowChange& change);
+  void match_cut_names(RowChange& change);
 
   const SinkConfig& config_;
   sql::DebeziumTables& debezium_tables_;
   Connection sql_;
   sql::RecordDecoder decoder_;
   TableSchemaReader schemas_;
+  sql::StoredNames names_;
   ChangeWriter writer_;
   MirrorTables mirror_;
   std::set<std::pair<std::string, TargetName>> checked_;  // by publication, in this transaction

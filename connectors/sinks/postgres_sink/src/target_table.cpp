@@ -2,11 +2,13 @@
 #include "target_table.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 #include <sluice/change/postgres_oids.hpp>
 
 #include "connectors/lib/postgres/stored_text.hpp"
+#include "connectors/lib/sql/column_widening.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 
 namespace sluice::postgres {
@@ -33,9 +35,8 @@ oid::Modified column_type_for(const Type& type, bool has_database_text) {
   if (type_of_postgres(chosen.type, -1) == type_of_postgres(chosen.type, chosen.modifier)) chosen.modifier = -1;
   if (has_database_text) return chosen;
   // A tap gives only a scale, which its values may exceed. The server would round them.
-  constexpr int kAnyPrecision = 38;
   const Type& element = type.kind == TypeKind::kList && !type.children.empty() ? type.children[0] : type;
-  if (element.kind == TypeKind::kDecimal && element.precision == kAnyPrecision) chosen.modifier = -1;
+  if (element.kind == TypeKind::kDecimal && element.precision == sql::kOpenPrecision) chosen.modifier = -1;
   if (chosen.type == oid::kBytea) return {.type = oid::kText};
   return chosen.type == oid::array_of(oid::kBytea) ? oid::Modified{.type = oid::array_of(oid::kText)} : chosen;
 }
@@ -126,13 +127,20 @@ void TargetTable::load() {
            SELECT atttypid, atttypmod, 0
            UNION ALL SELECT typbasetype, typtypmod, depth + 1 FROM base JOIN pg_type d ON d.oid = type AND d.typtype = 'd')
          SELECT format_type(type, modifier) FROM base ORDER BY depth DESC LIMIT 1),
-        typinput::text LIKE '%citextin' OR (SELECT NOT collisdeterministic FROM pg_collation l WHERE l.oid = attcollation)
+        typinput::text LIKE '%citextin' OR (SELECT NOT collisdeterministic FROM pg_collation l WHERE l.oid = attcollation),
+        col_description(attrelid, attnum), atttypid, atttypmod
       FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = $1 AND attnum > 0)",
                                {table.text(0, 0)});
   columns_.clear();
   loose_columns_.clear();
+  chosen_types_.clear();
+  fitted_description_.clear();
   for (int i = 0; i < rows.size(); ++i) {
     if (rows.flag(i, 6)) loose_columns_.insert(rows.text(i, 0));
+    // The comment outlasts an ALTER TYPE by the table's owner, whose choice stays.
+    const std::optional<Type> chosen = sql::type_in_comment(rows.view(i, 7));
+    const oid::Modified actual{.type = static_cast<Oid>(rows.number(i, 8)), .modifier = std::stoll(rows.text(i, 9))};
+    if (chosen && column_type_for(*chosen, /*has_database_text=*/false) == actual) chosen_types_[rows.text(i, 0)] = *chosen;
     columns_[rows.text(i, 0)] = {.name = rows.text(i, 0),
                                  .quoted = quote(rows.view(i, 0)),
                                  .type = rows.text(i, 1),
@@ -160,6 +168,42 @@ void TargetTable::require_exists() const {
                        {.hint = "Create it, or set `create_tables = true`."});
 }
 
+std::string TargetTable::choose_type(std::string_view name, const Type& type, bool has_database_text) {
+  const auto [id, modifier] = column_type_for(type, has_database_text);
+  const std::string comment = has_database_text || id == oid::kText ? "" : sql::type_comment(type);
+  if (!comment.empty() || chosen_types_.contains(name))
+    comments_ += fmt::format("; COMMENT ON COLUMN {}.{} IS {}", sql_name_, checked_name(name), string_literal(comment));
+  return resolve_type(sql_, std::to_string(id), std::to_string(modifier));
+}
+
+void TargetTable::apply_definitions(const std::string& statement) {
+  sql_.query(statement + std::exchange(comments_, {}));
+  load();
+}
+
+std::vector<TableColumn> TargetTable::wider_columns(const TableSchema& described) const {
+  std::vector<TableColumn> wider;
+  for (const TableColumn& column : described.columns) {
+    const auto chosen = chosen_types_.find(column.name);
+    if (chosen == chosen_types_.end()) continue;
+    const std::optional<Type> type = sql::wider_type(chosen->second, column.type);
+    if (type && column_type_for(*type, /*has_database_text=*/false) != column_type_for(chosen->second, /*has_database_text=*/false))
+      wider.push_back({.name = column.name, .type = *type});
+  }
+  return wider;
+}
+
+void TargetTable::widen(const TableSchema& described) {
+  sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
+  load();
+  std::string actions;
+  for (const TableColumn& column : wider_columns(described)) {
+    const std::string type = choose_type(column.name, column.type, /*has_database_text=*/false);
+    append_item(actions, fmt::format("ALTER {0} TYPE {1} USING {0}::text::{1}", quote(column.name), type));
+  }
+  if (!actions.empty()) apply_definitions(fmt::format("ALTER TABLE {} {}", sql_name_, actions));
+}
+
 std::string TargetTable::define(const Field& field, const std::vector<ColumnDescription>& source_columns, const TableSchema* described) {
   std::string type(field.name == config_.payload_column ? "jsonb" : inferred_type(field.value));
   const auto source = std::ranges::find(source_columns, field.name, &ColumnDescription::name);
@@ -167,13 +211,13 @@ std::string TargetTable::define(const Field& field, const std::vector<ColumnDesc
   if (source != source_columns.end() && (described == nullptr || (column != nullptr && column->type == type_of(*source)))) {
     type = resolve_type(sql_, source->native_type, source->native_modifier, source->base_type, source->base_modifier);
   } else if (column != nullptr && column->type.kind != TypeKind::kUnknown && !is_date_with_time(column->type, field.value)) {
-    const auto [id, modifier] = column_type_for(column->type, described->has_database_text);
-    type = resolve_type(sql_, std::to_string(id), std::to_string(modifier));
+    type = choose_type(field.name, column->type, described->has_database_text);
   }
   return fmt::format("{} {}", checked_name(field.name), type);
 }
 
-void TargetTable::create(const RowChange& change, const std::vector<ColumnDescription>& source_columns, const TableSchema* described) {
+void TargetTable::create(const RowChange& change, const std::vector<ColumnDescription>& source_columns, const TableSchema* described,
+                         bool may_lack_key) {
   std::string columns;
   std::string key;
   for (const std::string& name : config_.key_columns) append_item(key, quote(name));
@@ -204,21 +248,21 @@ void TargetTable::create(const RowChange& change, const std::vector<ColumnDescri
       if (derive_key && !change.match_whole_row) append_item(key, checked_name(field.name));
     }
   }
-  if (key.empty() && config_.mode == Mode::kUpsert) throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
+  if (key.empty() && config_.mode == Mode::kUpsert && !may_lack_key)
+    throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
   if (!key.empty()) append_item(columns, fmt::format("PRIMARY KEY ({})", key));
   if (sql_.query("SELECT to_regnamespace($1)", {quote(schema_)}).is_null(0, 0)) sql_.query("CREATE SCHEMA IF NOT EXISTS " + quote(schema_));
-  sql_.query(fmt::format("CREATE TABLE IF NOT EXISTS {} ({})", sql_name_, columns));
-  load();
+  apply_definitions(fmt::format("CREATE TABLE IF NOT EXISTS {} ({})", sql_name_, columns));
 }
 
-void TargetTable::adapt(const RowChange& change, const TableSchema* described) {
+void TargetTable::adapt(const RowChange& change, const TableSchema* described, bool may_lack_key) {
   const auto source_columns = describe_columns(change.source_columns);
   const auto missing = [this](const Field& field) { return column(field.name) == nullptr; };
   if (exists_ && std::ranges::none_of(change.values, missing) && std::ranges::none_of(change.match, missing)) return;
   // Workers that race to create a table would get a unique violation, which looks like a bad record.
   if (config_.create_tables) sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
   load();
-  if (!exists_ && config_.create_tables) create(change, source_columns, described);
+  if (!exists_ && config_.create_tables) create(change, source_columns, described, may_lack_key);
   require_exists();
   for (const auto* fields : {&change.values, &change.match}) {
     for (const Field& field : *fields) {
@@ -231,8 +275,7 @@ void TargetTable::adapt(const RowChange& change, const TableSchema* described) {
         if (essential || !change.source_columns.empty() || config_.mode == Mode::kCdc) throw ConnectorError("postgres.setup", text, detail);
         throw RecordError("postgres.record", text, detail);
       }
-      sql_.query(fmt::format("ALTER TABLE {} ADD COLUMN IF NOT EXISTS {}", sql_name_, define(field, source_columns, described)));
-      load();
+      apply_definitions(fmt::format("ALTER TABLE {} ADD COLUMN IF NOT EXISTS {}", sql_name_, define(field, source_columns, described)));
     }
   }
 }

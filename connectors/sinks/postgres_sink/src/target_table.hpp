@@ -40,7 +40,14 @@ class TargetTable {
 
   // Creates the table or its missing columns if the configuration allows. Throws if the change still does not fit.
   // `described` takes precedence over the change's source columns.
-  void adapt(const RowChange& change, const TableSchema* described = nullptr);
+  void adapt(const RowChange& change, const TableSchema* described = nullptr, bool may_lack_key = false);
+  // The columns whose type the sink has chosen and that are too narrow for the description, with their new types.
+  [[nodiscard]] std::vector<TableColumn> wider_columns(const TableSchema& described) const;
+  // Alters those columns. Prepared statements for the table are outdated afterwards.
+  void widen(const TableSchema& described);
+  // The header of a description that needs no wider column. Reloading the definition clears it.
+  [[nodiscard]] const std::string& fitted_description() const { return fitted_description_; }
+  void set_fitted_description(std::string_view header) { fitted_description_ = header; }
   // Adds the columns of `model` that the change needs and this table lacks, and takes over the types of the others.
   void adapt_like(const TargetTable& model, const RowChange& change);
   void require_exists() const;
@@ -54,6 +61,7 @@ class TargetTable {
   [[nodiscard]] const Column* column(std::string_view name) const;
   // Like column, but falls back to the only column that differs by case.
   [[nodiscard]] const Column* column_in_any_case(std::string_view name) const;
+  [[nodiscard]] bool exists() const { return exists_; }
   [[nodiscard]] const std::string& sql_name() const { return sql_name_; }
   [[nodiscard]] const std::vector<std::string>& primary_key() const { return primary_key_; }
   // The name for UPDATE, DELETE and TRUNCATE. It covers partitions, but not tables that inherit from this one.
@@ -67,7 +75,11 @@ class TargetTable {
  private:
   void load();
   void add_source_key(const RowChange& change);
-  void create(const RowChange& change, const std::vector<ColumnDescription>& source_columns, const TableSchema* described);
+  void create(const RowChange& change, const std::vector<ColumnDescription>& source_columns, const TableSchema* described,
+              bool may_lack_key);
+  // Runs DDL with the comments of the columns that define has chosen, and reloads the definition.
+  void apply_definitions(const std::string& statement);
+  [[nodiscard]] std::string choose_type(std::string_view name, const Type& type, bool has_database_text);
   [[nodiscard]] std::string define(const Field& field, const std::vector<ColumnDescription>& source_columns,
                                    const TableSchema* described = nullptr);
 
@@ -82,6 +94,9 @@ class TargetTable {
   bool has_deferrable_key_ = false;
   std::map<std::string, Column, std::less<>> columns_;
   std::vector<std::string> primary_key_;
+  std::map<std::string, Type, std::less<>> chosen_types_;
+  std::string comments_;  // statements that follow the next DDL
+  std::string fitted_description_;
   std::set<std::string> lookups_;
   std::set<std::string> loose_columns_;
 };

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/stored_names.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include <sluice/change/fingerprint.hpp>
+
+namespace sluice::sql {
+
+std::string checksummed_name(std::string_view name) {
+  constexpr std::size_t kKeptBytes = 54;
+  std::string kept;
+  for (std::size_t at = 0; at < name.size();) {
+    const auto lead = static_cast<unsigned char>(name[at]);
+    const std::size_t size = lead < 0xC0U ? 1 : lead < 0xE0U ? 2 : lead < 0xF0U ? 3 : 4;
+    if (kept.size() + size > kKeptBytes) break;
+    // MySQL's names have no characters beyond U+FFFF.
+    kept += size == 4 ? "_" : name.substr(at, size);
+    at += size;
+  }
+  return fmt::format("{}_{:08x}", kept, static_cast<std::uint32_t>(cdc::Fingerprint().add(name).value()));
+}
+
+const TableSchema* StoredNames::rename(mirror::RowChange& change, const TableSchema* described, Rule rule) {
+  names_.clear();
+  const auto replace = [&](std::string_view& name) {
+    if (std::string stored = rule(name); !stored.empty()) name = names_.emplace_back(std::move(stored));
+  };
+  replace(change.table);
+  for (mirror::Field& field : change.values) replace(field.name);
+  const auto is_kept = [&](const TableColumn& column) { return rule(column.name).empty(); };
+  if (described == nullptr || std::ranges::all_of(described->columns, is_kept)) return described;
+  described_ = *described;
+  for (TableColumn& column : described_.columns) {
+    if (!is_kept(column)) column.name = rule(column.name);
+  }
+  return &described_;
+}
+
+}  // namespace sluice::sql

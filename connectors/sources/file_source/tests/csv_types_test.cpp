@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <sluice/change/table.hpp>
+
+#include "connectors/lib/readers/csv_survey.hpp"
+#include "source_fixture.hpp"
+
+namespace sluice::file_source {
+namespace {
+
+// Surveys and reads a file from memory.
+struct TypedCsv final : readers::Consumer {
+  explicit TypedCsv(std::string_view content, std::size_t chunk_bytes = 3) {
+    const readers::Options options{.format = readers::FileFormat::kCsv, .csv = {.infer_types = true}};
+    readers::CsvSurvey survey(options, "data");
+    while (!survey.finished()) survey.feed(content.substr(survey.offset(), chunk_bytes));
+    readers::Reader reader(options, "data", {}, survey.table());
+    try {
+      reader.feed(content);
+      (void)reader.flush({.end = true}, *this);
+    } catch (const readers::ReadError& e) {
+      error = e.what();
+    }
+  }
+  bool consume(const readers::Record& record) override {
+    if (rows.empty()) first = parse_table_schema(record.table_schema);
+    rows.emplace_back(record.text);
+    return true;
+  }
+
+  TableSchema first;
+  Lines rows;
+  std::string error;
+};
+
+// The type that the first record has for a column with these cells.
+std::string inferred_for(const Lines& cells) {
+  std::string content = "id,value\n";
+  for (const std::string& cell : cells) content += "1," + cell + "\n";
+  return format_type(TypedCsv(content).first.columns.at(1).type);
+}
+
+TEST(CsvTypes, TheLastCellDecidesTheFirstRecordsType) {
+  EXPECT_EQ(inferred_for({"0", "-5", "", "9223372036854775807"}), "int64");
+  EXPECT_EQ(inferred_for({"1", "9223372036854775808"}), "decimal(38,0)");
+  EXPECT_EQ(inferred_for({"10", "19.990", "-0.5"}), "decimal(38,3)");
+  EXPECT_EQ(inferred_for({"true", "FALSE", "True"}), "boolean");
+  EXPECT_EQ(inferred_for({"2024-02-29", "\"\""}), "date");
+  EXPECT_EQ(inferred_for({"2024-01-01 23:59:59", "2024-01-01T00:00:00.123456"}), "timestamp");
+  EXPECT_EQ(inferred_for({"2024-01-01T10:00:00Z", "2024-01-01 10:00:00+01", "2024-01-01T10:00:00.5-05:30"}), "timestamptz");
+  EXPECT_EQ(inferred_for({"", ""}), "auto");
+}
+
+TEST(CsvTypes, ACellThatATypeWouldChangeMakesItsColumnText) {
+  for (const char* cell : {"007", "+1", "1e5", "-0", "-0.0", ".5", "5.", "-", " 1", "1.2.3", "\"1,5\"", "n/a", "NaN", "true"})
+    EXPECT_EQ(inferred_for({"1", cell}), "string") << cell;
+  for (const char* cell : {"2023-02-29", "0000-01-01", "01/02/2024", "2024-01-01 24:00:00", "2024-01-01 10:00", "2024-01-01T10:00:00+99",
+                           "2024-01-01T10:00:00+1", "2024-01-01T10:00:00.1234567", "2016-12-31T23:59:60Z", "yes"})
+    EXPECT_EQ(inferred_for({cell}), "string") << cell;
+  EXPECT_EQ(inferred_for({std::string(37, '9'), "0.25"}), "string");
+  EXPECT_EQ(inferred_for({"2024-01-01", "2024-01-01 10:00:00"}), "string");
+  EXPECT_EQ(inferred_for({"2024-01-01 10:00:00", "2024-01-01 10:00:00Z"}), "string");
+  EXPECT_EQ(inferred_for({"1", "", "\"\""}), "string");
+}
+
+TEST(CsvTypes, ValuesKeepTheirSpelling) {
+  EXPECT_EQ(TypedCsv("n,late,text,flag\n1.50,TRUE,,TRUE\n\"2\",n/a,\"\",\"\"").rows,
+            (Lines{R"({"n":1.50,"late":"TRUE","text":null,"flag":true})", R"({"n":2,"late":"n/a","text":"","flag":null})"}));
+}
+
+TEST(CsvTypes, DuplicateNamesAreNumbered) {
+  EXPECT_EQ(TypedCsv("a,A,a_2,,a\n1,2,3,4,5\n").rows, Lines{R"({"a":1,"A_3":2,"a_2":3,"column_4":4,"a_4":5})"});
+}
+
+TEST(CsvTypes, ASingleColumnNeedsNoSetting) {
+  std::string content = "n\n";
+  for (const std::size_t rows : {1U, 50U}) {
+    while (content.size() < 2 * (rows + 1)) content += "7\n";
+    for (const std::size_t chunk_bytes : {1U, 4096U}) EXPECT_EQ(TypedCsv(content, chunk_bytes).rows, Lines(rows, R"({"n":7})"));
+  }
+  EXPECT_NE(TypedCsv("1\n2\n").error.find("may not be the header"), std::string::npos);
+}
+
+TEST(CsvTypes, TheRowsBeforeABadRowAreTypedAndTheErrorHasItsLine) {
+  const TypedCsv file("a,b\n1,\"x\ny\"\n2\n");
+  EXPECT_EQ(file.rows, Lines{R"({"a":1,"b":"x\ny"})"});
+  EXPECT_NE(file.error.find("(line 4) has 1 fields"), std::string::npos) << file.error;
+}
+
+using FileSourceCsvTypes = FileSourceTest;
+
+TEST_F(FileSourceCsvTypes, AppendedRowsWidenTheTypes) {
+  folder_.write("t.csv", "a,b\n1,2\n");
+  start_on("t.csv", R"(, "format": "auto", "csv": {"infer_types": true})");
+  EXPECT_EQ(drain(), Lines{R"({"a":1,"b":2})"});
+  folder_.append("t.csv", "007,2.5\n3,4\n");
+  EXPECT_EQ(drain(), (Lines{R"({"a":"007","b":2.5})", R"({"a":"3","b":4})"}));
+}
+
+TEST_F(FileSourceCsvTypes, OtherFormatsAreUnchanged) {
+  folder_.write("t.log", "a,b\n1,2\n");
+  start_on("t.log", R"(, "format": "auto", "csv": {"infer_types": true})");
+  EXPECT_EQ(drain(), (Lines{"a,b", "1,2"}));
+}
+
+}  // namespace
+}  // namespace sluice::file_source

@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The tables that the SQL sinks create and widen outside `cdc` mode."""
+import json
+import unittest
+
+from tests.servers.mysql.mirror_case import Target, shared_mariadb
+from tests.support.catalogue import PASSWORD
+from tests.support.command_line import BUILD, main
+from tests.support.connector_files import connector_file, toml
+from tests.support.daemon import Daemon
+from tests.support.postgres_server import Postgres
+
+LONG = "é" * 70
+BIG = "12345678901234567890"
+
+
+class RowTables:
+    """The cases for both databases."""
+
+    def setUp(self):
+        self.daemon = self.enterContext(Daemon(BUILD))
+        self.name = self._testMethodName[:60]
+        self.create_database()
+
+    def deploy_sink(self, **settings):
+        self.daemon.deploy("out", connector_file("out", self.plugin, 'topic_pattern = "*"', create_tables=True, **self.address(), **settings))
+
+    def deploy_source(self, key, topic, options="", **settings):
+        self.daemon.deploy(key, connector_file(key, "file_source", f'topic = "{topic}"', options, paths=[f"../{key}-*"], **settings))
+
+    def deploy_stream(self, key, topic, description, *rows):
+        self.daemon.write(f"{key}-1", "".join(json.dumps(row) + "\n" for row in rows))
+        steps = [{"type": "add_fields", "fields": {"$headers.sluice.schema": description}}]
+        self.deploy_source(key, topic, f'input_format = "json"\ntransforms = {toml(steps)}')
+
+    def run_job(self, code=0):
+        return self.daemon.cli("run", "--until-drained", "--strict", code=code)
+
+    def test_csv_columns_get_types_and_widen(self):
+        self.deploy_source("csv", "t", format="csv", **{"csv.infer_types": True})
+        self.deploy_sink()
+        rows = "".join(f"{n},10,{n},TRUE,7,{BIG},2024-02-29,2024-01-01T10:00:00+01:00,1,1,1\n" for n in range(1, 5000))
+        self.daemon.write("csv-1", f"id,price,late,flag,zip,big,day,at,owned,xmin,ID\n{rows}5000,19.99,n/a,false,007,,,,1,1,1\n")
+        self.run_job()
+        self.assertEqual(list(self.types("t").values()), self.csv_types)
+        self.assertEqual(self.select("price, late, zip, big", "t WHERE id IN (1, 5000) ORDER BY id"),
+                         [[self.ten, "1", "7", BIG], ["19.99", "n/a", "007", None]])
+        self.assertTrue(self.select("at", "t WHERE id = 1")[0][0].startswith("2024-01-01 09:00:00"))
+
+        self.sql(self.take_over)
+        self.daemon.write("csv-2", "id,price,day,ID_2,added\n0.5,0.125,soon,x,3\n")
+        self.run_job()
+        self.assertEqual(self.select("price, day, added", "t WHERE id = 0.5"), [["0.125", "soon", "3"]])
+        self.assertEqual(self.select("day", "t WHERE id = 1"), [["2024-02-29"]])
+
+        self.daemon.write("csv-3", "id,owned\n6000,word\n")
+        self.assertIn("1 dead letter", self.run_job(code=1))
+        self.assertRegex(self.types("t")["owned"], "^int")
+
+    def test_each_stream_has_its_own_key_and_names(self):
+        self.deploy_sink(mode="upsert")
+        self.deploy_stream("a", "by_id", 'table "a" key("id") struct<id: int64, v: string>', {"id": 1, "v": "old"}, {"id": 1, "v": "new"})
+        self.deploy_stream("b", "no_key", "struct<n: int64, tags: list<string>, doc: struct<a: int64>, f: double>",
+                           *[{"n": 1, "tags": ["a"], "doc": {"a": 1}, "f": 0.5}] * 2)
+        self.deploy_stream("c", "t" * 80, f'table "c" key("{LONG}1") struct<"{LONG}1": string, "{LONG}2": date>',
+                           *[{LONG + "1": key, LONG + "2": "2024-01-01"} for key in "aAa"])
+        self.run_job()
+        self.assertEqual(self.select("v", "by_id"), [["new"]])
+        self.assertEqual(self.select("n, f", "no_key"), [["1", "0.5"]] * 2)
+        [[table]] = self.select("table_name", "information_schema.tables WHERE table_name LIKE 'tttt%'")
+        self.assertRegex(table, "^t{54}_[0-9a-f]{8}$")
+        self.assertEqual(self.select("count(*)", table), [["2"]])
+        key, day = self.types(table).items()
+        self.assertRegex(f"{key[0]} {day[0]} {day[1]}", "^é{27}_[0-9a-f]{8} é{27}_[0-9a-f]{8} date$")
+
+
+class PostgresTables(RowTables, unittest.TestCase):
+    plugin, ten = "postgres_sink", "10"
+    csv_types = ["bigint", "numeric", "text", "boolean", "text", "numeric", "date", "timestamp with time zone", "bigint", "bigint", "bigint"]
+    take_over = "ALTER TABLE t ALTER owned TYPE int"
+
+    @classmethod
+    def setUpClass(cls):
+        cls.server = cls.enterClassContext(Postgres(timezone="UTC"))
+
+    def create_database(self):
+        self.server.sql("postgres", f"CREATE DATABASE {self.name}")
+
+    def address(self):
+        return {"connection": self.server.uri(self.name)}
+
+    def sql(self, script):
+        return self.server.sql(self.name, script).splitlines()
+
+    def select(self, columns, rest):
+        texts = ", ".join(f"{column}::text" for column in columns.split(", "))
+        return [json.loads(line) for line in self.sql(f"SELECT json_build_array({texts}) FROM {rest}")]
+
+    def types(self, table):
+        return dict(self.select("column_name, data_type", f"information_schema.columns WHERE table_name = '{table}' ORDER BY ordinal_position"))
+
+    def test_a_long_field_finds_the_column_that_the_server_has_cut(self):
+        self.sql(f'CREATE TABLE t ("{LONG}" int)')
+        self.daemon.write("rows-1", json.dumps({LONG: 7}) + "\n")
+        self.deploy_source("rows", "t")
+        self.daemon.deploy("out", connector_file("out", self.plugin, 'topic = "t"', **self.address()))
+        self.run_job()
+        self.assertEqual(self.sql("TABLE t"), ["7"])
+
+
+class MysqlTables(RowTables, unittest.TestCase):
+    plugin, ten = "mysql_sink", "10.00"
+    csv_types = ["bigint(20)", "decimal(65,2)", "longtext", "tinyint(1)", "longtext", "decimal(65,0)", "date", "datetime(6)", *["bigint(20)"] * 3]
+    take_over = "ALTER TABLE t MODIFY owned int"
+
+    def create_database(self):
+        self.sql = Target(shared_mariadb(), self.name)
+
+    def address(self):
+        return {"host": "127.0.0.1", "port": self.sql.server.port, "user": "sluice", "password": PASSWORD, "database": self.name}
+
+    def select(self, columns, rest):
+        return self.sql.select(", ".join(f"CAST({column} AS CHAR)" for column in columns.split(", ")), rest)
+
+    def types(self, table):
+        return self.sql.columns(table)
+
+    def test_values_are_never_rounded(self):
+        self.deploy_sink(mode="upsert", key_columns=["id"])
+        self.daemon.write("plain-1", '{"id": 1, "n": 10, "code": 7}\n{"id": "b", "n": 19.99, "code": "007"}\n')
+        self.deploy_source("plain", "plain")
+        self.deploy_stream("lying", "lying", "struct<id: int64, n: decimal(38,2), day: date>",
+                           {"id": 1, "n": 0.5, "day": "2024-01-01"}, {"id": 2, "n": 0.125, "day": "2024-01-01 10:00:00"})
+        self.run_job()
+        self.assertEqual(self.select("id, n = 19.99, code", "plain ORDER BY id"), [["1", "0", "7"], ["b", "1", "007"]])
+        self.assertEqual(self.select("n = 0.125, day", "lying ORDER BY id"), [["0", "2024-01-01"], ["1", "2024-01-01 10:00:00"]])
+
+
+if __name__ == "__main__":
+    main()
