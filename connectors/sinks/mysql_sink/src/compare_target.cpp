@@ -6,8 +6,46 @@
 #include "mysql_sink.hpp"
 
 namespace sluice::mysql_sink {
+namespace {
+
+constexpr unsigned kLoadTableMissing = 1146;  // ER_NO_SUCH_TABLE
+
+std::string prepare_load(const Settings& config, Context& context, std::string_view arguments) {
+  Connection connection(config, context);
+  ChangeWriter names(connection, config, context);
+  // A waiting TRUNCATE blocks all readers.
+  connection.query("SET lock_wait_timeout = 10");
+  const auto query = [&](const std::string& statement) {
+    const Connection::Rows rows = connection.query(statement);
+    return rows.empty() ? std::string() : rows.front().front();
+  };
+  const auto target_of = [&](const std::string& schema, const std::string& table) {
+    const std::string name = names.target_name(schema, config.table.empty() ? table : config.table);
+    return sql::LoadTarget::Name{mysql::quote_name(name), name};
+  };
+  const auto exists = [&](const std::string& table) {
+    try {
+      connection.query("SELECT 1 FROM " + table + " LIMIT 0");
+      return true;
+    } catch (const mysql::ServerError& error) {
+      if (error.number() != kLoadTableMissing) throw;
+      return false;
+    }
+  };
+  return sql::act_on_load_target({.query = query,
+                                  .target_of = target_of,
+                                  .exists = exists,
+                                  .identity = [&] { return connection.server_identity() + " " + query("SELECT DATABASE()"); },
+                                  .name_quote = '`',
+                                  .offsets_table = config.offsets_table,
+                                  .connector_literal = connection.literal(context.connector_key())},
+                                 arguments);
+}
+
+}  // namespace
 
 std::string MysqlSink::act_detached(const Config& config, Context& context, const ActionRequest& request) {
+  if (request.name == sql::kLoadTarget.name) return prepare_load(config, context, request.arguments);
   if (config.mode != Mode::kCdc) compare::reject_request("the sink is not a mirror; it needs `mode = \"cdc\"`");
   Connection sql(config, context);
   ChangeWriter names(sql, config, context);

@@ -5,8 +5,36 @@
 #include "postgres_sink.hpp"
 
 namespace sluice::postgres {
+namespace {
+
+std::string prepare_load(const SinkConfig& config, const Context& context, std::string_view arguments) {
+  Connection connection(config, context);
+  // A waiting TRUNCATE blocks all readers.
+  connection.query("SET lock_timeout = '10s'");
+  const auto query = [&](const std::string& statement) {
+    const Rows rows = connection.query(statement);
+    return rows.empty() ? std::string() : rows.text(0, 0);
+  };
+  const std::string current_schema = query("SELECT current_schema()");
+  const auto target_of = [&](const std::string& schema, const std::string& table) {
+    const std::string& chosen = !config.schema.empty() ? config.schema : schema.empty() ? current_schema : schema;
+    const std::string& name = config.table.empty() ? table : config.table;
+    return sql::LoadTarget::Name{quote(chosen) + "." + quote(name), chosen == current_schema ? name : chosen + "." + name};
+  };
+  return sql::act_on_load_target(
+      {.query = query,
+       .target_of = target_of,
+       .exists = [&](const std::string& table) { return !connection.query("SELECT to_regclass($1)", {table}).is_null(0, 0); },
+       .identity = [&] { return query("SELECT extract(epoch FROM pg_postmaster_start_time()) || ' ' || current_database()"); },
+       .offsets_table = config.offsets_table,
+       .connector_literal = string_literal(context.connector_key())},
+      arguments);
+}
+
+}  // namespace
 
 std::string PostgresSink::act_detached(const Config& config, Context& context, const ActionRequest& request) {
+  if (request.name == sql::kLoadTarget.name) return prepare_load(config, context, request.arguments);
   if (config.mode != Mode::kCdc) compare::reject_request("the sink is not a mirror; it needs `mode = \"cdc\"`");
   Connection sql(config, context);
   const auto target_of = [&](const std::string& schema, const std::string& name) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "connectors/lib/cutover/actions.hpp"
+#include "connectors/lib/sql/load_target.hpp"
 #include "connectors/lib/sql/sql_sink.hpp"
 #include "sink_session.hpp"
 
@@ -12,7 +13,7 @@ class PostgresSink final : public sql::SqlSink {
   using Config = SinkConfig;
   static constexpr Descriptor kDescriptor =
       describe("postgres_sink", "Inserts, upserts or applies change events in PostgreSQL, exactly once.");
-  static constexpr auto kActions = cutover::kSinkActions;
+  static constexpr auto kActions = cutover::with_action(cutover::kSinkActions, sql::kLoadTarget);
 
   PostgresSink(const Config& config, Context& context) : SqlSink(std::type_identity<SinkSession>(), kDialect, config, context) {}
   static std::string act_detached(const Config& config, Context& context, const ActionRequest& request);

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+// The action that `sluice copy` calls before and after a load. docs/reference/actions.md describes its arguments.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+
+#include <sluice/compare/actions.hpp>
+
+namespace sluice::sql {
+
+inline constexpr Action kLoadTarget{"load_target", "Inspects or empties the target tables for `sluice copy`", ActionKind::kDetached, true};
+
+// The operations in which databases differ. Table names are quoted SQL names, unless noted.
+struct LoadTarget {
+  struct Name {
+    std::string sql;
+    std::string shown;
+  };
+
+  // Returns the first value of the result, or an empty string.
+  std::function<std::string(const std::string& statement)> query;
+  // The target table of a source's table. The arguments are unquoted.
+  std::function<Name(const std::string& schema, const std::string& table)> target_of;
+  std::function<bool(const std::string& table)> exists;
+  // Differs between any two databases.
+  std::function<std::string()> identity;
+  char name_quote = '"';
+  std::string offsets_table;      // unquoted
+  std::string connector_literal;  // the connector's key
+};
+
+// Throws RecordError for invalid arguments.
+[[nodiscard]] std::string act_on_load_target(const LoadTarget& target, std::string_view arguments);
+
+}  // namespace sluice::sql
