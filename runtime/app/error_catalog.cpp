@@ -14,6 +14,7 @@
 #include "core/storage/errc.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/api/kafka/groups/admin/errc.hpp"
+#include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/mirror/errc.hpp"
 #include "runtime/app/outcome_codes.hpp"
 #include "runtime/config/encryption/secret_keys.hpp"
@@ -52,6 +53,7 @@ std::vector<const ErrorInfo*> collect() {
   append_codes<http::Errc>(out);
   append_codes<kafka_api::GroupErrc>(out);
   append_codes<mirror::Errc>(out);
+  append_codes<CopyErrc>(out);
   append_codes<store::kafka::Errc>(out);
   for (const ErrorInfo& info : outcome_codes()) out.push_back(&info);
   // core/client hands on the rows of the libraries below it.

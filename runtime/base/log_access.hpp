@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-// What the audit log and the API need from the daemon's log. Thread-safe.
+// What the audit log, the API and `sluice copy` need from the daemon's log. Thread-safe.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
+
+#include "runtime/base/logging.hpp"
 
 namespace sluice::logging {
 
@@ -12,5 +15,9 @@ void write_at_any_level(std::string_view message);
 
 // Applies mask_data() with every secret that add_secrets() has received.
 [[nodiscard]] std::string mask_known_secrets(std::string_view text);
+
+// Passes each line to `receiver` instead of writing it, with secrets masked and repeats dropped. The receiver must not log.
+using Receiver = std::function<void(Level level, std::string_view connector, std::string_view message)>;
+void divert(Receiver receiver);
 
 }  // namespace sluice::logging

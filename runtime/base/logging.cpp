@@ -58,6 +58,10 @@ class LogWriter {
     const std::lock_guard lock(mutex_);
     for (const std::string& secret : secrets) secrets_.add(secret);
   }
+  void divert(Receiver receiver) {
+    const std::lock_guard lock(mutex_);
+    receiver_ = std::move(receiver);
+  }
   std::string mask(std::string_view text) {
     const std::lock_guard lock(mutex_);
     return secrets_.mask_data(text);
@@ -77,6 +81,7 @@ class LogWriter {
     const std::string body = line_body(format_, level, connector, text);
     write_held_back(repeats_.expired(now));
     if (level >= Level::kWarn && !repeats_.admit(body, now)) return;
+    if (receiver_) receiver_(level, connector, text);
     write_line(body, 0);
     if (connector.empty()) return;
     const std::size_t slash = connector.find('/');  // workers log as "key/index"
@@ -100,6 +105,7 @@ class LogWriter {
     for (const auto& summary : summaries) write_line(summary.line, summary.count);
   }
   void write_line(std::string_view body, std::uint64_t repeated) {
+    if (receiver_) return;
     const std::string time = format_rfc3339(system_clock().wall());
     const bool json = format_ == Format::kJson;
     std::string line = json ? fmt::format(R"({{"time":"{}",{})", time, body) : fmt::format("{} {}", time, body);
@@ -118,6 +124,7 @@ class LogWriter {
   std::mutex mutex_;
   std::atomic<Level> level_{Level::kInfo};
   Format format_ = Format::kText;
+  Receiver receiver_;
   SecretMasker secrets_;
   RecentLog recent_;
   RepeatFilter repeats_{kRepeatWindow};
@@ -161,6 +168,10 @@ std::vector<RecentLine> recent_lines(const std::string& connector, std::optional
 
 void write_at_any_level(std::string_view message) {
   log_writer().write_unmasked(message);
+}
+
+void divert(Receiver receiver) {
+  log_writer().divert(std::move(receiver));
 }
 
 std::string mask_known_secrets(std::string_view text) {

@@ -22,7 +22,7 @@ struct CommandGroup {
 };
 // A command that no group lists appears under "Other commands".
 constexpr auto kCommandGroups = std::to_array<CommandGroup>({
-    {"sluice", "Job commands", "init check run reload mirror"},
+    {"sluice", "Job commands", "copy init check run reload mirror"},
     {"sluice", "Connector commands", "status top connector why dlq state"},
     {"sluice", "Data commands", "topic produce consume group"},
     {"sluice", "Development commands", "new plugin preview test"},
@@ -37,10 +37,14 @@ struct CommandExample {
   std::string_view arguments;
 };
 constexpr auto kCommandExamples = std::to_array<CommandExample>({
+    {"sluice", "copy orders.csv postgres://localhost/shop"},
     {"sluice", "init --source file --sink stdout"},
     {"sluice", "run"},
     {"sluice", "top"},
     {"sluice", "new source acme_events"},
+    {"sluice copy", "orders.csv postgres://localhost/shop"},
+    {"sluice copy", "mysql://localhost/shop postgres://localhost/shop --follow"},
+    {"sluice copy", "postgres://localhost/shop s3://lake/shop --format parquet"},
     {"sluice init", "--source file --sink postgres --dir orders"},
     {"sluice check", "--config orders/sluice.toml"},
     {"sluice run", "--config orders/sluice.toml"},
@@ -82,7 +86,8 @@ constexpr auto kValueNames = std::to_array<ValueName>({
     {"-scratch", "DIR"},     {"-server", "URL"},        {"-source", "PLUGIN"},   {"-sink", "PLUGIN"},    {"-topic", "TOPIC"},
     {"-bytes", "SIZE"},      {"-age", "DURATION"},      {"-ms", "MILLIS"},       {"-time", "TIME"},      {"-offset", "OFFSET"},
     {"-seconds", "SECONDS"}, {"-interval", "SECONDS"},  {"-timeout", "SECONDS"}, {"-key", "KEY"},        {"-table", "TABLE"},
-    {"-encoding", "NAME"},   {"-compression", "CODEC"}, {"-sort", "ORDER"},      {"-consumers", "BOOL"},
+    {"-encoding", "NAME"},   {"-compression", "CODEC"}, {"-sort", "ORDER"},      {"-consumers", "BOOL"}, {"-save", "DIR"},
+    {"-option", "SETTING"},
 });
 
 std::string command_path(const CLI::App* command) {

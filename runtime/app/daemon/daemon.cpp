@@ -33,6 +33,7 @@
 #include "runtime/app/daemon/departure.hpp"
 #include "runtime/app/daemon/drain_watch.hpp"
 #include "runtime/app/daemon/heap_trimmer.hpp"
+#include "runtime/app/daemon/job_observer.hpp"
 #include "runtime/app/daemon/mirrors/table_watch.hpp"
 #include "runtime/app/daemon/notify_socket.hpp"
 #include "runtime/app/daemon/reloader.hpp"
@@ -112,7 +113,10 @@ class Daemon {
 
   Result<void> start() {
     SLUICE_TRY(backend_, choose_backend(config_, options_, backend_hooks()));
-    departure_.watch_start([this] { published_.remove(); });
+    departure_.watch_start([this] {
+      published_.remove();
+      if (options_.until_drained) leave(ExitCode::kFailure, false);  // the job is incomplete
+    });
     const auto opened = backend_->open();
     departure_.end_watch();
     if (!opened) return fail(opened.error());
@@ -135,11 +139,13 @@ class Daemon {
                                                                                  },
                                                                              .peer_sinks = [this] { return placer_->peer_sinks(); },
                                                                              .is_one_off = options_.until_drained,
+                                                                             .sources_wait = options_.observer != nullptr,
                                                                              .input_has_ended = &input_has_ended_,
                                                                              .secret_keys = config_.secret_keys});
     table_watch_.emplace(*supervisor_, *store_, options_.until_drained);
     placer_ = backend_->make_placer(*supervisor_);
-    if (options_.until_drained) drain_watch_.emplace(*supervisor_, *store_, *table_watch_, options_, input_has_ended_);
+    if (options_.until_drained || options_.observer != nullptr)
+      drain_watch_.emplace(*supervisor_, *store_, *table_watch_, options_, input_has_ended_);
     make_connector_inputs();
     api_.reset(new http::Api{.store = *store_,
                              .supervisor = *supervisor_,
@@ -235,6 +241,12 @@ class Daemon {
   [[nodiscard]] bool stopped_early() const { return replaced_ || (drain_watch_ && !drain_watch_->succeeded()); }
   // Whether the daemon raised SIGTERM itself.
   [[nodiscard]] bool stops_itself() const { return replaced_ || (drain_watch_ && drain_watch_->ended()); }
+  // The observer may take longer than the shutdown deadline.
+  [[nodiscard]] ExitCode report_end(ExitCode code) const {
+    if (options_.observer == nullptr) return code;
+    departure_.release_signals();
+    return options_.observer->finish(code);
+  }
   [[nodiscard]] bool closed_cleanly() const { return closed_cleanly_; }
   [[nodiscard]] std::optional<Error> fatal() const { return backend_ ? backend_->fatal() : std::nullopt; }
 
@@ -370,7 +382,7 @@ class Daemon {
   }
 
   std::vector<pipeline::Change> apply(pipeline::DesiredState desired, bool dry_run) {
-    if (drain_watch_) {
+    if (options_.until_drained) {
       if (!dry_run && !drain_watch_->prepare(desired)) return {};
       // The run would otherwise wait minutes for the last flush of a sink that writes objects.
       for (auto& connector : desired.connectors) connector.config.batching.flush_interval_is_default = false;
@@ -465,7 +477,7 @@ class Daemon {
   departure.set_step("destroy");
   daemon.destroy();
   daemon_log().info("stopped");
-  leave(code, true);
+  leave(daemon.report_end(code), true);
 }
 
 }  // namespace

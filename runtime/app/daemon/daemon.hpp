@@ -7,15 +7,18 @@
 
 namespace sluice::app {
 
+class JobObserver;
+
 struct RunOptions {
   std::filesystem::path config = "sluice.toml";
-  std::filesystem::path pid_file;  // empty = none
+  std::filesystem::path pid_file{};  // empty = none
   bool check_plugins = false;
   bool until_drained = false;
   bool strict = false;
   bool fresh = false;
   double idle_seconds = 7;
   bool idle_seconds_given = false;  // sources that say when they have finished must then be idle too
+  JobObserver* observer = nullptr;  // with one, every source waits for slow sinks
 };
 
 // `sluice run`: the daemon, until SIGTERM or SIGINT. Call it on the main thread before any other thread exists. Does not return: the

@@ -147,6 +147,12 @@ void Departure::watch(std::chrono::steady_clock::time_point deadline) {
   });
 }
 
+void Departure::release_signals() {
+  end_watch();
+  const sigset_t set = handled_signals();
+  pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
+}
+
 void Departure::guard(std::chrono::steady_clock::time_point deadline) {
   for (;;) {
     std::array<pollfd, 3> watched{{{.fd = signals_, .events = POLLIN, .revents = 0},

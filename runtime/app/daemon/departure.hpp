@@ -46,6 +46,8 @@ class Departure {
   // From now on: a second SIGTERM or SIGINT leaves at once with kFailure, fatal() with kFatal, and so does the deadline with kFailure,
   // naming the step that did not end. The watching thread ends with the process.
   void watch(std::chrono::steady_clock::time_point deadline);
+  // Ends the watch. A signal then has its default effect. Call it on the main thread.
+  void release_signals();
   // What a passed deadline names.
   void set_step(const char* step) { step_ = step; }
 

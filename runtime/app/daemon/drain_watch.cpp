@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "runtime/app/daemon/fresh_start.hpp"
+#include "runtime/app/daemon/job_observer.hpp"
 #include "runtime/app/daemon/job_summary.hpp"
 #include "runtime/app/daemon/mirrors/table_watch.hpp"
 #include "runtime/base/logging.hpp"
@@ -102,7 +103,7 @@ bool DrainWatch::prepare(const pipeline::DesiredState& desired) {
 void DrainWatch::watch(const pipeline::DesiredState& desired) {
   const std::lock_guard lock(mutex_);
   desired_ = std::make_shared<const pipeline::DesiredState>(desired);
-  if (!stopped_ && !thread_.joinable()) thread_ = std::thread([this] { run(); });
+  if (!stopped_ && !thread_.joinable()) thread_ = std::thread([this] { options_.until_drained ? run() : run_without_end(); });
 }
 
 void DrainWatch::stop() {
@@ -168,7 +169,7 @@ DrainWatch::Progress DrainWatch::measure() {
 
 void DrainWatch::run() {
   using Steady = std::chrono::steady_clock;
-  const bool terminal = isatty(STDERR_FILENO) != 0;
+  const bool terminal = options_.observer == nullptr && isatty(STDERR_FILENO) != 0;
   const std::chrono::duration<double> patience(std::max(options_.idle_seconds, kDrainRepairSeconds));
   const Steady::time_point began = Steady::now();
   Steady::time_point active_at = began;  // the counts changed, or a connector could still move records
@@ -185,7 +186,8 @@ void DrainWatch::run() {
     const bool is_complete = progress.is_complete() && previous.is_complete() && !has_moved;
     const bool is_stuck = progress.is_blocked && now - active_at >= patience;
     if (terminal) fmt::print(stderr, "\x1b[K");
-    if (is_complete || is_stuck || progress.has_failed) return conclude(progress);
+    const bool gives_up = options_.observer != nullptr && !options_.observer->observe(progress.statuses);
+    if (is_complete || is_stuck || gives_up || progress.has_failed) return conclude(progress);
     if (now >= remind_at && !progress.waiting_for.empty()) {
       logging::Logger().info("still waiting for {}", progress.waiting_for);
       remind_at = now + kDrainReminderInterval;
@@ -196,12 +198,21 @@ void DrainWatch::run() {
   }
 }
 
+void DrainWatch::run_without_end() {
+  while (wait_for_next_check(kDrainReminderInterval)) {
+    const Progress progress{.statuses = supervisor_.list()};
+    if (!options_.observer->observe(progress.statuses) || std::ranges::any_of(progress.statuses, has_failed_for_good))
+      return conclude(progress);
+  }
+}
+
 void DrainWatch::conclude(const Progress& progress) {
   const std::uint64_t skipped = count_skipped_records(store_, *desired());
-  end(log_job_summary(store_, {.statuses = progress.statuses,
-                               .counts = progress.counts,
-                               .skipped = skipped - std::min(skipped, skipped_before_.value_or(0)),
-                               .is_strict = options_.strict}));
+  const EndedJob job{.statuses = progress.statuses,
+                     .counts = progress.counts,
+                     .skipped = skipped - std::min(skipped, skipped_before_.value_or(0)),
+                     .is_strict = options_.strict};
+  end(options_.observer != nullptr ? options_.observer->conclude(job) : log_job_summary(store_, job));
 }
 
 void DrainWatch::end(bool succeeded) {

@@ -18,7 +18,8 @@ namespace sluice::app {
 class TableWatch;
 
 // `run --until-drained`: sends SIGTERM to this process when the sources have finished and the sinks have committed everything, or when a
-// connector cannot continue. Logs the job's summary, and shows progress if stderr is a terminal.
+// connector cannot continue. Logs the job's summary, and shows progress if stderr is a terminal. RunOptions::observer takes
+// over that output, and also works without --until-drained: the watch then stops the daemon only for a failure.
 class DrainWatch {
  public:
   // The watch sets `input_has_ended` while no source has more input. All references outlive it.
@@ -49,6 +50,7 @@ class DrainWatch {
   };
 
   void run();
+  void run_without_end();
   // Returns false once the watch is stopped.
   [[nodiscard]] bool wait_for_next_check(std::chrono::nanoseconds job_age);
   [[nodiscard]] Progress measure();

@@ -52,7 +52,8 @@ std::optional<Ending> SourceWorker::prepare_outputs() {
 }
 
 std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
-  if (descriptor_.can_wait && context_.known_sinks && context_.store->topics.has_retention_holds()) backlog_.emplace(context_);
+  const bool waits = descriptor_.can_wait || context_.sources_wait;
+  if (waits && context_.known_sinks && context_.store->topics.has_retention_holds()) backlog_.emplace(context_);
   const auto open_topic = [this](const client::TopicName& name, std::uint32_t output) -> Result<client::TopicInfo> {
     const config::StreamConfig& stream = config().streams[output];
     SLUICE_TRY(auto topic, name == stream.name ? ensure_stream(stream) : ensure_topic(name, stream.topic));

@@ -214,6 +214,7 @@ void Supervisor::Impl::launch(const DesiredConnector& connector, bool paused) {
   context.shutdown_deadline = options.shutdown_deadline;
   context.clock = options.clock;
   context.is_one_off = options.is_one_off;
+  context.sources_wait = options.sources_wait;
   context.input_has_ended = options.input_has_ended;
   context.secret_keys = options.secret_keys;
   context.known_sinks = [this] { return known_sinks(); };

@@ -97,6 +97,7 @@ class Supervisor {
     std::function<void(ConnectorStatus&)> amend_status{};  // adds what only the back end knows; must not block
     std::function<std::vector<KnownSink>()> peer_sinks{};  // the sinks of all nodes, if there are several; must not block
     bool is_one_off = false;                               // the daemon exits once its sources have finished
+    bool sources_wait = false;                             // for slow sinks, even without `can_wait`
     const std::atomic<bool>* input_has_ended = nullptr;    // of a one-off job; outlives the Supervisor
     config::SecretKeys secret_keys{};
   };

@@ -6,6 +6,7 @@
 #include <CLI/CLI.hpp>
 
 #include "runtime/app/commands/cli_commands.hpp"
+#include "runtime/app/commands/copy/copy.hpp"
 #include "runtime/app/commands/init/init.hpp"
 #include "runtime/app/commands/offline/backup.hpp"
 #include "runtime/app/commands/offline/migrate.hpp"
@@ -25,6 +26,27 @@ CLI::App* add_command(CLI::App& parent, CommandLine& line, const std::string& na
   add_json_option(*command, line);
   command->callback([&line, run = std::move(run)] { line.run = run; });
   return command;
+}
+
+void add_copy_command(CLI::App& app, CommandLine& line) {
+  auto& copy = line.make<CopyOptions>();
+  CLI::App* command = add_command(app, line, "copy", "Copy files or a database to a database, a directory or S3",
+                                  [&copy](const Console& console) { return run_copy(console, copy); });
+  command->add_option("SOURCE", copy.source, "A file, glob or directory, or a postgres://, mysql:// or s3:// URL")->required();
+  command->add_option("DESTINATION", copy.rest, "A directory or such a URL; further source files may precede it")->required();
+  command->add_option("--table", copy.tables, "The table that files go to, or a table to copy from a database; may be repeated")
+      ->allow_extra_args(false);
+  command->add_option("--format", copy.format, "Format of the files that are written (default: parquet), or else of those that are read")
+      ->check(CLI::IsMember({"csv", "jsonl", "parquet"}));
+  command->add_flag("--follow", copy.follow, "Keep copying changes until SIGTERM or Ctrl-C");
+  CLI::Option* replace = command->add_flag("--replace", copy.replace, "Replace the rows that the destination's tables already have");
+  CLI::Option* append = command->add_flag("--append", copy.append, "Add the rows of files to a table that has rows")->excludes(replace);
+  CLI::Option* fresh = command->add_flag("--fresh", copy.fresh, "Discard an incomplete copy instead of resuming it");
+  command->add_option("--save", copy.save, "Write the job's configuration to this directory, and copy nothing")
+      ->excludes(replace, append, fresh);
+  command->add_option("--source-option", copy.source_settings, "A setting of the source plugin; may be repeated")->allow_extra_args(false);
+  command->add_option("--destination-option", copy.destination_settings, "A setting of the sink plugin; may be repeated")
+      ->allow_extra_args(false);
 }
 
 void add_init_command(CLI::App& app, CommandLine& line) {
@@ -202,6 +224,7 @@ void add_other_commands(CLI::App& app, CommandLine& line) {
 }  // namespace
 
 void add_offline_commands(CLI::App& app, CommandLine& line) {
+  add_copy_command(app, line);
   add_init_command(app, line);
   add_daemon_commands(app, line);
   add_transform_commands(app, line);

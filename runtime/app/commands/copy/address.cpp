@@ -1,0 +1,181 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/address.hpp"
+
+#include <filesystem>
+#include <initializer_list>
+#include <ranges>
+#include <system_error>
+#include <vector>
+
+#include <pwd.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <boost/json.hpp>
+
+#include "runtime/base/host_port.hpp"
+#include "runtime/base/url_secrets.hpp"
+
+namespace sluice::app {
+namespace {
+
+// The parts keep their percent-encoding.
+struct DatabaseUrl {
+  std::string user{};
+  std::optional<std::string> password{};
+  std::string hosts{};
+  std::string path{};  // with its slash
+  std::vector<std::string> parameters{};
+
+  [[nodiscard]] std::string without_password(std::string_view scheme) const {
+    return fmt::format("{}://{}{}{}{}{}{}", scheme, user, user.empty() ? "" : "@", hosts, path, parameters.empty() ? "" : "?",
+                       fmt::join(parameters, "&"));
+  }
+};
+
+std::string first_variable(const config::Environment& environment, std::initializer_list<const char*> names) {
+  for (const char* name : names) {
+    if (const auto found = environment.find(name); found != environment.end() && !found->second.empty()) return found->second;
+  }
+  return {};
+}
+
+Result<DatabaseUrl> split_database_url(std::string_view rest) {
+  DatabaseUrl url;
+  std::string_view authority = rest.substr(0, rest.find_first_of("/?"));
+  rest.remove_prefix(authority.size());
+  if (rest.substr(0, rest.find('=')).contains('@'))
+    return fail(Errc::kInvalidArgument, "the URL has an @ after its host; in a password, write / as %2F and ? as %3F");
+  if (const std::size_t at = authority.rfind('@'); at != std::string_view::npos) {
+    const std::string_view login = authority.substr(0, at);
+    url.user = login.substr(0, login.find(':'));
+    if (url.user.size() < login.size()) url.password = login.substr(url.user.size() + 1);
+    authority.remove_prefix(at + 1);
+  }
+  url.hosts = authority;
+  for (const auto host : std::views::split(authority, ',')) {
+    const std::string_view text(host.begin(), host.end());
+    const std::size_t colon = text.ends_with(']') ? std::string_view::npos : text.rfind(':');
+    if (colon != std::string_view::npos && text.find_first_not_of("0123456789", colon + 1) != std::string_view::npos)
+      return fail(Errc::kInvalidArgument, "the URL's port is not a number; in a password, write / as %2F and ? as %3F");
+  }
+  url.path = rest.substr(0, rest.find('?'));
+  rest.remove_prefix(std::min(rest.size(), url.path.size() + 1));
+  for (const auto part : std::views::split(rest, '&')) {
+    std::string parameter(part.begin(), part.end());
+    if (parameter.starts_with("sslpassword=")) return fail(Errc::kInvalidArgument, "use the setting tls.key_password for `sslpassword`");
+    if (parameter.starts_with("password=")) {
+      url.password = parameter.substr(parameter.find('=') + 1);
+    } else {
+      url.parameters.push_back(std::move(parameter));
+    }
+  }
+  return url;
+}
+
+Result<boost::json::object> mysql_url_settings(const DatabaseUrl& url, const config::Environment& environment) {
+  if (!url.parameters.empty())
+    return fail(Errc::kInvalidArgument, "a mysql:// URL takes no parameters; use --source-option or --destination-option");
+  if (url.path.size() < 2) return fail(Errc::kInvalidArgument, "the URL names no database; write mysql://USER@HOST/DATABASE");
+  std::string server = url.hosts.empty() ? "localhost" : url.hosts;
+  const std::string port = first_variable(environment, {"MYSQL_TCP_PORT"});
+  if (!port.empty() && (server.ends_with(']') || !server.contains(':'))) server += ":" + port;
+  const auto parts = split_host_port(server);
+  if (!parts) return fail(Errc::kInvalidArgument, "the URL has no valid host and port; write mysql://USER@HOST:PORT/DATABASE");
+  const std::string_view host = parts->host.starts_with('[') ? parts->host.substr(1, parts->host.size() - 2) : parts->host;
+  const passwd* const account = url.user.empty() ? getpwuid(geteuid()) : nullptr;
+  boost::json::object settings{{"host", config_literal(host)},
+                               {"port", parts->port.value_or(3306)},
+                               {"database", config_literal(percent_decoded(url.path.substr(1)))},
+                               {"username", config_literal(account != nullptr ? account->pw_name : percent_decoded(url.user))}};
+  if (environment.contains("MYSQL_PWD")) settings["password"] = "${env:MYSQL_PWD}";
+  return settings;
+}
+
+Result<CopyAddress> parse_database_address(std::string_view scheme, std::string_view rest, const std::string& password_variable,
+                                           const config::Environment& environment) {
+  SLUICE_TRY(const DatabaseUrl url, split_database_url(rest));
+  CopyAddress address{.shown = url.without_password(scheme), .password_variable = password_variable};
+  if (scheme.starts_with("postgres")) {
+    address.kind = CopyAddress::Kind::kPostgres;
+    address.settings["connection"] = config_literal(address.shown);
+    address.identity = url.without_password("postgres");
+    for (const char* name : {"PGHOST", "PGHOSTADDR", "PGPORT", "PGDATABASE", "PGSERVICE", "PGUSER"})
+      address.identity += "\n" + first_variable(environment, {name});
+  } else {
+    address.kind = CopyAddress::Kind::kMysql;
+    SLUICE_TRY(address.settings, mysql_url_settings(url, environment));
+    boost::json::object server = address.settings;
+    server.erase("password");
+    address.identity = boost::json::serialize(server);
+  }
+  if (url.password) address.password = percent_decoded(*url.password);
+  if (url.password || environment.contains(password_variable)) address.settings["password"] = "${env:" + password_variable + "}";
+  return address;
+}
+
+Result<CopyAddress> parse_bucket_address(std::string_view rest, const config::Environment& environment) {
+  const std::string_view bucket = rest.substr(0, rest.find('/'));
+  if (bucket.empty() || bucket.find_first_of(":@") != std::string_view::npos) {
+    return fail(
+        Errc::kInvalidArgument,
+        "write s3://BUCKET/PREFIX, with credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and a server in AWS_ENDPOINT_URL");
+  }
+  CopyAddress address{.kind = CopyAddress::Kind::kS3,
+                      .shown = fmt::format("s3://{}", rest),
+                      .path = std::string(rest.substr(std::min(rest.size(), bucket.size() + 1))),
+                      .settings = {{"bucket", config_literal(bucket)}}};
+  while (address.path.ends_with('/')) address.path.pop_back();
+  const std::string endpoint = first_variable(environment, {"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"});
+  // Null removes the example that the plugin declares.
+  address.settings["url"] = endpoint.empty() ? boost::json::value() : boost::json::value(config_literal(endpoint));
+  if (const std::string region = first_variable(environment, {"AWS_REGION", "AWS_DEFAULT_REGION"}); !region.empty())
+    address.settings["aws"] = boost::json::object{{"region", config_literal(region)}};
+  address.identity = fmt::format("{}\ns3://{}/{}", endpoint, bucket, address.path);
+  return address;
+}
+
+Result<CopyAddress> parse_local_address(std::string_view text) {
+  std::error_code error;
+  const std::string_view first_name = text.substr(0, text.find('/'));
+  const bool resembles_server = first_name.contains(':') || text.contains("dbname=") || text.contains("password=");
+  if (text.empty() || text == "-" || (resembles_server && !text.starts_with("./") && !std::filesystem::exists(text, error))) {
+    return fail(Errc::kInvalidArgument,
+                "expected a path, postgres://HOST/DATABASE, mysql://HOST/DATABASE or s3://BUCKET/PREFIX; start an unusual path with ./");
+  }
+  const std::filesystem::path absolute = std::filesystem::absolute(text, error);
+  if (error) return fail(errno_error(error.value(), "cannot find the current directory"));
+  // Symbolic links are resolved above the last name only, because that name becomes the table's.
+  std::filesystem::path path = absolute.has_filename() ? absolute : absolute.parent_path();
+  const bool is_dots = path.filename() == "." || path.filename() == "..";
+  path = is_dots ? std::filesystem::weakly_canonical(path, error)
+                 : std::filesystem::weakly_canonical(path.parent_path(), error) / path.filename();
+  if (error) return fail(errno_error(error.value(), fmt::format("cannot resolve {}", absolute.string())));
+  return CopyAddress{.shown = std::string(text), .path = path.string(), .identity = path.string()};
+}
+
+}  // namespace
+
+std::string config_literal(std::string_view text) {
+  std::string out;
+  for (std::size_t i = 0; i < text.size(); ++i) {
+    if (text.substr(i).starts_with("${")) out += '$';
+    out += text[i];
+  }
+  return out;
+}
+
+Result<CopyAddress> parse_copy_address(std::string_view text, const std::string& password_variable,
+                                       const config::Environment& environment) {
+  const std::size_t separator = text.find("://");
+  if (separator == std::string_view::npos) return parse_local_address(text);
+  const std::string_view scheme = text.substr(0, separator);
+  const std::string_view rest = text.substr(separator + 3);
+  if (scheme == "s3") return parse_bucket_address(rest, environment);
+  if (scheme == "postgres" || scheme == "postgresql" || scheme == "mysql" || scheme == "mariadb")
+    return parse_database_address(scheme, rest, password_variable, environment);
+  return fail(Errc::kInvalidArgument, "a URL must start with postgres://, mysql:// or s3://; `sluice init` connects other systems");
+}
+
+}  // namespace sluice::app

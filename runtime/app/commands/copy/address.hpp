@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+// The SOURCE and DESTINATION of `sluice copy`.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <boost/json/object.hpp>
+
+#include "core/base/result.hpp"
+#include "runtime/config/loader.hpp"
+
+namespace sluice::app {
+
+struct CopyAddress {
+  enum class Kind : std::uint8_t { kLocal, kS3, kPostgres, kMysql };
+
+  Kind kind = Kind::kLocal;
+  std::string shown{};                    // the address without its password
+  std::string path{};                     // an absolute path or pattern, or a key or prefix in a bucket
+  boost::json::object settings{};         // the plugin's connection settings, with a reference for the password
+  std::string identity{};                 // also covers the environment variables that select the server
+  std::optional<std::string> password{};  // from the URL; the caller puts it into `password_variable`
+  std::string password_variable{};
+
+  [[nodiscard]] bool is_database() const { return kind == Kind::kPostgres || kind == Kind::kMysql; }
+};
+
+// An error never repeats the text, which may contain a password.
+[[nodiscard]] Result<CopyAddress> parse_copy_address(std::string_view text, const std::string& password_variable,
+                                                     const config::Environment& environment);
+
+// Escapes `${`, so that the configuration loader reads the text unchanged.
+[[nodiscard]] std::string config_literal(std::string_view text);
+
+}  // namespace sluice::app

@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/copy.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <csignal>
+#include <cstdlib>
+#include <future>
+#include <random>
+#include <ranges>
+
+#include <pthread.h>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <boost/json.hpp>
+
+#include "core/base/clock.hpp"
+#include "runtime/app/commands/copy/copy_watch.hpp"
+#include "runtime/app/commands/copy/endpoints.hpp"
+#include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/copy/input_files.hpp"
+#include "runtime/app/daemon/daemon.hpp"
+#include "runtime/app/plugin_schemas.hpp"
+#include "runtime/base/log_access.hpp"
+#include "runtime/base/printable.hpp"
+#include "runtime/base/time_format.hpp"
+
+namespace sluice::app {
+namespace {
+
+constexpr std::size_t kCopyTablesNamedMax = 10;
+// Stored as CopyAttempt::input once an object in a bucket has proved malformed. The corrected object would be read from its start.
+constexpr const char* kMalformedCopyInput = "malformed";
+
+std::string random_copy_name(std::string_view prefix) {
+  std::random_device random;
+  return fmt::format("{}{:08x}{:08x}", prefix, random(), random());
+}
+
+// Threads that `work` starts inherit its signal mask, so they cannot take the daemon's signals. A signal meanwhile ends the process.
+Result<void> run_with_signals_blocked(const std::function<Result<void>()>& work) {
+  const auto run = [&] {
+    sigset_t signals;
+    sigemptyset(&signals);
+    for (const int signal : {SIGTERM, SIGINT, SIGHUP, SIGPIPE}) sigaddset(&signals, signal);
+    pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+    return work();
+  };
+  return std::async(std::launch::async, run).get();
+}
+
+Result<ExitCode> save_copy_job(const Console& console, const CopyJob& job) {
+  SLUICE_TRY(JobPlan plan, plan_job(*make_plugin_catalog({}, {}), job.request));
+  std::erase_if(plan.directories, [](const std::filesystem::path& directory) { return directory != "connectors.d"; });
+  SLUICE_CHECK(write_job(plan, job.options.save));
+  boost::json::array files;
+  boost::json::array variables;
+  std::string text;
+  for (const JobFile& file : plan.files) {
+    files.emplace_back((job.options.save / file.path).string());
+    text += fmt::format("Created {}\n", printable((job.options.save / file.path).string()));
+  }
+  text += fmt::format("\nNothing was copied. In {}, run:\n  sluice run{}\n", printable(job.options.save.string()),
+                      job.options.follow ? "" : " --until-drained --strict");
+  for (const CopyAddress* address : {&job.source, &job.destination}) {
+    if (!address->password) continue;
+    variables.emplace_back(address->password_variable);
+    text += fmt::format("The password is not saved. Set {} first.\n", address->password_variable);
+  }
+  if (job.destination.is_database())
+    text += fmt::format("The saved job {} the rows of existing tables.\n", job.source.is_database() ? "replaces" : "adds to");
+  console.print_result(boost::json::object{{"files", files}, {"variables", variables}}, text);
+  return ExitCode::kOk;
+}
+
+// One execution of the command, which begins or resumes an attempt.
+class CopyRun {
+ public:
+  CopyRun(const Console& console, const CopyJob& job, const WorkDirectory& work)
+      : console_(console), job_(job), work_(work), endpoints_(job, work) {}
+
+  // Checks both ends. Afterwards the work directory has an attempt and its configuration.
+  Result<void> prepare() {
+    const bool reads_files_once = !job_.paths.empty() && !job_.options.follow;
+    SLUICE_TRY(const std::string input, reads_files_once ? input_digest(job_.paths) : Result<std::string>(""));
+    SLUICE_TRY(const std::optional<CopyAttempt> earlier, work_.attempt());
+    const CopyAttempt fresh{.run = random_copy_name("copy_"),
+                            .slot = earlier ? earlier->slot : random_copy_name("sluice_"),
+                            .began = format_rfc3339(system_clock().wall()),
+                            .input = input,
+                            .replaces = job_.options.replace};
+    attempt_ = earlier.value_or(fresh);
+    SLUICE_CHECK(endpoints_.configure(attempt_));
+    SLUICE_CHECK(endpoints_.check_source());
+    SLUICE_TRY(const std::vector<CopiedTable> tables, destination_tables(/*exact=*/false));
+    if (earlier) {
+      SLUICE_TRY(resumes_, can_resume(input, tables));
+      if (resumes_) return {};
+    }
+    SLUICE_CHECK(check_existing_rows(tables, earlier.has_value()));
+    SLUICE_CHECK(earlier ? discard_attempt() : work_.discard_attempt());
+    attempt_ = fresh;
+    if (earlier) SLUICE_CHECK(endpoints_.configure(attempt_));
+    // A database's snapshot replaces the rows by itself.
+    if (job_.options.replace && job_.destination.is_database() && !job_.source.is_database())
+      SLUICE_CHECK(endpoints_.empty_destination_tables());
+    return work_.store(attempt_);
+  }
+
+  [[noreturn]] void run(bool shows_log) {
+    if (resumes_ && !console_.json()) console_.warn(fmt::format("Resuming the copy that began at {}Z.", attempt_.began.substr(0, 19)));
+    CopyWatch watch(console_, job_, [this](CopyOutcome outcome) { return finish(std::move(outcome)); });
+    if (!shows_log) logging::divert(std::bind_front(&CopyWatch::on_log, &watch));
+    run_daemon(console_, {.config = endpoints_.config_file(), .until_drained = !job_.options.follow, .observer = &watch});
+  }
+
+ private:
+  static bool has_rows(const CopiedTable& table) { return table.rows > 0; }
+
+  // s3_sink checks its directories by itself.
+  Result<std::vector<CopiedTable>> destination_tables(bool exact) {
+    if (!job_.destination.is_database()) return std::vector<CopiedTable>();
+    return endpoints_.destination_tables(exact);
+  }
+
+  Result<bool> can_resume(const std::string& input, const std::vector<CopiedTable>& tables) const {
+    if (job_.options.fresh || (job_.options.replace && !attempt_.replaces)) return false;
+    std::error_code ignored;
+    const bool is_empty = job_.destination.is_database() ? std::ranges::none_of(tables, has_rows)
+                                                         : job_.destination.kind == CopyAddress::Kind::kLocal &&
+                                                               !std::filesystem::exists(job_.destination.path, ignored);
+    // The user may have removed what the attempt had copied. A change stream keeps its position, because its tables may really be empty.
+    if (is_empty && !(job_.options.follow && job_.source.is_database())) return false;
+    if (input == attempt_.input) return true;
+    if (!job_.options.append) return false;
+    return fail(copy_failure("source", "", "the input has changed since an incomplete copy appended some of its rows",
+                             "Delete those rows at the destination, then pass --fresh."));
+  }
+
+  Result<void> check_existing_rows(const std::vector<CopiedTable>& tables, bool had_attempt) {
+    std::vector<std::string> names;
+    for (const CopiedTable& table : tables | std::views::filter(has_rows)) names.push_back(table.name);
+    if (names.empty() && std::ranges::none_of(tables, &CopiedTable::exists)) return {};
+    SLUICE_CHECK(endpoints_.check_databases_differ());
+    if (names.empty() || job_.options.replace || job_.options.append) return {};
+    const std::size_t count = names.size();
+    names.resize(std::min(count, kCopyTablesNamedMax));
+    if (count > names.size()) names.push_back(fmt::format("and {} more", count - kCopyTablesNamedMax));
+    Error error(CopyErrc::kNotEmpty, fmt::format("{} {} already {} rows; nothing was copied", count == 1 ? "table" : "tables",
+                                                 fmt::join(names, ", "), count == 1 ? "has" : "have"));
+    if (had_attempt)
+      error.with("note", "an earlier copy was incomplete, and is not resumed because the input has changed or --fresh is set");
+    return fail(std::move(error));
+  }
+
+  // The destination's bookkeeping goes last: an attempt that has lost its offsets could write rows twice.
+  Result<void> discard_attempt() {
+    SLUICE_CHECK(work_.discard_attempt());
+    const auto forgotten = job_.destination.is_database() ? endpoints_.forget_attempt() : Result<void>();
+    if (!forgotten) warnings_.push_back("cannot delete this copy's rows in sluice_offsets: " + forgotten.error().message());
+    return {};
+  }
+
+  // Someone may have deleted rows between two runs, or changed a file during one.
+  Result<void> check_complete(const CopyOutcome& outcome) {
+    if (!job_.paths.empty() && input_digest(job_.paths).value_or("") != attempt_.input)
+      return fail(copy_failure("source", "", "the input has changed during the copy", "Copy it again with --replace."));
+    if (!resumes_) return {};
+    SLUICE_TRY(const std::vector<CopiedTable> tables, destination_tables(/*exact=*/true));
+    for (const CopiedTable& table : tables) {
+      const auto read = outcome.tables.find(table.source);
+      const std::uint64_t copied = !job_.source.is_database() ? outcome.rows : read != outcome.tables.end() ? read->second : 0;
+      if (table.rows >= copied) continue;
+      return fail(copy_failure("destination", "",
+                               fmt::format("table {} has {}, but {} were copied", table.name, counted_noun(table.rows, "row"), copied),
+                               "Rows were deleted while the copy was interrupted. Copy it again with --fresh --replace."));
+    }
+    return {};
+  }
+
+  Result<void> settle(CopyOutcome& outcome) {
+    if (job_.options.follow) return outcome.failure ? fail(*outcome.failure) : Result<void>();
+    if (!outcome.failure) {
+      SLUICE_CHECK(check_complete(outcome));
+      return discard_attempt();
+    }
+    if (outcome.has_ended && outcome.delivered == 0 && !resumes_) {
+      SLUICE_CHECK(discard_attempt());
+    } else if (outcome.has_bad_input && job_.paths.empty()) {
+      attempt_.input = kMalformedCopyInput;
+      SLUICE_CHECK(work_.store(attempt_));
+    }
+    return fail(std::move(outcome.failure->with("copied", counted_noun(outcome.delivered, job_.source.is_database() ? "record" : "row"))));
+  }
+
+  ExitCode finish(CopyOutcome outcome) {
+    const Result<void> settled = settle(outcome);
+    work_.remove_if_unused();
+    if (job_.options.follow && job_.source.kind == CopyAddress::Kind::kPostgres) {
+      warnings_.push_back(
+          fmt::format("the replication slot keeps the source's WAL until you resume. To stop for good, run there: "
+                      "SELECT pg_drop_replication_slot('{0}'); DROP PUBLICATION {0};",
+                      attempt_.slot));
+    }
+    if (settled) warnings_.insert(warnings_.begin(), outcome.warnings.begin(), outcome.warnings.end());
+    for (const std::string& warning : console_.json() ? std::vector<std::string>() : warnings_) console_.warn("warning: " + warning);
+    if (!settled) return console_.report(settled.error());
+    print_summary(outcome);
+    return ExitCode::kOk;
+  }
+
+  void print_summary(const CopyOutcome& outcome) const {
+    const std::string table = job_.schema.empty() ? job_.table : job_.schema + "." + job_.table;
+    boost::json::object tables;
+    for (const auto& [name, rows] : outcome.tables) tables[name] = rows;
+    if (!job_.source.is_database()) tables[table] = outcome.rows;
+    const std::string& destination = job_.destination.shown;
+    std::string text = fmt::format("Copied {} to {} in {}.", counted_noun(outcome.rows, "row"), table, destination);
+    if (job_.options.follow) {
+      text = fmt::format("Stopped after {}. Run the same command again to resume.", counted_noun(outcome.delivered, "record"));
+    } else if (job_.source.is_database()) {
+      text = fmt::format("Copied {} of {} to {}.", counted_noun(outcome.rows, "row"), counted_noun(tables.size(), "table"), destination);
+    } else if (outcome.rows == 0) {
+      text = "The input has no rows, so no table was created.";
+    }
+    console_.print_result(boost::json::object{{"rows", outcome.rows},
+                                              {"tables", tables},
+                                              {"resumed", resumes_},
+                                              {"seconds", std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count()},
+                                              {"warnings", boost::json::value_from(warnings_)}},
+                          printable(text) + "\n");
+  }
+
+  const Console& console_;
+  const CopyJob& job_;
+  const WorkDirectory& work_;
+  CopyEndpoints endpoints_;
+  CopyAttempt attempt_;
+  bool resumes_ = false;
+  std::vector<std::string> warnings_;
+  std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
+};
+
+}  // namespace
+
+Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
+  const config::Environment environment = config::process_environment();
+  const Result<CopyJob> job = make_copy_job(options, environment);
+  if (!job) {
+    console.report(job.error());
+    return ExitCode::kUsage;
+  }
+  if (!options.save.empty()) return save_copy_job(console, *job);
+  for (const CopyAddress* address : {&job->source, &job->destination}) {
+    if (address->password) setenv(address->password_variable.c_str(), address->password->c_str(), /*replace=*/1);
+  }
+  // A service's settings, such as its data directory, must not redirect the copy.
+  for (const auto& [name, value] : environment) {
+    if (name.starts_with("SLUICE__") && !name.starts_with("SLUICE__LOG__")) unsetenv(name.c_str());
+  }
+  const auto work = WorkDirectory::open(job->key(), environment);
+  if (!work) {
+    const ExitCode code = console.report(work.error());
+    return work.error().is(CopyErrc::kRunning) ? ExitCode::kLocked : code;
+  }
+  CopyRun run(console, *job, **work);
+  if (const auto prepared = run_with_signals_blocked([&] { return run.prepare(); }); !prepared) {
+    (*work)->remove_if_unused();
+    return fail(prepared.error());
+  }
+  run.run(/*shows_log=*/environment.contains("SLUICE__LOG__LEVEL"));
+}
+
+}  // namespace sluice::app

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include "runtime/app/console.hpp"
+
+namespace sluice::app {
+
+struct CopyOptions {
+  std::string source{};
+  std::vector<std::string> rest{};  // further source files, as a shell expands a glob, and then the destination
+  std::vector<std::string> tables{};
+  std::string format{};
+  bool follow = false;
+  bool replace = false;
+  bool append = false;
+  bool fresh = false;
+  std::filesystem::path save{};
+  std::vector<std::string> source_settings{};  // KEY=VALUE
+  std::vector<std::string> destination_settings{};
+};
+
+// `sluice copy`: plans a job and runs it in a private work directory. Call it on the main thread before any other thread exists. Once the
+// job has started, the function does not return; see run_daemon().
+[[nodiscard]] Result<ExitCode> run_copy(const Console& console, const CopyOptions& options);
+
+}  // namespace sluice::app

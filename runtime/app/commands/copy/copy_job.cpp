@@ -1,0 +1,268 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/copy_job.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <system_error>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <boost/json.hpp>
+
+#include "core/base/checksum.hpp"
+#include "runtime/app/commands/copy/input_files.hpp"
+
+namespace sluice::app {
+namespace fs = std::filesystem;
+namespace json = boost::json;
+namespace {
+
+using AddressKind = CopyAddress::Kind;
+
+constexpr std::size_t kCopyTableBytesMax = 63;
+constexpr std::string_view kCopyWildcards = "*?[{";
+
+// Removes the extensions of a data file, such as `.csv.gz`.
+std::string without_data_extension(std::string name) {
+  for (const std::string_view extension :
+       {".gz", ".zst", ".csv", ".tsv", ".psv", ".txt", ".json", ".jsonl", ".ndjson", ".parquet", ".avro"}) {
+    const auto is_same = [](char lower, unsigned char any) { return lower == std::tolower(any); };
+    if (name.size() > extension.size() && std::ranges::equal(extension, name.substr(name.size() - extension.size()), is_same))
+      name.resize(name.size() - extension.size());
+  }
+  return name;
+}
+
+// The name of the file or directory, or the text before a pattern's first wildcard: `orders-*.csv` and `orders/*.csv` give `orders`.
+std::string default_table_name(const CopyAddress& source) {
+  std::error_code ignored;
+  const bool is_local = source.kind == AddressKind::kLocal;
+  const std::string& text = is_local ? source.shown : source.path;
+  const std::size_t wildcard = is_local && fs::exists(source.path, ignored) ? std::string::npos : text.find_first_of(kCopyWildcards);
+  if (wildcard == std::string::npos) return without_data_extension(fs::path(source.path).filename().string());
+  const std::size_t last = text.substr(0, wildcard).find_last_not_of("/-_. ");
+  return last == std::string::npos ? "" : without_data_extension(fs::path(text.substr(0, last + 1)).filename().string());
+}
+
+Result<void> choose_copy_table(CopyJob& job) {
+  const std::vector<std::string>& given = job.options.tables;
+  if (given.size() > 1) return fail(Errc::kInvalidArgument, "files are copied into one table; pass --table once");
+  if (!given.empty()) {
+    job.table = given.front();
+    if (const std::size_t dot = job.table.find('.'); dot != std::string::npos && job.destination.kind == AddressKind::kPostgres) {
+      job.schema = job.table.substr(0, dot);
+      job.table.erase(0, dot + 1);
+    }
+  } else if (job.paths.size() <= 1) {
+    job.table = default_table_name(job.source);
+  }
+  if (job.table.empty()) return fail(Errc::kInvalidArgument, "these files are copied into one table; name it with --table");
+  if (job.table.size() > kCopyTableBytesMax || job.table.find_first_of("{/") != std::string::npos || job.table.starts_with("sluice_")) {
+    return fail(Errc::kInvalidArgument, fmt::format("`{}` cannot name a table; pass --table with at most {} bytes, without {{ and /, that "
+                                                    "do not start with sluice_",
+                                                    job.table, kCopyTableBytesMax));
+  }
+  return {};
+}
+
+bool is_at_or_below(const std::string& path, const std::string& directory) {
+  return directory.empty() || path == directory || path.starts_with(directory + "/");
+}
+
+// The job would otherwise read its own output, or --replace would delete its input.
+Result<void> check_files_do_not_overlap(const CopyJob& job) {
+  if (job.source.kind != job.destination.kind) return {};
+  const bool is_local = job.source.kind == AddressKind::kLocal;
+  if (!is_local && job.source.settings.at("bucket") != job.destination.settings.at("bucket")) return {};
+  const auto resolved = [&](const fs::path& path) {
+    std::error_code ignored;
+    return (is_local ? fs::weakly_canonical(path, ignored) : path).string();
+  };
+  const std::string output = resolved(fs::path(job.destination.path) / job.table);
+  for (const std::string& path : is_local ? job.paths : std::vector{job.source.path}) {
+    const std::string input = resolved(path);
+    const std::size_t wildcard = input.find_first_of(kCopyWildcards);
+    const bool descends = wildcard != std::string::npos && (!is_local || input.find('/', wildcard) != std::string::npos);
+    if (is_at_or_below(input, output) || is_at_or_below(output, input) || (descends && output.starts_with(input.substr(0, wildcard))))
+      return fail(Errc::kInvalidArgument, fmt::format("the output directory {} overlaps the source; choose another destination", output));
+  }
+  return {};
+}
+
+Result<void> check_copy_arguments(const CopyJob& job) {
+  const CopyOptions& options = job.options;
+  if (job.source.is_database() && options.append)
+    return fail(Errc::kInvalidArgument, "--append applies only to files; a copied table must be empty, or be replaced with --replace");
+  if (job.destination.is_database()) {
+    if (job.source.is_database() && !options.format.empty())
+      return fail(Errc::kInvalidArgument, "--format applies only to files; leave it out for a copy between databases");
+    return {};
+  }
+  std::error_code ignored;
+  const std::string name = fs::path(job.destination.path).filename().string();
+  const bool is_local = job.destination.kind == AddressKind::kLocal;
+  const bool exists = is_local && fs::exists(job.destination.path, ignored);
+  if (exists ? !fs::is_directory(job.destination.path, ignored) : without_data_extension(name) != name) {
+    return fail(Errc::kInvalidArgument,
+                fmt::format("the destination {} must be a directory or prefix; each table gets a directory in it", job.destination.shown));
+  }
+  if (!is_local && job.destination.path.contains('{')) return fail(Errc::kInvalidArgument, "the destination's prefix must not contain {");
+  if (options.format == "csv") return fail(Errc::kInvalidArgument, "CSV cannot be written; pass --format parquet or --format jsonl");
+  if (options.format == "jsonl" && job.source.is_database())
+    return fail(Errc::kInvalidArgument, "a database's tables can be written only with --format parquet");
+  return job.source.is_database() ? Result<void>() : check_files_do_not_overlap(job);
+}
+
+json::array config_literals(const std::vector<std::string>& texts) {
+  json::array literals;
+  for (const std::string& text : texts) literals.emplace_back(config_literal(text));
+  return literals;
+}
+
+JobEnd database_source_end(const CopyJob& job) {
+  const bool is_postgres = job.source.kind == AddressKind::kPostgres;
+  JobEnd end{.plugin = is_postgres ? "postgres_cdc_source" : "mysql_cdc_source", .plugin_config = job.source.settings};
+  json::object& settings = end.plugin_config;
+  settings["tables"] =
+      config_literals(job.options.tables.empty() ? std::vector<std::string>{is_postgres ? "*.*" : "*"} : job.options.tables);
+  if (job.options.follow) return end;
+  settings["snapshot_only"] = true;
+  for (const char* unused : {"slot", "publication", "failover_slot", "cascades"}) settings[unused] = nullptr;
+  if (!job.destination.is_database()) settings["mirror_protocol"] = 2;
+  return end;
+}
+
+JobEnd file_source_end(const CopyJob& job) {
+  const bool is_local = job.source.kind == AddressKind::kLocal;
+  JobEnd end{.plugin = is_local ? "file_source" : "s3_source", .plugin_config = job.source.settings};
+  json::object& settings = end.plugin_config;
+  const std::string format = job.destination.is_database() ? job.options.format : "";
+  settings["format"] = format.empty() ? "auto" : format == "jsonl" ? "json_values" : format;
+  settings["csv"] = format.empty() || format == "csv" ? json::value(json::object{{"infer_types", true}}) : json::value();
+  if (is_local) {
+    std::vector<std::string> patterns(job.paths.size());
+    std::ranges::transform(job.paths, patterns.begin(), input_pattern);
+    settings["paths"] = config_literals(patterns);
+    settings["compression"] = "auto";
+    settings["max_line_bytes"] = "8MiB";
+    settings["long_line"] = "stop";
+    if (!job.options.follow) settings["partial_line_wait"] = "0s";
+    return end;
+  }
+  const std::string& key = job.source.path;
+  const std::size_t wildcard = key.find_first_of(kCopyWildcards);
+  settings["prefix"] = config_literal(key.substr(0, wildcard));
+  if (!key.empty()) settings["include"] = config_literals(wildcard == std::string::npos ? std::vector{key, key + "/*"} : std::vector{key});
+  return end;
+}
+
+JobEnd database_sink_end(const CopyJob& job) {
+  JobEnd end{.plugin = job.destination.kind == AddressKind::kPostgres ? "postgres_sink" : "mysql_sink",
+             .plugin_config = job.destination.settings};
+  end.plugin_config["create_tables"] = true;
+  if (job.source.is_database()) return end;
+  end.plugin_config["mode"] = "insert";
+  end.plugin_config["table"] = config_literal(job.table);
+  if (!job.schema.empty()) end.plugin_config["schema"] = config_literal(job.schema);
+  return end;
+}
+
+JobEnd object_sink_end(const CopyJob& job) {
+  JobEnd end{.plugin = "s3_sink", .plugin_config = job.destination.settings};
+  json::object& settings = end.plugin_config;
+  std::string prefix;
+  if (job.destination.kind == AddressKind::kLocal) {
+    settings = {{"directory", config_literal(job.destination.path)}, {"bucket", nullptr}, {"url", nullptr}};
+  } else if (!job.destination.path.empty()) {
+    prefix = job.destination.path + "/";
+  }
+  settings["format"] = job.options.format == "jsonl" ? "raw" : "parquet";
+  settings["compression"] = nullptr;
+  settings["path_template"] = config_literal(prefix + (job.source.is_database() ? "{table}" : job.table));
+  settings["state_prefix"] = config_literal(prefix + "_sluice");
+  settings["existing_files"] = job.options.replace ? "replace" : job.options.append ? "keep" : "fail";
+  settings["mode"] = job.source.is_database() && !job.options.follow ? "snapshot" : "append";
+  return end;
+}
+
+// A value that is not JSON is a string.
+Result<void> apply_copy_settings(const std::vector<std::string>& assignments, json::object& settings) {
+  for (const std::string_view assignment : assignments) {
+    const std::size_t equals = assignment.find('=');
+    if (equals == 0 || equals == std::string_view::npos) return fail(Errc::kInvalidArgument, "write an option as KEY=VALUE");
+    json::object* table = &settings;
+    std::string_view key = assignment.substr(0, equals);
+    for (std::size_t dot = key.find('.'); dot != std::string_view::npos; dot = key.find('.')) {
+      json::value& inner = (*table)[key.substr(0, dot)];
+      table = inner.is_object() ? &inner.get_object() : &inner.emplace_object();
+      key.remove_prefix(dot + 1);
+    }
+    boost::system::error_code is_text;
+    json::value value = json::parse(assignment.substr(equals + 1), is_text);
+    (*table)[key] = is_text ? json::value(assignment.substr(equals + 1)) : std::move(value);
+  }
+  return {};
+}
+
+Result<void> parse_copy_addresses(CopyJob& job, const config::Environment& environment) {
+  const std::vector<std::string>& rest = job.options.rest;
+  const auto parse = [&](const std::string& text, const char* role, const char* variable) {
+    Result<CopyAddress> address = parse_copy_address(text, variable, environment);
+    if (!address) address.error().with("argument", role);
+    return address;
+  };
+  SLUICE_TRY(job.source, parse(job.options.source, "SOURCE", "SLUICE_SOURCE_PASSWORD"));
+  SLUICE_TRY(job.destination, parse(rest.back(), "DESTINATION", "SLUICE_DESTINATION_PASSWORD"));
+  if (job.source.kind == AddressKind::kLocal) job.paths.push_back(job.source.path);
+  for (std::size_t i = 0; i + 1 < rest.size(); ++i) {
+    SLUICE_TRY(const CopyAddress further, parse(rest[i], "SOURCE", "SLUICE_SOURCE_PASSWORD"));
+    if (job.paths.empty() || further.kind != AddressKind::kLocal)
+      return fail(Errc::kInvalidArgument, "expected one SOURCE and one DESTINATION; only local files can be several sources");
+    job.paths.push_back(further.path);
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string CopyJob::key() const {
+  const std::string identity =
+      fmt::format("{::?}", std::array{source.identity, destination.identity, options.format, fmt::format("{::?}", paths),
+                                      fmt::format("{::?}", options.tables), fmt::format("{::?}", options.source_settings),
+                                      fmt::format("{::?}", options.destination_settings), fmt::to_string(options.follow)});
+  return fmt::format("{:016x}", xxh3_64(as_bytes(identity)));
+}
+
+JobRequest CopyJob::request_for_run(const std::string& run, const std::string& slot) const {
+  JobRequest out = request;
+  out.unique_name = slot;
+  out.source.connector["key"] = "source";
+  out.sink.connector["key"] = run;
+  out.sink.connector["verify"] = nullptr;
+  for (JobEnd* end : {&out.source, &out.sink}) {
+    end->connector["failure"] = json::object{{"record", "stop"}};
+    if (!options.follow) end->connector["restart"] = json::object{{"enabled", false}};
+  }
+  if (source.is_database() && options.follow) return out;
+  // Delivered records are deleted at once, and the source waits at `hard_bytes`. A database's largest row must fit below that.
+  const json::object retention{{"bytes", "1MiB"}, {"hard_bytes", source.is_database() ? "1GiB" : "128MiB"}};
+  out.source.connector["streams"].emplace_array().emplace_back(
+      json::object{{"stream", "copy"}, {"topic", "records"}, {"segment_bytes", "16MiB"}, {"retention", retention}});
+  return out;
+}
+
+Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environment& environment) {
+  CopyJob job{.options = options};
+  SLUICE_CHECK(parse_copy_addresses(job, environment));
+  if (!job.source.is_database()) SLUICE_CHECK(choose_copy_table(job));
+  SLUICE_CHECK(check_copy_arguments(job));
+  job.request = {.source = job.source.is_database() ? database_source_end(job) : file_source_end(job),
+                 .sink = job.destination.is_database() ? database_sink_end(job) : object_sink_end(job),
+                 .topic = "copy/records"};
+  SLUICE_CHECK(apply_copy_settings(options.source_settings, job.request.source.plugin_config));
+  SLUICE_CHECK(apply_copy_settings(options.destination_settings, job.request.sink.plugin_config));
+  return job;
+}
+
+}  // namespace sluice::app

@@ -1,0 +1,212 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/copy_watch.hpp"
+
+#include <algorithm>
+#include <array>
+#include <ranges>
+
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "runtime/app/commands/copy/endpoints.hpp"
+#include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/table.hpp"
+#include "runtime/base/printable.hpp"
+
+namespace sluice::app {
+namespace {
+
+using pipeline::ConnectorStatus;
+
+// How long a connector may retry without moving a record. With --follow there is no limit.
+constexpr std::chrono::seconds kCopyRetryLimit{10};
+constexpr std::chrono::milliseconds kCopyProgressInterval{200};
+constexpr std::size_t kCopyProgressColumns = 78;
+constexpr std::size_t kCopyMessagesMax = 10;
+
+// Warnings that do not mean that data is missing or wrong. Every other warning fails a copy.
+constexpr auto kHarmlessCopyWarnings =
+    std::to_array<std::string_view>({"file.polling", "mysql.collation", "mysql.durability", "mysql.replica", "mysql.triggers",
+                                     "postgres.triggers", pipeline::kSinkBehindCode});
+
+struct CopyProblem {
+  std::string_view side;
+  std::string code;
+  std::string text;
+  std::string hint;
+};
+
+std::string_view copy_side_of(const ConnectorStatus& status) {
+  return status.key == "source" ? "source" : "destination";
+}
+
+bool fails_copy(const plugin::Condition& condition, bool follows) {
+  if (condition.severity == plugin::Severity::kError) return true;
+  if (follows) return false;
+  // These can be mere notices, because a daemon waits for input.
+  if (condition.code == "file.no_match" || condition.code == "s3.no_objects" || condition.code == "file.compressed") return true;
+  return condition.severity == plugin::Severity::kWarning && std::ranges::count(kHarmlessCopyWarnings, condition.code) == 0;
+}
+
+// The error that a connector is retrying, if any.
+const pipeline::Problem* retried_problem(const ConnectorStatus& status) {
+  for (const pipeline::PartitionStatus& partition : status.partitions) {
+    if (partition.problem) return &*partition.problem;
+  }
+  const bool retries =
+      status.state == pipeline::State::kRetrying || status.state == pipeline::State::kConnecting || status.state == pipeline::State::kError;
+  return retries && status.last_error ? &*status.last_error : nullptr;
+}
+
+// Replaces advice about a daemon's settings and commands with this command's.
+std::string copy_hint(const CopyProblem& problem) {
+  if (problem.code == "s3.directory_not_empty") return std::string(error_info(CopyErrc::kNotEmpty).explanation);
+  if (problem.code.ends_with(".unreadable")) return "Correct the file, or describe it with --format or --source-option KEY=VALUE.";
+  if (problem.hint.contains("failure.record") || problem.hint.contains("sluice connector")) return "";
+  return problem.hint;
+}
+
+void add_copy_problems(const ConnectorStatus& status, const CopyJob& job, bool has_timed_out, std::vector<CopyProblem>& problems) {
+  const std::string_view side = copy_side_of(status);
+  const pipeline::Problem* const error = has_timed_out || has_failed_for_good(status) ? retried_problem(status) : nullptr;
+  if (error != nullptr) {
+    // The sink stops at a rejected record, after committing all earlier ones.
+    const bool names_row = error->scope == "record" && !job.source.is_database() && status.partitions.size() == 1;
+    const std::string row = names_row ? fmt::format("row {} of the input: ", status.partitions.front().committed_records() + 1) : "";
+    problems.push_back({side, error->code, row + error->text, error->hint});
+  } else if (has_failed_for_good(status)) {
+    problems.push_back({side, "", "the connector has failed", ""});
+  }
+  for (const plugin::Condition& condition : status.conditions) {
+    if (fails_copy(condition, job.options.follow)) problems.push_back({side, condition.code, condition.text, condition.hint});
+  }
+  for (const plugin::TableStatus& table : status.tables) {
+    const auto is_reported = [&](const CopyProblem& problem) { return !table.text.empty() && problem.text.contains(table.text); };
+    if (table.is_held() && std::ranges::none_of(problems, is_reported))
+      problems.push_back({side, "", fmt::format("table {}: {}", table.name, table.text), table.hint});
+  }
+  client::Accounting accounting = status.source ? status.source->accounting : client::Accounting{};
+  for (const pipeline::PartitionStatus& partition : status.partitions) accounting += partition.accounting;
+  if (const std::uint64_t lost = accounting.dead_lettered + accounting.skipped + accounting.expired; lost > 0)
+    problems.push_back({side, "", fmt::format("{} could not be delivered", counted_noun(lost, "record")), ""});
+}
+
+}  // namespace
+
+std::string counted_noun(std::uint64_t count, std::string_view noun) {
+  std::string digits = fmt::to_string(count);
+  for (std::size_t end = digits.size(); end > 3; end -= 3) digits.insert(end - 3, ",");
+  return fmt::format("{} {}{}", digits, noun, count == 1 ? "" : "s");
+}
+
+CopyWatch::CopyWatch(const Console& console, const CopyJob& job, Finish finish)
+    : console_(console), job_(job), finish_(std::move(finish)), is_terminal_(!console.json() && isatty(STDERR_FILENO) != 0) {}
+
+void CopyWatch::count(std::span<const ConnectorStatus> statuses) {
+  std::uint64_t delivered = 0;
+  for (const ConnectorStatus& status : statuses) {
+    for (const pipeline::PartitionStatus& partition : status.partitions) delivered += partition.accounting.delivered;
+    if (status.type != config::ConnectorType::kSource) continue;
+    for (const plugin::TableStatus& table : status.tables)
+      outcome_.tables[table.name] = std::max(outcome_.tables[table.name], table.rows_done);
+  }
+  if (delivered > outcome_.delivered) failing_since_.clear();
+  outcome_.delivered = std::max(outcome_.delivered, delivered);
+  // A database's records include markers.
+  const bool counts_tables = job_.source.is_database() && !job_.options.follow;
+  outcome_.rows = counts_tables ? 0 : outcome_.delivered;
+  for (const auto& [name, rows] : outcome_.tables) outcome_.rows += counts_tables ? rows : 0;
+  latest_.assign(statuses.begin(), statuses.end());
+}
+
+bool CopyWatch::observe(std::span<const ConnectorStatus> statuses) {
+  const Steady::time_point now = Steady::now();
+  count(statuses);
+  show_progress(statuses, now);
+  if (job_.options.follow) return true;
+  for (const ConnectorStatus& status : statuses) {
+    const auto has_backlog = [](const pipeline::PartitionStatus& partition) { return partition.lag_records > 0; };
+    const bool is_blocked = !error_causes(status).empty() && std::ranges::any_of(status.partitions, has_backlog);
+    if (retried_problem(status) == nullptr && !is_blocked) {
+      failing_since_.erase(status.key);
+    } else if (now - failing_since_.try_emplace(status.key, now).first->second >= kCopyRetryLimit) {
+      has_timed_out_ = true;
+    }
+  }
+  return !has_timed_out_;
+}
+
+void CopyWatch::show_progress(std::span<const ConnectorStatus> statuses, Steady::time_point now) {
+  if (!is_terminal_ || now - shown_at_ < kCopyProgressInterval) return;
+  shown_at_ = now;
+  std::string line = counted_noun(outcome_.delivered, job_.source.is_database() ? "record" : "row") + " copied";
+  std::uint64_t waiting = 0;
+  std::string note;
+  for (const ConnectorStatus& status : statuses) {
+    for (const pipeline::PartitionStatus& partition : status.partitions) waiting += partition.lag_records;
+    if (const pipeline::Problem* const problem = retried_problem(status)) note = "; retrying: " + problem->text;
+    if (status.type != config::ConnectorType::kSource || status.tables.empty()) continue;
+    const auto is_read = [](const plugin::TableStatus& table) { return table.is_streaming() || table.state == "done"; };
+    line += fmt::format(", {} of {} read", std::ranges::count_if(status.tables, is_read), counted_noun(status.tables.size(), "table"));
+  }
+  if (waiting > 0) line += fmt::format(", {} waiting", counted_noun(waiting, "record"));
+  if (waiting == 0 && note.empty() && job_.options.follow) note = "; following";
+  const std::lock_guard lock(mutex_);
+  fmt::print(stderr, "\r{}\x1b[K", shorten(printable(line + note), kCopyProgressColumns));
+}
+
+std::optional<Error> CopyWatch::find_failure(std::span<const ConnectorStatus> statuses) const {
+  std::vector<CopyProblem> problems;
+  for (const ConnectorStatus& status : statuses) add_copy_problems(status, job_, has_timed_out_, problems);
+  if (problems.empty()) return std::nullopt;
+  const CopyProblem& first = problems.front();
+  Error error = copy_failure(first.side, first.code, first.text, copy_hint(first));
+  for (std::size_t i = 1; i < std::min(problems.size(), kCopyMessagesMax); ++i)
+    error.with(fmt::format("error {} of {}", i + 1, problems.size()), fmt::format("{}: {}", problems[i].side, problems[i].text));
+  return error;
+}
+
+bool CopyWatch::conclude(const EndedJob& job) {
+  count(job.statuses);
+  outcome_.has_ended = !has_timed_out_;
+  outcome_.failure = find_failure(job.statuses);
+  if (!outcome_.failure && (job.skipped > 0 || has_timed_out_))
+    outcome_.failure = Error(CopyErrc::kFailed, "not all records were delivered");
+  for (const ConnectorStatus& status : job.statuses) {
+    for (const plugin::Condition& condition : status.conditions) outcome_.has_bad_input |= condition.code.ends_with(".unreadable");
+  }
+  return !outcome_.failure;
+}
+
+ExitCode CopyWatch::finish(ExitCode code) {
+  const bool was_signalled = !outcome_.has_ended && !has_timed_out_;
+  if (was_signalled && job_.options.follow && !latest_.empty()) {
+    outcome_.failure = find_failure(latest_);
+  } else if (!outcome_.failure && (was_signalled || code != ExitCode::kOk)) {
+    outcome_.failure = Error(CopyErrc::kInterrupted, "the copy has stopped before its end");
+  }
+  {
+    const std::lock_guard lock(mutex_);
+    if (is_terminal_) fmt::print(stderr, "\r\x1b[K");
+    outcome_.warnings = logged_;
+  }
+  const ExitCode result = finish_(std::move(outcome_));
+  return result == ExitCode::kOk || code == ExitCode::kOk ? result : code;
+}
+
+void CopyWatch::on_log(logging::Level level, std::string_view connector, std::string_view message) {
+  // The daemon's own warnings concern its API and its recovery after a kill.
+  if (level < (connector.empty() ? logging::Level::kError : logging::Level::kWarn)) return;
+  const std::string text =
+      connector.empty() ? std::string(message) : fmt::format("{}: {}", connector.starts_with("source") ? "source" : "destination", message);
+  const std::lock_guard lock(mutex_);
+  if (connector.empty() || job_.options.follow) {
+    if (is_terminal_) fmt::print(stderr, "\r\x1b[K");
+    console_.warn(fmt::format("{}: {}", level == logging::Level::kError ? "error" : "warning", text));
+  } else if (logged_.size() < kCopyMessagesMax) {
+    logged_.push_back(text);
+  }
+}
+
+}  // namespace sluice::app

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "runtime/app/commands/copy/copy_job.hpp"
+#include "runtime/app/daemon/job_observer.hpp"
+#include "runtime/base/logging.hpp"
+
+namespace sluice::app {
+
+struct CopyOutcome {
+  std::optional<Error> failure{};
+  bool has_ended = false;      // by itself, and not by a signal or an outage
+  bool has_bad_input = false;  // a file is malformed
+  std::uint64_t delivered = 0;
+  std::uint64_t rows = 0;
+  std::map<std::string, std::uint64_t> tables{};  // the rows read from each table of a database
+  std::vector<std::string> warnings{};
+};
+
+// "1 row", "12,345 rows".
+[[nodiscard]] std::string counted_noun(std::uint64_t count, std::string_view noun);
+
+// Shows the progress of a copy and decides whether everything has arrived.
+class CopyWatch final : public JobObserver {
+ public:
+  using Finish = std::function<ExitCode(CopyOutcome)>;
+
+  // The references outlive the watch.
+  CopyWatch(const Console& console, const CopyJob& job, Finish finish);
+
+  bool observe(std::span<const pipeline::ConnectorStatus> statuses) override;
+  bool conclude(const EndedJob& job) override;
+  ExitCode finish(ExitCode code) override;
+  // Receives the daemon's log. [any thread]
+  void on_log(logging::Level level, std::string_view connector, std::string_view message);
+
+ private:
+  using Steady = std::chrono::steady_clock;
+
+  void count(std::span<const pipeline::ConnectorStatus> statuses);
+  void show_progress(std::span<const pipeline::ConnectorStatus> statuses, Steady::time_point now);
+  [[nodiscard]] std::optional<Error> find_failure(std::span<const pipeline::ConnectorStatus> statuses) const;
+
+  const Console& console_;
+  const CopyJob& job_;
+  Finish finish_;
+  const bool is_terminal_;
+  CopyOutcome outcome_;
+  std::vector<pipeline::ConnectorStatus> latest_;
+  std::map<std::string, Steady::time_point> failing_since_;  // by connector; reset when records move
+  bool has_timed_out_ = false;
+  Steady::time_point shown_at_;
+  std::mutex mutex_;  // guards stderr and logged_
+  std::vector<std::string> logged_;
+};
+
+}  // namespace sluice::app

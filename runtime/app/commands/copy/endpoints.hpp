@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <boost/json/array.hpp>
+#include <boost/json/object.hpp>
+
+#include "runtime/app/commands/copy/copy_job.hpp"
+#include "runtime/app/commands/copy/work_directory.hpp"
+#include "runtime/config/connector_config.hpp"
+
+namespace sluice::app {
+
+// The error for a failure that a connector has reported. `side` is "source" or "destination".
+[[nodiscard]] Error copy_failure(std::string_view side, const std::string& code, const std::string& text, const std::string& hint);
+
+struct CopiedTable {
+  std::string source{};  // as the source's status names it
+  std::string name{};    // at the destination
+  bool exists = false;
+  std::uint64_t rows = 0;
+};
+
+// The source and the sink of a copy, for calls before and after the job. Each call runs the plugin in a child process, and blocks.
+class CopyEndpoints {
+ public:
+  // Both arguments outlive this object.
+  CopyEndpoints(const CopyJob& job, const WorkDirectory& work);
+
+  // Writes the job's configuration into the work directory, and loads it.
+  [[nodiscard]] Result<void> configure(const CopyAttempt& attempt);
+  [[nodiscard]] std::filesystem::path config_file() const { return work_.path() / "sluice.toml"; }
+  // Checks that the source can be read, and lists its tables. Call it before the functions below.
+  [[nodiscard]] Result<void> check_source();
+
+  // The remaining functions need a database as the destination.
+  // Without `exact`, `rows` is 1 for a table that has any.
+  [[nodiscard]] Result<std::vector<CopiedTable>> destination_tables(bool exact);
+  [[nodiscard]] Result<void> check_databases_differ();
+  [[nodiscard]] Result<void> empty_destination_tables();
+  // Deletes the offsets and table states that the configured attempt has stored at the destination.
+  [[nodiscard]] Result<void> forget_attempt();
+
+ private:
+  [[nodiscard]] Result<boost::json::value> act(const config::ConnectorConfig& connector, std::string_view side, const char* action,
+                                               const boost::json::object& arguments);
+  [[nodiscard]] Result<boost::json::value> act_on_destination(const char* step);
+
+  const CopyJob& job_;
+  const WorkDirectory& work_;
+  std::shared_ptr<plugin::PluginCatalog> plugins_;
+  config::ConnectorConfig source_;
+  config::ConnectorConfig sink_;
+  boost::json::array tables_;  // each with "schema" and "name"
+};
+
+}  // namespace sluice::app

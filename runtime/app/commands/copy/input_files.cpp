@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/input_files.hpp"
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <span>
+#include <system_error>
+
+#include <glob.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+
+#include "core/base/checksum.hpp"
+
+namespace sluice::app {
+namespace fs = std::filesystem;
+namespace {
+
+std::vector<std::string> glob_matches(const std::string& pattern) {
+  glob_t found{};
+  std::vector<std::string> matches;
+  if (glob(pattern.c_str(), GLOB_BRACE, nullptr, &found) == 0) matches.assign(found.gl_pathv, found.gl_pathv + found.gl_pathc);
+  globfree(&found);
+  return matches;
+}
+
+// Adds the files that file_source finds for the pattern. `**` matches any number of directories that are neither hidden nor links.
+void add_matching_files(const std::string& pattern, std::vector<std::string>& files) {
+  std::error_code ignored;
+  const std::size_t any_depth = pattern.find("/**/");
+  if (any_depth == std::string::npos) {
+    for (std::string& match : glob_matches(pattern)) {
+      if (!fs::is_directory(match, ignored)) files.push_back(std::move(match));
+    }
+    return;
+  }
+  const std::string base = pattern.substr(0, any_depth);
+  add_matching_files(base + pattern.substr(any_depth + 3), files);
+  for (const std::string& child : glob_matches(base + "/*")) {
+    if (fs::is_directory(fs::symlink_status(child, ignored))) add_matching_files(literal_pattern(child) + pattern.substr(any_depth), files);
+  }
+}
+
+Result<std::string> describe_input_file(const std::string& file) {
+  struct stat facts{};
+  if (stat(file.c_str(), &facts) != 0 || access(file.c_str(), R_OK) != 0) return fail(errno_error(errno, "cannot read " + file));
+  if (!S_ISREG(facts.st_mode))
+    return fail(Errc::kInvalidArgument, fmt::format("{} is not a regular file; write its content to a file first", file));
+  if (file.ends_with(".xz") || file.ends_with(".bz2"))
+    return fail(Errc::kInvalidArgument, fmt::format("cannot read {}: only gzip and zstd are supported; decompress it first", file));
+  return fmt::format("{} {} {} {}.{}\n", file, facts.st_ino, facts.st_size, facts.st_mtim.tv_sec, facts.st_mtim.tv_nsec);
+}
+
+}  // namespace
+
+std::string literal_pattern(std::string_view text) {
+  std::string pattern;
+  for (const char c : text) {
+    if (std::string_view("*?[]{}\\").contains(c)) pattern += '\\';
+    pattern += c;
+  }
+  return pattern;
+}
+
+std::string input_pattern(const std::string& path) {
+  std::error_code ignored;
+  if (fs::is_directory(path, ignored)) return literal_pattern(path) + "/**/*";
+  fs::path existing = path;
+  while (!fs::exists(existing, ignored) && existing.has_relative_path()) existing = existing.parent_path();
+  const std::string pattern = literal_pattern(existing.string()) + path.substr(existing.string().size());
+  return pattern.ends_with("/**") ? pattern + "/*" : pattern;
+}
+
+Result<std::string> input_digest(const std::vector<std::string>& paths) {
+  std::string description;
+  for (const std::string& path : paths) {
+    std::vector<std::string> files;
+    add_matching_files(input_pattern(path), files);
+    if (files.empty()) return fail(Errc::kNotFound, fmt::format("no file found at {}", path));
+    std::ranges::sort(files);
+    for (const std::string& file : files) {
+      SLUICE_TRY(const std::string line, describe_input_file(file));
+      description += line;
+    }
+  }
+  return fmt::format("{:016x}", xxh3_64(as_bytes(description)));
+}
+
+}  // namespace sluice::app

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+// The local files that `sluice copy` reads.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "core/base/result.hpp"
+
+namespace sluice::app {
+
+// A pattern for file_source that matches the file, the files below the directory, or the glob `path`.
+[[nodiscard]] std::string input_pattern(const std::string& path);
+
+// A pattern that matches only this text.
+[[nodiscard]] std::string literal_pattern(std::string_view text);
+
+// A digest of the names, inodes, sizes and modification times of the files. Fails if a path has no file, or one cannot be copied.
+[[nodiscard]] Result<std::string> input_digest(const std::vector<std::string>& paths);
+
+}  // namespace sluice::app

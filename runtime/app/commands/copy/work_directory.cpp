@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/work_directory.hpp"
+
+#include <cerrno>
+#include <system_error>
+
+#include <fcntl.h>
+#include <pwd.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <fmt/format.h>
+#include <boost/json.hpp>
+
+#include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/base/files.hpp"
+
+namespace sluice::app {
+namespace fs = std::filesystem;
+namespace {
+
+constexpr const char* kAttemptFile = "attempt.json";
+
+Result<fs::path> user_state_directory(const config::Environment& environment) {
+  if (const auto state = environment.find("XDG_STATE_HOME"); state != environment.end() && state->second.starts_with('/'))
+    return fs::path(state->second);
+  if (const auto home = environment.find("HOME"); home != environment.end() && home->second.starts_with('/'))
+    return fs::path(home->second) / ".local/state";
+  if (const passwd* const account = getpwuid(geteuid())) return fs::path(account->pw_dir) / ".local/state";
+  return fail(Errc::kNotFound, "this user has no home directory; set XDG_STATE_HOME to a writable directory");
+}
+
+}  // namespace
+
+Result<std::unique_ptr<WorkDirectory>> WorkDirectory::open(const std::string& key, const config::Environment& environment) {
+  SLUICE_TRY(const fs::path state, user_state_directory(environment));
+  const fs::path path = state / "sluice/copy" / key;
+  std::error_code error;
+  fs::create_directories(path.parent_path(), error);
+  // A copy that ends removes the directory, possibly between these calls.
+  while (true) {
+    if (error || (mkdir(path.c_str(), 0700) != 0 && errno != EEXIST)) {
+      return fail(errno_error(error ? error.value() : errno, fmt::format("cannot create the work directory {}", path.string()))
+                      .with("hint", "set XDG_STATE_HOME to a writable directory"));
+    }
+    const int lock = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (lock < 0 && errno == ENOENT) continue;
+    if (lock < 0) return fail(errno_error(errno, fmt::format("cannot open the work directory {}", path.string())));
+    auto directory = std::make_unique<WorkDirectory>(path, lock);
+    if (flock(lock, LOCK_EX | LOCK_NB) != 0) {
+      if (errno == EWOULDBLOCK) return fail(CopyErrc::kRunning, fmt::format("the same copy is already running in {}", path.string()));
+      return fail(errno_error(errno, fmt::format("cannot lock the work directory {}", path.string())));
+    }
+    struct stat locked{};
+    struct stat named{};
+    if (fstat(lock, &locked) != 0 || stat(path.c_str(), &named) != 0 || locked.st_ino != named.st_ino) continue;
+    if (locked.st_uid != geteuid())
+      return fail(Errc::kInvalidArgument,
+                  fmt::format("{} belongs to another user; set XDG_STATE_HOME to your own directory", path.string()));
+    return directory;
+  }
+}
+
+WorkDirectory::~WorkDirectory() {
+  close(lock_);
+}
+
+Result<std::optional<CopyAttempt>> WorkDirectory::attempt() const {
+  const fs::path file = path_ / kAttemptFile;
+  std::error_code error;
+  if (!fs::exists(file, error) && !error) return std::nullopt;
+  SLUICE_TRY(const std::string text, files::read(file));
+  boost::system::error_code invalid;
+  const boost::json::value stored = boost::json::parse(text, invalid);
+  if (invalid || !value_field(stored, "run").is_string())
+    return fail(Errc::kDecode, fmt::format("{} is corrupt; delete its directory to start the copy again", file.string()));
+  return CopyAttempt{.run = text_field(stored, "run"),
+                     .slot = text_field(stored, "slot"),
+                     .began = text_field(stored, "began"),
+                     .input = text_field(stored, "input"),
+                     .replaces = value_field(stored, "replaces") == true};
+}
+
+Result<void> WorkDirectory::store(const CopyAttempt& attempt) const {
+  const boost::json::object stored{
+      {"run", attempt.run}, {"slot", attempt.slot}, {"began", attempt.began}, {"input", attempt.input}, {"replaces", attempt.replaces}};
+  return files::write_atomically(path_ / kAttemptFile, boost::json::serialize(stored) + "\n", 0600);
+}
+
+Result<void> WorkDirectory::discard_attempt() const {
+  for (const char* name : {kAttemptFile, "data"}) {
+    std::error_code error;
+    fs::remove_all(path_ / name, error);
+    if (!error && fsync(lock_) != 0) error.assign(errno, std::generic_category());
+    if (error) return fail(errno_error(error.value(), fmt::format("cannot delete {}", (path_ / name).string())));
+  }
+  return {};
+}
+
+void WorkDirectory::remove_if_unused() const {
+  std::error_code error;
+  if (!fs::exists(path_ / kAttemptFile, error) && !error) fs::remove_all(path_, error);
+}
+
+}  // namespace sluice::app

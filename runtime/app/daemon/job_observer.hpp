@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <span>
+
+#include "runtime/app/daemon/job_summary.hpp"
+#include "runtime/app/exit_code.hpp"
+
+namespace sluice::app {
+
+// Replaces the progress line and the summary of `run --until-drained`, for a command that runs a job. Calls never overlap.
+class JobObserver {
+ public:
+  virtual ~JobObserver() = default;
+
+  // Called several times a second while the job runs. Returns false to end the job.
+  [[nodiscard]] virtual bool observe(std::span<const pipeline::ConnectorStatus> statuses) = 0;
+  // Called once when the job has ended, unless a signal ends it. Returns whether it has succeeded.
+  [[nodiscard]] virtual bool conclude(const EndedJob& job) = 0;
+  // Called after the connectors have stopped, with the daemon's exit code. Returns the exit code of the process.
+  [[nodiscard]] virtual ExitCode finish(ExitCode code) = 0;
+};
+
+}  // namespace sluice::app

@@ -1,0 +1,9 @@
+# SPDX-License-Identifier: Apache-2.0
+sluice_require_libraries(libpq libcrypto libzstd pugixml)
+foreach(group IN ITEMS Files Interruptions Databases)
+  string(TOLOWER ${group} name)
+  sluice_python_test(Copy.${name} copy_test.py ARGS ${CMAKE_BINARY_DIR} ${group})
+  set_tests_properties(Copy.${name} PROPERTIES LABELS integration TIMEOUT 600)
+endforeach()
+# It waits for the command's retry limit, and loads many rows under the sanitizers.
+set_tests_properties(Copy.interruptions PROPERTIES LABELS servers)

@@ -1,0 +1,206 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`sluice copy` with files and PostgreSQL. tests/servers/copy has the cases with MySQL, S3 and Parquet."""
+import gzip
+import json
+import os
+import pty
+import signal
+import subprocess
+
+from tests.integration.copy.copy_case import SHOP, WAREHOUSE, CopyCase, documented_commands
+from tests.support.command_line import PROGRAM, main
+from tests.support.ports import reserve_port
+from tests.support.waiting import wait_for
+
+ORDERS = "id,zip,total\n1,007,10\n2,10115,19.99\n"
+ROWS = 30_000
+# Blocks the last row while `gate` has a row. The batches before it are committed.
+GATE = f"""
+    CREATE TABLE gate AS SELECT 1 AS closed;
+    CREATE FUNCTION pass_gate() RETURNS trigger LANGUAGE plpgsql AS
+      $$ BEGIN WHILE EXISTS (SELECT FROM public.gate) LOOP PERFORM pg_sleep(0.05); END LOOP; RETURN NEW; END $$;
+    CREATE TRIGGER gate BEFORE INSERT ON numbers FOR EACH ROW WHEN (NEW.id = {ROWS}) EXECUTE FUNCTION pass_gate();
+    ALTER TABLE numbers ENABLE ALWAYS TRIGGER gate;"""
+
+
+class Files(CopyCase):
+    def test_the_readme_command_creates_a_typed_table_and_a_second_run_needs_a_flag(self):
+        self.write("orders.csv", ORDERS)
+        command = documented_commands("README.md")[0]
+        self.assertEqual(self.finish(self.start(*command)), (f"Copied 2 rows to orders in {SHOP}.\n", ""))
+        self.assertEqual(self.sql("SELECT id + 1, zip, total * 2 = 39.98 FROM orders ORDER BY id"), "2|007|f\n3|10115|t")
+        self.assertEqual(self.sql("SELECT count(*) FROM sluice_offsets"), "0")
+
+        self.assertIn("table orders already has rows", self.refusal(*command))
+        self.assertEqual(self.copy(*command, "--append")["tables"], {"orders": 2})
+        self.assertEqual(self.sql("SELECT count(*) FROM orders"), "4")
+        self.assertIn("no file found", self.refusal("absent.csv", SHOP, "--table", "orders", "--replace"))
+        self.assertEqual(self.sql("SELECT count(*) FROM orders"), "4")
+        self.copy(*command, "--replace")
+        self.assertEqual(self.sql("SELECT count(*) FROM orders"), "2")
+        self.assertEqual(self.work_directories(), [])
+
+    def test_globs_directories_and_unusual_names(self):
+        self.write("in/sales-1.csv", b"\xef\xbb\xbfid;name\r\n1;a\r\n2;b")
+        self.write("in/sales-2.csv.gz", gzip.compress(b"id,name\n3,c\n"))
+        self.write("in/more/rest.jsonl", '{"id": 4, "name": "d"}\n')
+        self.write("o'dd [1] ${x}.txt", "id,name\n5,\xe9\n".encode("latin-1"))
+        self.assertEqual(self.copy("in/sales-*", SHOP)["tables"], {"sales": 3})
+        self.assertEqual(self.copy("in/", SHOP)["tables"], {"in": 4})
+        self.copy("in/sales-1.csv", "o'dd [1] ${x}.txt", SHOP, "--table", 'my.Odd "one"', "--format", "csv", "--source-option",
+                  "encoding=windows-1252")
+        self.assertEqual(self.sql('SELECT string_agg(name, $$$$ ORDER BY id) FROM my."Odd ""one"""'), "ab\xe9")
+
+    def test_a_malformed_file_names_the_line_and_the_corrected_file_is_not_added_to_the_first_part(self):
+        self.write("orders.csv", ORDERS + "3,x,1,extra\n4,y,2\n")
+        self.assertRegex(self.refusal("orders.csv", SHOP, "--append"), r"orders\.csv.*line 4")
+        self.write("orders.csv", ORDERS + "3,x,1\n4,y,2\n")
+        self.assertIn("the input has changed", self.refusal("orders.csv", SHOP, "--append"))
+        self.assertIn("already has rows", self.refusal("orders.csv", SHOP))
+        self.copy("orders.csv", SHOP, "--replace")
+        self.assertEqual(self.sql("SELECT count(*) FROM orders"), "4")
+
+    def test_a_rejected_row_is_named_and_the_copy_resumes_at_it(self):
+        self.write("orders.csv", ORDERS)
+        self.sql("CREATE TABLE orders (id int, zip text, total numeric CONSTRAINT small CHECK (total < 15))")
+        self.assertRegex(self.refusal("orders.csv", SHOP), r"row 2 of the input.*small")
+        self.sql("ALTER TABLE orders DROP CONSTRAINT small")
+        self.assertTrue(self.copy("orders.csv", SHOP)["resumed"])
+        self.assertEqual(self.sql("SELECT id FROM orders ORDER BY id"), "1\n2")
+
+    def test_a_password_is_neither_printed_nor_saved(self):
+        self.write("orders.csv", ORDERS)
+        password, port = self.env.pop("PGPASSWORD"), self.env["PGPORT"]
+        url = f"postgres://postgres:{password}@127.0.0.1:{port}/shop"
+        for code, *arguments in [(1, url.replace(f":{port}/", f":{reserve_port()}/")), (1, url + "_absent"), (2, url.replace("@", "/x@")),
+                                 (2, url, url), (2, url.replace("postgres:/", "oracle:/")), (2, f"host=x password={password}")]:
+            self.assertNotIn(password, self.refusal("orders.csv", *arguments, code=code))
+        self.assertEqual(self.work_directories(), [])
+        saved = self.copy("orders.csv", url, "--save", "job")
+        self.assertEqual(saved["variables"], ["SLUICE_DESTINATION_PASSWORD"])
+        self.assertNotIn(password, "".join((self.root / name).read_text() for name in saved["files"]))
+        environment = self.env | {"SLUICE_DESTINATION_PASSWORD": password, "SLUICE__HTTP__TCP": "false"}
+        done = subprocess.run([PROGRAM, "run", "--until-drained", "--strict"], cwd=self.root / "job", env=environment, capture_output=True,
+                              text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertNotIn(password, "".join(self.finish(self.start("orders.csv", url, "--append"))))
+        self.assertEqual(self.sql("SELECT count(*) FROM orders"), "4")
+
+    def test_a_directory_as_the_destination(self):
+        self.write("in/orders.csv", ORDERS)
+        command = ["in/orders.csv", "out", "--format", "jsonl"]
+        self.copy(*command)
+        self.assertIn("--replace", self.refusal(*command))
+        self.copy(*command, "--replace")
+        rows = [json.loads(line) for path in (self.root / "out/orders").iterdir() for line in path.read_text().splitlines()]
+        self.assertEqual([row["zip"] for row in rows], ["007", "10115"])
+        self.assertIn("overlaps the source", self.refusal("out/orders", "out", "--format", "jsonl", "--replace", code=2))
+        self.assertIn("must be a directory", self.refusal("in/orders.csv", "orders.parquet", code=2))
+
+
+class Interruptions(CopyCase):
+    def start_and_block(self, *arguments, database="shop", **options):
+        self.sql("CREATE TABLE numbers (id bigint" + (" PRIMARY KEY);" if database == "warehouse" else ");") + GATE, database)
+        process = self.start(*arguments, **options)
+        wait_for(lambda: process.poll() is not None or self.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") != "0",
+                 "the last row")
+        self.assertIsNone(process.poll())
+        self.assertIn(int(self.sql("SELECT count(*) FROM numbers", database)), range(1, ROWS))
+        return process
+
+    def kill_and_unblock(self, process, database="shop"):
+        process.kill()
+        process.wait()
+        self.sql("DELETE FROM gate", database)
+
+    def assert_complete(self, database="shop"):
+        self.assertEqual(self.sql("SELECT count(*), count(DISTINCT id) FROM numbers", database), f"{ROWS}|{ROWS}")
+        self.assertEqual(self.work_directories(), [])
+
+    def setUp(self):
+        super().setUp()
+        self.write("numbers.csv", "id,note\n" + "".join(f"{i},x\n" for i in range(1, ROWS + 1)))
+
+    def test_a_killed_copy_resumes(self):
+        screen, terminal = pty.openpty()
+        self.addCleanup(os.close, screen)
+        self.addCleanup(os.close, terminal)
+        process = self.start_and_block("numbers.csv", SHOP, stderr=terminal)
+        self.assertIn(b"copied", os.read(screen, 4096))
+        (work,) = self.work_directories()
+        self.assertEqual(work.stat().st_mode & 0o077, 0)
+        self.assertFalse((work / "data/http.port").exists())
+        self.assertIn("already running", self.refusal("numbers.csv", SHOP, code=7))
+        self.kill_and_unblock(process)
+        summary = self.copy("numbers.csv", SHOP)
+        self.assertEqual((summary["resumed"], summary["rows"]), (True, ROWS))
+        self.assert_complete()
+
+    def test_rows_that_were_deleted_meanwhile_are_noticed(self):
+        self.kill_and_unblock(self.start_and_block("numbers.csv", SHOP))
+        self.sql("DELETE FROM numbers WHERE id = 1")
+        self.assertIn("29,999 rows", self.refusal("numbers.csv", SHOP))
+        self.sql("DROP TABLE numbers")
+        self.assertFalse(self.copy("numbers.csv", SHOP)["resumed"])
+        self.assert_complete()
+
+    def test_a_killed_copy_of_a_database_resumes(self):
+        self.sql(f"CREATE TABLE numbers (id bigint PRIMARY KEY); INSERT INTO numbers SELECT generate_series(1, {ROWS})")
+        self.kill_and_unblock(self.start_and_block(SHOP, WAREHOUSE, database="warehouse"), "warehouse")
+        summary = self.copy(SHOP, WAREHOUSE)
+        self.assertEqual((summary["resumed"], summary["rows"]), (True, ROWS))
+        self.assert_complete("warehouse")
+
+    def test_an_outage_ends_the_copy_and_it_resumes(self):
+        process = self.start_and_block("numbers.csv", SHOP)
+        self.postgres.stop()
+        try:
+            self.assertIn("error: destination: ", self.finish(process, 1)[1])
+        finally:
+            self.postgres.start()
+        self.sql("DELETE FROM gate")
+        self.assertTrue(self.copy("numbers.csv", SHOP)["resumed"])
+        self.assert_complete()
+
+
+class Databases(CopyCase):
+    TABLES = ("orders", "crm.notes", "empty")
+
+    def setUp(self):
+        super().setUp()
+        self.sql("""CREATE TABLE orders (id int PRIMARY KEY, total numeric(8, 2)); INSERT INTO orders VALUES (1, 19.99), (2, NULL);
+                    CREATE SCHEMA crm; CREATE TABLE crm.notes (text text); INSERT INTO crm.notes VALUES ('a'), ('a');
+                    ALTER TABLE crm.notes REPLICA IDENTITY FULL; CREATE TABLE empty (id int PRIMARY KEY)""")
+
+    def is_equal(self):
+        return all(self.postgres.digest("shop", table) == self.postgres.digest("warehouse", table) for table in self.TABLES)
+
+    def test_a_copy_needs_only_select_and_replaces_rows_only_on_request(self):
+        self.sql("CREATE USER reader PASSWORD 'only-reads'; GRANT USAGE ON SCHEMA crm TO reader; GRANT SELECT ON orders, empty TO reader")
+        command = ["postgres://reader:only-reads@localhost/shop", WAREHOUSE]
+        self.assertIn("notes", self.refusal(*command))
+        self.sql("GRANT SELECT ON crm.notes TO reader")
+        self.assertEqual(self.copy(*command)["tables"], {"public.orders": 2, "crm.notes": 2, "public.empty": 0})
+        self.assertTrue(self.is_equal())
+        self.assertEqual(self.sql("SELECT (SELECT count(*) FROM pg_replication_slots), (SELECT count(*) FROM pg_publication)"), "0|0")
+
+        self.sql("DELETE FROM orders WHERE id = 1")
+        self.assertIn("already have rows", self.refusal(*command))
+        self.assertEqual(self.sql("SELECT count(*) FROM orders", "warehouse"), "2")
+        self.assertEqual(self.copy(*command, "--replace", "--table", "orders")["rows"], 1)
+        self.assertTrue(self.is_equal())
+        self.assertIn("the same database", self.refusal(SHOP, "postgres://127.0.0.1/shop", "--replace"))
+
+    def test_follow_resumes_after_a_signal(self):
+        for number in (3, 4):
+            process = self.start(SHOP, WAREHOUSE, "--follow")
+            self.sql(f"INSERT INTO orders VALUES ({number}, 1)")
+            wait_for(lambda process=process: process.poll() is not None or self.is_equal(), "equal tables")
+            process.send_signal(signal.SIGINT)
+            _, err = self.finish(process)
+        self.sql(err[err.index("SELECT pg_drop_replication_slot"):])
+        self.assertEqual(self.sql("SELECT count(*) FROM pg_replication_slots"), "0")
+
+
+if __name__ == "__main__":
+    main()
