@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "remote_target.hpp"
 
+#include <algorithm>
 #include <iterator>
 
 #include <fmt/format.h>
@@ -28,13 +29,15 @@ std::optional<std::vector<std::string>> optional_texts(JsonValue array) {
   return texts;
 }
 
-// [kind, offset, must_exist, key_is_whole_row, is_partial, key, values, row_id, position]
-void append_operation(const RowOperation& operation, std::string& out) {
+// [kind, offset, must_exist, key_is_whole_row, is_partial, key, values, row_id, position]. Returns the text of the values.
+std::string_view append_operation(const RowOperation& operation, std::string& out) {
   const RowChange* const change = operation.change;
   fmt::format_to(std::back_inserter(out), "[{},{},{},{},{},", static_cast<int>(operation.kind), operation.offset, operation.must_exist,
                  operation.key_is_whole_row, change != nullptr && change->is_partial);
   append_json_object(operation.key, out);
+  const std::size_t values_at = out.size() + 1;
   append_json_object(operation.values, out += ',');
+  const std::size_t values_size = out.size() - values_at;
   append_json_string(operation.row_id, out += ',');
   if (change != nullptr && change->position) {
     append_json_string(change->position->generation, out += ",[");
@@ -42,6 +45,25 @@ void append_operation(const RowOperation& operation, std::string& out) {
   } else {
     out += ",null]";
   }
+  return std::string_view(out).substr(values_at, values_size);
+}
+
+// Identifies the key columns if the operation puts a whole row that includes its key.
+std::optional<std::string> key_names_of_put(const RowOperation& operation) {
+  if (operation.kind != RowOperation::Kind::kPut || (operation.change != nullptr && operation.change->is_partial)) return std::nullopt;
+  std::string names;
+  if (operation.key_is_whole_row) return names;
+  for (const Field& key : operation.key) {
+    const auto value = std::ranges::find(operation.values, key.name, &Field::name);
+    if (value == operation.values.end()) return std::nullopt;
+    std::string key_text;
+    std::string value_text;
+    key.value.append_json(key_text);
+    value->value.append_json(value_text);
+    if (key_text != value_text) return std::nullopt;
+    append_json_string(key.name, names);
+  }
+  return names;
 }
 
 Predecessor decode_predecessor(JsonValue found) {
@@ -117,12 +139,34 @@ void RemoteTarget::write(const Table& table, const RowOperation& operation) {
     const Batch::Location& at = operation.location;
     buffered.message = table_argument(table).text("stream", at.stream).text("topic", at.topic).number("partition", at.partition);
   }
-  append_operation(operation, buffered.operations += is_new ? '[' : ',');
+  const std::size_t operation_at = buffered.operations.size() + 1;
+  const std::string_view values = append_operation(operation, buffered.operations += is_new ? '[' : ',');
+  const std::optional<std::string> key_names = is_new || buffered.puts ? key_names_of_put(operation) : std::nullopt;
+  if (is_new && key_names) buffered.puts = Puts{.key_names = *key_names, .lines = {}, .first_end = buffered.operations.size()};
+  if (buffered.puts && key_names == buffered.puts->key_names) {
+    buffered.puts->lines.append(values) += '\n';
+    buffered.puts->last_at = operation_at;
+    ++buffered.puts->count;
+  } else {
+    buffered.puts.reset();
+  }
   if (buffered.operations.size() >= kBufferedBytesMax) send_buffered();
 }
 
 void RemoteTarget::send_buffered() {
-  for (auto& [table, buffered] : std::exchange(buffered_, {})) channel_.call("write", buffered.message, buffered.operations += ']');
+  for (auto& [table, buffered] : std::exchange(buffered_, {})) {
+    std::string& data = buffered.operations += ']';
+    if (const std::optional<Puts>& puts = buffered.puts; puts && puts->count > 1) {
+      buffered.message.json("puts", Members()
+                                        .number("count", puts->count)
+                                        .number("first_end", puts->first_end)
+                                        .number("last_at", puts->last_at)
+                                        .number("lines_at", data.size())
+                                        .object());
+      data += puts->lines;
+    }
+    channel_.call("write", buffered.message, data);
+  }
 }
 
 void RemoteTarget::flush() {

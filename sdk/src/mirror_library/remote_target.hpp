@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 
 #include <sluice/mirror/table_target.hpp>
@@ -41,9 +42,19 @@ class RemoteTarget final : public TableTarget {
   [[nodiscard]] std::optional<Predecessor> predecessor(const Assignment& partition) override;
 
  private:
+  // Operations that all put a whole row under the same key columns. The caller can parse their values in bulk.
+  struct Puts {
+    std::string key_names;
+    std::string lines;  // each row's values
+    std::size_t count = 0;
+    std::size_t first_end = 0;  // in Buffered::operations
+    std::size_t last_at = 0;
+  };
+
   struct Buffered {
     Members message;
     std::string operations;  // a JSON array without its end
+    std::optional<Puts> puts;
   };
 
   void send_buffered();

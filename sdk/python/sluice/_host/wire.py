@@ -103,19 +103,29 @@ class Reader:
     def batch(self) -> Batch:
         partition = self._partition()
         epoch, count = self.numbers("QI")
-        data, records = self._data, []
+        data, at, records = self._data, self._at, []
+        headers: list[tuple[str, bytes]] = []
+        encoded_headers = bytes(4)  # of the previous record, which mostly has the same
+        unpack_start, unpack_size, unpack_end = _RECORD_START.unpack_from, _U32.unpack_from, _RECORD_END.unpack_from
+        start_size, end_size = _RECORD_START.size, _RECORD_END.size
         for _ in range(count):
-            flags, payload_format, key_size = _RECORD_START.unpack_from(data, self._at)
-            key_at = self._at + _RECORD_START.size
+            flags, payload_format, key_size = unpack_start(data, at)
+            key_at = at + start_size
             payload_at = key_at + key_size + 4
-            end = payload_at + _U32.unpack_from(data, payload_at - 4)[0]
-            origin_us, offset, stored_us, part, has_origin = _RECORD_END.unpack_from(data, end)
-            self._at = end + _RECORD_END.size
-            origin = (self._partition(), self.numbers("Q")[0]) if has_origin else None
-            (header_count,) = _U32.unpack_from(data, self._at)
-            self._at += 4
+            end = payload_at + unpack_size(data, payload_at - 4)[0]
+            origin_us, offset, stored_us, part, has_origin = unpack_end(data, end)
+            at, origin = end + end_size, None
+            if has_origin:
+                self._at = at
+                origin = self._partition(), self.numbers("Q")[0]
+                at = self._at
+            if not data.startswith(encoded_headers, at):
+                self._at = at + 4
+                headers = [(self.text(), self.sized()) for _ in range(unpack_size(data, at)[0])]
+                encoded_headers = data[at:self._at]
+            at += len(encoded_headers)
             records.append(SinkRecord(offset, data[key_at:key_at + key_size] if flags & _HAS_KEY else None,
-                                      data[payload_at:end] if flags & _HAS_PAYLOAD else None,
-                                      [(self.text(), self.sized()) for _ in range(header_count)] if header_count else (),
+                                      data[payload_at:end] if flags & _HAS_PAYLOAD else None, headers.copy() if headers else (),
                                       payload_format, stored_us, origin_us, part if flags & _IS_PART else None, origin))
+        self._at = at
         return Batch(partition, epoch, records)

@@ -7,7 +7,7 @@ from typing import Any, Literal
 from ..context import Context, LastingStatus, Severity
 from ..records import Assignment
 from ..table_schema import parse_type
-from .target import Atomicity, Column, ColumnChange, Position, RowOperation, RowPage, RowQuery, SourceName, StoredRow, Table, TableTarget
+from .target import Atomicity, Column, ColumnChange, Position, Puts, RowOperation, RowPage, RowQuery, SourceName, StoredRow, Table, TableTarget
 
 _LEVELS = (1, logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR)
 _SEVERITIES: dict[int, Severity] = {1: "info", 2: "warning", 3: "error"}
@@ -89,12 +89,20 @@ class Requests:
     def _on_drop(self, table: dict[str, Any]) -> None:
         self._target.drop(_table(table))
 
-    def _on_write(self, table: dict[str, Any], stream: str, topic: str, partition: int) -> None:
-        operations = [RowOperation(_OPERATIONS[int(kind)], key, values, row_id, must_exist, is_partial, is_whole_row, int(offset),
-                                   position and Position(position[0], int(position[1]), int(position[2])))
-                      for kind, offset, must_exist, is_whole_row, is_partial, key, values, row_id, position in self._target.parse_json(self._data)]
+    def _operations(self, text: bytes) -> list[RowOperation]:
+        return [RowOperation(_OPERATIONS[int(kind)], key, values, row_id, must_exist, is_partial, is_whole_row, int(offset),
+                             position and Position(position[0], int(position[1]), int(position[2])))
+                for kind, offset, must_exist, is_whole_row, is_partial, key, values, row_id, position in self._target.parse_json(text)]
+
+    def _on_write(self, table: dict[str, Any], stream: str, topic: str, partition: int, puts: dict[str, int] | None = None) -> None:
         assignment = self.assignments.get((stream, topic, partition))
-        self._target.write(_table(table), operations, assignment.partition if assignment else None)
+        described, source, text = _table(table), assignment.partition if assignment else None, self._data
+        if puts:
+            text, lines = text[:puts["lines_at"]], text[puts["lines_at"]:]
+            first, last = self._operations(text[:puts["first_end"]] + b"," + text[puts["last_at"]:])
+            if self._target.write_puts(described, Puts(first, last, puts["count"], lines), source):
+                return
+        self._target.write(described, self._operations(text), source)
 
     def _take_reports(self) -> object:
         reports, self._target.reports = self._target.reports, []

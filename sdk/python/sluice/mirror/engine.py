@@ -53,13 +53,16 @@ def _key(partition: Partition) -> tuple[str, str, int]:
 def _pack(batch: Batch) -> bytes:
     """The format of the engine's pack_record."""
     parts: list[bytes] = []
+    headers: Sequence[tuple[str, bytes]] = ()
+    packed_headers = _U32(0)
     for record in batch:
-        for field in (b"%d" % record.origin_timestamp_us, b"%d" % record.offset, record.key, record.payload):
-            parts += (_ABSENT,) if field is None else (_U32(len(field)), field)
-        parts.append(_U32(len(record.headers)))
-        for name, value in record.headers:
-            encoded = name.encode(errors="surrogateescape")
-            parts += (_U32(len(encoded)), encoded, _U32(len(value)), value)
+        if record.headers != headers:  # the events of one table mostly have the same
+            headers = record.headers
+            fields = (field for name, value in headers for field in (name.encode(errors="surrogateescape"), value))
+            packed_headers = _U32(len(headers)) + b"".join(_U32(len(field)) + field for field in fields)
+        time_us, offset, key, payload = b"%d" % record.origin_timestamp_us, b"%d" % record.offset, record.key, record.payload
+        parts += (_U32(len(time_us)), time_us, _U32(len(offset)), offset, _ABSENT if key is None else _U32(len(key)), key or b"",
+                  _ABSENT if payload is None else _U32(len(payload)), payload or b"", packed_headers)
     return b"".join(parts)
 
 

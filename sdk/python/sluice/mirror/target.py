@@ -88,6 +88,16 @@ class RowOperation:
 
 
 @dataclass(frozen=True)
+class Puts:
+    """Consecutive puts of whole rows with the same key columns. Each row's values include its key, spelled the same way."""
+
+    first: RowOperation
+    last: RowOperation
+    length: int
+    lines: bytes  # the values of each row as a JSON object, and a newline
+
+
+@dataclass(frozen=True)
 class RowQuery:
     matches: Sequence[Mapping[str, Any]] = ()  # if not empty, selects the rows that have all the values of any of these
     matches_key: bool = False  # each of them is a key
@@ -182,6 +192,10 @@ class TableTarget(abc.ABC):
     @abc.abstractmethod
     def write(self, table: Table, operations: Sequence[RowOperation], partition: Partition | None) -> None:
         """May buffer the operations. `partition` is the assigned one that they come from, or None for a retried dead letter of another."""
+
+    def write_puts(self, table: Table, puts: Puts, partition: Partition | None) -> bool:
+        """A target that parses JSON in bulk can take the rows here. If it returns False, `write` gets them."""
+        return False
 
     def flush(self) -> None:
         """Writes the buffered operations, and raises if one is rejected. With Atomicity.NONE, they are durable when it returns."""
