@@ -2,15 +2,26 @@
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.UUID;
+import java.util.zip.CRC32;
+import org.apache.iceberg.ContentFile;
 import org.apache.iceberg.FileScanTask;
+import org.apache.iceberg.ManifestContent;
+import org.apache.iceberg.ManifestFile;
+import org.apache.iceberg.ManifestFiles;
+import org.apache.iceberg.ManifestReader;
 import org.apache.iceberg.PartitionKey;
 import org.apache.iceberg.RewriteFiles;
+import org.apache.iceberg.Snapshot;
 import org.apache.iceberg.Table;
 import org.apache.iceberg.data.IcebergGenerics;
 import org.apache.iceberg.data.InternalRecordWrapper;
@@ -37,10 +48,13 @@ final class Engine {
   Object run(String operation, String argument) throws IOException {
     switch (operation) {
       case "read": return plain(rows(IcebergGenerics.read(table)));
+      case "read_ref": return plain(rows(IcebergGenerics.read(table).useSnapshot(table.snapshot(argument).snapshotId())));
       case "find": return plain(rows(IcebergGenerics.read(table).where(Expressions.equal(argument.split("=")[0], argument.split("=")[1]))));
       case "misplaced": return plain(misplacedRows());
       case "append_copy": table.newAppend().appendFile(files().get(0).file()).commit(); break;
-      case "compact": compact(); break;
+      case "checksum": return checksum(argument.split(","));
+      case "used_files": return usedFiles();
+      case "compact": compact(argument.isEmpty() ? table.currentSnapshot().snapshotId() : Long.parseLong(argument)); break;
       case "delete_first_row": deleteFirstRow(); break;
       case "expire": table.expireSnapshots().expireOlderThan(Long.MAX_VALUE).retainLast(1).commit(); break;
       case "roll_back": table.manageSnapshots().rollbackTo(Long.parseLong(argument)).commit(); break;
@@ -88,8 +102,12 @@ final class Engine {
   }
 
   private List<FileScanTask> files() throws IOException {
+    return files(table.currentSnapshot().snapshotId());
+  }
+
+  private List<FileScanTask> files(long snapshot) throws IOException {
     List<FileScanTask> tasks = new ArrayList<>();
-    try (CloseableIterable<FileScanTask> planned = table.newScan().planFiles()) {
+    try (CloseableIterable<FileScanTask> planned = table.newScan().useSnapshot(snapshot).planFiles()) {
       planned.forEach(tasks::add);
     }
     return tasks;
@@ -112,12 +130,45 @@ final class Engine {
     return misplaced;
   }
 
-  private void compact() throws IOException {
-    RewriteFiles rewrite = table.newRewrite().validateFromSnapshot(table.currentSnapshot().snapshotId());
-    files().forEach(task -> rewrite.deleteFile(task.file()));
+  /** The number of rows, and the sum of the CRC-32 of each row's values in these columns, joined by commas. */
+  private List<Long> checksum(String[] columns) throws IOException {
+    long count = 0;
+    long sum = 0;
+    try (CloseableIterable<Record> rows = IcebergGenerics.read(table).select(columns).build()) {
+      for (Record row : rows) {
+        CRC32 crc = new CRC32();
+        crc.update(String.join(",", Arrays.stream(columns).map(name -> String.valueOf(row.getField(name))).toList()).getBytes(StandardCharsets.UTF_8));
+        count++;
+        sum += crc.getValue();
+      }
+    }
+    return List.of(count, sum);
+  }
+
+  /** The manifest lists, manifests, data files and delete files of all snapshots. */
+  private Set<String> usedFiles() throws IOException {
+    Set<String> paths = new TreeSet<>();
+    for (Snapshot snapshot : table.snapshots()) {
+      paths.add(snapshot.manifestListLocation());
+      for (ManifestFile manifest : snapshot.allManifests(table.io())) {
+        if (!paths.add(manifest.path())) continue;
+        try (ManifestReader<? extends ContentFile<?>> files = manifest.content() == ManifestContent.DATA
+            ? ManifestFiles.read(manifest, table.io(), table.specs()) : ManifestFiles.readDeleteManifest(manifest, table.io(), table.specs())) {
+          files.forEach(file -> paths.add(file.location()));
+        }
+      }
+    }
+    return paths;
+  }
+
+  /** A compaction that began at this snapshot. */
+  private void compact(long snapshot) throws IOException {
+    RewriteFiles rewrite = table.newRewrite().validateFromSnapshot(snapshot);
+    files(snapshot).forEach(task -> rewrite.deleteFile(task.file()));
     DataWriter<Record> writer = Parquet.writeData(newFile()).forTable(table).createWriterFunc(GenericParquetWriter::create).build();
     try (writer) {
-      rows(IcebergGenerics.read(table)).forEach(writer::write);
+      rows(snapshot == table.currentSnapshot().snapshotId() ? IcebergGenerics.read(table) : IcebergGenerics.read(table).useSnapshot(snapshot))
+          .forEach(writer::write);
     }
     rewrite.addFile(writer.toDataFile()).commit();
   }

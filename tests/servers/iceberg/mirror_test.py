@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """iceberg_sink in cdc mode, with PostgreSQL, MariaDB and events in Debezium's form."""
 import json
+import os
+import subprocess
 import unittest
 from unittest.mock import ANY
 
 from tests.integration.postgres.database import TOASTED
 from tests.integration.postgres.mirror_case import shared_server
 from tests.servers.iceberg.job import QUICK, LakeJob, SinkCase, use_pyiceberg
-from tests.servers.iceberg.servers import LakeTable, shared_catalog
+from tests.servers.iceberg.servers import PYTHON, LakeTable, shared_catalog
 from tests.servers.mysql_cdc.job import CaptureJob
 from tests.support.command_line import main
 from tests.support.connector_files import connector_file
@@ -22,6 +24,13 @@ def update(table, *updates):
 def table_headers(table):
     """For a table with the integer column `n`."""
     return [{"name": "sluice.table", "value": json.dumps(table)}, {"name": "postgres.columns", "value": '{"n": [23, -1, 0]}'}]
+
+
+class Bulk(unittest.TestCase):
+    def test_arrow_converts_values_as_the_sink_does(self):
+        done = subprocess.run([PYTHON, "-m", "tests.servers.iceberg.bulk_inputs"], capture_output=True, text=True, cwd=SOURCE, check=False,
+                              env=os.environ | {"PYTHONPATH": "sdk/python:connectors/sinks/iceberg_sink"})
+        self.assertEqual(done.returncode, 0, done.stderr)
 
 
 class Postgres(unittest.TestCase):
@@ -70,12 +79,30 @@ class Postgres(unittest.TestCase):
         job.converges("pairs")
         self.assertEqual(job.table("pairs").snapshot()["summary"]["deleted-records"], "1")
 
+    def test_rows_that_arrive_in_bulk_change_before_their_commit(self):
+        columns = "id int, n int, f float8, price numeric(9, 2), at timestamptz, body text"
+        job = self.mirror(f"""CREATE TABLE keyed ({columns}, PRIMARY KEY (id)); CREATE TABLE keyless ({columns}); ALTER TABLE keyless REPLICA IDENTITY FULL;
+                              INSERT INTO keyed VALUES (-1), (7); INSERT INTO keyless VALUES (-1), (7)""")
+        job.sink_options = 'batching.flush_interval = "1h"\nbatching.max_records = 100'
+        job.reload()
+        for name in ("keyed", "keyless"):
+            job.source(f"""DELETE FROM {name} WHERE id = 7;
+                INSERT INTO {name} SELECT i, 0, i / 3.0, i / 4.0, now(), CASE WHEN i % 250 = 0 THEN {TOASTED} END FROM generate_series(1, 1000) i;
+                UPDATE {name} SET n = 1 WHERE id % 125 = 0; UPDATE {name} SET id = 2000 WHERE id = 750; DELETE FROM {name} WHERE id % 9 = 0;
+                ALTER TABLE {name} ADD note text; INSERT INTO {name} (id, note) SELECT 9 * i, 'again' FROM generate_series(1, 300) i""")
+        job.wait(lambda: len(job.table("keyless").columns()) == 7, "the last changes")
+        job.sink_options = QUICK
+        job.reload()
+        job.converges("keyed", "keyless")
+
     def test_a_row_moves_between_partitions(self):
         job = self.mirror("""CREATE TABLE items (id int PRIMARY KEY, v text, at timestamptz);
                              INSERT INTO items SELECT i, 'a', '2024-01-01'::timestamptz + i * interval '9h' FROM generate_series(1, 9) i""",
                           partition_by=["day(at)"])
         job.source("UPDATE items SET at = '2025-01-01' WHERE id = 1; UPDATE items SET at = NULL, v = 'x/y' WHERE id = 5")
         job.converges("items")
+        del job.sink["partition_by"]
+        job.reload()
         job.table("items").engine("partition", "v")
         job.source("UPDATE items SET v = 'b' WHERE id IN (1, 5, 7); DELETE FROM items WHERE id = 9")
         job.converges("items")
@@ -258,8 +285,10 @@ class Debezium(SinkCase):
     def test_foreign_snapshots_that_expired_unchecked_are_shown_until_acknowledged(self):
         self.start(mode="cdc")
         self.send(("c", 1, {"id": 1}))
+        self.assertEqual(self.daemon.stop(), 0)
         for operation in ("compact", "compact", "expire"):
             self.table.engine(operation)
+        self.table.forget_metadata()
         self.start(mode="cdc")
         self.assertIn("take a new snapshot", self.conditions()["iceberg.history_expired"]["hint"])
         self.acknowledge("iceberg.history_expired")

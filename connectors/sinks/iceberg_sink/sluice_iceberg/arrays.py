@@ -11,25 +11,25 @@ from pyiceberg.schema import Schema
 from .values import Row
 
 
-def _arrow_schema(schema: Schema) -> pa.Schema:
+def arrow_schema(schema: Schema) -> pa.Schema:
     return schema_to_pyarrow(schema, include_field_ids=False)
 
 
 def to_columns(rows: Sequence[Row], schema: Schema) -> dict[int, pa.Array]:
     return {field.field_id: pa.array([row.get(field.field_id) for row in rows], arrow.type)
-            for field, arrow in zip(schema.fields, _arrow_schema(schema), strict=True)}
+            for field, arrow in zip(schema.fields, arrow_schema(schema), strict=True)}
 
 
 def to_table(columns: dict[int, pa.Array], length: int, schema: Schema) -> pa.Table:
     """`columns` may have been made for an earlier version of the schema."""
-    arrow = _arrow_schema(schema)
+    arrow = arrow_schema(schema)
     return pa.table([columns[field.field_id].cast(kind) if field.field_id in columns else pa.nulls(length, kind)
                      for field, kind in zip(schema.fields, arrow.types, strict=True)], schema=arrow)
 
 
-def storage_of(column: pa.ChunkedArray) -> pa.Array:
+def storage_of(column: pa.ChunkedArray | pa.Array) -> pa.Array:
     """The column in the representation of values.py."""
-    array = column.combine_chunks()
+    array = column.combine_chunks() if isinstance(column, pa.ChunkedArray) else column
     if isinstance(array, pa.ExtensionArray):
         return array.storage
     return array.view(pa.int32() if array.type.bit_width == 32 else pa.int64()) if pa.types.is_temporal(array.type) else array

@@ -1,40 +1,119 @@
 # SPDX-License-Identifier: Apache-2.0
 # mypy: disable-error-code="import-not-found, import-untyped"
 """Reads and writes data files a piece at a time. Columns are identified by field id, so that a rename changes nothing."""
+import itertools
 import uuid
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 import pyarrow as pa
 import pyarrow.parquet as pq
 from pyiceberg.expressions import AlwaysTrue
-from pyiceberg.io.pyarrow import ArrowScan, bin_pack_arrow_table, write_file
-from pyiceberg.manifest import DataFile, FileFormat
-from pyiceberg.schema import Schema
+from pyiceberg.io.pyarrow import ArrowScan, ParquetFormatModel, _to_requested_schema, bin_pack_arrow_table, pyarrow_to_schema, write_file
+from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
+from pyiceberg.schema import Schema, sanitize_column_names
 from pyiceberg.table import FileScanTask, Table, WriteTask
+from pyroaring import BitMap
 
 from .arrays import to_columns, to_table
-from .partitions import split
+from .deletes import deleted_positions, to_array
+from .partitions import partition_of, split
 from .values import Row
 
 _FILE_BYTES = 48 << 20  # before compression
+_ROW_GROUP_BYTES = 16 << 20
 _PIECE_BYTES = 4 << 20
+_PIECE_ROWS = 8192
 
 
-def read_file(table: Table, task: FileScanTask, schema: Schema) -> Iterator[pa.Table]:
-    """pyiceberg holds a whole file in memory, so it reads only those that need more than a choice of columns."""
-    if task.file.file_format == FileFormat.PARQUET and not task.delete_files and all(field.field_type.is_primitive for field in schema.fields):
-        with table.io.new_input(task.file.file_path).open() as stream:
+def _by_position(batch: pa.RecordBatch, schema: Schema) -> pa.Table:
+    return to_table({field.field_id: column for field, column in zip(schema.fields, batch.columns, strict=True)}, len(batch), schema)
+
+
+def _read_parquet(file: pq.ParquetFile, wanted: dict[str, int], schema: Schema, only: BitMap | None, max_rows: int) -> Iterator[tuple[int, pa.Table]]:
+    """`wanted` has the field ids by the file's column names."""
+    is_flat = all(field.field_type.is_primitive for field in schema.fields)
+    stored = None if is_flat else pyarrow_to_schema(pa.schema(map(file.schema_arrow.field, wanted)), downcast_ns_timestamp_to_us=True)
+    end = 0
+    for number in range(file.num_row_groups):
+        group = file.metadata.row_group(number)
+        start, end = end, end + group.num_rows
+        if start == end or (only is not None and not only.range_cardinality(start, end)):
+            continue
+        rows = max(1, min(max_rows, _PIECE_BYTES * group.num_rows // max(group.total_byte_size, 1)))
+        for batch in file.iter_batches(rows, [number], list(wanted), use_threads=False):
+            if stored:
+                yield start, _by_position(_to_requested_schema(schema, stored, batch, True, allow_timestamp_tz_mismatch=True), schema)
+            else:
+                yield start, to_table({field_id: batch[name] for name, field_id in wanted.items()}, len(batch), schema)
+            start += len(batch)
+
+
+def read_pieces(table: Table, data: DataFile, schema: Schema, only: BitMap | None = None, max_rows: int = _PIECE_ROWS) -> Iterator[tuple[int, pa.Table]]:
+    """Yields pieces with the position of their first row, including deleted rows. It may skip pieces that have no position in `only`.
+
+    pyiceberg holds a whole file in memory, so it reads only the files that another writer has given no field ids, or lack a partition's column.
+    """
+    if data.file_format == FileFormat.PARQUET:
+        with table.io.new_input(data.file_path).open() as stream:
             file = pq.ParquetFile(stream, buffer_size=1 << 20, pre_buffer=False)
             ids = {field.name: int((field.metadata or {}).get(b"PARQUET:field_id", -1)) for field in file.schema_arrow}
             wanted = {name: field_id for name, field_id in ids.items() if field_id in schema.field_ids}
-            if wanted and -1 not in ids.values():
-                size = sum(file.metadata.row_group(group).total_byte_size for group in range(file.num_row_groups))
-                rows = max(1, min(8192, _PIECE_BYTES * file.metadata.num_rows // max(size, 1)))
-                for batch in file.iter_batches(rows, columns=list(wanted), use_threads=False):
-                    yield to_table({field_id: batch[name] for name, field_id in wanted.items()}, len(batch), schema)
+            missing = {field.field_id for field in schema.fields} - set(ids.values())
+            if wanted and -1 not in ids.values() and not any(field.source_id in missing for field in table.specs()[data.spec_id].fields):
+                yield from _read_parquet(file, wanted, schema, only, max_rows)
                 return
-    for batch in ArrowScan(table.metadata, table.io, schema, AlwaysTrue()).to_record_batches([task]):
-        yield to_table({field.field_id: column for field, column in zip(schema.fields, batch.columns, strict=True)}, len(batch), schema)
+    start = 0
+    for batch in ArrowScan(table.metadata, table.io, schema, AlwaysTrue()).to_record_batches([FileScanTask(data)]):
+        yield start, _by_position(batch, schema)
+        start += len(batch)
+
+
+def select_rows(start: int, piece: pa.Table, positions: BitMap) -> Iterator[pa.Table]:
+    """`start` is the position of the piece's first row. Yields no empty piece."""
+    if numbers := (positions & BitMap(range(start, start + len(piece)))).shift(-start):
+        yield piece if len(numbers) == len(piece) else piece.take(to_array(numbers))
+
+
+def read_rows(table: Table, data: DataFile, schema: Schema, positions: BitMap) -> Iterator[pa.Table]:
+    """Yields the rows at these positions, in order."""
+    for start, piece in read_pieces(table, data, schema, positions) if positions else ():
+        yield from select_rows(start, piece, positions)
+
+
+def read_file(table: Table, task: FileScanTask, schema: Schema) -> Iterator[pa.Table]:
+    """Yields the rows that are not deleted."""
+    return read_rows(table, task.file, schema, BitMap(range(task.file.record_count)) - deleted_positions(table, task))
+
+
+def _row_groups(pieces: Iterable[pa.Table]) -> Iterator[pa.Table]:
+    group, size = [], 0
+    for piece in pieces:
+        group.append(piece)
+        size += piece.nbytes
+        if size >= _ROW_GROUP_BYTES:
+            yield pa.concat_tables(group)
+            group, size = [], 0
+    if group:
+        yield pa.concat_tables(group)
+
+
+def write_like(table: Table, model: DataFile, pieces: Iterable[pa.Table]) -> list[DataFile]:
+    """Streams the rows into one file in the partition of `model`. Without rows it writes none."""
+    groups = _row_groups(pieces)
+    if (first := next(groups, None)) is None:
+        return []
+    schema, parquet = table.schema(), ParquetFormatModel()
+    stored = sanitize_column_names(schema)
+    path = table.location_provider().new_data_location(f"{uuid.uuid4()}.parquet", partition_of(table, model))
+    output = table.io.new_output(path)
+    with parquet.create_writer(output, stored, table.properties) as writer:
+        for group in itertools.chain([first], groups):
+            writer.write(pa.Table.from_batches([_to_requested_schema(stored, schema, batch, include_field_ids=True, format_model=parquet)
+                                                for batch in group.combine_chunks().to_batches()]))
+    file = DataFile.from_args(content=DataFileContent.DATA, file_path=path, file_format=FileFormat.PARQUET, partition=model.partition,
+                              file_size_in_bytes=len(output), **writer.result().to_serialized_dict())
+    file.spec_id = model.spec_id
+    return [file]
 
 
 class FileWriter:
@@ -66,5 +145,7 @@ class FileWriter:
             self._pieces, self._bytes = [], 0
             tasks = (WriteTask(uuid.uuid4(), 0, schema, batches, partition_key=partition)
                      for partition, rows in parts for batches in bin_pack_arrow_table(rows, file_bytes))
-            self._files += write_file(self._table.io, metadata, tasks)
+            for file in write_file(self._table.io, metadata, tasks):
+                file.spec_id = metadata.default_spec_id
+                self._files.append(file)
         return self._files

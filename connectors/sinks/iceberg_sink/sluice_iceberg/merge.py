@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # mypy: disable-error-code="import-not-found, import-untyped"
-"""Collects the changes of a mirrored table, and applies them by rewriting the data files that hold a changed row."""
+"""Collects the changes of a mirrored table, and applies them by deleting the old rows and adding the new ones."""
 import bisect
 import collections
 import dataclasses
+import functools
+import itertools
 import math
 from collections.abc import Callable, Collection, Iterator
 from typing import Any
@@ -13,15 +15,20 @@ import pyarrow.compute as pc
 from pyiceberg.schema import Schema
 from pyiceberg.table import FileScanTask, Table
 from pyiceberg.types import NestedField
+from pyroaring import BitMap
 from sluice import FatalError
 
-from .arrays import storage_of, to_tuples
-from .data_files import FileWriter, read_file
+from .arrays import storage_of, to_table, to_tuples
+from .data_files import FileWriter, read_pieces, read_rows, select_rows
+from .deletes import deleted_positions, own_deletes, write_deletes
+from .manifests import plan_files
+from .policy import DELETED_SHARE_MAX, writes_deletes
 from .snapshot import FileChanges
 from .values import Row
 
 Key = tuple[Any, ...]
 _INTEGERS = ("int", "long", "date", "time", "timestamp", "timestamptz")
+_KEY_PIECE_ROWS = 65536
 
 
 def _comparable(key: Key) -> Key:
@@ -80,6 +87,30 @@ class _Pending:
     must_exist: bool = True
 
 
+class _Loaded:
+    """Whole rows in Arrow's arrays. A row counts while `numbers` has its key."""
+
+    def __init__(self) -> None:
+        self.numbers: dict[Key, int] = {}
+        self._pieces: list[dict[int, pa.Array]] = []
+        self._starts = [0]  # the number of each piece's first row, and the next number
+
+    def add(self, keys: list[Key], columns: dict[int, pa.Array]) -> None:
+        self.numbers.update(zip(keys, itertools.count(self._starts[-1])))
+        self._pieces.append(columns)
+        self._starts.append(self._starts[-1] + len(keys))
+
+    def pop(self, key: Key) -> Row:
+        number = self.numbers.pop(key)
+        piece = bisect.bisect_right(self._starts, number) - 1
+        return {field_id: storage_of(column.slice(number - self._starts[piece], 1))[0].as_py() for field_id, column in self._pieces[piece].items()}
+
+    def tables(self, schema: Schema) -> Iterator[pa.Table]:
+        live = BitMap(self.numbers.values())
+        for columns, (start, end) in zip(self._pieces, itertools.pairwise(self._starts), strict=True):
+            yield from select_rows(start, to_table(columns, end - start, schema), live)
+
+
 class ChangeBuffer:
     """Holds the net effect of the changes since the last commit. A table without a key is identified by all its columns."""
 
@@ -94,10 +125,11 @@ class ChangeBuffer:
         self.is_truncated = False
         self._expects_rows = False  # without a key: the rows to remove must exist
         self._rows: dict[Key, _Pending | None] = {}  # None is a deleted row
+        self._loaded = _Loaded()  # has no key of _rows
         self._counts: collections.Counter[Key] = collections.Counter()  # without a key: how many copies to add or remove
 
     def has_rows(self) -> bool:
-        return bool(self._rows or self._counts)
+        return bool(self._rows or self._loaded.numbers or self._counts)
 
     def key_of(self, row: Row) -> Key:
         return tuple(map(row.get, self.key_ids))
@@ -117,57 +149,93 @@ class ChangeBuffer:
         self._counts[self.key_of(row)] += copies
 
     def delete(self, key: Key) -> None:
-        self._rows[key] = None
+        self._set(key, None)
 
     def put(self, key: Key, row: Row) -> None:
-        self._rows[key] = _Pending(row)
+        self._set(key, _Pending(row))
+
+    def _set(self, key: Key, row: _Pending | None) -> None:
+        self._loaded.numbers.pop(key, None)
+        self._rows[key] = row
+
+    def put_all(self, columns: dict[int, pa.Array]) -> None:
+        """The columns hold whole rows, and no NaN."""
+        keys = list(zip(*(storage_of(columns[field_id]).to_pylist() for field_id in self.key_ids), strict=True))
+        if not self.has_key:
+            self._counts.update(keys)
+            return
+        for key in self._rows.keys() & keys if self._rows else ():
+            del self._rows[key]
+        self._loaded.add(keys, columns)
 
     def patch(self, old_key: Key, key: Key, row: Row, must_exist: bool) -> None:
         """Takes the values that `row` lacks from the row with `old_key`."""
-        old = self._rows.get(old_key, _Pending({}, old_key))
+        old = _Pending(self._loaded.pop(old_key)) if old_key in self._loaded.numbers else self._rows.get(old_key, _Pending({}, old_key))
         self._rows[old_key] = None
         # No stored row has the empty key.
-        self._rows[key] = _Pending(old.values | row, old.base, must_exist) if old else _Pending(row, (), must_exist)
+        self._set(key, _Pending(old.values | row, old.base, must_exist) if old else _Pending(row, (), must_exist))
 
     def write(self, table: Table) -> FileChanges:
         """Leaves the buffer as it is, because the commit can fail."""
         writer = FileWriter(table)
         heirs = {row.base: row for row in self._rows.values() if row and row.base}
         surplus = -self._counts
-        keys = self._rows.keys() if self.has_key else set(surplus)
-        removed = set()
+        keys = {*self._loaded.numbers, *self._rows} if self.has_key else set(surplus)
+        changes = FileChanges(removes_all=self.is_truncated)
         if keys and not self.is_truncated:
             matcher = Matcher(table, self.key_ids, keys)
-            for task in filter(matcher.may_match, table.scan().plan_files()):
-                found = (key for piece in read_file(table, task, matcher.schema) for _, key in matcher.matches(piece))
-                if any(self.has_key or surplus[key] > 0 for key in found):
-                    removed.add(task.file.file_path)
-                    for piece in read_file(table, task, table.schema()):
-                        self._copy(piece, table.schema(), matcher, heirs, surplus, writer)
+            for task in filter(matcher.may_match, plan_files(table)):
+                deleted = functools.cache(functools.partial(deleted_positions, table, task))
+                found, inherited = self._find(table, task, matcher, deleted, heirs, surplus)
+                if found:
+                    writer.add_rows(_completed(table, task, inherited))
+                    _delete(table, task, found, deleted(), writer, changes)
         # While a snapshot is running, an update can precede its row. The snapshot then delivers the whole row.
         orphans = [row.values for row in self._rows.values() if row and row.must_exist and (row.base == () or row.base in heirs)]
         if orphans:
             self._report_missing("an update left out an unchanged TOAST value, and the table did not have the row")
         if +surplus and self._expects_rows:
             self._report_missing("the table did not have a row that the source updated or deleted")
+        for piece in self._loaded.tables(table.schema()):
+            writer.add(piece)
         writer.add_rows([row.values for row in self._rows.values() if row and row.base is None] + orphans)
         writer.add_rows([dict(zip(self.key_ids, key, strict=True)) for key in self._counts.elements()])
-        return FileChanges(writer.finish(), removed, self.is_truncated)
+        changes.added += writer.finish()
+        return changes
 
-    def _copy(self, piece: pa.Table, schema: Schema, matcher: Matcher, heirs: dict[Key, _Pending], surplus: collections.Counter[Key],
-              writer: FileWriter) -> None:
-        keep = [True] * len(piece)
-        inherited = {}
-        for number, key in matcher.matches(piece.select(matcher.schema.column_names)):
-            if self.has_key:
-                keep[number] = False
-                if key in heirs:
-                    inherited[number] = heirs.pop(key).values
-            elif surplus[key] > 0:
-                keep[number] = False
-                surplus[key] -= 1
-        writer.add(piece.filter(pa.array(keep, pa.bool_())))
-        if inherited:
-            ids = [field.field_id for field in schema.fields]
-            stored = to_tuples(piece.take(list(inherited)))
-            writer.add_rows([dict(zip(ids, old, strict=True)) | new for old, new in zip(stored, inherited.values(), strict=True)])
+    def _find(self, table: Table, task: FileScanTask, matcher: Matcher, deleted: Callable[[], BitMap], heirs: dict[Key, _Pending],
+              surplus: collections.Counter[Key]) -> tuple[BitMap, dict[int, Row]]:
+        """Returns the positions of the old rows in this file, and the new values of those that a partial update has changed."""
+        found, inherited = BitMap(), {}
+        pieces = read_pieces(table, task.file, matcher.schema, max_rows=_KEY_PIECE_ROWS) if self.has_key else read_pieces(table, task.file, matcher.schema)
+        for start, piece in pieces:
+            for number, key in matcher.matches(piece):
+                if start + number in deleted():
+                    continue
+                if self.has_key:
+                    found.add(start + number)
+                    if key in heirs:
+                        inherited[start + number] = heirs.pop(key).values
+                elif surplus[key] > 0:
+                    found.add(start + number)
+                    surplus[key] -= 1
+        return found, inherited
+
+
+def _completed(table: Table, task: FileScanTask, inherited: dict[int, Row]) -> list[Row]:
+    """`inherited` is in the order of the positions."""
+    ids = [field.field_id for field in table.schema().fields]
+    stored = (row for piece in read_rows(table, task.file, table.schema(), BitMap(inherited.keys())) for row in to_tuples(piece))
+    return [dict(zip(ids, old, strict=True)) | new for old, new in zip(stored, inherited.values(), strict=True)]
+
+
+def _delete(table: Table, task: FileScanTask, found: BitMap, deleted: BitMap, writer: FileWriter, changes: FileChanges) -> None:
+    """Writes a delete file, or else copies the remaining rows."""
+    remaining = BitMap(range(task.file.record_count)) - deleted - found
+    if writes_deletes(table.properties) and remaining and len(found) < DELETED_SHARE_MAX * task.file.record_count:
+        changes.added.append(write_deletes(table, task.file, deleted | found))
+        changes.removed.update(file.file_path for file in own_deletes(task))
+    else:
+        changes.remove(task)
+        for piece in read_rows(table, task.file, table.schema(), remaining):
+            writer.add(piece)

@@ -9,8 +9,10 @@ from typing import Any
 
 import pyarrow as pa
 import pyarrow.compute as pc
+from pyiceberg.manifest import DataFile
 from pyiceberg.partitioning import PartitionField, PartitionSpec
 from pyiceberg.schema import Schema
+from pyiceberg.table import Table
 from pyiceberg.transforms import TruncateTransform
 from pyiceberg.typedef import Record
 
@@ -30,6 +32,15 @@ class Partition:
 
     def to_path(self) -> str:
         return self.path
+
+
+def _partition(record: Record, spec: PartitionSpec, schema: Schema) -> Partition:
+    return Partition(record, "/".join(part[:_DIRECTORY_MAX] for part in spec.partition_to_path(record, schema).split("/")))
+
+
+def partition_of(table: Table, file: DataFile) -> Partition | None:
+    spec = table.specs()[file.spec_id]
+    return _partition(file.partition, spec, table.schema()) if spec.fields else None
 
 
 def _transform(field: PartitionField, schema: Schema) -> Callable[[Any], Any]:
@@ -66,5 +77,4 @@ def split(rows: pa.Table, spec: PartitionSpec, schema: Schema) -> Iterator[tuple
     rows = rows.combine_chunks()  # take() would do it once per partition
     for values, numbers in groups.values():
         record = Record(*values)
-        path = "/".join(part[:_DIRECTORY_MAX] for part in spec.partition_to_path(record, schema).split("/"))
-        yield Partition(record, path), rows.take(pa.array(numbers, pa.int64()))
+        yield _partition(record, spec, schema), rows.take(pa.array(numbers, pa.int64()))

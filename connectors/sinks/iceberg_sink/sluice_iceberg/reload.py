@@ -16,11 +16,10 @@ from sluice import ConnectorError, TransientError, mirror
 
 from .checkpoint import Checkpoint, decode_checkpoint
 from .links import Links, Wanted
+from .maintenance import RELOAD_BRANCH as BRANCH
 from .snapshot import FileChanges, SnapshotWriter, view_of
 from .table_copy import Copy
 from .target import Attempt
-
-BRANCH = "sluice_reload"
 
 
 class Reload(Copy):
@@ -141,6 +140,7 @@ class Reload(Copy):
         self.retry(attempt)
         live.unsaved_loss = ""
         live.inspect()
+        live.maintain()
 
     def _published_schema(self, stored: Checkpoint, staged: Checkpoint) -> Schema:
         """The columns of the table's owner are those of the main branch, where they may have changed meanwhile."""
@@ -179,6 +179,9 @@ class Reload(Copy):
         head = self._head()
         unchanged = rest.AssertRefSnapshotId(ref=BRANCH, snapshot_id=head.snapshot_id if head else None)
         self.session.lake.commit(self._live.table, [*self._live.requirements(), unchanged], updates)
+
+    def maintain(self) -> None:
+        """The table is maintained once the reload is published."""
 
     def note_committed(self) -> None:
         """A truncate event on the branch ends no problem of the table."""

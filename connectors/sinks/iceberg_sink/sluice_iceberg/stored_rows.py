@@ -21,6 +21,7 @@ from sluice.mirror import RowPage, RowQuery, StoredRow
 from .arrays import to_tuples
 from .data_files import read_file
 from .json_value import Number, to_text
+from .manifests import plan_files
 from .merge import Matcher
 from .snapshot import view_of
 from .values import Column
@@ -55,21 +56,21 @@ def _time_text(kind: str, value: Any, is_item: bool) -> str:
 def _item_text(kind: types.IcebergType, value: Any) -> str:
     if value is None or isinstance(value, bool):
         return "NULL" if value is None else "t" if value else "f"
-    text = _spell(kind, value, is_item=True)
+    text = spell(kind, value, is_item=True)
     return text if _PLAIN_ITEM.fullmatch(text) and text.upper() != "NULL" else '"' + re.sub(r'["\\]', r"\\\g<0>", text) + '"'
 
 
-def _spell(kind: types.IcebergType, value: Any, is_item: bool = False) -> Any:
+def spell(kind: types.IcebergType, value: Any, is_item: bool = False) -> Any:
     if value is None or isinstance(value, bool | str):
         return value
     if isinstance(kind, types.ListType):
         if kind.element_type.is_primitive:
             return "{" + ",".join(_item_text(kind.element_type, item) for item in value) + "}"
-        return [_spell(kind.element_type, item) for item in value]
+        return [spell(kind.element_type, item) for item in value]
     if isinstance(kind, types.MapType):
-        return {str(key): _spell(kind.value_type, item) for key, item in value}
+        return {str(key): spell(kind.value_type, item) for key, item in value}
     if isinstance(kind, types.StructType):
-        return {field.name: _spell(field.field_type, value[field.name]) for field in kind.fields}
+        return {field.name: spell(field.field_type, value[field.name]) for field in kind.fields}
     name = str(kind)
     if name in ("date", "time", "timestamp", "timestamptz"):
         return _time_text(name, value, is_item)
@@ -95,7 +96,7 @@ class RowReader:
         page = list(itertools.islice(rows, query.limit))
         following = next(rows, None)
         self._open = (following[0], itertools.chain([following], rows)) if following else ("", rows)
-        return RowPage([StoredRow(to_text({name: _spell(field.field_type, value) for (name, field), value in zip(self._fields.items(), row, strict=True)}))
+        return RowPage([StoredRow(to_text({name: spell(field.field_type, value) for (name, field), value in zip(self._fields.items(), row, strict=True)}))
                         for _, row in page], self._open[0])
 
     def _matcher(self, query: RowQuery) -> Matcher | None:
@@ -113,7 +114,7 @@ class RowReader:
         if query.cursor and not self._table.snapshot_by_id(snapshot_id):
             raise RecordError("mirror.compare", f"snapshot {snapshot_id} expired during the comparison")
         table, matcher = view_of(self._table, snapshot_id), self._matcher(query)
-        tasks = sorted(table.scan().plan_files(), key=lambda task: task.file.file_path)
+        tasks = sorted(plan_files(table), key=lambda task: task.file.file_path)
         for file, task in itertools.islice(enumerate(tasks), first_file, None):
             if matcher and not matcher.may_match(task):
                 continue

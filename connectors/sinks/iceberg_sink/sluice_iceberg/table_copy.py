@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # mypy: disable-error-code="import-not-found, import-untyped"
 """The copy of one source table. It converts the engine's row operations, and buffers those that it does not have yet."""
+import functools
 import time
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -9,6 +10,7 @@ from pyiceberg.schema import Schema
 from sluice import ConfigError, ConnectorError, RecordError, SluiceError, TransientError, mirror
 from sluice.mirror import RowOperation
 
+from .bulk import BulkReader
 from .checkpoint import Checkpoint
 from .column_types import check_new_names, infer_type, kind_of, parse_type
 from .links import Links, Wanted
@@ -19,6 +21,8 @@ from .target import Session, Target
 from .values import Column, Row
 
 _VALUE_OVERHEAD = 100  # of a Python object in a dict
+_KEY_OVERHEAD = 200  # of a tuple in a dict
+_BULK_ROWS_MIN = 32
 _FRESH_SECONDS = 5
 _TRACKED = "tracked:"  # precedes the UUID in the registry if the engine notices that the table is gone
 
@@ -31,6 +35,7 @@ class Copy(Target):
         self.unsaved_loss = ""  # why the table differs from its source, until the engine has stored that
         self._buffer = ChangeBuffer(self._note_loss)
         self._columns: dict[str, Column] = {}  # by their names at the source
+        self._bulk = BulkReader({}, ())
         self._own_required = ""  # a required column that only the target has
         self._bound: tuple[object, ...] = ()  # what _columns was derived from
         self._fresh_until = 0.0
@@ -54,6 +59,12 @@ class Copy(Target):
 
     def clear_buffer(self) -> None:
         self._buffer.clear()
+
+    def ignored_types(self) -> dict[str, str]:
+        """A type that has changed since the column was linked holds the table instead."""
+        links = self.links()
+        return {name: f"it is {links.fields[link.field_id].field_type}" for name, link in links.links.items()
+                if link.kind == self.settings.columns.get(name) and parse_type(link.kind) != links.fields[link.field_id].field_type}
 
     def cure(self) -> str:
         return "Fix the cause, then take a new snapshot of the source table with `sluice connector snapshot`."
@@ -108,7 +119,7 @@ class Copy(Target):
 
     def wanted(self, column: mirror.Column, table: mirror.Table) -> Wanted:
         """An array stays text if it identifies rows."""
-        declared, kind = self.session.settings.columns.get(column.name), kind_of(column.type, True)
+        declared, kind = self.settings.columns.get(column.name), kind_of(column.type, True)
         identifies = column.key or not any(other.key for other in table.columns)
         return Wanted(column.name, declared or ("string" if identifies and not parse_type(kind).is_primitive else kind), bool(declared))
 
@@ -146,7 +157,7 @@ class Copy(Target):
             links.follow(column, is_empty)
 
     def _undescribed(self, values: dict[str, Any]) -> list[Wanted]:
-        declared = self.session.settings.columns
+        declared = self.settings.columns
         return [Wanted(name, declared.get(name) or infer_type(value), name in declared, is_described=False)
                 for name, value in values.items() if value is not None]
 
@@ -159,6 +170,8 @@ class Copy(Target):
         self.edit(lambda links: self.follow(links, columns))
         links = self.links()
         self._columns = {name: Column(links.fields[link.field_id]) for name, link in links.links.items()}
+        self._bulk = BulkReader(self._columns, {column.name for column in table.columns
+                                                if column.name in self._columns and column.type.kind == str(self._columns[column.name].field.field_type)})
         self._own_required = next((name for name, field in links.unlinked().items() if field.required), "")
         self._bound = self._basis(table)
 
@@ -215,6 +228,25 @@ class Copy(Target):
         if last:
             self._pending_logs.add(log.id)
             self._pending.append(lambda: self._advance(last, log, size))
+
+    def write_puts(self, table: mirror.Table, puts: mirror.Puts, log: Log) -> bool:
+        """Takes only rows that need no change of the table, and leaves every error to `write`."""
+        if puts.length < _BULK_ROWS_MIN or not self._is_claimed or self._attempts or self._bound != self._basis(table) or self._has(puts.first, log):
+            return False
+        if not (columns := self._bulk.read(puts.lines, puts.length)):
+            return False
+        self._prepare(puts.first)  # checks the key, which all rows share
+        size = sum(column.nbytes for column in columns.values())
+        if puts.first.key_is_whole_row or not puts.first.key:
+            ids = self._key_ids(list(self._columns.values()))
+            self._pending.append(lambda: self._buffer.use_key(ids, has_key=False))
+            size += puts.length * _VALUE_OVERHEAD * (len(ids) + 4)
+        else:
+            size += puts.length * _KEY_OVERHEAD + sum(columns[field_id].nbytes for field_id in self._pending_key)
+        self._pending += [lambda: self._buffer.put_all(columns), functools.partial(self._advance, puts.last, log, size)]
+        self._pending_rows = True
+        self._pending_logs.add(log.id)
+        return True
 
     def _has(self, operation: RowOperation, log: Log) -> bool:
         """A table can be ahead of the engine's state. A position also holds after a restore, which changes the offsets."""

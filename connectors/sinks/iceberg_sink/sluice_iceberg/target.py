@@ -16,11 +16,12 @@ from sluice import ConfigError, ConnectorError, Context, FatalError, SluiceError
 from .checkpoint import Checkpoint, read_checkpoint
 from .history import History
 from .lake import Lake
+from .maintenance import Maintenance
 from .message import Log, Message
 from .names import REGISTRY_TABLE
 from .registry import Registry
 from .settings import Settings
-from .snapshot import FileChanges, SnapshotWriter, view_of
+from .snapshot import FileChanges, SnapshotWriter, live_rows, view_of
 
 _ATTEMPTS = 5
 
@@ -77,6 +78,7 @@ class Target:
         self._table: Table | None = None
         self._is_claimed = False
         self._attempts: list[Attempt] = []  # to commit the buffer; each may have succeeded
+        self._maintenance = Maintenance(self)
 
     @property
     def table(self) -> Table:
@@ -177,6 +179,11 @@ class Target:
         self.note_committed()
         self.session.commits.add(1)
         self.session.written_bytes.add(done.data_bytes)
+        self.maintain()
+
+    def maintain(self) -> None:
+        """Call it only while the buffer is empty."""
+        self._maintenance.run()
 
     def alter(self, plan: Callable[[Checkpoint], Schema]) -> None:
         """`plan` derives the schema from `table`, and may edit the stored checkpoint that it gets. Buffered rows stay buffered."""
@@ -262,7 +269,7 @@ class Target:
         writer = SnapshotWriter(view_of(self.table, self.table.metadata.current_snapshot_id, schema_id), changes)
         snapshot = writer.write()
         state = copy.copy(self.state)
-        state.snapshot, state.sequence, state.rows = writer.id, writer.sequence, int(snapshot.summary["total-records"] or 0)
+        state.snapshot, state.sequence, state.rows = writer.id, writer.sequence, live_rows(snapshot)
         state.epochs = state.epochs | {log.id: log.epoch for log in self.session.logs.values() if log.id in state.offsets}
         snapshot.summary[self.property_name] = state.encode(with_layout=False)
         main = self.table.metadata.refs.get("main")
