@@ -63,6 +63,9 @@ void CaptureSettings::validate_capture() const {
     throw ConfigError("/acknowledge_gaps_before", "`" + time + "` is not an RFC 3339 time",
                       "Write a time such as 2026-03-01T12:30:00Z, or remove the key and run `sluice connector acknowledge`.");
   }
+  if (snapshot_only && !snapshot) throw ConfigError("/snapshot", "`snapshot = false` contradicts `snapshot_only`", "Remove one of them.");
+  if (snapshot_only && is_debezium())
+    throw ConfigError("/snapshot_only", "`snapshot_only` writes only Sluice's own envelope", "Remove `snapshot_only` or `envelope`.");
   if (is_debezium()) return validate_debezium(*this);
   if (debezium != DebeziumSettings()) throw ConfigError("/debezium", R"(the `debezium` options need `envelope = "debezium"`)");
 }

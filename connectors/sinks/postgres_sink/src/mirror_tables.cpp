@@ -205,6 +205,11 @@ bool MirrorTables::is_empty(const TargetName& target) {
 
 void MirrorTables::check_is_not_source(const TargetName& target, const cdc::TableInfo& info) {
   if (!is_origin(info)) return;
+  // A one-time read has no publication, so a physical copy of its table is refused too.
+  if (info.publication.empty() && query("SELECT to_regclass($1)::oid::text = $2", {qualified(target), info.id}).flag(0, 0)) {
+    throw ConfigError("/connection", fmt::format("refusing to overwrite {}: it is the table that the source reads", qualified(target)),
+                      "Point the sink at another database, or set `schema`. If this database is a copy of the source, drop the table.");
+  }
   // The publication tells the source database from a physical copy of it. Writing any published table can feed the source its own output.
   const Rows published = query("SELECT FROM pg_publication_tables WHERE pubname = $1 AND schemaname = $2 AND tablename = $3",
                                {info.publication, target.schema, target.table});

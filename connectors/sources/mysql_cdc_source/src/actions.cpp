@@ -15,7 +15,6 @@
 namespace sluice::mysql_cdc {
 namespace {
 
-constexpr cdc::SnapshotRequest::Dialect kActionDialect{"mysql.action", cdc::NamePattern::Syntax::kMysql, "database", "orders"};
 constexpr std::size_t kStateBytesForKeys = 256U << 10U;  // the state has a size limit
 
 std::vector<Key> requested_keys(const Definition& table, const cdc::SnapshotRequest& request) {

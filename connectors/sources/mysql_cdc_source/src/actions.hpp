@@ -3,9 +3,12 @@
 
 #include <sluice/connector/action.hpp>
 
+#include "connectors/lib/cdc/actions.hpp"
 #include "session.hpp"
 
 namespace sluice::mysql_cdc {
+
+inline constexpr cdc::SnapshotRequest::Dialect kActionDialect{"mysql.action", cdc::NamePattern::Syntax::kMysql, "database", "orders"};
 
 // Runs one of the instance actions, which README.md describes. Throws RecordError for bad arguments.
 [[nodiscard]] std::string run_action(const ActionRequest& request, Session& session, const cdc::StatusBoard& board);

@@ -1,11 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cdc_source.hpp"
 
+#include "snapshot/read_only_view.hpp"
+
 namespace sluice::mysql_cdc {
 
 void CdcSource::open(std::optional<std::string_view> state) {
+  if (settings_.snapshot_only) {
+    const auto view = [this] { return std::make_unique<ReadOnlyView>(settings_, context_); };
+    return one_time_.emplace(settings_, context_, cdc::OneTimeRead::Database{"mysql", kActionDialect, settings_.connect.policy(), view})
+        .open(state);
+  }
   context_.set_finished(false);
-  if (state) {
+  if (state && !cdc::OneTimeState::decode(*state)) {
     progress_.state = State::decode(*state);
     progress_.state.edit().dropped = cdc::DroppedTables::restore(context_, settings_, *state);
     progress_.stored = progress_.resume = progress_.state;
@@ -27,6 +34,7 @@ void CdcSource::disconnect() {
 }
 
 void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
+  if (one_time_) return one_time_->poll(request, writer);
   // Only Debezium's envelope needs the mark `at_rest`, to tell whether a failover can have left events behind.
   const bool marks_rest = settings_.is_debezium() && progress_.caught_up;
   if (request.draining) {
@@ -51,6 +59,7 @@ void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
 }
 
 void CdcSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
+  if (one_time_) return one_time_->on_result(result);
   std::optional<State> stored = progress_.outbox.settle(result);
   if (!stored) return;
   progress_.stored = *std::move(stored);
@@ -59,6 +68,7 @@ void CdcSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
 }
 
 std::string CdcSource::act(const ActionRequest& request) {
+  if (one_time_) return one_time_->act(request);
   try {
     // An action can arrive before the first poll.
     if (!session_ && progress_.outbox.empty()) connect();

@@ -4,6 +4,7 @@
 #include <sluice/plugin.hpp>
 
 #include "actions.hpp"
+#include "connectors/lib/cdc/one_time_read.hpp"
 #include "connectors/lib/cutover/actions.hpp"
 
 namespace sluice::mysql_cdc {
@@ -25,7 +26,7 @@ class CdcSource final : public Source {
   void open(std::optional<std::string_view> state) override;
   void poll(const PollRequest& request, SourceWriter& writer) override;
   void on_result(std::uint64_t batch_id, BatchResult result) override;
-  void close() override { disconnect(); }
+  void close() override { one_time_ ? one_time_->close() : disconnect(); }
   std::string act(const ActionRequest& request);
   static std::string act_detached(const Config& config, Context& context, const ActionRequest& request) {
     return run_comparison(config, context, request);
@@ -40,7 +41,8 @@ class CdcSource final : public Source {
   Progress progress_;
   cdc::StatusBoard board_{context_};  // outlives sessions, so that a problem stays visible during an outage
   std::unique_ptr<Session> session_;
-  bool draining_ = false;  // read nothing until the outbox is acknowledged
+  std::optional<cdc::OneTimeRead> one_time_;  // with `snapshot_only`, it replaces the session
+  bool draining_ = false;                     // read nothing until the outbox is acknowledged
 };
 
 }  // namespace sluice::mysql_cdc

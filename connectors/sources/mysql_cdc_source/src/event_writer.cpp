@@ -8,6 +8,27 @@
 
 namespace sluice::mysql_cdc {
 
+std::string topic_of(const Settings& settings, const TableName& name) {
+  if (settings.whole_transactions) return "";
+  if (settings.is_debezium()) return debezium::topic_of(settings, {name.database, name.table});
+  // Quoting keeps `a.b`.c apart from a.`b.c`.
+  const std::string database = name.database.find('.') == std::string::npos ? name.database : quote_name(name.database);
+  return to_topic_name(fmt::format("{}{}.{}", settings.topic_prefix, database, name.table));
+}
+
+std::string publication_of(const Server& server, const TableName& name) {
+  std::string databases;
+  for (const std::string& identity : server.identities()) databases += fmt::format("[{}/{}]", identity, name.database);
+  return databases;
+}
+
+std::string source_names(const Context& context, const Selection& selection, const TableName& name) {
+  const std::string schema = selection.schema(name);
+  return fmt::format(R"("connector":"mysql","name":{},"db":{}{},"table":{})", cdc::json_quote(context.connector_key()),
+                     cdc::json_quote(name.database), schema.empty() ? "" : R"(,"schema":)" + cdc::json_quote(schema),
+                     cdc::json_quote(name.table));
+}
+
 // The text is checked because the server accepts surrogates in UTF-8.
 EventWriter::EventWriter(const CaptureParts& parts)
     : parts_(parts),
@@ -19,23 +40,11 @@ EventWriter::EventWriter(const CaptureParts& parts)
                 .enqueue = [&progress = parts.progress](cdc::Event&& event) { progress.outbox.push(std::move(event), progress.resume); }}) {
 }
 
-std::string EventWriter::topic(const TableName& name) const {
-  if (parts_.settings.whole_transactions) return "";
-  if (parts_.settings.is_debezium()) return debezium::topic_of(parts_.settings, {name.database, name.table});
-  // Quoting keeps `a.b`.c apart from a.`b.c`.
-  const std::string database = name.database.find('.') == std::string::npos ? name.database : quote_name(name.database);
-  return to_topic_name(fmt::format("{}{}.{}", parts_.settings.topic_prefix, database, name.table));
-}
-
 cdc::EventTable& EventWriter::events_of(Layout& table) {
   if (table.events) return *table.events;
   const TableName& name = table.name;
-  const std::string schema = parts_.selection.schema(name);
-  std::string source = fmt::format(R"(,"table":{})", cdc::json_quote(name.table));
-  if (!parts_.settings.is_debezium()) {
-    source = fmt::format(R"("connector":"mysql","name":{},"db":{}{}{})", cdc::json_quote(parts_.context.connector_key()),
-                         cdc::json_quote(name.database), schema.empty() ? "" : R"(,"schema":)" + cdc::json_quote(schema), source);
-  }
+  std::string source = parts_.settings.is_debezium() ? fmt::format(R"(,"table":{})", cdc::json_quote(name.table))
+                                                     : source_names(parts_.context, parts_.selection, name);
   table.events = std::make_shared<cdc::EventTable>(cdc::EventTable{.rows = cdc::RowJson(table.header()),
                                                                    .topic = topic(name),
                                                                    .label = debezium::TableId{name.database, name.table}.label(),
@@ -49,13 +58,11 @@ const cdc::EventTable& EventWriter::described(Layout& table, const Stamp& stamp)
   const Capture& capture = *state_.capture;
   if (events.is_described(capture.revision, stamp.atomic)) return events;
   const TableState& known = *capture.tables.at(table.name);
-  std::string databases;
-  for (const std::string& server : parts_.server.identities()) databases += fmt::format("[{}/{}]", server, table.name.database);
   emitter_.describe(events, {.info = {.origin = capture.origin,
                                       .id = std::to_string(known.id),
                                       .schema = parts_.selection.schema(table.name),
                                       .name = table.name.table,
-                                      .publication = std::move(databases),
+                                      .publication = publication_of(parts_.server, table.name),
                                       .version = known.version,
                                       .has_column_ids = !table.ids.empty() && !known.untraced,
                                       .column_ids = table.ids,

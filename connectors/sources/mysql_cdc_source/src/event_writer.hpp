@@ -23,6 +23,13 @@ struct Stamp {
   std::uint64_t thread = 0;  // 0 if unknown
 };
 
+// Empty for the connector's own topic.
+[[nodiscard]] std::string topic_of(const Settings& settings, const TableName& name);
+// The value of cdc::TableInfo::publication.
+[[nodiscard]] std::string publication_of(const Server& server, const TableName& name);
+// The members with which "source" begins in Sluice's own envelope.
+[[nodiscard]] std::string source_names(const Context& context, const Selection& selection, const TableName& name);
+
 // Gives the emitter what only MySQL knows about tables and changes. An event that cannot be written sets its table's `trouble`.
 class EventWriter {
  public:
@@ -30,7 +37,7 @@ class EventWriter {
 
   void limit_records(std::uint64_t bytes_max) { emitter_.limit_records(bytes_max); }
   // Empty for the connector's own topic.
-  [[nodiscard]] std::string topic(const TableName& name) const;
+  [[nodiscard]] std::string topic(const TableName& name) const { return topic_of(parts_.settings, name); }
 
   // `before` is null for an insert, and `after` for a delete. A key change also uses the index before the stamp's.
   void change(Layout& table, const cdc::Tuple* before, const cdc::Tuple* after, const Stamp& stamp);

@@ -10,8 +10,6 @@
 namespace sluice::postgres {
 namespace {
 
-constexpr cdc::SnapshotRequest::Dialect kActionDialect{"postgres.action", cdc::NamePattern::Syntax::kStandard, "schema", "schema.table"};
-
 std::vector<Key> requested_keys(const TableDefinition& table, const cdc::SnapshotRequest& request) {
   std::vector<std::string> names;
   for (const std::int64_t number : table.key_order) {

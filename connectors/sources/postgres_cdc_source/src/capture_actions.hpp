@@ -6,8 +6,12 @@
 #include <sluice/connector/action.hpp>
 
 #include "capture_session.hpp"
+#include "connectors/lib/cdc/actions.hpp"
 
 namespace sluice::postgres {
+
+inline constexpr cdc::SnapshotRequest::Dialect kActionDialect{"postgres.action", cdc::NamePattern::Syntax::kStandard, "schema",
+                                                              "schema.table"};
 
 struct ActionSubject {
   const CdcConfig& config;

@@ -48,7 +48,8 @@ void CdcConfig::set_default_names(std::string_view connector_key) {
   const std::string name = std::string("sluice_").append(connector_key).substr(0, kIdentifierBytesMax);
   if (slot.empty()) slot = name;
   has_own_publication = publication == slot && publication != name;
-  if (publication.empty()) publication = name;
+  // A one-time read must not get the row filters of another job's publication.
+  if (publication.empty() && !snapshot_only) publication = name;
 }
 
 }  // namespace sluice::postgres

@@ -19,7 +19,7 @@ struct CdcConfig : ConnectionConfig, cdc::CaptureSettings {
   static void bind(Binding<CdcConfig>& b);
   void validate() const;
   // Whether a new column's default and a lost partition can do without a snapshot.
-  [[nodiscard]] bool avoids_snapshots() const { return emits_bulk_changes() || is_debezium(); }
+  [[nodiscard]] bool avoids_snapshots() const { return (emits_bulk_changes() || is_debezium()) && !snapshot_only; }
   // Fills in the names that default to the connector's key.
   void set_default_names(std::string_view connector_key);
 };

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "capture_actions.hpp"
+#include "snapshot/read_only_view.hpp"
 
 namespace sluice::postgres {
 
@@ -15,7 +16,16 @@ CdcSource::CdcSource(Config config, Context& context)
 }
 
 void CdcSource::open(std::optional<std::string_view> state) {
+  if (config_.snapshot_only) {
+    const auto connect = [this] { return std::make_unique<ReadOnlyView>(config_, context_); };
+    return one_time_.emplace(config_, context_, cdc::OneTimeRead::Database{"postgres", kActionDialect, config_.connect.policy(), connect})
+        .open(state);
+  }
   context_.set_finished(false);
+  if (state && cdc::OneTimeState::decode(*state)) {
+    state.reset();
+    progress_.starts_over = true;
+  }
   if (state) {
     progress_.state = CdcState::decode(*state, progress_.latest);
     progress_.state.edit().dropped = cdc::DroppedTables::restore(context_, config_, *state);
@@ -43,6 +53,7 @@ void CdcSource::check_server() {
 }
 
 void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
+  if (one_time_) return one_time_->poll(request, writer);
   // Only Debezium's envelope needs the mark `at_rest`, to tell whether a failover can have left events behind.
   const bool marks_rest = config_.is_debezium() && progress_.caught_up;
   if (request.draining) {
@@ -74,6 +85,7 @@ void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
 }
 
 void CdcSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
+  if (one_time_) return one_time_->on_result(result);
   std::optional<CdcState> stored = progress_.outbox.settle(result);
   if (!stored) return;
   progress_.stored = *std::move(stored);
@@ -83,6 +95,7 @@ void CdcSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
 }
 
 std::string CdcSource::act(const ActionRequest& request) {
+  if (one_time_) return one_time_->act(request);
   try {
     // An action can arrive before the first poll.
     if (!session_ && progress_.outbox.empty()) {

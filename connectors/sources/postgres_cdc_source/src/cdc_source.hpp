@@ -7,6 +7,7 @@
 #include <sluice/plugin.hpp>
 
 #include "capture_session.hpp"
+#include "connectors/lib/cdc/one_time_read.hpp"
 #include "connectors/lib/cutover/actions.hpp"
 
 namespace sluice::postgres {
@@ -29,7 +30,7 @@ class CdcSource final : public Source {
   void poll(const PollRequest& request, SourceWriter& writer) override;
   void on_result(std::uint64_t batch_id, BatchResult result) override;
   void pause() override;
-  void close() override { disconnect(); }
+  void close() override { one_time_ ? one_time_->close() : disconnect(); }
   std::string act(const ActionRequest& request);
   static std::string act_detached(const Config& given, Context& context, const ActionRequest& request);
 
@@ -43,7 +44,8 @@ class CdcSource final : public Source {
   CaptureProgress progress_;
   CaptureStatus status_{config_, context_};
   std::unique_ptr<CaptureSession> session_;
-  bool draining_ = false;  // read nothing until the outbox is acknowledged
+  std::optional<cdc::OneTimeRead> one_time_;  // with `snapshot_only`, it replaces the session
+  bool draining_ = false;                     // read nothing until the outbox is acknowledged
 };
 
 }  // namespace sluice::postgres

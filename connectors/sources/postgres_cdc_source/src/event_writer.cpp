@@ -24,7 +24,16 @@ std::string notice_subject(const TableName& table) {
   return debezium::TableId{table.schema, table.name}.label();
 }
 
+std::string table_members(const TableName& table) {
+  return fmt::format(R"(,"schema":{},"table":{})", cdc::json_quote(table.schema), cdc::json_quote(table.name));
+}
+
 }  // namespace
+
+std::string source_names(const CdcConfig& config, std::string_view database, const TableName& table) {
+  return fmt::format(R"("connector":"postgresql","name":{},"db":{}{})", cdc::json_quote(config.slot), cdc::json_quote(database),
+                     table_members(table));
+}
 
 TableLayout layout_of(const TableDefinition& table, Connection& catalog) {
   std::vector<SourceColumn> columns;
@@ -63,15 +72,12 @@ EventWriter::EventWriter(const CdcConfig& config, const Context& context, CdcSta
 cdc::EventTable& EventWriter::events_of(TableLayout& table) {
   if (table.events) return *table.events;
   const TableName& name = table.name;
-  const std::string names = fmt::format(R"(,"schema":{},"table":{})", cdc::json_quote(name.schema), cdc::json_quote(name.name));
   table.events = std::make_shared<cdc::EventTable>(
       cdc::EventTable{.rows = table.format,
                       .topic = config_.whole_transactions ? "" : name.topic(config_),
                       .label = notice_subject(name),
                       .on_refusal = std::bind_front(&EventWriter::report, this, name),
-                      .source = config_.is_debezium() ? names
-                                                      : fmt::format(R"("connector":"postgresql","name":{},"db":{}{})",
-                                                                    cdc::json_quote(config_.slot), cdc::json_quote(database_), names)});
+                      .source = config_.is_debezium() ? table_members(name) : source_names(config_, database_, name)});
   return *table.events;
 }
 

@@ -37,6 +37,9 @@ struct TableLayout {
 // Lists the table's generated columns in a layout, which may have older names.
 void add_generated_columns(const TableDefinition& table, TableLayout& layout);
 
+// The members with which "source" begins in Sluice's own envelope.
+[[nodiscard]] std::string source_names(const CdcConfig& config, std::string_view database, const TableName& table);
+
 // Gives the emitter what only PostgreSQL knows about tables and changes. An event that cannot be written sets its table's `trouble`.
 class EventWriter {
  public:

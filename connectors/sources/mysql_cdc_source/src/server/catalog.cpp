@@ -91,7 +91,7 @@ void read_definition(Server& server, KeyCatalog& keys, Definition& table) {
   const std::string name = table.name.sql();
   const std::string where =
       fmt::format(" WHERE table_schema = {} AND table_name = {}", sql.literal(table.name.database), sql.literal(table.name.table));
-  table.statement = keys.statement(table.name);
+  if (server.reads_log()) table.statement = keys.statement(table.name);
   const auto facts =
       sql.query("SELECT table_type, UPPER(engine), table_rows, UNIX_TIMESTAMP(create_time) FROM information_schema.tables" + where);
   table.is_table = !facts.empty() && facts[0].at(0) != "VIEW" && facts[0].at(0) != "SEQUENCE";
@@ -102,7 +102,8 @@ void read_definition(Server& server, KeyCatalog& keys, Definition& table) {
   table.rows_estimate = parse_number(facts[0].at(2)).value_or(0);
   table.created = parse_number<std::int64_t>(facts[0].at(3)).value_or(0);
   const bool is_versioned = facts[0][0] == "SYSTEM VERSIONED";
-  if (is_versioned || engine == "MRG_MYISAM" || engine == "FEDERATED" || engine == "CONNECT" || engine == "SPIDER") {
+  const bool is_unlogged = is_versioned || engine == "MRG_MYISAM" || engine == "FEDERATED" || engine == "CONNECT" || engine == "SPIDER";
+  if (is_unlogged && server.reads_log()) {
     table.blocked = {
         "mysql.table",
         fmt::format("table {} is {}, so the binary log does not describe its rows", name, is_versioned ? "system-versioned" : engine),
@@ -114,7 +115,7 @@ void read_definition(Server& server, KeyCatalog& keys, Definition& table) {
   const bool has_all = table.blocked || may_select(server, "*", table.name);
   if (!has_all) check_select(server, "1", table.name);
   read_columns(server, where, has_all, table);
-  keys.add_lineage(table.name, table.cascades);
+  if (server.reads_log()) keys.add_lineage(table.name, table.cascades);
 }
 
 // Finds out which grant is missing.

@@ -30,6 +30,7 @@ Server::Server(const Settings& settings, const Context& context) : settings_(set
   const std::string user = sql_->query("SELECT CURRENT_USER()").at(0).at(0);
   account_ = sql_->literal(user.substr(0, user.rfind('@'))) + '@' + sql_->literal(user.substr(user.rfind('@') + 1));
   check_settings();
+  if (!reads_log()) return;
   const std::vector<std::string> status = log_status();
   logged_databases_ = status.at(2);
   ignored_databases_ = status.at(3);
@@ -78,7 +79,7 @@ bool Server::is_replica() {
 }
 
 ReplicaHealth Server::replica_health() {
-  return read_replica_health(*this);
+  return reads_log() ? read_replica_health(*this) : ReplicaHealth();
 }
 
 void Server::check_settings() {
@@ -92,6 +93,11 @@ void Server::check_settings() {
   if (!variables_.contains("binlog_row_metadata")) {
     throw ConnectorError("mysql.setup", fmt::format("server version {} is not supported", variable("version")),
                          {.hint = "Use MySQL 8.0.22 or MariaDB 10.5, or a later version."});
+  }
+  if (!reads_log() && may_use_database_) return;
+  if (!reads_log()) {
+    throw ConnectorError("mysql.setup", fmt::format("the user may not read database {}", quote_name(database())),
+                         {.hint = fmt::format("Run GRANT SELECT ON {}.* TO {}.", quote_name(database()), account_)});
   }
   Obstacles obstacles{.lacks_select = !may_use_database_};
   const auto require = [&](const std::string& name, const std::string& value) {

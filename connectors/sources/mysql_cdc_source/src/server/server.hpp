@@ -40,6 +40,8 @@ class Server {
 
   [[nodiscard]] Connection& sql() { return *sql_; }
   [[nodiscard]] bool is_mariadb() const { return sql_->is_mariadb(); }
+  // False with `snapshot_only`. The server may then have no binary log, and the user no grant but SELECT.
+  [[nodiscard]] bool reads_log() const { return !settings_.snapshot_only; }
   // Stays the same across restarts, and differs between a primary and its replicas.
   [[nodiscard]] std::string name() const { return variable(is_mariadb() ? "server_id" : "server_uuid"); }
   // Connection::server_identity of this server, and of those that it replicates as far as it knows them.

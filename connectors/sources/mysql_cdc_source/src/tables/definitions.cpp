@@ -53,7 +53,7 @@ void Definitions::refresh() {
     entry.latest = std::make_shared<Definition>(std::move(table));
     if (!entry.latest->cascades.empty()) refreshed_.push_back(entry.latest);
   }
-  const Location end = server_.log_end();
+  const Location end = server_.reads_log() ? server_.log_end() : Location();
   if (horizons_.empty()) first_horizon_ = end;
   for (const TableName& name : std::exchange(invalid_, {})) horizons_[name] = end;
   ++revision_;

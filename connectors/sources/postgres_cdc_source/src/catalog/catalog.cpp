@@ -40,7 +40,15 @@ void warn_of_renamed_exclusions(const CatalogListing& listing, const TableSelect
 }  // namespace
 
 Observation Catalog::observe(const CdcState& state) {
-  Observation seen{.visibility = Visibility::begin(sql_), .tables = {}, .existing = {}, .warnings = {}};
+  Visibility visibility = Visibility::begin(sql_);
+  Observation seen = describe(state);
+  sql_.query("COMMIT");
+  seen.visibility = std::move(visibility);
+  return seen;
+}
+
+Observation Catalog::describe(const CdcState& state) {
+  Observation seen{.visibility = {}, .tables = {}, .existing = {}, .warnings = {}};
   const CatalogListing listing(sql_, config_.publication);
   publication_ = listing.publication;
   if (!publication_.exists && config_.tables.empty()) {
@@ -75,20 +83,19 @@ Observation Catalog::observe(const CdcState& state) {
     describer.former_roots = std::move(former_roots);
   }
   TableDetails(config_, sql_).add(tables, listing, state);
-  sql_.query("COMMIT");
 
   for (auto& [oid, table] : tables) seen.tables[oid] = std::make_shared<TableDefinition>(std::move(table));
   for (const auto& [oid, table] : listing.tables) seen.existing.insert(oid);
   seen.warnings = std::move(selected.unmatched);
   seen.excluded = selected.excluded;
   warn_of_renamed_exclusions(listing, selected, seen);
-  find_unwanted(describer, selected, seen);
+  if (!config_.snapshot_only) find_unwanted(describer, selected, seen);
   for (const std::string& entry : unused) {
     if (cdc::NamePattern::parse(entry)->has_wildcard()) continue;
     seen.warnings[entry] = {"postgres.no_column", fmt::format("`{}` in `exclude_columns` matches no captured column", entry),
                             "Write schema.table.column. Names with capitals need double quotes, as in SQL."};
   }
-  if (!listing.publication.all_changes) {
+  if (!listing.publication.all_changes && !config_.snapshot_only) {
     seen.warnings[""] = {"postgres.partial_publication", fmt::format("publication {} omits some kinds of changes", config_.publication),
                          "For a mirror, set publish = 'insert, update, delete, truncate' on the publication."};
   }

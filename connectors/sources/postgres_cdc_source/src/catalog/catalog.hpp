@@ -28,6 +28,8 @@ class Catalog {
 
   // Changes nothing on the server, since `doctor` runs it.
   [[nodiscard]] Observation observe(const CdcState& state);
+  // Like observe, in the caller's transaction. The result has no `visibility`.
+  [[nodiscard]] Observation describe(const CdcState& state);
   // Like observe, after publishing the selected tables that can be published and unpublishing the unwanted ones.
   [[nodiscard]] Observation publish(const CdcState& state);
   // Throws if a first start could capture no table.

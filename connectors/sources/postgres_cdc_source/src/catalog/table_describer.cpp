@@ -69,11 +69,13 @@ TableDefinition TableDescriber::describe(const ListedTable& table, const std::ve
   }
   std::ranges::sort(out.members, {}, &TableDefinition::Member::oid);
 
-  out.warning = harm_of_publishing(table, columns);
-  out.blocked = publishing_problem(table);
-  // Publishing the table would break the application that writes it.
-  if (!out.published && !out.blocked) out.blocked = std::exchange(out.warning, {});
-  if (!out.blocked && !out.warning) out.blocked = identity_problem(table, columns);
+  if (!config.snapshot_only) {
+    out.warning = harm_of_publishing(table, columns);
+    out.blocked = publishing_problem(table);
+    // Publishing the table would break the application that writes it.
+    if (!out.published && !out.blocked) out.blocked = std::exchange(out.warning, {});
+    if (!out.blocked && !out.warning) out.blocked = identity_problem(table, columns);
+  }
   for (const std::int64_t number : out.shape.key) {
     if (!out.shape.excluded.contains(number)) continue;
     out.blocked = {"postgres.table", fmt::format("`{}` excludes a key column of table {}", out.shape.excluded.at(number), table.name.sql()),
@@ -106,6 +108,7 @@ TableDefinition TableDescriber::describe(const ListedTable& table, const std::ve
 bool TableDescriber::publishes(const ListedTable& table, const ListedColumn& column) const {
   if (column.dropped) return false;
   if (!table.column_list.empty()) return has_number(table.column_list, column.number);
+  if (config.snapshot_only) return true;
   const bool generated_columns =
       listing.publication.exists ? listing.publication.generated_columns : server_version >= kGeneratedColumnsVersion;
   return column.generated == 0 || (column.generated == 's' && generated_columns);
@@ -192,7 +195,7 @@ void TableDescriber::describe_columns(const ListedTable& table, const std::vecto
     out.columns.push_back(column.column);
     if (column.has_default_for_old_rows) out.with_default_for_old_rows.push_back(column.number);
   }
-  if (!has_identity(table)) return;
+  if (!has_identity(table) && !config.snapshot_only) return;
   if (!std::ranges::all_of(table.key, [&](std::int64_t number) { return has_number(out.shape.columns, number); })) {
     out.partial_identity = true;
     return;

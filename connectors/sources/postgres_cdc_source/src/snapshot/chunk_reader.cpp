@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "catalog/catalog.hpp"
+#include "snapshot/table_select.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -19,20 +20,12 @@ constexpr Duration kStandbySlotWait{20'000};  // a busy primary logs its open tr
 class ChunkQuery {
  public:
   ChunkQuery(const CdcConfig& config, const Context& context, Connection& sql, Chunk& chunk, const std::stop_token& stop)
-      : config_(config), context_(context), sql_(sql), chunk_(chunk), table_(*chunk.table), stop_(stop) {
-    for (std::size_t i = 0; i < table_.columns.size(); ++i) {
-      if (table_.shape.excluded.contains(table_.shape.columns[i])) continue;
-      append_item(select_list_, quote(table_.columns[i].name));
-      selected_.push_back(i);
-    }
-    for (const std::size_t position : key_) append_item(key_list_, quote(table_.columns[selected_[position]].name));
-    from_ = (table_.partitioned ? "" : "ONLY ") + table_.name.sql();
-  }
+      : config_(config), context_(context), sql_(sql), chunk_(chunk), table_(*chunk.table), stop_(stop) {}
 
   // Returns false if the connection is left in the middle of a result.
   bool run() {
     Visibility visibility = begin();
-    lock_table();
+    select_.lock();
     std::string condition = fmt::format("({})", row_filter(sql_, config_.publication, table_.name.oid));
     Key last;
     std::vector<Key> normal_keys;
@@ -44,8 +37,7 @@ class ChunkQuery {
       chunk_.last = std::move(last);
       chunk_.normal_keys = std::move(normal_keys);
     }
-    const std::string order = chunk_.kind == Chunk::Kind::kRange ? "ORDER BY " + key_list_ : "";
-    sql_.query(fmt::format("COPY (SELECT {} FROM {} WHERE {} {}) TO STDOUT", select_list_, from_, condition, order));
+    select_.start_copy(condition, /*in_key_order=*/chunk_.kind == Chunk::Kind::kRange);
     if (!read_rows()) return false;
     sql_.query("COMMIT");
     return true;
@@ -63,41 +55,6 @@ class ChunkQuery {
     return Visibility::before(sql_.query("SELECT $1::pg_lsn - '0/0'", {slot.text(0, 1)}).number(0, 0));
   }
 
-  // A migration can commit between the snapshot and the lock. Names then refer to other objects, and a rewritten table looks empty.
-  void lock_table() {
-    const Rows shape = sql_.query(fmt::format("SELECT {} FROM {} LIMIT 0", select_list_, from_));
-    bool changed = false;
-    for (std::size_t i = 0; i < selected_.size(); ++i) {
-      const int field = static_cast<int>(i);
-      changed = changed || PQftable(shape.get(), field) != table_.name.oid ||
-                PQftablecol(shape.get(), field) != table_.shape.columns[selected_[i]];
-    }
-    // The key's comparison operators may belong to an extension outside the search path.
-    const Rows facts = sql_.query(R"(
-        SELECT EXISTS (SELECT FROM pg_class WHERE oid IN (SELECT $1::oid UNION SELECT relid::oid FROM pg_partition_tree($1::oid))
-                       AND relfilenode <> pg_relation_filenode(oid)),
-          set_config('search_path', concat_ws(', ', 'pg_catalog', (
-            SELECT string_agg(DISTINCT opcnamespace::regnamespace::text, ', ')
-            FROM pg_index JOIN pg_opclass o ON o.oid = ANY (indclass::oid[])
-            WHERE indrelid = $1::oid AND (indisprimary OR indisreplident))), true))",
-                                  {std::to_string(table_.name.oid)});
-    if (changed || facts.flag(0, 0)) throw ConnectorError("postgres.snapshot", "the table was altered or rewritten during the read");
-  }
-
-  // COPY takes no parameters.
-  std::string key_value(const Key& key) {
-    if (key_types_.empty()) {
-      for (const std::size_t position : key_) {
-        const SourceColumn& column = table_.columns[selected_[position]];
-        key_types_.push_back(
-            sql_.query("SELECT format_type($1, $2)", {std::to_string(column.type), std::to_string(column.modifier)}).text(0, 0));
-      }
-    }
-    std::string list;
-    for (std::size_t i = 0; i < key_.size(); ++i) append_item(list, fmt::format("{}::{}", string_literal(key.at(i)), key_types_[i]));
-    return '(' + list + ')';
-  }
-
   static Key key_at(const Rows& rows, int row) {
     Key key;
     for (int i = 0; i < PQnfields(rows.get()); ++i) key.push_back(rows.text(row, i));
@@ -106,26 +63,26 @@ class ChunkQuery {
 
   // The end of the range comes from the index first, so that another connection can start on the next range.
   std::string range(Key& last) {
-    std::string condition = chunk_.after.empty() ? "" : fmt::format(" AND ({}) > {}", key_list_, key_value(chunk_.after));
-    const Rows end = sql_.query(
-        fmt::format("SELECT {0} FROM {1} WHERE true{2} ORDER BY {0} OFFSET {3} LIMIT 1", key_list_, from_, condition, chunk_.rows_max - 1));
+    std::string condition = chunk_.after.empty() ? "" : fmt::format(" AND ({}) > {}", select_.key_list(), select_.key_value(chunk_.after));
+    const Rows end = sql_.query(fmt::format("SELECT {0} FROM {1} WHERE true{2} ORDER BY {0} OFFSET {3} LIMIT 1", select_.key_list(),
+                                            select_.from(), condition, chunk_.rows_max - 1));
     if (end.empty()) return condition;
     last = key_at(end, 0);
-    return condition + fmt::format(" AND ({}) <= {}", key_list_, key_value(last));
+    return condition + fmt::format(" AND ({}) <= {}", select_.key_list(), select_.key_value(last));
   }
 
   std::string listed_keys(std::vector<Key>& normal_keys) {
     std::string values;
-    for (const Key& key : chunk_.keys) append_item(values, key_value(key));
+    for (const Key& key : chunk_.keys) append_item(values, select_.key_value(key));
     const Rows normal = sql_.query("VALUES " + values);
     for (int i = 0; i < normal.size(); ++i) normal_keys.push_back(key_at(normal, i));
-    return fmt::format(" AND ({}) IN (VALUES {})", key_list_, values);
+    return fmt::format(" AND ({}) IN (VALUES {})", select_.key_list(), values);
   }
 
   bool read_rows() {
     RowBlock block;
     while (const auto line = sql_.next_copy_row()) {
-      block.add_copy_row(*line, selected_.size());
+      block.add_copy_row(*line, select_.width());
       if (chunk_.kind == Chunk::Kind::kRange && block.bytes() >= kRangeBytesMax) {
         Tuple tuple;
         block.read(block.size() - 1, tuple);
@@ -157,11 +114,7 @@ class ChunkQuery {
   const TableDefinition& table_;
   const std::stop_token& stop_;
   const std::vector<std::size_t> key_ = key_positions(table_);
-  std::vector<std::size_t> selected_;  // positions in table_.columns
-  std::string select_list_;
-  std::string key_list_;
-  std::string from_;
-  std::vector<std::string> key_types_;
+  TableSelect select_{sql_, table_};
 };
 
 }  // namespace

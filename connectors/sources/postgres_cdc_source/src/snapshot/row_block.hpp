@@ -17,6 +17,11 @@ class RowBlock {
   void add_copy_row(std::string_view line, std::size_t width);
   // Points `row` at the values of one row. They stay valid while the block is unchanged and not moved.
   void read(std::size_t index, cdc::Tuple& row) const;
+  void clear() {
+    text_.clear();
+    cells_.clear();
+    rows_ = 0;
+  }
   [[nodiscard]] std::size_t size() const { return rows_; }
   [[nodiscard]] std::size_t bytes() const { return text_.size() + (cells_.size() * sizeof(Stored)); }
 

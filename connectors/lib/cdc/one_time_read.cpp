@@ -1,0 +1,334 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/cdc/one_time_read.hpp"
+
+#include <algorithm>
+#include <random>
+
+#include <fmt/format.h>
+
+#include <sluice/change/fingerprint.hpp>
+
+namespace sluice::cdc {
+namespace {
+
+constexpr std::uint64_t kFillNsMax = 200'000'000;
+constexpr std::uint64_t kStatusSpacingNs = 200'000'000;
+constexpr std::int64_t kRowsPerStep = 64;
+constexpr std::size_t kBytesPerStep = 256U << 10U;
+constexpr int kFailuresBeforeHold = 3;
+constexpr std::string_view kReadAgain = "run the job again, or restart the connector";
+
+}  // namespace
+
+OneTimeRead::OneTimeRead(const CaptureSettings& settings, Context& context, Database database)
+    : settings_(settings),
+      context_(context),
+      database_(std::move(database)),
+      emitter_(settings, context,
+               {.invalid_text_code = invalid_text_code_.c_str(),
+                .large_event_code = large_event_code_.c_str(),
+                .checks_text = true,
+                .enqueue = [this](Event&& event) { outbox_.push(std::move(event), state_); }}) {}
+
+void OneTimeRead::open(std::optional<std::string_view> state) {
+  context_.set_finished(false);
+  if (state) {
+    std::optional<OneTimeState> stored = OneTimeState::decode(*state);
+    if (!stored) {
+      throw FatalError(database_.code_prefix + ".state", "`snapshot_only` would discard the stored position of a change capture",
+                       {.hint = "Remove `snapshot_only`, or give the connector a new key."});
+    }
+    restore(*std::move(stored));
+  }
+  check_connectivity(context_, database_.connect_policy, [this] { inspect(); });
+}
+
+// The host stores the state atomically with the records of the connector's own topic, but after those of other topics.
+void OneTimeRead::restore(OneTimeState stored) {
+  if (!std::exchange(stored.at_rest, false) && !settings_.whole_transactions) stored.cursor.reset();
+  if (!stored.cursor) stored.rows = 0;
+  state_ = stored_ = std::move(stored);
+}
+
+void OneTimeRead::inspect() {
+  listing_ = database_.connect()->list();
+  const auto& tables = listing_.tables;
+  if (state_.job->tables.empty() && !tables.empty() && std::ranges::all_of(tables, [](const auto& table) { return bool(table.problem); }))
+    throw ConnectorError(database_.code_prefix + ".setup", tables.front().problem.text, {.hint = tables.front().problem.hint});
+  show_status();
+}
+
+bool OneTimeRead::is_due(const SnapshotView::Table& table) const {
+  return !table.problem && !held_.contains(table.id) && !state_.is_done(table.id);
+}
+
+void OneTimeRead::connect() {
+  std::unique_ptr<SnapshotView> view = database_.connect();
+  listing_ = view->list();
+  if (listing_.scope != state_.job->scope) {
+    if (!state_.job->tables.empty()) context_.log(LogLevel::kWarn, "the database or the topics have changed, so every table is read again");
+    std::random_device entropy;
+    state_ = {};
+    state_.set({.scope = listing_.scope, .generation = fmt::format("{:08x}{:08x}", entropy(), entropy())});
+  }
+  std::set<std::string> ids;
+  for (const SnapshotView::Table& table : listing_.tables) {
+    // A migration's lock can make a table look unreadable for a moment.
+    if (!held_.contains(table.id) && !state_.is_done(table.id)) ids.insert(table.id);
+  }
+  has_read_all_ = ids.empty();
+  if (has_read_all_) return;
+  listing_ = view->begin(ids);
+  view_ = std::move(view);
+  for (std::size_t i = 0; i < listing_.tables.size(); ++i) {
+    if (is_due(listing_.tables[i])) due_.insert(listing_.tables[i].id == state_.job->current ? due_.begin() : due_.end(), i);
+  }
+  if (!state_.job->tables.empty() && !due_.empty())
+    context_.log(LogLevel::kInfo, fmt::format("continuing in a new snapshot; tables left to read: {}", due_.size()));
+  OneTimeState::Job job = *state_.job;
+  job.commit = std::max(job.commit + 2, listing_.position);
+  state_.set(std::move(job));
+  index_ = 0;
+  // Sinks skip an event whose position they have seen, so no later snapshot may get this one.
+  outbox_.checkpoint(state_);
+  outbox_.barrier();
+}
+
+void OneTimeRead::disconnect() {
+  read_.reset();
+  due_.clear();
+  view_.reset();
+}
+
+void OneTimeRead::poll(const PollRequest& request, SourceWriter& writer) {
+  if (request.draining) {
+    disconnect();
+    if (!state_.job->generation.empty()) outbox_.drain(state_, writer);
+    return;
+  }
+  try {
+    if (!view_ && !has_read_all_) connect();
+    if (view_) fill(request);
+  } catch (const std::exception&) {
+    disconnect();
+    show_status();
+    throw;
+  }
+  const bool finishes = has_read_all_ && outbox_.empty() && !is_finished_;
+  if (finishes || (!is_finished_ && context_.monotonic_ns() >= next_status_ns_)) show_status();
+  if (finishes) {
+    is_finished_ = true;
+    context_.set_finished(true);
+  }
+  outbox_.send(writer);
+}
+
+void OneTimeRead::fill(const PollRequest& request) {
+  emitter_.limit_records(request.max_record_bytes);
+  if (!outbox_.has_unsent() && throttle_.next_read_ns() > context_.monotonic_ns())
+    context_.wait_until_ns(std::min(throttle_.next_read_ns(), request.wait_until_ns));
+  const std::uint64_t deadline = context_.monotonic_ns() + kFillNsMax;
+  while (!due_.empty() && !outbox_.fills(request)) {
+    const std::uint64_t now = context_.monotonic_ns();
+    if (now < throttle_.next_read_ns()) return;
+    if (now >= deadline) return context_.wake();
+    step();
+  }
+  has_read_all_ = due_.empty();
+  if (has_read_all_) disconnect();
+}
+
+void OneTimeRead::step() {
+  try {
+    read_ ? send_rows() : start_table(due_.front());
+  } catch (const RecordError& error) {
+    fail_table(error.outcome());
+  } catch (const ConnectorError& error) {
+    context_.throw_if_cancelled();
+    if (++failures_[listing_.tables[due_.front()].id] >= kFailuresBeforeHold) fail_table(error.outcome());
+    throw;
+  }
+}
+
+void OneTimeRead::start_table(std::size_t index) {
+  const SnapshotView::Table& table = listing_.tables[index];
+  const std::int64_t time_us = context_.wall_us();
+  OneTimeState::Job job = *state_.job;
+  SnapshotView::Layout layout = view_->select(index, job.commit, time_us);
+  const auto signature = static_cast<std::int64_t>(
+      Fingerprint().add(layout.info.id).add(layout.rows.header()).add(static_cast<std::int64_t>(layout.order)).value());
+  const bool continues = state_.cursor && job.current == table.id && job.signature == signature && !layout.key.empty();
+  view_->open(continues ? *state_.cursor : SnapshotView::Key());
+  context_.log(LogLevel::kInfo, fmt::format("reading the snapshot of {}{}", table.id,
+                                            continues ? fmt::format(", resuming after {} rows", state_.rows) : ""));
+  const bool reload = job.tables[table.id].reload;
+  if (!continues) {
+    job.current = table.id;
+    job.version = job.commit;
+    job.signature = signature;
+    state_ = {};
+    state_.set(std::move(job));
+  }
+  const auto refuse = [this, id = table.id, label = table.label](std::string code, std::string_view cause, std::string_view cure) {
+    held_.try_emplace(id, Problem{std::move(code), fmt::format("copies of table {} are incomplete: {}", label, cause),
+                                  fmt::format("{} Then {}.", cure, kReadAgain)});
+    state_.cursor.reset();
+  };
+  read_ = Read{.table = index,
+               .events = {.rows = std::move(layout.rows), .topic = std::move(layout.topic), .label = table.label, .on_refusal = refuse},
+               .source = std::move(layout.source),
+               .key = std::move(layout.key),
+               .time_us = time_us};
+  layout.info.version = state_.job->version;
+  if (layout.info.origin.empty()) layout.info.origin = state_.job->generation;
+  emitter_.describe(read_->events,
+                    {.info = std::move(layout.info),
+                     .snapshot = {.reading = true, .reload = reload, .marks_end = settings_.emits_markers(), .lacks_rows = true},
+                     .generation = state_.job->generation});
+  if (!continues && settings_.emits_truncates())
+    emitter_.truncate(read_->events, next_change('t', nullptr), {.begins_snapshot = true, .captured_tables = listing_.tables.size()});
+}
+
+Change OneTimeRead::next_change(char op, const Tuple* row) {
+  return {.op = op,
+          .rows = {.after = row},
+          .is_snapshot = true,
+          .commit = state_.job->commit,
+          .index = ++index_,
+          .time_us = read_->time_us,
+          .source = read_->source};
+}
+
+void OneTimeRead::send_rows() {
+  const std::string& id = listing_.tables[read_->table].id;
+  const std::int64_t limit = throttle_.limit(kRowsPerStep);
+  Tuple row;
+  std::int64_t count = 0;
+  for (std::size_t bytes = 0; count < limit && bytes < kBytesPerStep; ++count) {
+    if (!view_->next(row)) {
+      finish_table();
+      break;
+    }
+    for (const Cell& cell : row) bytes += cell.text.size();
+    emitter_.row(read_->events, next_change('r', &row));
+    ++state_.rows;
+    if (!read_->key.empty() && !held_.contains(id)) {
+      auto key = std::make_shared<SnapshotView::Key>();
+      for (const std::size_t column : read_->key) key->emplace_back(row[column].text);
+      state_.cursor = std::move(key);
+      failures_.erase(id);
+    }
+    // Only the last part of a split event gets the new state.
+    outbox_.checkpoint(state_);
+  }
+  throttle_.count(count, context_.monotonic_ns());
+}
+
+void OneTimeRead::finish_table() {
+  const std::string& id = listing_.tables[read_->table].id;
+  context_.log(LogLevel::kInfo, fmt::format("the snapshot of {} is complete: {} rows", id, state_.rows));
+  if (settings_.emits_markers())
+    emitter_.marker(read_->events, {.kind = Marker::Kind::kEnd, .commit = state_.job->commit, .index = ++index_}, read_->time_us);
+  if (!held_.contains(id)) {
+    OneTimeState::Job job = *state_.job;
+    job.tables[id] = {.rows = state_.rows, .done = true};
+    state_.set(std::move(job));
+  }
+  leave_table();
+}
+
+void OneTimeRead::fail_table(const Outcome& error) {
+  const SnapshotView::Table& table = listing_.tables[due_.front()];
+  held_.try_emplace(table.id, Problem{database_.code_prefix + ".snapshot", fmt::format("cannot read table {}: {}", table.label, error.text),
+                                      fmt::format("Fix the cause or add the table to `exclude_tables`. Then {}.", kReadAgain)});
+  leave_table();
+}
+
+void OneTimeRead::leave_table() {
+  state_.cursor.reset();
+  state_.rows = 0;
+  outbox_.checkpoint(state_);
+  read_.reset();
+  due_.pop_front();
+}
+
+void OneTimeRead::on_result(BatchResult result) {
+  context_.wake();
+  if (std::optional<OneTimeState> stored = outbox_.settle(result)) {
+    stored_ = *std::move(stored);
+    return;
+  }
+  // The log may have the records of a batch that was not acknowledged.
+  disconnect();
+  outbox_ = {};
+  has_read_all_ = false;
+  restore(stored_);
+}
+
+std::string OneTimeRead::act(const ActionRequest& request) {
+  if (request.name != "snapshot") {
+    throw RecordError(database_.dialect.code, "the connector has `snapshot_only` set, so it does not follow its tables' changes",
+                      {.hint = "Remove `snapshot_only` to keep a mirror."});
+  }
+  std::vector<SnapshotRequest::Table> listed;
+  listed.reserve(listing_.tables.size());
+  for (const SnapshotView::Table& table : listing_.tables) listed.push_back({table.label, table.container, table.name});
+  JsonDocument arguments;
+  const std::vector<std::size_t> selected = SnapshotRequest(database_.dialect, arguments.parse(request.arguments)).select(listed);
+  // The rows must not be older than the request.
+  disconnect();
+  OneTimeState::Job job = *state_.job;
+  std::vector<std::string> labels;
+  for (const std::size_t index : selected) {
+    const SnapshotView::Table& table = listing_.tables[index];
+    if (state_.is_done(table.id)) job.tables[table.id] = {.reload = true};
+    if (job.current == table.id) state_.cursor.reset();
+    held_.erase(table.id);
+    failures_.erase(table.id);
+    labels.push_back(table.label);
+  }
+  state_.set(std::move(job));
+  outbox_.checkpoint(state_);
+  has_read_all_ = is_finished_ = false;
+  context_.set_finished(false);
+  show_status();
+  context_.wake();
+  return snapshot_response(labels);
+}
+
+void OneTimeRead::show_status() {
+  next_status_ns_ = context_.monotonic_ns() + kStatusSpacingNs;
+  const OneTimeState::Job& job = *state_.job;
+  StatusBoard::Conditions conditions = listing_.conditions;
+  StatusBoard::Tables tables;
+  std::set<std::string> unlisted;
+  for (const auto& [id, table] : job.tables) {
+    if (!table.done) unlisted.insert(id);
+  }
+  for (const SnapshotView::Table& table : listing_.tables) {
+    unlisted.erase(table.id);
+    TableStatus& shown = tables[table.label] = {.name = table.label};
+    const auto held = held_.find(table.id);
+    if (job.scope == listing_.scope && state_.is_done(table.id)) {
+      // A table is done only once the log has its last rows.
+      shown.state = stored_.is_done(table.id) && stored_.job->generation == job.generation ? "done" : "snapshot";
+      shown.rows_done = shown.rows_total = job.tables.at(table.id).rows;
+    } else if (const Problem& problem = held != held_.end() ? held->second : table.problem) {
+      add_condition(conditions, table.label, problem, Severity::kError);
+      show_held(shown, problem);
+    } else {
+      const bool is_running = job.current == table.id && (read_ || state_.cursor);
+      show_snapshot(shown, is_running, is_running ? state_.rows : 0, table.rows_estimate, "");
+    }
+  }
+  for (const std::string& id : unlisted) {
+    add_condition(conditions, id,
+                  {database_.code_prefix + ".snapshot",
+                   fmt::format("copies of table {} are incomplete: it was dropped, renamed or excluded before its read had ended", id),
+                   "Remove its rows from the destination."},
+                  Severity::kWarning);
+  }
+  board_.show(std::move(conditions), std::move(tables));
+}
+
+}  // namespace sluice::cdc

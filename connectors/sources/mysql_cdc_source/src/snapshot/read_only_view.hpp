@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "connectors/lib/cdc/snapshot_view.hpp"
+#include "snapshot/table_query.hpp"
+#include "tables/definitions.hpp"
+
+namespace sluice::mysql_cdc {
+
+// Reads tables in one REPEATABLE READ transaction. It needs only SELECT, and no binary log.
+class ReadOnlyView final : public cdc::SnapshotView {
+ public:
+  ReadOnlyView(const Settings& settings, const Context& context) : settings_(settings), context_(context) {}
+
+  [[nodiscard]] Listing list() override;
+  [[nodiscard]] Listing begin(const std::set<std::string>& ids) override;
+  [[nodiscard]] Layout select(std::size_t table, std::int64_t commit, std::int64_t time_us) override;
+  void open(const Key& after) override;
+  [[nodiscard]] bool next(cdc::Tuple& row) override;
+
+ private:
+  void lock(const TableName& table);
+  [[nodiscard]] TableQuery query() { return {server_.sql(), *table_, layout_}; }
+
+  const Settings& settings_;
+  const Context& context_;
+  Server server_{settings_, context_};
+  const Selection selection_{settings_, server_};
+  std::vector<Definitions::Pointer> tables_;  // the start of the last listing
+  Definitions::Pointer table_;
+  mysql_cdc::Layout layout_;
+  Row row_;
+  std::int64_t chunk_rows_ = 0;  // that the open statement has returned
+};
+
+}  // namespace sluice::mysql_cdc

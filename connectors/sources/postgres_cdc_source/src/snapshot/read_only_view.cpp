@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "snapshot/read_only_view.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include <sluice/change/fingerprint.hpp>
+
+#include "event_writer.hpp"
+#include "snapshot/chunk_reader.hpp"
+#include "snapshot/table_select.hpp"
+
+namespace sluice::postgres {
+namespace {
+
+constexpr std::string_view kLockTimeoutState = "55P03";
+// It also frees the locks that the read has taken on indexes.
+constexpr const char* kLeaveSavepoint = "ROLLBACK TO SAVEPOINT one_table; RELEASE SAVEPOINT one_table";
+
+// Connection failures, conflicts with a standby's recovery, a lack of resources, lock timeouts, cancellations and expired snapshots.
+bool needs_new_snapshot(const SqlError& error) {
+  constexpr std::array kStarts{"08", "40", "53", "55P03", "57", "72"};
+  return std::ranges::any_of(kStarts, [&](const char* start) { return error.sqlstate().starts_with(start); });
+}
+
+}  // namespace
+
+ReadOnlyView::ReadOnlyView(const CdcConfig& config, const Context& context) : config_(config), sql_(config, context) {
+  prepare_for_reading(sql_);
+  const Rows facts = sql_.query(R"(
+      SELECT system_identifier || '/' || current_database(),
+        current_setting('max_locks_per_transaction')::bigint * current_setting('max_connections')::bigint / 2
+      FROM pg_control_system())");
+  origin_ = facts.text(0, 0);
+  locks_max_ = facts.number(0, 1);
+  position_ = read_position();
+}
+
+// Aurora refuses these functions on a replica, and without logical replication.
+std::int64_t ReadOnlyView::read_position() {
+  try {
+    return static_cast<std::int64_t>(
+        sql_.query("SELECT coalesce(CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - '0/0', 0)")
+            .number(0, 0));
+  } catch (const SqlError&) {
+    return 0;
+  }
+}
+
+ReadOnlyView::Listing ReadOnlyView::list() {
+  sql_.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY");
+  Listing listing = describe();
+  sql_.query("COMMIT");
+  return listing;
+}
+
+ReadOnlyView::Listing ReadOnlyView::describe() {
+  const Observation seen = catalog_.describe(CdcState());
+  Listing listing{.scope = fmt::format("{} {} {}", origin_, config_.topic_prefix, config_.whole_transactions), .position = position_};
+  tables_.clear();
+  for (const auto& [oid, table] : seen.tables) {
+    tables_.push_back(table);
+    listing.tables.push_back({.id = table->name.sql(),
+                              .label = table->name.label(),
+                              .container = table->name.schema,
+                              .name = table->name.name,
+                              .rows_estimate = table->rows_estimate,
+                              .problem = table->blocked ? table->blocked : table->unreadable});
+  }
+  for (const auto& [entry, problem] : seen.warnings) {
+    if (problem.code != "postgres.no_table" || cdc::NamePattern::parse(entry)->has_wildcard()) {
+      cdc::add_condition(listing.conditions, entry, problem, Severity::kWarning);
+    } else {
+      listing.tables.push_back(
+          {.id = entry, .label = entry.find('.') == std::string::npos ? "public." + entry : entry, .problem = problem});
+    }
+  }
+  return listing;
+}
+
+// TRUNCATE and rewriting migrations make a table look empty to an older snapshot. LOCK does not start the snapshot, so the locks precede
+// it. A table without a lock is checked when it is read: the user may have only column grants, and other sessions need the lock table too.
+ReadOnlyView::Listing ReadOnlyView::begin(const std::set<std::string>& ids) {
+  sql_.query("BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL lock_timeout = '10s'");
+  std::size_t locks = 0;
+  for (const auto& table : tables_) {
+    if (!ids.contains(table->name.sql())) continue;
+    locks += 1 + (table->partitioned ? table->members.size() : 0);
+    if (locks > locks_max_) break;
+    lock(*table);
+  }
+  Listing listing = describe();
+  if (holds_unchecked_text(sql_)) sql_.query("SET LOCAL client_encoding = SQL_ASCII");
+  return listing;
+}
+
+void ReadOnlyView::lock(const TableDefinition& table) {
+  try {
+    sql_.query(fmt::format("SAVEPOINT one_table; LOCK TABLE {}{} IN ACCESS SHARE MODE; RELEASE SAVEPOINT one_table",
+                           table.partitioned ? "" : "ONLY ", table.name.sql()));
+  } catch (const SqlError& error) {
+    if (error.sqlstate() == kLockTimeoutState) {
+      throw ConnectorError("postgres.snapshot", fmt::format("another session has locked table {}", table.name.sql()),
+                           {.hint = "The connector retries. Wait for the migration, or end its transaction."});
+    }
+    if (needs_new_snapshot(error)) throw;
+    sql_.query(kLeaveSavepoint);
+  }
+}
+
+ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t commit, std::int64_t time_us) {
+  table_ = tables_.at(table);
+  const TableName& name = table_->name;
+  TableLayout layout = layout_of(*table_, sql_);
+  return {.rows = std::move(layout.format),
+          .topic = config_.whole_transactions ? "" : name.topic(config_),
+          .info = {.origin = origin_,
+                   .id = std::to_string(name.oid),
+                   .schema = name.schema,
+                   .name = name.name,
+                   .has_column_ids = true,
+                   .column_ids = layout.column_ids.value_or(Numbers()),
+                   .generated = std::move(layout.generated)},
+          .source = fmt::format(R"({},"snapshot":"true","txId":null,"ts_ms":{},"lsn":{})", source_names(config_, PQdb(sql_.get()), name),
+                                time_us / 1000, commit),
+          .key = key_positions(*table_),
+          .order = cdc::Fingerprint().add(static_cast<std::int64_t>(table_->shape.basis)).add(table_->shape.filenode).value()};
+}
+
+// A sort would send no row until it has read the whole table, and would fill the server's disk.
+void ReadOnlyView::open(const Key& after) {
+  try {
+    sql_.query("SAVEPOINT one_table; SET LOCAL enable_sort = off");
+    TableSelect select(sql_, *table_);
+    select.lock();
+    std::string condition = fmt::format("({})", row_filter(sql_, config_.publication, table_->name.oid));
+    if (!after.empty()) condition += fmt::format(" AND ({}) > {}", select.key_list(), select.key_value(after));
+    width_ = select.width();
+    select.start_copy(condition, /*in_key_order=*/!table_->key_order.empty());
+  } catch (const SqlError& error) {
+    abandon_table(error);
+  }
+}
+
+bool ReadOnlyView::next(Tuple& row) {
+  std::optional<std::string_view> line;
+  try {
+    line = sql_.next_copy_row();
+  } catch (const SqlError& error) {
+    abandon_table(error);
+  }
+  if (!line) {
+    sql_.query(kLeaveSavepoint);
+    return false;
+  }
+  block_.clear();
+  block_.add_copy_row(*line, width_);
+  block_.read(0, row);
+  return true;
+}
+
+void ReadOnlyView::abandon_table(const SqlError& error) {
+  if (needs_new_snapshot(error)) throw error;
+  // libpq still has the end of a failed COPY.
+  while (sql_.next_result()) {
+  }
+  sql_.query(kLeaveSavepoint);
+  throw RecordError("postgres.snapshot", error.what());
+}
+
+}  // namespace sluice::postgres

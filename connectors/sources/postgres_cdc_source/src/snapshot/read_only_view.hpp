@@ -1,0 +1,40 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "catalog/catalog.hpp"
+#include "connectors/lib/cdc/snapshot_view.hpp"
+#include "snapshot/row_block.hpp"
+
+namespace sluice::postgres {
+
+// Reads tables in one REPEATABLE READ transaction, with one COPY each. It needs only SELECT, and works on a standby.
+class ReadOnlyView final : public cdc::SnapshotView {
+ public:
+  ReadOnlyView(const CdcConfig& config, const Context& context);
+
+  [[nodiscard]] Listing list() override;
+  [[nodiscard]] Listing begin(const std::set<std::string>& ids) override;
+  [[nodiscard]] Layout select(std::size_t table, std::int64_t commit, std::int64_t time_us) override;
+  void open(const Key& after) override;
+  [[nodiscard]] bool next(Tuple& row) override;
+
+ private:
+  [[nodiscard]] std::int64_t read_position();
+  [[nodiscard]] Listing describe();
+  void lock(const TableDefinition& table);
+  // Throws RecordError if the snapshot has survived the error of the current table, and otherwise the error itself.
+  [[noreturn]] void abandon_table(const SqlError& error);
+
+  const CdcConfig& config_;
+  Connection sql_;
+  Catalog catalog_{config_, sql_};
+  std::string origin_;
+  std::int64_t position_ = 0;
+  std::size_t locks_max_ = 0;
+  std::vector<std::shared_ptr<const TableDefinition>> tables_;  // the start of the last listing
+  std::shared_ptr<const TableDefinition> table_;
+  std::size_t width_ = 0;
+  RowBlock block_;
+};
+
+}  // namespace sluice::postgres
