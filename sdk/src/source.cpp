@@ -87,7 +87,7 @@ AppendResult SourceWriter::append(const SourceRecord& record, Route route) {
 void SourceWriter::set_state(std::string_view state) {
   begin_split();
   if (abi_.set_state(abi_.host_data, abi_bytes(state)) == SLUICE_OK) return;
-  throw FatalError("source.state_too_large", "the source's state of " + std::to_string(state.size()) + " bytes is above state.max_bytes");
+  throw FatalError("source.state_too_large", "the source's state of " + std::to_string(state.size()) + " bytes is above the host's limit");
 }
 
 namespace detail {
@@ -125,7 +125,7 @@ sluice_status source_migrate_state(void* self, const sluice_call* call, const sl
     const std::string migrated = registration.migrate_state(from->version, view(from->bytes));
     if (out->write(out->host_data, migrated.data(), migrated.size()) != SLUICE_OK) {
       throw FatalError("source.state_too_large",
-                       "the migrated state of " + std::to_string(migrated.size()) + " bytes is above state.max_bytes");
+                       "the migrated state of " + std::to_string(migrated.size()) + " bytes is above the host's limit");
     }
   };
   return guarded("migrate_state", instance.context, *call, body, report_to(failure));

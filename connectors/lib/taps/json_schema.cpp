@@ -94,9 +94,13 @@ Type type_of_json_schema(JsonValue schema) {
   return type;
 }
 
-std::string describe_stream(const std::string& name, JsonValue schema, const KeyFields& key) {
+void describe_feed(Feed& feed, JsonValue schema) {
+  const KeyFields& key = feed.key;
   TableSchema table = table_of(named_schema_type("object", schema));
-  table.name = name;
+  table.name = feed.name();
+  std::erase_if(table.columns, [&](const TableColumn& column) { return feed.excluded.contains(column.name); });
+  feed.columns = table.columns;
+  ++feed.revision;
   // A nested key field is no column.
   if (std::ranges::all_of(key, [](const auto& path) { return path.size() == 1; })) {
     for (const std::vector<std::string>& path : key) {
@@ -105,7 +109,7 @@ std::string describe_stream(const std::string& name, JsonValue schema, const Key
     }
   }
   std::erase_if(table.columns, [](const TableColumn& column) { return column.type.kind == TypeKind::kUnknown && !column.key; });
-  return table.columns.empty() ? "" : format_table_schema(table);
+  feed.table_schema = table.columns.empty() ? "" : format_table_schema(table);
 }
 
 }  // namespace sluice::taps

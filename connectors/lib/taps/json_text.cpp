@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <charconv>
 #include <optional>
 
@@ -120,6 +121,10 @@ std::string as_written(std::string json) {
   return as_payload(std::move(json));
 }
 
+std::string as_strict(std::string json) {
+  return replace_each(replace_each(std::move(json), kSurrogateMark, "\\\\u"), kNumberMark, "");
+}
+
 std::string json_string(std::string_view text) {
   std::string out;
   append_json_string(text, out);
@@ -145,6 +150,36 @@ std::vector<std::string> strings_of(JsonValue value) {
     if (item.kind() == JsonKind::kString) out.emplace_back(item.text());
   }
   return out;
+}
+
+JsonValue field_at(JsonValue object, const std::vector<std::string>& path) {
+  for (const std::string& name : path) object = object[name];
+  return object;
+}
+
+std::string lower_case(std::string_view text) {
+  std::string out(text);
+  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return out;
+}
+
+std::string hex_text(std::string_view bytes) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string out;
+  out.reserve(2 * bytes.size());
+  for (const char c : bytes) {
+    const auto byte = static_cast<unsigned char>(c);
+    out.append({kDigits[byte >> 4U], kDigits[byte & 15U]});
+  }
+  return out;
+}
+
+// FNV-1a, and then a step of MurmurHash3's finaliser, so that the last bytes affect every bit.
+std::uint64_t text_hash(std::string_view text) {
+  std::uint64_t hash = 0xcbf29ce484222325U;
+  for (const char c : text) hash = (hash ^ static_cast<unsigned char>(c)) * 0x100000001b3U;
+  hash = (hash ^ (hash >> 33U)) * 0xff51afd7ed558ccdU;
+  return hash ^ (hash >> 33U);
 }
 
 ObjectText::ObjectText(JsonValue object) {

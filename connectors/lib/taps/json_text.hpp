@@ -2,6 +2,7 @@
 // Reads and edits the JSON of taps. Numbers keep their text throughout.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,12 +16,20 @@ namespace sluice::taps {
 // Both take JSON that was made from a Message's values, and remove its marks. The first leaves NaN and Infinity as strings.
 [[nodiscard]] std::string as_payload(std::string json);
 [[nodiscard]] std::string as_written(std::string json);
+// Like as_payload, but every parser accepts the result: an unpaired surrogate becomes the six characters of its escape.
+[[nodiscard]] std::string as_strict(std::string json);
 [[nodiscard]] std::string json_string(std::string_view text);
 // Each item is JSON text.
 [[nodiscard]] std::string json_array(const std::vector<std::string>& items);
 [[nodiscard]] std::string json_strings(const std::vector<std::string>& texts);
 // The strings of an array. A single string counts as an array of one.
 [[nodiscard]] std::vector<std::string> strings_of(JsonValue value);
+[[nodiscard]] JsonValue field_at(JsonValue object, const std::vector<std::string>& path);
+
+[[nodiscard]] std::string lower_case(std::string_view text);
+[[nodiscard]] std::string hex_text(std::string_view bytes);
+// Stored data depends on its values.
+[[nodiscard]] std::uint64_t text_hash(std::string_view text);
 
 // An object whose members are JSON text.
 class ObjectText {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/taps/program.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -8,6 +9,7 @@
 namespace sluice::taps {
 namespace {
 
+constexpr Duration kConfigCheckInterval{100};
 constexpr std::size_t kFailureBytesMax = 700;
 constexpr std::size_t kLoggedBytesMax = 4096;
 constexpr std::size_t kRecordWarningBytesMax = 500;
@@ -25,9 +27,10 @@ bool is_plain_text(std::string_view line) {
 }  // namespace
 
 Program::Program(const TapSettings& settings, Protocol& protocol, Context& context)
-    : settings_(settings), protocol_(protocol), context_(context), config_(settings.config_json()) {
+    : settings_(settings), protocol_(protocol), context_(context), config_(settings.config_json(), context) {
+  if (settings.records == Records::kChanges) changes_.emplace(settings, context, listener());
   JsonDocument document;
-  mask_.add_config(document.parse(config_));
+  mask_.add_config(document.parse(config_.json()));
   for (const auto& [name, secret] : settings.secrets) mask_.add(secret.reveal());
   ObjectText variables;
   for (const auto& [name, value] : settings.env) variables.set(name, json_string(value));
@@ -38,21 +41,41 @@ void Program::start_discovery() {
   if (auto call = protocol_.begin_discovery()) start(*std::move(call), /*is_discovery=*/true);
 }
 
-void Program::start_run() {
-  start(protocol_.begin_run(), /*is_discovery=*/false);
+void Program::start_run(Call call) {
+  start(std::move(call), /*is_discovery=*/false);
 }
 
-void Program::discover() {
+bool Program::discover(std::uint64_t deadline_ns) {
   start_discovery();
-  while (active()) advance(time_after_ns(context_.monotonic_ns(), settings_.idle_timeout));
+  while (active() && context_.monotonic_ns() < deadline_ns) advance(deadline_ns);
+  return !active();
+}
+
+// `doctor` and the action `discover` have no secret state. A token that they spent would be lost, and one that the connector has spent
+// could make the provider revoke the login.
+void Program::prepare_config() {
+  try {
+    config_.load();
+    config_.save();
+    clear_warning("tap.config_changed", "");
+  } catch (const FatalError& error) {
+    if (error.outcome().code == "secret_state.unavailable" && config_.has_refresh_token() && !may_spend_token_) throw;
+  } catch (const ConnectorError&) {
+    if (config_.has_refresh_token()) throw;
+  }
+  JsonDocument document;
+  mask_.add_config(document.parse(config_.json()));
 }
 
 void Program::start(Call call, bool is_discovery) {
+  completed_.clear();
+  census_.begin_run();
+  prepare_config();
   ProcessSpec spec{.arguments = settings_.command, .files = std::move(call.files), .env = settings_.env, .directory = settings_.directory};
   spec.arguments.insert(spec.arguments.end(), call.arguments.begin(), call.arguments.end());
-  spec.files.insert(spec.files.begin(), {"--config", config_});
+  spec.files.insert(spec.files.begin(), {"--config", config_.json()});
   for (ProcessSpec::File& file : spec.files) file.content = as_written(std::move(file.content));
-  given_config_ = config_;
+  config_file_ = spec.files.front().content;
   collects_document_ = is_discovery && protocol_.catalog_is_document();
   document_.clear();
   invocation_ = std::make_unique<Invocation>(spec, settings_, mask_, context_);
@@ -60,15 +83,24 @@ void Program::start(Call call, bool is_discovery) {
 
 bool Program::advance(std::uint64_t deadline_ns) {
   try {
-    const std::optional<std::string_view> line = invocation_->next_line(deadline_ns);
+    if (const std::uint64_t now_ns = context_.monotonic_ns(); now_ns >= config_check_ns_) {
+      config_check_ns_ = time_after_ns(now_ns, kConfigCheckInterval);
+      adopt_rewritten_config(/*has_ended=*/false);
+    }
+    const std::optional<std::string_view> line = invocation_->next_line(std::min(deadline_ns, config_check_ns_));
     if (line) read_line(*line);
     if (invocation_->ended()) finish();
     return line.has_value();
   } catch (const CancelledError&) {
+    close();
     throw;
   } catch (const OutcomeError& error) {
     fail(error.outcome());
   }
+}
+
+void Program::close() {
+  if (active()) adopt_rewritten_config(/*has_ended=*/false);
 }
 
 void Program::read_line(std::string_view line) {
@@ -110,13 +142,13 @@ void Program::finish() {
          "make the program wait for its children, or redirect the output of a child that writes no messages, and read the streams again if "
          "records are missing"});
   }
-  adopt_rewritten_config();
+  adopt_rewritten_config(/*has_ended=*/true);
   (void)invocation_->error_tail();  // logs the rest
   invocation_.reset();
 }
 
 void Program::fail(Outcome outcome) {
-  adopt_rewritten_config();
+  adopt_rewritten_config(/*has_ended=*/true);
   outcome.text = mask_.apply(outcome.text, kFailureBytesMax);
   if (const std::string tail = invocation_->error_tail(); !tail.empty()) outcome.text += "; its standard error ends with: " + tail;
   invocation_.reset();
@@ -124,37 +156,94 @@ void Program::fail(Outcome outcome) {
 }
 
 // Programs store a rotated OAuth token in their config file.
-void Program::adopt_rewritten_config() {
-  const std::string content = invocation_->process().read_file(0);
-  if (content == given_config_) return;
+void Program::adopt_rewritten_config(bool has_ended) {
+  std::string content = invocation_->process().read_file(0);
+  if (content == config_file_) return;
+  Message rewritten;
   try {
-    Message rewritten;
     rewritten.parse(content);
-    if (std::string json = to_json(rewritten.root()); json != given_config_) replace_config(std::move(json));
   } catch (const RecordError&) {
-    log(LogLevel::kWarn, "the program left invalid JSON in its config file; the next run gets the previous config");
+    if (has_ended) log(LogLevel::kWarn, "the program left invalid JSON in its config file; the next run gets the previous config");
+    return;
   }
+  replace_config(to_json(rewritten.root()));
+  config_file_ = std::move(content);
 }
 
 void Program::replace_config(std::string json) {
-  if (json == config_) return;
-  config_ = std::move(json);
+  if (json == config_.json()) return;
   JsonDocument document;
-  mask_.add_config(document.parse(config_));
-  warn({"tap.config_changed", "", Severity::kWarning,
-        "the program changed its config, perhaps to rotate a token; the change lasts only until the connector restarts",
-        "use credentials that do not rotate, or a wrapper script that keeps the config in a file of its own"});
+  mask_.add_config(document.parse(json));
+  config_.replace(std::move(json));
+  try {
+    config_.save();
+    log(LogLevel::kInfo, "the program changed its config, and the change is stored");
+  } catch (const OutcomeError& error) {
+    warn({"tap.config_changed", "", Severity::kWarning,
+          fmt::format("the program changed its config, perhaps to rotate a token, and the change could not be stored: {}", error.what()),
+          "a running connector tries again before the next run; a restart before then loses the change"});
+  }
 }
 
 void Program::record(TapRecord record) {
-  invocation_->note_progress();
-  output_.bytes += record.payload.size() + record.topic.size() + (record.key ? record.key->size() : 0);
+  output_.bytes += (record.payload ? record.payload->size() : 0) + record.topic.size() + (record.key ? record.key->size() : 0);
   for (const auto& [name, value] : record.headers) output_.bytes += value.size();
   output_.records.push_back(std::move(record));
+  if (active()) invocation_->note_progress();
+}
+
+void Program::row(const Feed& feed, JsonValue data, TapRecord record, std::string_view version) {
+  invocation_->note_progress();
+  ++rows_read_;
+  record.key = record_key(feed.name(), feed.key, data, *this);
+  if (takes_census(feed)) census_.add(feed, record.key);
+  if (changes_) return changes_->row(feed, data, std::move(record), version);
+  if (std::ranges::any_of(feed.excluded, [&](const std::string& field) { return data[field].exists(); })) {
+    ObjectText kept(data);
+    for (const std::string& field : feed.excluded) kept.erase(field);
+    record.payload = as_payload(kept.text());
+  }
+  record.topic = feed.topic;
+  if (!feed.table_schema.empty()) record.headers.emplace_back(cdc::kTableSchemaHeader, feed.table_schema);
+  this->record(std::move(record));
+}
+
+void Program::activated(const Feed& feed, std::string_view version) {
+  versioned_.insert(feed.id);
+  if (changes_ && !version.empty()) changes_->activated(feed, version);
+}
+
+// A reload deletes the vanished rows of a stream that is certainly whole.
+bool Program::takes_census(const Feed& feed) const {
+  const bool may_keep_vanished_rows = feed.extent == Extent::kPerhapsAll || (feed.extent == Extent::kAll && !changes_);
+  return may_keep_vanished_rows && feed.from_start && !settings_.ignore_deletes;
+}
+
+void Program::completed(const Feed& feed) {
+  if (invocation_->left_output_open()) return;
+  completed_.insert(feed.id);
+  if (changes_) changes_->completed(feed);
+  if (!takes_census(feed)) return;
+  const bool repeats_rows = changes_ && feed.key.empty() && census_.has_rows(feed);
+  const bool is_handled = versioned_.contains(feed.id) || (changes_ && changes_->is_replaced(feed.id));
+  if ((census_.finish(feed) || repeats_rows) && !is_handled) warn_of_vanished_rows(feed);
+  state_changed();
+}
+
+void Program::warn_of_vanished_rows(const Feed& feed) {
+  Condition warning{"tap.deletes_not_copied", feed.id, Severity::kWarning,
+                    fmt::format("the last run lacked rows of {} that the run before had; they stay in the sinks", feed.id),
+                    R"(set records = "changes" and the sink's mode = "cdc" to delete such rows, or ignore_deletes = true to keep them)"};
+  if (changes_) {
+    warning.text = fmt::format(
+        "the rows of earlier runs stay in {}, because the tap may read it only for the changed rows of a parent stream", feed.id);
+    warning.hint = "set its entry in sync_modes to FULL_TABLE if each run reads all its rows, or ignore_deletes = true to keep them";
+  }
+  warn_of_records(std::move(warning));
 }
 
 void Program::state_changed() {
-  invocation_->note_progress();
+  if (active()) invocation_->note_progress();
   output_.state_changed = true;
 }
 
@@ -184,29 +273,36 @@ void Program::warn_of_records(Condition warning) {
   warn(std::move(warning));
 }
 
-std::string Program::record_warnings() const {
+std::string Program::state_members() const {
   std::vector<std::string> rows;
   rows.reserve(record_warnings_.size());
   for (const Condition& warning : record_warnings_)
     rows.push_back(json_strings({warning.code, warning.subject, warning.text, warning.hint}));
-  return json_array(rows);
+  return fmt::format(R"(,"warnings":{},"census":{},"changes":{})", json_array(rows), census_.state(),
+                     changes_ ? changes_->state() : "null");
 }
 
-void Program::restore_record_warnings(JsonValue stored) {
-  for (const JsonValue row : stored) {
-    const std::vector<std::string> texts = strings_of(row);
+void Program::restore(JsonValue state) {
+  if (!settings_.ignore_deletes) census_.restore(state["census"]);
+  if (changes_) changes_->restore(state["changes"]);
+  for (const JsonValue warning : state["warnings"]) {
+    const std::vector<std::string> texts = strings_of(warning);
     if (texts.size() != 4) throw_foreign_state();
+    if (settings_.ignore_deletes && texts[0] == "tap.deletes_not_copied") continue;
     warn_of_records({texts[0], texts[1], Severity::kWarning, texts[2], texts[3]});
   }
 }
 
 std::size_t Program::clear_record_warnings() {
-  for (const Condition& warning : record_warnings_) clear_warning(warning.code, warning.subject);
-  return std::exchange(record_warnings_, {}).size();
+  const std::vector<Condition> cleared = std::exchange(record_warnings_, {});
+  for (const Condition& warning : cleared) clear_warning(warning.code, warning.subject);
+  return cleared.size();
 }
 
 void Program::clear_warning(const std::string& code, const std::string& subject) {
-  if (warnings_.erase({code, subject}) > 0) context_.clear_condition(code, subject);
+  if (warnings_.erase({code, subject}) == 0) return;
+  context_.clear_condition(code, subject);
+  std::erase_if(record_warnings_, [&](const Condition& warning) { return warning.code == code && warning.subject == subject; });
 }
 
 }  // namespace sluice::taps

@@ -12,8 +12,7 @@ std::optional<std::string> record_key(const std::string& stream, const KeyFields
   bool has_all = true;
   bool has_value = false;
   for (const std::vector<std::string>& path : fields) {
-    JsonValue value = record;
-    for (const std::string& name : path) value = value[name];
+    const JsonValue value = field_at(record, path);
     has_all = has_all && value.exists();
     has_value = has_value || !value.is_null();
     key.set(path.size() == 1 ? path.front() : fmt::format("{}", fmt::join(path, ".")), to_json(value));

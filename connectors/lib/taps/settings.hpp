@@ -19,6 +19,11 @@ constexpr auto enum_names(StrayOutput /*unused*/) {
   return std::to_array<EnumName<StrayOutput>>({{"fail", StrayOutput::kFail}, {"log", StrayOutput::kLog}});
 }
 
+enum class Records : std::uint8_t { kRows, kChanges };
+constexpr auto enum_names(Records /*unused*/) {
+  return std::to_array<EnumName<Records>>({{"rows", Records::kRows}, {"changes", Records::kChanges}});
+}
+
 struct TapSettings {
   using PerStream = std::map<std::string, std::string>;
 
@@ -31,6 +36,9 @@ struct TapSettings {
   PerStream cursor_fields;
   PerStream key_fields;
   PerStream sync_modes;
+  PerStream exclude_fields;
+  Records records = Records::kRows;
+  bool ignore_deletes = false;
   Duration interval{};
   Duration idle_timeout{};
   std::int64_t max_failed_runs = 0;
@@ -66,6 +74,12 @@ void bind_tap(Binding<S>& b, std::initializer_list<Mode> modes) {
                                  "For each stream, the key's fields, separated by commas. Replaces the program's key.");
   b.template optional<PerStream>("sync_modes", &S::sync_modes, {}, kEntries, "For each stream, how it is read.");
   b.choices(modes);
+  b.template optional<PerStream>("exclude_fields", &S::exclude_fields, {}, kEntries,
+                                 "For each stream, the fields to leave out, separated by commas.");
+  b.template optional<Records>("records", &S::records, Records::kRows,
+                               "Store each row as the program wrote it, or as a change event for a sink in `cdc` mode.");
+  b.template optional<bool>("ignore_deletes", &S::ignore_deletes, false,
+                            "Keep rows that the origin has deleted, and do not warn about them.");
   b.template optional<Duration>("interval", &S::interval, 1h, {1s, 8760h}, "Time from the end of a successful run to the next run.");
   b.template optional<Duration>("idle_timeout", &S::idle_timeout, 30min, {1s, 168h},
                                 "A run fails after this long without a record or a state. Also limits discovery.");

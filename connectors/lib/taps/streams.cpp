@@ -20,16 +20,10 @@ std::string some_names(std::vector<std::string> names) {
   return names.empty() ? "none" : fmt::format("{}{}", fmt::join(names, ", "), rest > 0 ? fmt::format(" and {} more", rest) : "");
 }
 
-// A stream with exactly that name hides other matches.
 std::vector<Stream*> streams_named(std::vector<Stream>& streams, const std::string& pattern, std::string_view setting) {
-  if (const auto exact = std::ranges::find(streams, pattern, &Stream::name); exact != streams.end()) return {&*exact};
-  std::vector<Stream*> found;
-  std::vector<std::string> names;
-  for (Stream& stream : streams) {
-    if (stream.short_name == pattern || ::fnmatch(pattern.c_str(), stream.name.c_str(), FNM_NOESCAPE) == 0) found.push_back(&stream);
-    names.push_back(stream.name);
-  }
-  if (!found.empty()) return found;
+  if (std::vector<Stream*> found = matching_streams(streams, pattern); !found.empty()) return found;
+  std::vector<std::string> names(streams.size());
+  std::ranges::transform(streams, names.begin(), &Stream::name);
   throw FatalError("tap.not_in_catalog",
                    fmt::format("`{}` in {} matches no stream; the program offers {}", pattern, setting, some_names(names)),
                    {.hint = fmt::format("correct {}, or check the program's config and its permissions at the origin", setting)});
@@ -53,7 +47,43 @@ void apply_per_stream(const TapSettings::PerStream& entries, std::vector<Stream>
   }
 }
 
+// The entries add up. A field that a pattern excludes need not exist in every stream.
+void apply_exclusions(const TapSettings& settings, std::vector<Stream>& streams) {
+  for (const auto& [name, fields] : settings.exclude_fields) {
+    for (Stream* stream : streams_named(streams, name, "exclude_fields")) {
+      for (const std::vector<std::string>& path : parse_key_fields(fields)) {
+        const std::string& field = path.front();
+        if (name.find_first_of("*?") == std::string::npos) require_field(*stream, field, "exclude_fields");
+        const bool is_key = std::ranges::any_of(stream->key, [&](const auto& part) { return part.front() == field; });
+        if (stream->selected && is_key) {
+          throw FatalError("tap.unsupported_mode", fmt::format("`{}` in exclude_fields is a key field of {}", field, stream->name),
+                           {.hint = "remove it from exclude_fields, or choose another key with key_fields"});
+        }
+        stream->excluded.insert(field);
+      }
+    }
+  }
+}
+
 }  // namespace
+
+std::vector<Stream*> matching_streams(std::vector<Stream>& streams, const std::string& pattern) {
+  if (const auto exact = std::ranges::find(streams, pattern, &Stream::name); exact != streams.end()) return {&*exact};
+  std::vector<Stream*> found;
+  for (Stream& stream : streams) {
+    if (stream.short_name == pattern || ::fnmatch(pattern.c_str(), stream.name.c_str(), FNM_NOESCAPE) == 0) found.push_back(&stream);
+  }
+  return found;
+}
+
+FieldNames excluded_fields(const TapSettings& settings, const std::string& stream) {
+  FieldNames excluded;
+  for (const auto& [pattern, fields] : settings.exclude_fields) {
+    if (pattern != stream && ::fnmatch(pattern.c_str(), stream.c_str(), FNM_NOESCAPE) != 0) continue;
+    for (const std::vector<std::string>& path : parse_key_fields(fields)) excluded.insert(path.front());
+  }
+  return excluded;
+}
 
 void select_streams(const TapSettings& settings, std::vector<Stream>& streams) {
   for (const std::string& pattern : settings.select) {
@@ -71,6 +101,7 @@ void select_streams(const TapSettings& settings, std::vector<Stream>& streams) {
     stream.mode = mode;
     stream.has_own_mode = true;
   });
+  apply_exclusions(settings, streams);
   for (const Stream& stream : streams) {
     if (stream.has_own_cursor) require_field(stream, stream.cursor, "cursor_fields");
     if (!stream.has_own_key) continue;

@@ -2,6 +2,9 @@
 // The streams of a catalog, and the settings that refer to them.
 #pragma once
 
+#include <cstdint>
+#include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,6 +18,15 @@ namespace sluice::taps {
 // The path of each field of a key.
 using KeyFields = std::vector<std::vector<std::string>>;
 
+using FieldNames = std::set<std::string, std::less<>>;
+
+// Which rows a run reads if the stream has no position of its own.
+enum class Extent : std::uint8_t {
+  kChanges,     // an absent row may still exist
+  kPerhapsAll,  // all, unless the stream is the child of a stream that has a position
+  kAll,
+};
+
 struct Stream {
   std::string name = {};
   std::string short_name = {};  // settings may use it too
@@ -26,10 +38,20 @@ struct Stream {
   bool has_own_key = false;     // from key_fields
   bool has_own_cursor = false;  // from cursor_fields
   bool has_own_mode = false;    // from sync_modes
+  FieldNames excluded = {};     // from exclude_fields
+
+  // Set by Protocol::configure.
+  Extent extent = Extent::kChanges;
+  bool resumes = false;          // a read of all rows can continue from its position
+  bool shares_position = false;  // a run without the stream moves its position too
 };
 
-// Applies select, cursor_fields, key_fields and sync_modes. Throws FatalError if they name a stream or a field that does not exist.
+// Applies select and the settings per stream. Throws FatalError if they name a stream or a field that does not exist.
 void select_streams(const TapSettings& settings, std::vector<Stream>& streams);
+// The streams that a name or pattern matches. A stream with exactly that name hides other matches.
+[[nodiscard]] std::vector<Stream*> matching_streams(std::vector<Stream>& streams, const std::string& pattern);
+// Applies exclude_fields to a stream that the catalog does not list.
+[[nodiscard]] FieldNames excluded_fields(const TapSettings& settings, const std::string& stream);
 
 // Reads a list of fields, each a name or a path.
 [[nodiscard]] KeyFields key_fields_of(JsonValue list);

@@ -2,6 +2,7 @@
 // The first line of the input is the output of discovery, and the others are the output of a run.
 #include <cstdlib>
 
+#include "connectors/lib/taps/column_value.hpp"
 #include "connectors/lib/taps/secret_mask.hpp"
 #include "connectors/sources/airbyte_source/src/airbyte_protocol.hpp"
 #include "connectors/sources/singer_source/src/singer_protocol.hpp"
@@ -19,7 +20,25 @@ void require_object(std::string_view text) {
 }
 
 class CheckingListener final : public taps::Listener {
-  void record(taps::TapRecord record) override { require_object(record.payload); }
+  void record(taps::TapRecord record) override { require_object(record.payload.value_or("")); }
+  // A value that a type accepts must be strict JSON afterwards.
+  void row(const taps::Feed& feed, JsonValue data, taps::TapRecord record, std::string_view /*version*/) override {
+    require_object(record.payload.value_or(""));
+    require_object(taps::record_key(feed.id, feed.key, data, *this).value_or("{}"));
+    JsonDocument document;
+    for (const JsonValue value : data) {
+      for (const std::uint32_t type : {oid::kBool, oid::kInt8, oid::kNumeric, oid::kDate, oid::kTime, oid::kTimestamp, oid::kTimestampTz,
+                                       oid::kUuid, oid::kBytea, oid::kJsonb, oid::kText}) {
+        try {
+          if (!value.is_null()) (void)document.parse(taps::column_json({.type = type}, value).value_or("null"));
+        } catch (const RecordError&) {
+          std::abort();
+        }
+      }
+    }
+  }
+  void activated(const taps::Feed& /*feed*/, std::string_view /*version*/) override {}
+  void completed(const taps::Feed& /*feed*/) override {}
   void state_changed() override {}
   void log(LogLevel /*level*/, std::string_view /*text*/) override {}
   void warn(Condition /*warning*/) override {}
@@ -62,7 +81,11 @@ void play(std::string_view text) {
       std::vector<taps::Stream> streams = protocol.streams();
       taps::select_streams(settings, streams);
       protocol.configure(streams);
-      (void)protocol.begin_run();
+      std::set<std::string> running;
+      for (const taps::Stream& stream : streams) {
+        if (running.empty() || !protocol.runs_alone(stream)) running.insert(stream.name);
+      }
+      (void)protocol.begin_run(running);
     }
     (void)protocol.end(true, listener);
   } catch (const OutcomeError&) {  // NOLINT(bugprone-empty-catch): the state must be valid after a failure too

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """airbyte_source with a scripted source."""
+import json
+
 from tests.integration.taps.tap_fixture import TapTest
 from tests.support.command_line import main
 from tests.support.waiting import wait_for
@@ -65,11 +67,11 @@ class Airbyte(TapTest):
         self.assertEqual([(item["key"], item["origin_timestamp_us"]) for topic in ("x.t", "y.t", "x.u") for item in tap.records(topic)],
                          [(key, 1700000000000000) for key in ('{"id":1}', '{"id":2}', f'{{"id.n":{10**25}}}')])
         self.assertEqual(tap.records("y.t")[0]["headers"][0]["name"], "airbyte.changes")
-        self.assertLessEqual({"airbyte.values_changed", "tap.config_changed"}, set(tap.conditions()))
+        self.assertIn("airbyte.values_changed", tap.conditions())
         self.assertIn("using ***", self.daemon.log())
         self.daemon.kill()
         self.daemon.start()
-        tap.call(2)
+        self.assertEqual(tap.call(2)["config"], {"refresh_token": "mark1"})
         wait_for(lambda: "airbyte.values_changed" in tap.conditions(), "the warning after a restart")
 
     def test_states_are_merged_and_follow_the_selection(self):
@@ -114,7 +116,9 @@ class Airbyte(TapTest):
             self.assert_fails(tap, f"tap.{code}", text)
         self.assertEqual(taps["error"].call(1)["state"], [per_stream("a", 1)])
         for key in ("stream_error", "incomplete"):
-            self.assertEqual(taps[key].call(1)["state"], [per_stream("a", 1), per_stream("b", 1)])
+            self.assertEqual(taps[key].call(1)["state"], [per_stream("a", 1)])
+            stored = json.loads(self.daemon.get(f"connectors/{key}/state")["state"]["bytes"])
+            self.assertEqual([item["stream_state"] for item in stored["airbyte"]["streams"]], [1, 1])
 
 
 if __name__ == "__main__":

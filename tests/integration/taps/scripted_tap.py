@@ -8,6 +8,7 @@ import json
 import os
 import signal
 import sys
+import time
 
 directory, arguments = sys.argv[1], sys.argv[2:]
 
@@ -60,7 +61,36 @@ def print_config():
     print(config, json.dumps(config), *config.values(), sep="\n", file=sys.stderr)
 
 
-ACTIONS = {"exit": os._exit, "stderr": lambda text, times=1: print(text * times, file=sys.stderr, flush=True), "count": count, "hang": hang,
+def if_selected(name, *steps):
+    for entry in json.loads(given["catalog"])["streams"]:
+        if entry["stream"]["name"] == name if "sync_mode" in entry else entry["stream"] == name and entry["schema"]["selected"]:
+            play(steps)
+
+
+def rotate(protocol):
+    """Spends the refresh token. DIRECTORY/tokens lists those that the provider has issued, and only the last one is valid."""
+    config, issued = json.loads(given["config"]), read(f"{directory}/tokens").split()
+    if config["login"]["refresh_token"] != issued[-1]:
+        append("tokens", "revoked")
+        sys.exit("invalid_grant")
+    config["login"]["refresh_token"] = f"rotated-{len(issued)}"
+    append("tokens", config["login"]["refresh_token"])
+    if protocol == "singer":
+        rewrite_config(json.dumps(config))
+    else:
+        play([{"type": "CONTROL", "control": {"type": "CONNECTOR_CONFIG", "connectorConfig": {"config": config}}}])
+
+
+def play(steps):
+    for step in steps:
+        if isinstance(step, list):
+            ACTIONS[step[0]](*step[1:])
+        else:
+            write(step if isinstance(step, str) else json.dumps(step) + "\n")
+
+
+ACTIONS = {"if_selected": if_selected, "rotate": rotate, "delay": time.sleep,
+           "exit": os._exit, "stderr": lambda text, times=1: print(text * times, file=sys.stderr, flush=True), "count": count, "hang": hang,
            "child": child, "kill": lambda: os.kill(os.getpid(), signal.SIGKILL), "gate": wait_for_gate, "rewrite": rewrite_config,
            "stderr_bytes": lambda text: os.write(2, bytes.fromhex(text)),
            "print_config": print_config, "repeat": lambda text, times: write(text * times)}
@@ -74,8 +104,4 @@ else:
     steps = script["runs"][min(read(f"{directory}/calls").count("\n"), len(script["runs"]) - 1)]
     append("calls", json.dumps({**given, "arguments": arguments, "env": dict(os.environ), "cwd": os.getcwd(),
                                 "mode": os.stat(paths["config"]).st_mode & 0o777, "file": os.readlink(paths["config"])}))
-for step in steps:
-    if isinstance(step, list):
-        ACTIONS[step[0]](*step[1:])
-    else:
-        write(step if isinstance(step, str) else json.dumps(step) + "\n")
+play(steps)

@@ -236,7 +236,7 @@ class Singer(TapTest):
         self.assertEqual((call["mode"], call["file"], call["cwd"], call["env"]["OWN"]), (0o600, "/memfd:sluice-tap (deleted)", "/", "1"))
         self.assertNotIn("SLUICE_TEST_PRIVATE", call["env"])
         self.assertEqual(tap.call(1)["config"], {"token": "mark6"})
-        self.assertIn("tap.config_changed", tap.finished().conditions())
+        self.assertEqual(list(tap.finished().conditions()), ["source.run_finished"])
         self.assertIn("'token': '***'", self.daemon.log())
         self.assertNotRegex(self.daemon.log() + json.dumps([tap.why(), call["arguments"], call["env"]]), r"mark\d")
 

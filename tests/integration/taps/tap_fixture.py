@@ -17,6 +17,12 @@ def tap_file(key, plugin, top="", **settings):
     return connector(key, plugin, f"{key}/state", top, "\n".join(f"{name} = {toml(value)}" for name, value in settings.items()))
 
 
+def mirror_file(key, server, top=""):
+    """The sink KEY_out, which mirrors the streams of the tap `key` into the schema `key` of a PostgreSQL."""
+    text = connector(f"{key}_out", "postgres_sink", f"{key}/*", top, f'connection = "{server.uri("postgres")}"\nmode = "cdc"\ncreate_tables = true\nschema = "{key}"')
+    return text.replace("topic =", "topic_pattern =")
+
+
 class Job:
     """One source connector, whose stream has the connector's key as its name."""
 
@@ -32,6 +38,16 @@ class Job:
     def finished(self):
         wait_for(lambda: "source.run_finished" in self.conditions(), f"a successful run of {self.key}")
         return self
+
+    def delivered(self):
+        """Waits until the sink of mirror_file has committed all records, and returns its conditions."""
+        def is_done():
+            topics = [topic for topic in self.daemon.get("topics")["topics"] if topic["name"].startswith(f"{self.key}/")]
+            committed = sum(partition["committed_next"] for partition in self.daemon.status(f"{self.key}_out")["partitions"])
+            return committed >= sum(partition["next_offset"] for topic in topics for partition in topic["partitions"])
+
+        wait_for(is_done, f"the sink of {self.key}")
+        return Job(self.daemon, f"{self.key}_out").conditions()
 
     def error(self):
         return wait_for(lambda: self.why()["last_error"], f"an error of {self.key}")
@@ -59,7 +75,12 @@ class Tap(Job):
         self.directory.mkdir(parents=True)
         for name in ("calls", "pids", "progress"):
             (self.directory / name).touch()
-        (self.directory / "script.json").write_text(json.dumps({"discover": discover, "runs": runs}))
+        self.discover = discover
+        self.script(*runs)
+
+    def script(self, *runs):
+        (self.directory / "script.new").write_text(json.dumps({"discover": self.discover, "runs": runs}))
+        (self.directory / "script.new").rename(self.directory / "script.json")
 
     def configure(self, top="", **settings):
         self.daemon.deploy(self.key, tap_file(self.key, self.plugin, top, **{"command": self.command, **settings}))

@@ -51,11 +51,24 @@ std::string cursor_path(JsonValue entry, const Stream& stream) {
   return taps::json_strings(stream.has_own_cursor ? std::vector{stream.cursor} : taps::strings_of(entry["default_cursor_field"]));
 }
 
+// A source reads the fields that the schema lists. It needs its cursor, which is removed from its records instead.
+std::string selected_fields(JsonValue entry, const Stream& stream) {
+  const JsonValue schema = entry["json_schema"];
+  if (stream.excluded.empty() || schema["properties"].kind() != JsonKind::kObject) return taps::to_json(entry);
+  ObjectText properties(schema["properties"]);
+  for (const std::string& field : stream.excluded) {
+    if (field != stream.cursor && !stream.cursor.starts_with(field + '.')) properties.erase(field);
+  }
+  return ObjectText(entry).set("json_schema", ObjectText(schema).set("properties", properties.text()).text()).text();
+}
+
 std::string configured_stream(JsonValue entry, const Stream& stream) {
   std::vector<std::string> key(stream.key.size());
   std::ranges::transform(stream.key, key.begin(), taps::json_strings);
   ObjectText out;
-  out.set("stream", taps::to_json(entry)).set("sync_mode", json_string(stream.mode)).set("cursor_field", cursor_path(entry, stream));
+  out.set("stream", selected_fields(entry, stream))
+      .set("sync_mode", json_string(stream.mode))
+      .set("cursor_field", cursor_path(entry, stream));
   out.set("destination_sync_mode", R"("append")").set("primary_key", taps::json_array(key));
   return out.set("generation_id", "0").set("minimum_generation_id", "0").set("sync_id", "0").text();
 }
@@ -97,7 +110,6 @@ std::vector<Stream> AirbyteProtocol::streams() const {
 
 void AirbyteProtocol::configure(std::vector<Stream>& streams) {
   JsonDocument document;
-  std::vector<std::string> configured;
   std::set<std::string> names;
   selection_.clear();
   routes_.clear();
@@ -105,27 +117,61 @@ void AirbyteProtocol::configure(std::vector<Stream>& streams) {
   for (const JsonValue entry : document.parse(catalog_)["streams"]) {
     Stream& stream = streams.at(index++);
     choose_mode(entry, stream);
+    stream.extent = stream.mode == "full_refresh" ? taps::Extent::kAll : taps::Extent::kChanges;
+    stream.resumes = true;
+    stream.shares_position = state_.is_global();
     if (!stream.selected) continue;
     if (!names.insert(stream.name).second) {
       throw FatalError("tap.ambiguous_stream", fmt::format("two selected streams are called {}, so their records would mix", stream.name),
                        {.hint = "rename or leave out one of them in the source's config"});
     }
-    configured.push_back(configured_stream(entry, stream));
-    selection_[StreamId::of(entry)] = stream.mode + (stream.has_own_cursor ? " " + stream.cursor : "");
-    routes_[StreamId::of(entry)] = {.topic = to_topic_name(stream.name),
-                                    .key = stream.key,
-                                    .table_schema = taps::describe_stream(stream.name, entry["json_schema"], stream.key),
-                                    .full_refresh = stream.mode == "full_refresh"};
+    const StreamId id = StreamId::of(entry);
+    selection_[id] = stream.mode + (stream.has_own_cursor ? " " + stream.cursor : "");
+    Route& route = routes_[id] = {.feed = {.id = stream.name,
+                                           .schema = id.space,
+                                           .table = id.name,
+                                           .topic = to_topic_name(stream.name),
+                                           .key = stream.key,
+                                           .excluded = stream.excluded,
+                                           .extent = stream.extent},
+                                  .configured = configured_stream(entry, stream),
+                                  .order = index};
+    taps::describe_feed(route.feed, entry["json_schema"]);
   }
-  configured_catalog_ = ObjectText().set("streams", taps::json_array(configured)).text();
 }
 
-taps::Call AirbyteProtocol::begin_run() {
+// A legacy state has no position of a full refresh.
+bool AirbyteProtocol::reset(const std::string& name) {
+  for (const auto& [id, route] : routes_) {
+    if (route.feed.id != name) continue;
+    state_.forget(id);
+    if (!state_.is_legacy() || route.feed.extent == taps::Extent::kAll) return true;
+    reset_all();
+    return false;
+  }
+  return true;
+}
+
+taps::Call AirbyteProtocol::begin_run(const std::set<std::string>& running) {
   discovering_ = all_streams_suspect_ = has_messages_ = false;
   error_.reset();
   state_.select(selection_);
-  taps::Call call{.arguments = {"read"}, .files = {{"--catalog", configured_catalog_}}};
-  if (auto state = state_.file(selection_)) call.files.push_back({"--state", *std::move(state)});
+  Selection selection;
+  std::map<std::size_t, std::string> ordered;
+  for (auto& [id, route] : routes_) {
+    route.is_running = running.contains(route.feed.id);
+    route.progress = Progress::kUnknown;
+    route.is_suspect = false;
+    route.feed.from_start = route.is_running && !state_.has(id);
+    if (!route.is_running) continue;
+    selection[id] = selection_.at(id);
+    ordered[route.order] = route.configured;
+  }
+  std::vector<std::string> configured;
+  configured.reserve(ordered.size());
+  for (auto& [order, entry] : ordered) configured.push_back(std::move(entry));
+  taps::Call call{.arguments = {"read"}, .files = {{"--catalog", ObjectText().set("streams", taps::json_array(configured)).text()}}};
+  if (auto state = state_.file(selection)) call.files.push_back({"--state", *std::move(state)});
   return call;
 }
 
@@ -163,18 +209,17 @@ void AirbyteProtocol::read_record(const taps::Message& message, taps::Listener& 
     taps::throw_unsupported_message("RECORD with a file", "configure the source to replicate records instead of copying files");
   const Route* route = find_route(id);
   const std::string name = id.full_name();
-  taps::TapRecord record{.topic = route != nullptr ? route->topic : to_topic_name(name),
-                         .key = route != nullptr ? taps::record_key(name, route->key, body["data"], listener) : std::nullopt,
-                         .payload = std::string(message.raw("record", "data")),
-                         .time_us = emitted_us(body)};
+  taps::TapRecord record{.payload = std::string(message.raw("record", "data")), .time_us = emitted_us(body)};
   if (const JsonValue changes = body["meta"]["changes"]; has_items(changes)) {
     record.headers.emplace_back("airbyte.changes", taps::as_payload(taps::to_json(changes)));
     listener.warn_of_records({"airbyte.values_changed", name, Severity::kWarning,
                               fmt::format("the source nulled or truncated values of {}: {}", name, taps::to_json(changes)),
                               "the header airbyte.changes marks each such record; correct the values at the origin"});
   }
-  if (route != nullptr && !route->table_schema.empty()) record.headers.emplace_back(cdc::kTableSchemaHeader, route->table_schema);
-  listener.record(std::move(record));
+  if (route != nullptr) return listener.row(route->feed, body["data"], std::move(record), {});
+  const taps::Feed feed{
+      .id = name, .schema = id.space, .table = id.name, .topic = to_topic_name(name), .excluded = taps::excluded_fields(settings_, name)};
+  listener.row(feed, body["data"], std::move(record), {});
 }
 
 // Sources have emitted the state of a finished stream after that stream failed, which would skip its remaining rows.
@@ -203,6 +248,7 @@ void AirbyteProtocol::read_trace(JsonValue trace, taps::Listener& listener) {
   const std::string_view status = trace["stream_status"]["status"].text();
   if (Route* route = find_route(id); route != nullptr && route->progress != Progress::kFailed) {
     route->progress = status == "COMPLETE" ? Progress::kComplete : Progress::kStarted;
+    route->is_suspect = all_streams_suspect_;
     if (status == "INCOMPLETE") route->progress = Progress::kFailed;
   }
   if (status == "INCOMPLETE" && !error_) {
@@ -217,6 +263,7 @@ std::optional<Outcome> AirbyteProtocol::unfinished_streams() const {
   std::vector<std::string> names;
   bool has_status = false;
   for (const auto& [id, route] : routes_) {
+    if (!route.is_running) continue;
     has_status = has_status || route.progress != Progress::kUnknown;
     if (route.progress != Progress::kComplete) names.push_back(id.full_name());
   }
@@ -232,8 +279,9 @@ std::optional<Outcome> AirbyteProtocol::end(bool clean, taps::Listener& listener
   if (clean && !error_ && !discovering_) error_ = unfinished_streams();
   // A full refresh has a state only to resume. If it were kept, the next run would read nothing.
   for (const auto& [id, route] : routes_) {
-    const bool finished = route.progress == Progress::kComplete || (clean && !error_);
-    if (route.full_refresh && finished && state_.forget(id)) listener.state_changed();
+    if (!route.is_running || (route.progress != Progress::kComplete && (!clean || error_))) continue;
+    if (route.feed.extent == taps::Extent::kAll && state_.forget(id)) listener.state_changed();
+    if (!route.is_suspect) listener.completed(route.feed);
   }
   return error_;
 }

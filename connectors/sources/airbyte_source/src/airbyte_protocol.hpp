@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,7 +24,7 @@ struct Settings : taps::TapSettings {
 
 class AirbyteProtocol final : public taps::Protocol {
  public:
-  explicit AirbyteProtocol(const Settings& /*settings*/) {}
+  explicit AirbyteProtocol(const Settings& settings) : settings_(settings) {}
 
   void restore(JsonValue state) override { state_.restore(state); }
   [[nodiscard]] std::string state() const override { return state_.encode(); }
@@ -31,7 +32,10 @@ class AirbyteProtocol final : public taps::Protocol {
   [[nodiscard]] bool catalog_is_document() const override { return false; }
   [[nodiscard]] std::vector<taps::Stream> streams() const override;
   void configure(std::vector<taps::Stream>& streams) override;
-  [[nodiscard]] taps::Call begin_run() override;
+  bool reset(const std::string& name) override;
+  void reset_all() override { state_ = {}; }
+  [[nodiscard]] bool runs_alone(const taps::Stream& /*stream*/) const override { return !state_.is_legacy() && !state_.is_global(); }
+  [[nodiscard]] taps::Call begin_run(const std::set<std::string>& running) override;
   void read(const taps::Message& message, taps::Listener& listener) override;
   [[nodiscard]] std::optional<Outcome> end(bool clean, taps::Listener& listener) override;
 
@@ -39,11 +43,13 @@ class AirbyteProtocol final : public taps::Protocol {
   enum class Progress : std::uint8_t { kUnknown, kStarted, kComplete, kFailed };
   // A selected stream.
   struct Route {
-    std::string topic;
-    taps::KeyFields key;
-    std::string table_schema;
-    bool full_refresh = false;
+    taps::Feed feed;
+    std::string configured;  // its entry in the configured catalog
+    std::size_t order = 0;   // in the catalog
+    // Of the current run.
+    bool is_running = false;
     Progress progress = Progress::kUnknown;
+    bool is_suspect = false;  // it was complete only after an error that named no stream
   };
 
   [[nodiscard]] Route* find_route(const StreamId& id);
@@ -52,10 +58,10 @@ class AirbyteProtocol final : public taps::Protocol {
   void read_trace(JsonValue trace, taps::Listener& listener);
   [[nodiscard]] std::optional<Outcome> unfinished_streams() const;
 
+  const Settings& settings_;
   SourceState state_;
   bool discovering_ = false;
   std::string catalog_ = "{}";
-  std::string configured_catalog_;
   Selection selection_;
   std::map<StreamId, Route> routes_;
   // Of the current invocation.

@@ -48,6 +48,9 @@ class SourceState {
   void merge(JsonValue state, const Selection& selection);
   // Returns whether the stream had a state.
   bool forget(const StreamId& stream);
+  [[nodiscard]] bool has(const StreamId& stream) const { return streams_.contains(stream); }
+  [[nodiscard]] bool is_legacy() const { return !legacy_.empty(); }
+  [[nodiscard]] bool is_global() const { return !shared_.empty(); }
 
  private:
   struct Entry {

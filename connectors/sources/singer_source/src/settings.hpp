@@ -39,6 +39,8 @@ struct Settings : taps::TapSettings {
     check();
     if (catalog_flag == CatalogFlag::kNone && (select != std::vector<std::string>{"*"} || !cursor_fields.empty() || !sync_modes.empty()))
       throw ConfigError("/catalog_flag", "select, cursor_fields and sync_modes need a catalog");
+    if (activate_version == ActivateVersion::kEmit && records == taps::Records::kChanges)
+      throw ConfigError("/activate_version", R"(`emit` needs records = "rows"; change events apply the message)");
   }
 };
 

@@ -36,6 +36,13 @@ std::string key_json(const Stream& stream) {
   return taps::json_strings(names);
 }
 
+// The tap needs its cursor, and may need a field that it always includes. Those are removed from its records instead.
+bool is_deselected(JsonValue item, const Stream& stream) {
+  const std::vector<std::string> path = taps::strings_of(item["breadcrumb"]);
+  return path.size() > 1 && stream.excluded.contains(path[1]) && path[1] != stream.cursor &&
+         item["metadata"]["inclusion"].text() != "automatic";
+}
+
 // Older taps emit only the fields that are selected one by one.
 std::string selected_metadata(JsonValue entry, const Stream& stream) {
   ObjectText own(stream_metadata(entry));
@@ -47,7 +54,8 @@ std::string selected_metadata(JsonValue entry, const Stream& stream) {
   for (const JsonValue item : entry["metadata"]) {
     if (is_stream_level(item)) continue;
     ObjectText field(item["metadata"]);
-    if (stream.selected && item["metadata"]["inclusion"].text() != "unsupported") field.set("selected", "true");
+    if (stream.selected && item["metadata"]["inclusion"].text() != "unsupported")
+      field.set("selected", is_deselected(item, stream) ? "false" : "true");
     items.push_back(ObjectText(item).set("metadata", field.text()).text());
   }
   return taps::json_array(items);
@@ -74,10 +82,11 @@ std::vector<Stream> catalog_streams(JsonValue catalog) {
   return streams;
 }
 
-void choose_methods(JsonValue catalog, std::vector<Stream>& streams) {
+void choose_methods(JsonValue catalog, std::string_view fallback, std::vector<Stream>& streams) {
   auto stream = streams.begin();
   for (const JsonValue entry : catalog["streams"]) {
     const std::string forced = first_text({stream_metadata(entry)["forced-replication-method"]});
+    if (stream->mode.empty() && !stream->has_own_mode) stream->mode = fallback;
     if (!stream->has_own_mode && (stream->has_own_cursor || stream->mode.empty()))
       stream->mode = stream->cursor.empty() ? "FULL_TABLE" : "INCREMENTAL";
     if (stream->selected && !forced.empty() && forced != stream->mode) {
@@ -88,10 +97,24 @@ void choose_methods(JsonValue catalog, std::vector<Stream>& streams) {
   }
 }
 
-std::string selected_catalog(JsonValue catalog, const std::vector<Stream>& streams) {
+Lineages catalog_lineages(JsonValue catalog, const std::vector<Stream>& streams) {
+  Lineages lineages;
+  auto stream = streams.begin();
+  for (const JsonValue entry : catalog["streams"]) {
+    const JsonValue metadata = stream_metadata(entry);
+    lineages[stream++->name] = {
+        .parent = first_text({metadata["parent-tap-stream-id"]}),
+        .is_table = !first_text({metadata["schema-name"], metadata["database-name"]}).empty() || metadata["is-view"].as_bool().has_value(),
+        .is_forced = !first_text({metadata["forced-replication-method"]}).empty()};
+  }
+  return lineages;
+}
+
+std::string selected_catalog(JsonValue catalog, const std::vector<Stream>& streams, const std::set<std::string>& running) {
   std::vector<std::string> entries;
   for (const JsonValue entry : catalog["streams"]) {
-    const Stream& stream = streams.at(entries.size());
+    Stream stream = streams.at(entries.size());
+    stream.selected = stream.selected && running.contains(stream.name);
     ObjectText out(entry);
     out.set("metadata", selected_metadata(entry, stream)).set("replication_method", json_string(stream.mode));
     // Taps from before the metadata list look for the selection in the schema.

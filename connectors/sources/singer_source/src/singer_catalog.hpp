@@ -2,6 +2,8 @@
 // Reads a tap's catalog, and writes the selection back into it.
 #pragma once
 
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -11,9 +13,22 @@ namespace sluice::singer {
 
 // Returns one stream for each entry, in order. A stream's mode is empty if the tap names none.
 [[nodiscard]] std::vector<taps::Stream> catalog_streams(JsonValue catalog);
-// Chooses the replication method of each stream that sync_modes does not name. Throws FatalError if a selected stream cannot use its
-// method.
-void choose_methods(JsonValue catalog, std::vector<taps::Stream>& streams);
-[[nodiscard]] std::string selected_catalog(JsonValue catalog, const std::vector<taps::Stream>& streams);
+// Chooses the replication method of each stream that sync_modes does not name. `fallback` is the default in the tap's config, or empty.
+// Throws FatalError if a selected stream cannot use its method.
+void choose_methods(JsonValue catalog, std::string_view fallback, std::vector<taps::Stream>& streams);
+
+// What a catalog says about a stream's dependence on others.
+struct Lineage {
+  std::string parent;
+  bool is_table = false;   // of a database
+  bool is_forced = false;  // the tap has only one method for it
+};
+using Lineages = std::map<std::string, Lineage>;
+// `streams` is the result of catalog_streams.
+[[nodiscard]] Lineages catalog_lineages(JsonValue catalog, const std::vector<taps::Stream>& streams);
+
+// Selects the streams in `running`.
+[[nodiscard]] std::string selected_catalog(JsonValue catalog, const std::vector<taps::Stream>& streams,
+                                           const std::set<std::string>& running);
 
 }  // namespace sluice::singer

@@ -10,7 +10,6 @@
 #include <sluice/topic_name.hpp>
 
 #include "connectors/lib/taps/json_schema.hpp"
-#include "singer_catalog.hpp"
 
 namespace sluice::singer {
 namespace {
@@ -25,6 +24,21 @@ std::string message_type(const taps::Message& message) {
 
 std::string method_of(const taps::Stream& stream) {
   return stream.mode == "INCREMENTAL" && !stream.cursor.empty() ? "INCREMENTAL by " + stream.cursor : stream.mode;
+}
+
+// Whether a part of a state holds anything besides nulls and empty containers. JsonDocument bounds the depth of the recursion.
+bool has_position(JsonValue value) {
+  bool found = !value.text().empty() && value.key() != "currently_syncing";
+  for (const JsonValue member : value) found = found || has_position(member);
+  return found;
+}
+
+bool has_usual_layout(JsonValue state) {
+  return state["bookmarks"].kind() == JsonKind::kObject || !has_position(state);
+}
+
+bool starts_over(JsonValue state, const taps::Stream& stream) {
+  return has_usual_layout(state) && !has_position(state["bookmarks"][stream.name]) && !has_position(state["bookmarks"][stream.short_name]);
 }
 
 }  // namespace
@@ -59,7 +73,14 @@ std::optional<taps::Call> SingerProtocol::begin_discovery() {
 void SingerProtocol::configure(std::vector<taps::Stream>& streams) {
   if (streams.empty()) return;
   JsonDocument document;
-  choose_methods(document.parse(catalog_), streams);
+  const std::string fallback(document.parse(settings_.config_json())["default_replication_method"].text());
+  const JsonValue catalog = document.parse(catalog_);
+  choose_methods(catalog, fallback, streams);
+  lineages_ = catalog_lineages(catalog, streams);
+  configured_ = streams;
+  reads_changes_ = std::ranges::any_of(streams, [](const taps::Stream& stream) { return stream.selected && stream.mode != "FULL_TABLE"; });
+  const JsonValue state = document.parse(tap_state_);
+  for (taps::Stream& stream : streams) stream.extent = extent_of(stream, state);
   configured_ = streams;
   // Two entries of a faulty catalog can have one name, and must not take turns to reset its bookmark.
   std::set<std::string> seen;
@@ -72,33 +93,91 @@ void SingerProtocol::configure(std::vector<taps::Stream>& streams) {
   }
 }
 
-// Many taps would compare the new cursor with the old one's value, and skip rows. By convention it is in bookmarks.STREAM.
-void SingerProtocol::drop_bookmark(const taps::Stream& stream, const std::string& old_method, const std::string& new_method) {
+// Whether the tap reads the stream only for the changed rows of an ancestor.
+bool SingerProtocol::follows_parent(const taps::Stream& stream) const {
+  const taps::Stream* ancestor = &stream;
+  for (std::size_t depth = 0; reads_changes_ && depth < configured_.size(); ++depth) {
+    const std::string& parent = lineages_.at(ancestor->name).parent;
+    if (parent.empty()) return false;
+    ancestor = find_stream(parent);
+    if (ancestor == nullptr || ancestor->mode != "FULL_TABLE") return true;
+  }
+  return false;
+}
+
+// A child stream is FULL_TABLE too, and most catalogs do not name its parent.
+taps::Extent SingerProtocol::extent_of(const taps::Stream& stream, JsonValue state) const {
+  const Lineage& lineage = lineages_.at(stream.name);
+  if (stream.mode != "FULL_TABLE" || follows_parent(stream)) return taps::Extent::kChanges;
+  if (!reads_changes_ || lineage.is_table) return taps::Extent::kAll;
+  const bool names_parents = std::ranges::any_of(lineages_, [](const auto& other) { return !other.second.parent.empty(); });
+  const bool is_root = stream.has_own_mode || names_parents;
+  return is_root && (lineage.is_forced || has_usual_layout(state)) ? taps::Extent::kAll : taps::Extent::kPerhapsAll;
+}
+
+// A parent that runs without its child moves on, and the child misses rows. Streams of one log share a slot.
+bool SingerProtocol::runs_alone(const taps::Stream& stream) const {
+  const Lineage& lineage = lineages_.at(stream.name);
+  if (lineage.is_table) return stream.mode != "LOG_BASED";
+  const auto is_child = [&](const auto& other) { return other.second.parent == stream.name || other.second.parent == stream.short_name; };
+  if (stream.extent != taps::Extent::kAll || !lineage.parent.empty() || std::ranges::any_of(lineages_, is_child)) return false;
+  JsonDocument document;
+  return settings_.records == taps::Records::kChanges || starts_over(document.parse(tap_state_), stream);
+}
+
+// By convention a stream's position is in bookmarks.STREAM. Returns false if it may be elsewhere.
+bool SingerProtocol::erase_bookmark(const taps::Stream& stream) {
   JsonDocument document;
   const JsonValue state = document.parse(tap_state_);
   const JsonValue bookmarks = state["bookmarks"];
   const std::string& name = bookmarks[stream.name].exists() ? stream.name : stream.short_name;
   if (bookmarks[name].exists()) {
     tap_state_ = taps::ObjectText(state).set("bookmarks", taps::ObjectText(bookmarks).erase(name).text()).text();
-    return;
+    return true;
   }
   bool is_conventional = bookmarks.kind() == JsonKind::kObject || tap_state_ == "null" || tap_state_ == "{}";
   for (const JsonValue bookmark : bookmarks) is_conventional = is_conventional && find_stream(std::string(bookmark.key())) != nullptr;
-  if (is_conventional || old_method == "FULL_TABLE") return;
+  return is_conventional;
+}
+
+bool SingerProtocol::reset(const std::string& name) {
+  const auto listed = std::ranges::find(configured_, name, &taps::Stream::name);
+  const taps::Stream stream = listed != configured_.end() ? *listed : taps::Stream{.name = name, .short_name = name};
+  if (tap_state_ == "null") return true;
+  bool is_enough = erase_bookmark(stream);
+  if (listed != configured_.end() && stream.extent == taps::Extent::kAll) {
+    // A parent that is not selected can have a position too.
+    is_enough = reads_changes_ || lineages_.at(name).is_table || (is_enough && settings_.records == taps::Records::kRows);
+  } else if (listed != configured_.end() && (stream.extent == taps::Extent::kPerhapsAll || follows_parent(stream))) {
+    is_enough = false;
+  }
+  const bool is_new = reads_changes_ && !history_.contains(stream.name) && !history_.contains(stream.short_name);
+  if (is_enough || is_new) return true;
+  reset_all();
+  return false;
+}
+
+// Many taps would compare the new cursor with the old one's value, and skip rows.
+void SingerProtocol::drop_bookmark(const taps::Stream& stream, const std::string& old_method, const std::string& new_method) {
+  if (erase_bookmark(stream) || old_method == "FULL_TABLE") return;
   throw FatalError(
       "singer.method_changed",
       fmt::format("{} changed from {} to {}, and its old position cannot be found in the tap's state", stream.name, old_method, new_method),
       {.hint = "restore sync_modes and cursor_fields, or use a new connector key to read everything again"});
 }
 
-taps::Call SingerProtocol::begin_run() {
+taps::Call SingerProtocol::begin_run(const std::set<std::string>& running) {
   discovering_ = false;
+  running_ = running;
+  is_partial_ =
+      std::ranges::any_of(configured_, [&](const taps::Stream& stream) { return stream.selected && !running.contains(stream.name); });
+  given_state_ = given_document_.parse(tap_state_);
   routes_.clear();
   taps::Call call;
   if (!configured_.empty()) {
     JsonDocument document;
     call.files.push_back({settings_.catalog_flag == CatalogFlag::kProperties ? "--properties" : "--catalog",
-                          selected_catalog(document.parse(catalog_), configured_)});
+                          selected_catalog(document.parse(catalog_), configured_, running)});
   }
   if (tap_state_ != "null") call.files.push_back({"--state", tap_state_});
   return call;
@@ -113,7 +192,7 @@ void SingerProtocol::read(const taps::Message& message, taps::Listener& listener
   const std::string type = message_type(message);
   if (type == "STATE") {
     if (!message["value"].exists()) taps::throw_invalid_message("a STATE message without a value");
-    tap_state_ = taps::to_json(message["value"]);
+    read_state(message["value"]);
     return listener.state_changed();
   }
   if (type.empty()) taps::throw_invalid_message("a message without a type");
@@ -127,8 +206,22 @@ void SingerProtocol::read(const taps::Message& message, taps::Listener& listener
   if (type == "RECORD") return read_record(name, message, listener);
   if (type == "ACTIVATE_VERSION") return read_activation(name, message, listener);
   Route& route = route_of(name, listener);
-  if (taps::KeyFields key = taps::key_fields_of(message["key_properties"]); !route.has_own_key && !key.empty()) route.key = std::move(key);
-  route.table_schema = taps::describe_stream(name, message["schema"], route.key);
+  if (taps::KeyFields key = taps::key_fields_of(message["key_properties"]); !route.has_own_key && !key.empty())
+    route.feed.key = std::move(key);
+  taps::describe_feed(route.feed, message["schema"]);
+}
+
+// A tap may write only the bookmarks of the streams that it reads.
+void SingerProtocol::read_state(JsonValue value) {
+  tap_state_ = taps::to_json(value);
+  if (!is_partial_ || value.kind() != JsonKind::kObject || given_state_["bookmarks"].kind() != JsonKind::kObject) return;
+  taps::ObjectText bookmarks(value["bookmarks"]);
+  for (const JsonValue old : given_state_["bookmarks"]) {
+    const taps::Stream* stream = find_stream(std::string(old.key()));
+    if (stream != nullptr && !running_.contains(stream->name) && !value["bookmarks"][old.key()].exists())
+      bookmarks.set(old.key(), taps::to_json(old));
+  }
+  tap_state_ = taps::ObjectText(value).set("bookmarks", bookmarks.text()).text();
 }
 
 // Messages name a stream by its id or by its short name, which a stream that is not selected may share.
@@ -145,9 +238,19 @@ SingerProtocol::Route& SingerProtocol::route_of(const std::string& name, taps::L
   if (const auto known = routes_.find(name); known != routes_.end()) return known->second;
   if (routes_.size() >= kStreamsMax) taps::throw_invalid_message(fmt::format("more than {} streams", kStreamsMax));
   if (history_.try_emplace(name).second) listener.state_changed();
-  Route route{.topic = to_topic_name(name), .key = {}};
+  Route route{.feed = {.id = name,
+                       .table = name,
+                       .topic = to_topic_name(name),
+                       .excluded = taps::excluded_fields(settings_, name),
+                       .extent = taps::Extent::kPerhapsAll,
+                       .from_start = !has_position(given_state_)}};
   if (const taps::Stream* stream = find_stream(name)) {
-    route.key = stream->key;
+    route.feed.id = stream->name;
+    route.feed.key = stream->key;
+    route.feed.excluded = stream->excluded;
+    // A tap can describe a stream that it was not asked to read.
+    route.feed.extent = running_.contains(stream->name) ? stream->extent : taps::Extent::kChanges;
+    route.feed.from_start = starts_over(given_state_, *stream);
     route.has_own_key = stream->has_own_key;
     const auto sharing = std::ranges::count_if(configured_, [&](const auto& other) { return other.selected && other.short_name == name; });
     if (sharing > 1 && stream->name != name) {
@@ -156,7 +259,7 @@ SingerProtocol::Route& SingerProtocol::route_of(const std::string& name, taps::L
                        {.hint = "select one of them by its full name, and read the others with connectors of their own"});
     }
   } else if (const auto own = settings_.key_fields.find(name); own != settings_.key_fields.end()) {
-    route.key = taps::parse_key_fields(own->second);
+    route.feed.key = taps::parse_key_fields(own->second);
     route.has_own_key = true;
   }
   return routes_[name] = std::move(route);
@@ -165,10 +268,9 @@ SingerProtocol::Route& SingerProtocol::route_of(const std::string& name, taps::L
 void SingerProtocol::read_record(const std::string& name, const taps::Message& message, taps::Listener& listener) {
   const JsonValue data = message["record"];
   if (data.kind() != JsonKind::kObject) taps::throw_invalid_message(fmt::format("a RECORD message of {} without a record", name));
-  const Route& route = route_of(name, listener);
-  taps::TapRecord record{.topic = route.topic,
-                         .key = taps::record_key(name, route.key, data, listener),
-                         .payload = std::string(message.raw("record")),
+  Route& route = route_of(name, listener);
+  route.has_rows = true;
+  taps::TapRecord record{.payload = std::string(message.raw("record")),
                          .time_us = rfc3339_to_us(message["time_extracted"].text()).value_or(0)};
   if (const std::string_view version = message["version"].text(); !version.empty()) {
     record.headers.emplace_back("singer.version", version);
@@ -177,8 +279,14 @@ void SingerProtocol::read_record(const std::string& name, const taps::Message& m
       listener.state_changed();
     }
   }
-  if (!route.table_schema.empty()) record.headers.emplace_back(cdc::kTableSchemaHeader, route.table_schema);
-  listener.record(std::move(record));
+  listener.row(route.feed, data, std::move(record), applied_version(route, message["version"].text()));
+}
+
+// Meltano's SDK gives a child stream a new version in each run, also if it reads only a part of it.
+std::string_view SingerProtocol::applied_version(const Route& route, std::string_view version) const {
+  if (version.empty() || settings_.records != taps::Records::kChanges || settings_.activate_version == ActivateVersion::kIgnore) return {};
+  const taps::Stream* stream = find_stream(route.feed.id);
+  return stream != nullptr && follows_parent(*stream) ? std::string_view() : version;
 }
 
 void SingerProtocol::read_activation(const std::string& name, const taps::Message& message, taps::Listener& listener) {
@@ -186,10 +294,11 @@ void SingerProtocol::read_activation(const std::string& name, const taps::Messag
   if (version.empty()) taps::throw_invalid_message("an ACTIVATE_VERSION message without a version");
   const Route& route = route_of(name, listener);
   if (settings_.activate_version == ActivateVersion::kEmit) {
-    listener.record({.topic = route.topic,
+    listener.record({.topic = route.feed.topic,
                      .payload = taps::as_payload(taps::to_json(message.root())),
                      .headers = {{"singer.activate_version", version}}});
   }
+  listener.activated(route.feed, applied_version(route, version));
   History& history = history_[name];
   if (history.version.empty()) history.version = version;
   history.replaced = history.replaced || history.version != version;
@@ -199,10 +308,11 @@ void SingerProtocol::read_activation(const std::string& name, const taps::Messag
 
 void SingerProtocol::warn_if_replaced(const std::string& name, taps::Listener& listener) {
   if (!history_[name].replaced || settings_.activate_version != ActivateVersion::kWarn) return;
+  if (settings_.records == taps::Records::kChanges || settings_.ignore_deletes) return;
   listener.warn(
       {"singer.deletes_not_copied", name, Severity::kWarning,
        fmt::format("the tap replaced all rows of {} with a new version; rows that were deleted at the origin stay in the sinks", name),
-       R"(set activate_version = "emit" and remove older versions downstream, or "ignore" if deletes do not matter)"});
+       R"(set records = "changes" and the sink's mode = "cdc" to delete such rows, or activate_version = "ignore" to keep them)"});
 }
 
 // A tap that ignores its catalog exits with 0 too.
@@ -212,6 +322,7 @@ void SingerProtocol::warn_of_silent_streams(taps::Listener& listener) const {
       listener.clear_warning("tap.stream_silent", stream.name);
       continue;
     }
+    if (!running_.contains(stream.name)) continue;
     listener.warn({"tap.stream_silent", stream.name, Severity::kWarning,
                    fmt::format("the tap has never written a schema or a record of the selected stream {}", stream.name),
                    "look for the reason in the tap's log; a child stream may need its parent in `select`"});
@@ -227,12 +338,18 @@ std::optional<Outcome> SingerProtocol::end(bool clean, taps::Listener& listener)
         .outcome();
   }
   if (discovering_) return std::nullopt;
-  if (history_.empty()) {
+  if (history_.empty() && !is_partial_) {
     return ConnectorError("tap.no_streams", "the tap exited without writing a schema or a record",
                           {.hint = R"(an older tap may need catalog_flag = "properties")"})
         .outcome();
   }
   warn_of_silent_streams(listener);
+  for (const auto& [name, route] : routes_) {
+    const auto lineage = lineages_.find(route.feed.id);
+    // A stream may be empty only because the run left out a parent that the catalog does not name.
+    const bool is_certain = route.has_rows || !is_partial_ || (lineage != lineages_.end() && lineage->second.is_table);
+    if (is_certain && (lineage == lineages_.end() || running_.contains(route.feed.id))) listener.completed(route.feed);
+  }
   return std::nullopt;
 }
 

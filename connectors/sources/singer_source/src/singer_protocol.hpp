@@ -3,11 +3,13 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "connectors/lib/taps/protocol.hpp"
 #include "settings.hpp"
+#include "singer_catalog.hpp"
 
 namespace sluice::singer {
 
@@ -23,7 +25,10 @@ class SingerProtocol final : public taps::Protocol {
   [[nodiscard]] bool catalog_is_document() const override { return true; }
   [[nodiscard]] std::vector<taps::Stream> streams() const override { return discovered_; }
   void configure(std::vector<taps::Stream>& streams) override;
-  [[nodiscard]] taps::Call begin_run() override;
+  bool reset(const std::string& name) override;
+  void reset_all() override { tap_state_ = "null"; }
+  [[nodiscard]] bool runs_alone(const taps::Stream& stream) const override;
+  [[nodiscard]] taps::Call begin_run(const std::set<std::string>& running) override;
   void read(const taps::Message& message, taps::Listener& listener) override;
   [[nodiscard]] std::optional<Outcome> end(bool clean, taps::Listener& listener) override;
 
@@ -35,13 +40,17 @@ class SingerProtocol final : public taps::Protocol {
   };
   // A stream name in the current run.
   struct Route {
-    std::string topic;
-    taps::KeyFields key;
+    taps::Feed feed;
     bool has_own_key = false;
-    std::string table_schema = {};
+    bool has_rows = false;
   };
 
   [[nodiscard]] const taps::Stream* find_stream(const std::string& name) const;
+  [[nodiscard]] taps::Extent extent_of(const taps::Stream& stream, JsonValue state) const;
+  [[nodiscard]] bool follows_parent(const taps::Stream& stream) const;
+  bool erase_bookmark(const taps::Stream& stream);
+  void read_state(JsonValue value);
+  [[nodiscard]] std::string_view applied_version(const Route& route, std::string_view version) const;
   void drop_bookmark(const taps::Stream& stream, const std::string& old_method, const std::string& new_method);
   Route& route_of(const std::string& name, taps::Listener& listener);
   void read_record(const std::string& name, const taps::Message& message, taps::Listener& listener);
@@ -57,6 +66,13 @@ class SingerProtocol final : public taps::Protocol {
   std::string catalog_;
   std::vector<taps::Stream> discovered_;
   std::vector<taps::Stream> configured_;
+  Lineages lineages_;
+  bool reads_changes_ = false;  // a selected stream is not FULL_TABLE
+  // Of the current run.
+  std::set<std::string> running_;
+  bool is_partial_ = false;  // it leaves selected streams out
+  JsonDocument given_document_;
+  JsonValue given_state_;
   std::map<std::string, Route> routes_;
 };
 

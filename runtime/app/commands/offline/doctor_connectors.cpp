@@ -24,6 +24,8 @@ namespace {
 
 // Longer than the usual time-out of a connection, so that the connector itself says what does not answer.
 constexpr std::chrono::milliseconds kOpenDeadline{15'000};
+// For a connector that reports progress at that deadline, as a tap with a slow discovery does.
+constexpr std::chrono::milliseconds kSlowOpenDeadline{600'000};
 // They mostly wait.
 constexpr std::size_t kOpensAtOnceMax = 16;
 
@@ -40,7 +42,11 @@ Findings tried(const config::ConnectorConfig& connector, plugin::PluginCatalog& 
   plugin::TrialRequest request = trial_request(connector);
   request.deadline = kOpenDeadline;
   request.key = connector.key;
-  const auto report = plugins.trial(request);
+  auto report = plugins.trial(request);
+  if (report && std::ranges::count(report->conditions, "tap.discovery_pending", &plugin::Condition::code) > 0) {
+    request.deadline = kSlowOpenDeadline;
+    report = plugins.trial(request);
+  }
   if (!report) return {{name, Verdict::kFailed, report.error().to_string(), std::string(report.error().explanation())}};
   if (report->failure && report->failure->code == "secret_state.unavailable")
     out.push_back({name, Verdict::kOk, "the settings are valid; the login was not tried, because that could spend its refresh token"});

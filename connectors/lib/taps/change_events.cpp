@@ -1,0 +1,374 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/taps/change_events.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+namespace sluice::taps {
+namespace {
+
+constexpr std::size_t kTableColumnsMax = 2000;
+
+std::string key_column_name(const std::vector<std::string>& path) {
+  return fmt::format("{}", fmt::join(path, "."));
+}
+
+// A tap cannot rename a field. An id that follows from the name is the same after a crash that has lost the state.
+std::int64_t column_id_of(std::string_view name) {
+  return static_cast<std::int64_t>(text_hash(name) >> 16U) + 1;
+}
+
+bool is_deleted_row(JsonValue data) {
+  const auto is_set = [](JsonValue time) { return !time.text().empty() && time.kind() != JsonKind::kBool; };
+  return is_set(data["_sdc_deleted_at"]) || is_set(data["_ab_cdc_deleted_at"]);
+}
+
+std::string stored_value_type(ValueType type) {
+  return fmt::format("[{},{}]", type.type, type.modifier);
+}
+
+ValueType restored_value_type(JsonValue pair) {
+  std::vector<std::int64_t> numbers;
+  for (const JsonValue number : pair) numbers.push_back(number.as_int64().value_or(0));
+  if (numbers.size() != 2) throw_foreign_state();
+  return {.type = static_cast<std::uint32_t>(numbers[0]), .modifier = numbers[1]};
+}
+
+}  // namespace
+
+void ChangeEvents::restore(JsonValue stored) {
+  generation_ = stored["generation"].text();
+  commit_ = stored["commit"].as_int64().value_or(0);
+  for (const JsonValue entry : stored["tables"]) {
+    const auto text = [&](std::string_view name) { return std::string(entry[name].text()); };
+    Table table{.schema = text("schema"),
+                .name = text("name"),
+                .topic = text("topic"),
+                .method = text("method"),
+                .key = key_fields_of(entry["key"]),
+                .version = entry["version"].as_int64().value_or(0),
+                .due = static_cast<Due>(std::clamp<std::int64_t>(entry["due"].as_int64().value_or(0), 0, 2)),
+                .open = entry["open"].as_bool().value_or(false),
+                .restarts = entry["restarts"].as_bool().value_or(false),
+                .row_version = text("row_version"),
+                .live_version = text("live_version")};
+    for (const JsonValue column : entry["columns"]) {
+      const ValueType type = restored_value_type(column["type"]);
+      table.columns.push_back({std::string(column.key()), column["was"].exists() ? restored_value_type(column["was"]) : type, type});
+    }
+    tables_[std::string(entry.key())] = std::move(table);
+  }
+}
+
+std::string ChangeEvents::state() const {
+  std::vector<std::string> tables;
+  for (const auto& [id, table] : tables_) {
+    std::vector<std::string> columns;
+    for (const Column& column : table.columns) {
+      columns.push_back(fmt::format(R"({}:{{"type":{}{}}})", json_string(column.name), stored_value_type(column.type),
+                                    column.declared == column.type ? "" : R"(,"was":)" + stored_value_type(column.declared)));
+    }
+    std::vector<std::string> key(table.key.size());
+    std::ranges::transform(table.key, key.begin(), json_strings);
+    tables.push_back(fmt::format(R"({}:{{"schema":{},"name":{},"topic":{},"method":{},"key":{},"version":{},"due":{},"open":{},)"
+                                 R"("restarts":{},"row_version":{},"live_version":{},"columns":{{{}}}}})",
+                                 json_string(id), json_string(table.schema), json_string(table.name), json_string(table.topic),
+                                 json_string(table.method), json_array(key), table.version, static_cast<int>(table.due), table.open,
+                                 table.restarts, json_string(table.row_version), json_string(table.live_version), fmt::join(columns, ",")));
+  }
+  return fmt::format(R"({{"generation":{},"commit":{},"tables":{{{}}}}})", json_string(generation_), commit_, fmt::join(tables, ","));
+}
+
+void ChangeEvents::plan(const std::vector<Stream>& streams, const std::set<std::string>& running, Protocol& protocol) {
+  has_catalog_ = !streams.empty();
+  if (generation_.empty()) {
+    generation_ = fmt::format("{:016x}", context_.random());
+    if (!has_catalog_) protocol.reset_all();
+  }
+  // The clock keeps the positions in order after an older state has been restored.
+  commit_ = std::max(commit_ + 1, context_.wall_us() / 1000);
+  index_ = 0;
+  for (auto& [id, table] : tables_) table.run = {};
+  for (const Stream& stream : streams) {
+    if (const auto known = tables_.find(stream.name); known != tables_.end()) {
+      known->second.selected = stream.selected;
+      if (!stream.selected && stream.shares_position) known->second.method.clear();
+    }
+    if (!running.contains(stream.name)) continue;
+    Table& table = tables_[stream.name];
+    const std::string method = stream.mode + (stream.has_own_cursor ? " " + stream.cursor : "");
+    // A resumed read repeats rows, which a table without a key would keep.
+    const bool may_resume = stream.resumes && !table.key.empty() && (table.open || settings_.ignore_deletes);
+    const bool reads_all = stream.extent == Extent::kAll || (stream.extent == Extent::kPerhapsAll && table.open && table.key.empty());
+    if (std::exchange(table.method, method) == method && (!reads_all || may_resume)) continue;
+    table.due = std::max(table.due, table.open && stream.extent != Extent::kAll ? Due::kAlways : Due::kForDeletes);
+    reset(stream.name, protocol);
+  }
+  status_is_current_ = false;
+  listener_.state_changed();
+}
+
+// Rows that are read again must not be added to a table without a key.
+void ChangeEvents::reset(const std::string& stream, Protocol& protocol) {
+  if (protocol.reset(stream)) return;
+  for (auto& [id, table] : tables_) {
+    if (table.key.empty()) table.due = std::max(table.due, Due::kForDeletes);
+  }
+}
+
+void ChangeEvents::reload(const std::string& stream, Protocol& protocol) {
+  reset(stream, protocol);
+  Table& table = tables_[stream];
+  table.due = Due::kAlways;
+  table.restarts = false;
+}
+
+std::vector<std::string> ChangeEvents::restarts() const {
+  std::vector<std::string> streams;
+  for (const auto& [id, table] : tables_) {
+    if (table.restarts) streams.push_back(id);
+  }
+  return streams;
+}
+
+bool ChangeEvents::is_replaced(const std::string& stream) const {
+  const auto found = tables_.find(stream);
+  return found != tables_.end() && (found->second.open || found->second.run.replaced || found->second.restarts);
+}
+
+ChangeEvents::Table& ChangeEvents::enter(const Feed& feed) {
+  const auto [entry, is_new] = tables_.try_emplace(feed.id);
+  Table& table = entry->second;
+  if (std::exchange(table.run.entered, true)) return table;
+  // A stream that the catalog lacks may have a position from before the first event.
+  if ((is_new && !has_catalog_) || (feed.extent == Extent::kAll && feed.from_start)) table.due = std::max(table.due, Due::kForDeletes);
+  return table;
+}
+
+// A tap that has activated a version begins another one only to read all rows again.
+void ChangeEvents::note_version(Table& table, std::string_view version) {
+  if (version == table.row_version) return;
+  if (!table.live_version.empty() && !table.run.has_unversioned_rows) table.due = std::max(table.due, Due::kForDeletes);
+  table.row_version = version;
+  listener_.state_changed();
+}
+
+bool ChangeEvents::prepare(Table& table, const Feed& feed) {
+  if (table.due == Due::kForDeletes && settings_.ignore_deletes && !feed.key.empty() && !table.open) {
+    table.due = Due::kNo;
+    listener_.state_changed();
+  }
+  const bool begins = table.due != Due::kNo && !table.restarts;
+  if (begins || table.run.feed_revision != feed.revision) follow_schema(table, feed, begins);
+  return begins;
+}
+
+// Outside a reload, a column changes its type only for a value that does not fit, because the old values might not fit another type.
+void ChangeEvents::follow_schema(Table& table, const Feed& feed, bool begins) {
+  if (!begins && !table.name.empty() && table.key != feed.key) restart(table, feed, "its key has changed");
+  table.key = feed.key;
+  std::erase_if(table.columns, [&](const Column& column) {
+    const bool is_gone = column.declared != kUntyped && std::ranges::count(feed.columns, column.name, &TableColumn::name) == 0;
+    return feed.excluded.contains(column.name) || (is_gone && begins && table.due == Due::kAlways);
+  });
+  table.run.positions.clear();
+  for (std::size_t i = 0; i < table.columns.size(); ++i) table.run.positions[table.columns[i].name] = i;
+  for (const TableColumn& described : feed.columns) {
+    Column& column = table.columns[column_position(table, described.name)];
+    const ValueType declared = value_type_of(described.type);
+    if (declared != column.declared && (begins || column.type == kUntyped)) column.type = column.declared = declared;
+  }
+  table.run.key_positions.clear();
+  for (const std::vector<std::string>& path : table.key) table.run.key_positions.push_back(column_position(table, key_column_name(path)));
+  table.run.feed_revision = feed.revision;
+  changed(table);
+}
+
+std::size_t ChangeEvents::column_position(Table& table, std::string_view name) {
+  if (const auto known = table.run.positions.find(name); known != table.run.positions.end()) return known->second;
+  if (table.columns.size() >= kTableColumnsMax) {
+    throw FatalError("tap.too_many_fields", fmt::format("the stream {} has more than {} fields", table.name, kTableColumnsMax),
+                     {.hint = R"(leave fields out with exclude_fields, or set records = "rows")"});
+  }
+  table.columns.push_back({.name = std::string(name)});
+  changed(table);
+  return table.run.positions[std::string(name)] = table.columns.size() - 1;
+}
+
+bool ChangeEvents::encode(Table& table, const Feed& feed, JsonValue data, bool key_only) {
+  values_.assign(table.columns.size(), {});
+  for (const JsonValue member : key_only ? JsonValue() : data) {
+    if (member.is_null() || feed.excluded.contains(member.key())) continue;
+    const std::size_t position = column_position(table, member.key());
+    values_.resize(table.columns.size());
+    values_[position] = member;
+  }
+  for (std::size_t i = 0; i < table.key.size(); ++i) values_[table.run.key_positions[i]] = field_at(data, table.key[i]);
+  cells_.assign(values_.size(), "null");
+  bool suits = true;
+  for (std::size_t i = 0; i < values_.size(); ++i) {
+    if (!values_[i].exists() || values_[i].is_null()) continue;
+    Column& column = table.columns[i];
+    const ValueType old = column.type;
+    if (old == kUntyped) column.type = value_type_of(values_[i]);
+    std::optional<std::string> cell;
+    while (!(cell = column_json(column.type, values_[i]))) column.type = wider_type(column.type);
+    cells_[i] = *std::move(cell);
+    if (column.type == old) continue;
+    changed(table);
+    if (old == kUntyped) continue;
+    listener_.log(LogLevel::kInfo, fmt::format("the column {} of {} becomes {}, because a value does not fit its type", column.name,
+                                               feed.id, format_type(type_of_postgres(column.type.type, column.type.modifier))));
+    // A sink cannot change the type of a key, or of a column in a staging table.
+    suits = suits && !table.open && (table.name.empty() || std::ranges::count(table.run.key_positions, i) == 0);
+  }
+  return suits;
+}
+
+void ChangeEvents::restart(Table& table, const Feed& feed, std::string_view reason) {
+  if (std::exchange(table.restarts, true)) return;
+  listener_.log(LogLevel::kInfo, fmt::format("the stream {} will be read again from its start, because {}", feed.id, reason));
+  changed(table);
+}
+
+void ChangeEvents::changed(Table& table) {
+  table.run.columns_header.clear();
+  table.run.table_header.clear();
+  status_is_current_ = false;
+  listener_.state_changed();
+}
+
+void ChangeEvents::describe(Table& table, const Feed& feed) {
+  if (!table.run.table_header.empty()) return;
+  if (table.name.empty()) {
+    table.schema = feed.schema;
+    table.name = feed.table;
+    table.topic = feed.topic;
+  }
+  cdc::TableInfo info{.connector = std::string(context_.connector_key()),
+                      .origin = fmt::format("tap-{}/{}", generation_, context_.connector_key()),
+                      .id = feed.id,
+                      .schema = table.schema,
+                      .name = table.name,
+                      .version = table.version,
+                      .phase = table.open ? cdc::Phase::kReload : cdc::Phase::kStreaming,
+                      .has_column_ids = true,
+                      .marks_ends = true};
+  std::vector<std::string> columns;
+  for (std::size_t i = 0; i < table.columns.size(); ++i) {
+    Column& column = table.columns[i];
+    const bool is_key = std::ranges::count(table.run.key_positions, i) > 0;
+    if (is_key && (column.type == kUntyped || column.type.type == oid::kJsonb)) column.type = {};
+    if (column.type == kUntyped) continue;
+    columns.push_back(fmt::format("{}:[{},{},{}]", json_string(column.name), column.type.type, column.type.modifier, is_key ? 1 : 0));
+    info.column_ids.push_back(column_id_of(column.name));
+  }
+  table.run.columns_header = fmt::format("{{{}}}", fmt::join(columns, ","));
+  table.run.table_header = info.encode();
+}
+
+void ChangeEvents::begin(Table& table, const Feed& feed) {
+  table.due = Due::kNo;
+  table.open = table.run.replaced = true;
+  table.version = commit_;
+  changed(table);
+  describe(table, feed);
+  const std::int64_t now_us = context_.wall_us();
+  send(table, {.payload = envelope(table, 't', "null", "null", now_us),
+               .headers = {{cdc::kMarkerHeader, cdc::Marker{.kind = cdc::Marker::Kind::kBegin}.encode()}, {cdc::kTableCountHeader, "1"}},
+               .time_us = now_us});
+}
+
+std::string ChangeEvents::envelope(const Table& table, char op, std::string_view before, std::string_view after, std::int64_t time_us) {
+  return fmt::format(R"({{"before":{},"after":{},"source":{{"connector":"tap","db":{},"schema":{},"table":{},"commit_lsn":{},"index":{}}},)"
+                     R"("op":"{}","ts_ms":{}}})",
+                     before, after, json_string(context_.connector_key()), json_string(table.schema), json_string(table.name), commit_,
+                     ++index_, op, time_us / 1000);
+}
+
+void ChangeEvents::send(const Table& table, TapRecord record) {
+  record.topic = table.topic;
+  record.is_ordered = true;
+  record.headers.emplace_back(cdc::kColumnsHeader, table.run.columns_header);
+  record.headers.emplace_back(cdc::kGenerationHeader, generation_);
+  record.headers.emplace_back(cdc::kTableHeader, table.run.table_header);
+  listener_.record(std::move(record));
+}
+
+void ChangeEvents::row(const Feed& feed, JsonValue data, TapRecord record, std::string_view version) {
+  Table& table = enter(feed);
+  table.run.has_unversioned_rows = table.run.has_unversioned_rows || version.empty();
+  if (!version.empty()) note_version(table, version);
+  const bool begins = prepare(table, feed);
+  const bool deletes = record.key && !settings_.ignore_deletes && is_deleted_row(data);
+  if (!encode(table, feed, data, deletes) && !begins) restart(table, feed, "a column needs a wider type");
+  if (table.restarts) return;
+  if (begins) begin(table, feed);
+  describe(table, feed);
+  std::string row = "{";
+  std::string key = "{";
+  const auto append = [&](std::string& object, std::size_t i) {
+    append_json_string(table.columns[i].name, object.size() > 1 ? object += ',' : object);
+    object.append(":").append(cells_[i]);
+  };
+  for (std::size_t i = 0; i < cells_.size(); ++i) {
+    if (table.columns[i].type != kUntyped) append(row, i);
+    if (std::ranges::count(table.run.key_positions, i) > 0) append(key, i);
+  }
+  key += '}';
+  if (record.time_us == 0) record.time_us = context_.wall_us();
+  const char change = record.key ? 'u' : 'c';
+  record.payload = deletes ? envelope(table, 'd', key, "null", record.time_us)
+                           : envelope(table, table.open ? 'r' : change, "null", row + '}', record.time_us);
+  if (record.key) record.key = std::move(key);
+  send(table, std::move(record));
+}
+
+void ChangeEvents::activated(const Feed& feed, std::string_view version) {
+  Table& table = enter(feed);
+  note_version(table, version);
+  table.live_version = version;
+}
+
+void ChangeEvents::completed(const Feed& feed) {
+  Table& table = enter(feed);
+  // Without a schema or a row, the columns are unknown.
+  if (table.name.empty() && feed.columns.empty()) return;
+  if (prepare(table, feed)) begin(table, feed);
+  const bool awaits_activation = !table.live_version.empty() && table.live_version != table.row_version && feed.extent != Extent::kAll;
+  if (!table.open || table.restarts || awaits_activation) return;
+  describe(table, feed);
+  const cdc::Marker end{.kind = cdc::Marker::Kind::kEnd, .commit = commit_, .index = ++index_};
+  send(table, {.payload = std::nullopt, .headers = {{cdc::kMarkerHeader, end.encode()}}, .time_us = context_.wall_us()});
+  table.open = false;
+  changed(table);
+  listener_.clear_warning("tap.deletes_not_copied", feed.id);
+}
+
+void ChangeEvents::show_tables() {
+  if (std::exchange(status_is_current_, true)) return;
+  for (const auto& [id, table] : tables_) {
+    if (table.name.empty()) continue;
+    const std::string label = cdc::TableInfo{.schema = table.schema, .name = table.name}.label();
+    const char* const idle = table.restarts || table.due == Due::kAlways ? "waiting" : "streaming";
+    if (table.selected) {
+      context_.set_table({.name = label, .state = table.open ? "snapshot" : idle});
+    } else {
+      context_.remove_table(label);
+    }
+  }
+}
+
+std::string ChangeEvents::list_tables() const {
+  std::vector<std::string> rows;
+  for (const auto& [id, table] : tables_) {
+    if (table.name.empty() || !table.selected) continue;
+    rows.push_back(fmt::format(R"({{"schema":{},"name":{},"topic":{}}})", json_string(table.schema), json_string(table.name),
+                               json_string(table.topic)));
+  }
+  return json_array(rows);
+}
+
+}  // namespace sluice::taps

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include <sluice/change/table_info.hpp>
+
+#include "connectors/lib/taps/column_value.hpp"
+#include "connectors/lib/taps/protocol.hpp"
+
+namespace sluice::taps {
+
+// Turns a program's rows into the events of docs/internals/change-protocol.md. A read of all rows is a reload, whose end marker follows
+// only if the stream was complete. Functions name a stream by its Feed::id.
+class ChangeEvents {
+ public:
+  ChangeEvents(const TapSettings& settings, Context& context, Listener& listener)
+      : settings_(settings), context_(context), listener_(listener) {}
+
+  void restore(JsonValue stored);
+  [[nodiscard]] std::string state() const;
+
+  // Prepares a run of the streams in `running`, and resets the positions that a reload must not use. The state must be stored before the
+  // run starts: a run after a crash must neither reuse the positions of its events, nor resume a reload that was begun again.
+  void plan(const std::vector<Stream>& streams, const std::set<std::string>& running, Protocol& protocol);
+  // Resets the stream's position, and makes its next rows replace the table.
+  void reload(const std::string& stream, Protocol& protocol);
+  // The streams whose rows are being discarded until a call of reload().
+  [[nodiscard]] std::vector<std::string> restarts() const;
+  // Whether this run has replaced the stream's table, or is doing so.
+  [[nodiscard]] bool is_replaced(const std::string& stream) const;
+
+  void row(const Feed& feed, JsonValue data, TapRecord record, std::string_view version);
+  void activated(const Feed& feed, std::string_view version);
+  void completed(const Feed& feed);
+
+  // Updates the connector's table status. Call it when all events are in the log.
+  void show_tables();
+  // The result of the action `tables`.
+  [[nodiscard]] std::string list_tables() const;
+
+ private:
+  enum class Due : std::uint8_t { kNo, kForDeletes, kAlways };  // whether the next row begins a reload
+  struct Column {
+    std::string name;
+    ValueType declared = kUntyped;
+    ValueType type = kUntyped;  // wider than `declared` after a value that did not fit
+  };
+  // What a table has only during one run.
+  struct Run {
+    std::optional<std::uint64_t> feed_revision;
+    bool entered = false;
+    bool replaced = false;
+    bool has_unversioned_rows = false;
+    std::map<std::string, std::size_t, std::less<>> positions;  // in Table::columns
+    std::vector<std::size_t> key_positions;
+    std::string columns_header;  // both are empty after a change
+    std::string table_header;
+  };
+  struct Table {
+    std::string schema = {};
+    std::string name = {};  // empty before the first event
+    std::string topic = {};
+    std::string method = {};  // the mode and cursor
+    std::vector<Column> columns = {};
+    KeyFields key = {};
+    std::int64_t version = 0;
+    Due due = Due::kNo;
+    bool open = false;              // a reload has begun and not ended
+    bool restarts = false;          // see restarts()
+    std::string row_version = {};   // Singer's latest `version`
+    std::string live_version = {};  // that of the latest ACTIVATE_VERSION
+    bool selected = true;
+    Run run = {};
+  };
+
+  Table& enter(const Feed& feed);
+  void reset(const std::string& stream, Protocol& protocol);
+  void note_version(Table& table, std::string_view version);
+  // Returns whether a reload must begin.
+  bool prepare(Table& table, const Feed& feed);
+  void follow_schema(Table& table, const Feed& feed, bool begins);
+  std::size_t column_position(Table& table, std::string_view name);
+  // Fills cells_. Returns false if the rows that were sent do not suit the columns any more.
+  bool encode(Table& table, const Feed& feed, JsonValue data, bool key_only);
+  void restart(Table& table, const Feed& feed, std::string_view reason);
+  void changed(Table& table);
+  void describe(Table& table, const Feed& feed);
+  void begin(Table& table, const Feed& feed);
+  [[nodiscard]] std::string envelope(const Table& table, char op, std::string_view before, std::string_view after, std::int64_t time_us);
+  void send(const Table& table, TapRecord record);
+
+  const TapSettings& settings_;
+  Context& context_;
+  Listener& listener_;
+  std::string generation_;
+  std::int64_t commit_ = 0;  // of all events of a run
+  std::int64_t index_ = 0;
+  bool has_catalog_ = false;
+  bool status_is_current_ = false;
+  std::map<std::string, Table> tables_;
+  std::vector<JsonValue> values_;  // of the current row, parallel to its table's columns
+  std::vector<std::string> cells_;
+};
+
+}  // namespace sluice::taps

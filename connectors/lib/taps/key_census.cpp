@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/taps/key_census.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+namespace sluice::taps {
+namespace {
+
+constexpr std::size_t kUnfoldedHashesMax = 1U << 18U;
+constexpr std::size_t kRankedBytesMax = 64;
+
+// Orders keys by length first, as numbers need.
+std::string rank_of_key(std::string_view key) {
+  return fmt::format("{:08x}{}", key.size(), hex_text(key.substr(0, kRankedBytesMax)));
+}
+
+}  // namespace
+
+void KeyCensus::restore(JsonValue stored) {
+  for (const JsonValue entry : stored) {
+    Tally& tally = previous_[std::string(entry.key())];
+    tally.key_names = entry["key"].text();
+    tally.highest = entry["highest"].text();
+    std::size_t i = 0;
+    for (const JsonValue number : entry["buckets"]) {
+      if (i == 2 * tally.buckets.size()) throw_foreign_state();
+      Bucket& bucket = tally.buckets.at(i / 2);
+      (i++ % 2 == 0 ? bucket.count : bucket.sum) = static_cast<std::uint32_t>(number.as_int64().value_or(0));
+    }
+  }
+}
+
+std::string KeyCensus::state() const {
+  std::vector<std::string> entries;
+  for (const auto& [stream, tally] : previous_) {
+    std::vector<std::uint32_t> numbers;
+    for (const Bucket& bucket : tally.buckets) numbers.insert(numbers.end(), {bucket.count, bucket.sum});
+    entries.push_back(fmt::format(R"({}:{{"key":{},"highest":{},"buckets":[{}]}})", json_string(stream), json_string(tally.key_names),
+                                  json_string(tally.highest), fmt::join(numbers, ",")));
+  }
+  return fmt::format("{{{}}}", fmt::join(entries, ","));
+}
+
+void KeyCensus::Count::fold() {
+  std::ranges::sort(hashes);
+  hashes.erase(std::ranges::unique(hashes).begin(), hashes.end());
+  for (const std::uint64_t hash : hashes) {
+    for (Buckets* const buckets : {&all.buckets, &old}) {
+      if (buckets == &old && (hash & 1U) == 0) continue;
+      Bucket& bucket = buckets->at((hash >> 1U) % buckets->size());
+      ++bucket.count;
+      bucket.sum += static_cast<std::uint32_t>(hash >> 32U);
+    }
+  }
+  hashes.clear();
+}
+
+void KeyCensus::add(const Feed& feed, const std::optional<std::string>& key) {
+  Count& count = counting_[feed.id];
+  if (!key && !feed.key.empty()) return;
+  if (!key) {  // only the number of the rows can be compared
+    ++count.all.buckets.front().count;
+    ++count.old.front().count;
+    return;
+  }
+  const auto previous = previous_.find(feed.id);
+  std::string rank = rank_of_key(*key);
+  const bool is_old = previous != previous_.end() && rank <= previous->second.highest;
+  count.hashes.push_back((text_hash(*key) & ~std::uint64_t{1}) | (is_old ? 1U : 0U));
+  if (rank > count.all.highest) count.all.highest = std::move(rank);
+  if (count.hashes.size() >= kUnfoldedHashesMax) count.fold();
+}
+
+bool KeyCensus::finish(const Feed& feed) {
+  Count count = std::move(counting_[feed.id]);
+  counting_.erase(feed.id);
+  count.fold();
+  count.all.key_names = fmt::format("{}", feed.key);
+  Tally& previous = previous_[feed.id];
+  const auto may_have_all = [](const Bucket& now, const Bucket& before) {
+    return now.count > before.count || (now.count == before.count && now.sum == before.sum);
+  };
+  const bool vanished = previous.key_names == count.all.key_names && !std::ranges::equal(count.old, previous.buckets, may_have_all);
+  previous = std::move(count.all);
+  return vanished;
+}
+
+}  // namespace sluice::taps

@@ -1,0 +1,152 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Scripted taps with records = "changes" load PostgreSQL. Each tap has a sink and a schema of its own."""
+from tests.integration.taps import airbyte_test as airbyte
+from tests.integration.taps import singer_test as singer
+from tests.integration.taps.tap_fixture import Tap, TapTest, mirror_file
+from tests.support.command_line import main
+from tests.support.postgres_server import Postgres
+from tests.support.waiting import wait_for
+
+FULL = ["full_refresh"]
+TEXT = {"type": ["string", "null"]}
+MOMENT = TEXT | {"format": "date-time"}
+
+
+def schema(stream="a", key=("id",), **properties):
+    return {"type": "SCHEMA", "stream": stream, "key_properties": key, "schema": {"properties": {"id": {"type": "integer"}, **properties}}}
+
+
+def row(stream="a", **fields):
+    return singer.record(0, stream, record=fields)
+
+
+def rows(*numbers, stream="a", **more):
+    return [singer.record(number, stream, **more) for number in numbers]
+
+
+def source_rows(*numbers, stream="a"):
+    return [airbyte.record(stream, number) for number in numbers]
+
+
+class Warehouse(TapTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.server = cls.enterClassContext(Postgres())
+
+    def load(self, key, plugin, discover, runs, **settings):
+        self.daemon.deploy(f"{key}_out", mirror_file(key, self.server))
+        return Tap(self.daemon, key, plugin, discover, runs).configure(**{"records": "changes", "max_failed_runs": 1} | settings)
+
+    def singer(self, key, *runs, entries=None, **settings):
+        return self.load(key, "singer_source", singer.catalog(*entries or [singer.entry("a")]), runs, **settings)
+
+    def airbyte(self, key, streams, *runs, **settings):
+        return self.load(key, "airbyte_source", airbyte.catalog(*streams), runs, **settings)
+
+    def sql(self, query):
+        return self.server.sql("postgres", query).split("\n")
+
+    def ids(self, table):
+        return self.sql(f"SELECT string_agg(id::text, ' ' ORDER BY id) FROM {table}")[0]
+
+    def types(self, table):
+        return self.sql(f"SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = '{table}'::regclass AND attnum > 0 "
+                        "AND NOT attisdropped ORDER BY attnum")
+
+    def settle(self, *taps):
+        """Waits for the end of the runs, and until the sinks have applied them. Returns the warnings."""
+        warnings = {}
+        for tap in taps:
+            wait_for(lambda tap=tap: tap.why()["state"] == "error" or "source.run_finished" in tap.conditions(), f"the run of {tap.key}")
+            warnings[tap.key] = [code for code, condition in (tap.delivered() | tap.conditions()).items() if condition["severity"] != "info"]
+        return {key: codes for key, codes in warnings.items() if codes}
+
+    def run_once(self, *taps):
+        self.daemon.start()
+        warnings = self.settle(*taps)
+        self.daemon.kill()
+        return warnings
+
+    def test_values_keep_their_types_or_widen_the_column(self):
+        described = schema(at=MOMENT, day=TEXT | {"format": "date"}, price={"type": "number", "multipleOf": 0.01}, ratio={"type": "number"},
+                           data=TEXT | {"contentEncoding": "base64"}, tags={"type": "array", "items": TEXT}, n={"type": ["integer", "null"]}, text=TEXT)
+        typed = self.singer("typed", [described, row(id=1, at="1969-12-31 23:00:00.50-06:00", day="2024-02-29T00:00:00Z", price=1e2, ratio=1e-07,
+                                                     data="AP8=", tags=["a", "\ud83d"], n=None, text="007"),
+                                      row(id=2, at="2021-03-12T00:00", price="19.99", ratio=float("nan"), n=5.0, text="\ud83d", extra={"a": 1})])
+        columns = schema(at=MOMENT, n={"type": "integer"}, day=TEXT | {"format": "date"})
+        good, bad = row(id=1, at="2024-01-01T00:00:00Z", n=1, day="2024-01-01"), row(id=2, at="0000-12-30T00:00:00Z", n=10**20, day="2024-01-01T10:00:00Z")
+        marks = singer.state({"bookmarks": {"a": 1}})
+        reloaded = self.singer("reloaded", [columns, good], [columns, good, row(id=3, late=True), bad])
+        streamed = self.singer("streamed", [columns, good, marks], [columns, bad], cursor_fields={"a": "id"})
+        rekeyed = self.singer("rekeyed", [schema(), *rows(1), marks], [schema(key=["id", "n"]), row(id=1, n=1), row(id=1, n=2)], cursor_fields={"a": "id"})
+        for _ in range(2):
+            self.assertEqual(self.run_once(typed, reloaded, streamed, rekeyed), {})
+        self.assertEqual(self.types("typed.a"), ["bigint", "timestamp with time zone", "date", "numeric(38,2)", "numeric", "bytea", "jsonb", "bigint",
+                                                 "text", "jsonb"])
+        self.assertEqual(self.sql("SET timezone = UTC; SELECT * FROM typed.a ORDER BY id"),
+                         [r'1|1970-01-01 05:00:00.5+00|2024-02-29|100.00|0.0000001|\x00ff|["a", "\\ud83d"]||007|',
+                          r'2|2021-03-12 00:00:00+00||19.99|NaN|||5|\ud83d|{"a": 1}'])
+        for table in ("reloaded.a", "streamed.a"):
+            self.assertEqual(self.types(table)[:4], ["bigint", "text", "numeric", "timestamp with time zone"])
+            self.assertEqual(self.sql(f"SELECT at, n FROM {table} WHERE id = 2"), [f"0000-12-30T00:00:00Z|{10**20}"])
+        self.assertEqual([self.ids(f"{key}.a") for key in ("reloaded", "streamed", "rekeyed")], ["1 2 3", "1 2", "1 1"])
+        self.assertEqual((len(streamed.lines("calls")), rekeyed.call(2).get("state")), (2, {"bookmarks": {}}))
+
+    def test_a_complete_refresh_deletes_and_no_other_does(self):
+        keyed, keyless = [airbyte.stream("a", FULL)], [airbyte.stream("a", FULL, source_defined_primary_key=[])]
+        first, done, page = source_rows(1, 2, 3), airbyte.status("a", "COMPLETE"), airbyte.state(airbyte.per_stream("a", {"page": 2}))
+        interrupted = [*source_rows(1), page, ["exit", 1]]
+        cases = {  # the rows after the second run, and after the third
+            self.airbyte("refresh", keyed, first, source_rows(3, 1, 3), [done]): ("1 3", ""),
+            self.airbyte("keyless", keyless, source_rows(1, 1, 2), interrupted, source_rows(1, 1)): ("1 1 2", "1 1"),
+            self.airbyte("resumed", keyed, first, interrupted, source_rows(3)): ("1 2 3", "1 3"),
+            self.airbyte("restarted", keyed, first, [*source_rows(1), airbyte.error(), done], source_rows(3)): ("1 2 3", "3"),
+            self.airbyte("kept", keyed, first, source_rows(4), ignore_deletes=True): ("1 2 3 4", "1 2 3 4"),
+            self.singer("whole", [schema(), *rows(1, 2), singer.state({"last": 2})], [schema(), *rows(2)], [schema()]): ("2", ""),
+            self.singer("failed", [schema(), *rows(1, 2)], [schema(), *rows(2), ["exit", 1]], []): ("1 2", "1 2"),
+            self.singer("versions", [schema(), *rows(1, 2, version=1), singer.activate(1)], [singer.activate(1), *rows(3, version=1), *rows(4, version=2)],
+                        [*rows(2, version=2), singer.activate(2)], cursor_fields={"a": "id"}): ("1 2 3", "2 4"),
+            self.singer("sdc", [schema(), *rows(1, 2)], [row(id=1, _sdc_deleted_at="2018-11-22T12:51:30+00:00+00:00"), row(id=9, _sdc_deleted_at="x")],
+                        [row(id=1, _sdc_deleted_at=None)], sync_modes={"a": "LOG_BASED"}): ("2", "1 2"),
+            self.airbyte("cdc", [airbyte.stream("a")], first, [airbyte.record("a", 0, data={"id": 2, "_ab_cdc_deleted_at": "2024-01-01"})]): ("1 3", "1 3")}
+        self.assertEqual(self.run_once(*cases), {})
+        for run in range(2):
+            warnings = self.run_once(*cases)
+            self.assertEqual({tap.key: self.ids(f"{tap.key}.a") for tap in cases}, {tap.key: ids[run] for tap, ids in cases.items()})
+        self.assertEqual(warnings, {})
+        calls = {tap.key: tap.call(2).get("state") for tap in cases}
+        self.assertEqual([calls["keyless"], calls["whole"], calls["resumed"]], [None, None, [page["state"]]])
+
+    def test_a_stream_that_may_be_a_child_keeps_its_rows(self):
+        def tap(key, child, **settings):
+            marks = singer.state({"bookmarks": {"a": 1}})
+            return self.singer(key, [*rows(1), *rows(1, 2, stream="b"), marks], [*rows(2), *rows(2, stream="b")], entries=[singer.entry("a"), child],
+                               cursor_fields={"a": "id"}, **settings)
+
+        taps = [tap("named", singer.entry("b", metadata=[{"breadcrumb": [], "metadata": {"parent-tap-stream-id": "db-a"}}])),
+                tap("unnamed", singer.entry("b")), tap("declared", singer.entry("b"), sync_modes={"b": "FULL_TABLE"})]
+        self.assertEqual(self.run_once(*taps), {})
+        self.assertEqual(self.run_once(*taps), {"unnamed": ["tap.deletes_not_copied"]})
+        self.assertEqual([(self.ids(f"{tap.key}.a"), self.ids(f"{tap.key}.b")) for tap in taps], [("1 2", "1 2"), ("1 2", "1 2"), ("1 2", "2")])
+
+    def test_snapshots_replace_a_table_and_a_switch_reads_everything(self):
+        marks = singer.state({"bookmarks": {"a": 1}})
+        tap = self.singer("again", [schema(), *rows(7), marks], [schema(at=TEXT), *rows(1, 2), marks], [schema(at=TEXT), *rows(2), marks],
+                          cursor_fields={"a": "id"}, records="rows")
+        self.daemon.deploy("again_out", mirror_file("again", self.server).replace('"cdc"', '"upsert"'))
+        self.assertEqual((self.run_once(tap), self.ids("again.a")), ({}, "7"))
+        self.daemon.deploy("again_out", mirror_file("again", self.server, "request_snapshots = true"))
+        tap.configure(cursor_fields={"a": "id"}, records="changes")
+        self.daemon.start()
+        self.assertEqual((self.settle(tap), self.ids("again.a"), tap.call(1)["state"]), ({}, "1 2", {"bookmarks": {}}))
+        self.daemon.cli("connector", "snapshot", "again", "a")
+        wait_for(lambda: self.ids("again.a") == "2", "the requested snapshot")
+        self.sql("DROP TABLE again.a")
+        wait_for(lambda: self.ids("again.a") == "2", "the daemon's snapshot of the missing table", tolerate=(RuntimeError,))
+        self.daemon.stop()
+        tap.configure(cursor_fields={"a": "id"}, records="changes", exclude_fields={"a": "at"})
+        self.assertEqual((self.run_once(tap), self.types("again.a")), ({}, ["bigint"]))
+
+
+if __name__ == "__main__":
+    main()
