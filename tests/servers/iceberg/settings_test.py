@@ -63,13 +63,17 @@ class Tables(SinkCase):
         self.assertEqual(list(self.conditions()), [IGNORED])
         self.assertIn("column big, because the stored value '9007199254740993' does not fit", self.conditions()[IGNORED]["text"])
 
-    def test_a_described_number_widens_its_column(self):
-        self.start()
-        for kind, price in ("int64", 10), ("decimal(18,2)", 19.99):
-            record = {"payload": json.dumps({"price": price}), "headers": [{"name": "sluice.schema", "value": f"struct<price: {kind}>"}]}
-            self.daemon.command("produce", "db/events", stdin=json.dumps(record) + "\n")
+    def test_a_later_description_replaces_only_the_columns_whose_type_the_sink_chose(self):
+        self.table.create([{"id": 1, "name": "own", "type": "decimal(5, 1)", "required": False}])
+        self.start(table="{field.to}")
+        for kinds, row in (("price: int64, note: date", {"price": 10, "note": "2024-01-02"}), ("own: double", {"own": 0.25, "to": "events"}),
+                           ("price: decimal(18,2), note: string", {"price": 19.99, "note": "x"})):
+            records = ({"payload": json.dumps({"to": to} | row), "headers": [{"name": "sluice.schema", "value": f"struct<{kinds}>"}]} for to in ("events", "new"))
+            self.daemon.command("produce", "db/events", stdin="".join(json.dumps(record) + "\n" for record in records))
         self.settle()
-        self.assertEqual((self.table.values("price"), self.dead_letters(), self.conditions()), (["10.00", "19.99"], 0, {}))
+        for table in self.table, LakeTable(self.namespace, "new"):
+            self.assertEqual((table.values("price"), table.values("note")), (["10.00", "19.99"], ["2024-01-02", "x"]))
+        self.assertEqual((self.table.columns()["own"], self.dead_letters(), self.conditions()), ("decimal(5, 1)", 2, {}))
 
 
 class Changes(SinkCase):

@@ -14,7 +14,7 @@ from sluice.table_schema import TableSchema, read_table_schema
 
 from .arrays import to_columns, to_table
 from .checkpoint import Checkpoint
-from .column_types import can_widen, check_new_names, described_types, infer_type, is_numeric, new_field, parse_type, source_types, widened
+from .column_types import CHOSEN, can_widen, check_new_names, described_types, infer_type, new_field, parse_type, replacement, source_types, widened
 from .data_files import FileWriter
 from .message import Log, Message
 from .retype import obstacle, retype
@@ -164,15 +164,13 @@ class Appender(Target):
         return "" if can_widen(field.field_type, kind) else self._refused.get((field.name, str(kind))) or obstacle(self.table, field, kind)
 
     def _replace_columns(self, described: dict[str, str], fields: dict[str, Any]) -> None:
-        """A column gets its declared type. A numeric one gets its described type if a number needs that."""
+        """A column gets its declared type. One whose type the sink chose follows the description, if a value needs that."""
         for field in self.table.schema().fields:
-            name, old = field.name, field.field_type
+            name, old, value = field.name, field.field_type, fields.get(field.name)
             if name in self.settings.columns:
                 kind = parse_type(self.settings.columns[name])
-            elif name in described and is_numeric(old) and not _fits(name, old, fields.get(name)):
-                kind = parse_type(described[name])
-                if not is_numeric(kind) or not _fits(name, kind, fields.get(name)):
-                    continue
+            elif name in described and field.doc == CHOSEN and not _fits(name, old, value) and _fits(name, parse_type(described[name]), value):
+                kind = replacement(old, parse_type(described[name]))
             else:
                 continue
             if kind != old and not can_widen(old, kind) and not self._obstacle(field, kind):
@@ -206,7 +204,8 @@ class Appender(Target):
                     kind = wider if _fits(name, wider, value) else kind
                 return field.model_copy(update={"field_type": kind})
 
-            return Schema(*map(follow, old), *(new_field(name, parse_type(kind), ids) for name, kind in new.items()))
+            added = (new_field(name, parse_type(kind), ids) for name, kind in new.items())
+            return Schema(*map(follow, old), *(field if field.name in self.settings.columns else field.model_copy(update={"doc": CHOSEN}) for field in added))
 
         self._replace_columns(described_types(source) if has_misfit else {}, fields)
         # Without create_tables, alter() only looks for a column that somebody has added.

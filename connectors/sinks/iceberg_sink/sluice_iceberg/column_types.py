@@ -13,6 +13,7 @@ from sluice.headers import COLUMNS_HEADER
 from .json_value import Number
 
 COLUMNS_MAX = 2000
+CHOSEN = "Type chosen by Sluice"  # the comment of a column that a later description may replace
 _DECIMAL_DIGITS_MAX = 38
 _SECOND_DIGITS_MAX = 6
 _UNUSED_ID = 1 << 30  # the ids inside a kind start here; new_field and the catalog replace them
@@ -119,8 +120,10 @@ def can_widen(old: types.IcebergType, new: types.IcebergType) -> bool:
     return (str(old), str(new)) in (("int", "long"), ("float", "double"))
 
 
-def is_numeric(kind: types.IcebergType) -> bool:
-    return isinstance(kind, types.IntegerType | types.LongType | types.FloatType | types.DoubleType | types.DecimalType)
+def replacement(old: types.IcebergType, described: types.IcebergType) -> types.IcebergType:
+    """A type for the values of both. Whether it holds every stored number shows only when they are converted."""
+    numbers = types.IntegerType, types.LongType, types.FloatType, types.DoubleType, types.DecimalType
+    return described if isinstance(old, numbers) and isinstance(described, numbers) else types.StringType()
 
 
 def check_new_names(existing: Iterable[str], new: Iterable[str]) -> None:

@@ -18,7 +18,7 @@ from pyiceberg.table.update import AssertTableUUID, TableRequirement, TableUpdat
 from pyiceberg.types import NestedField
 from sluice import ConfigError, ConnectorError, TransientError
 
-from .column_types import parse_type
+from .column_types import CHOSEN, parse_type
 from .partition_spec import new_spec, resolve
 from .policy import new_table_properties
 from .settings import Settings, TableSettings
@@ -135,8 +135,10 @@ class Lake:
             return None
 
     def create(self, name: str, columns: dict[str, str], is_data: bool = True) -> Table:
-        schema = Schema(*(NestedField(number, column, parse_type(kind)) for number, (column, kind) in enumerate(columns.items(), 1)))
         settings = self._settings.of_table(name) if is_data else TableSettings()
+        doc = None if self._settings.mirrors or not is_data else CHOSEN
+        schema = Schema(*(NestedField(number, column, parse_type(kind), doc=None if column in settings.columns else doc)
+                          for number, (column, kind) in enumerate(columns.items(), 1)))
         defaults = new_table_properties(self._settings.mirrors) if is_data else {}
         spec = new_spec(schema, resolve(schema, settings.partitions())[0])  # table_settings.py reports the fields that are left out
         properties = _TABLE_PROPERTIES | defaults | settings.table_properties | {"format-version": "2"}

@@ -13,7 +13,7 @@ from pyiceberg.types import IcebergType, NestedField
 from sluice import RecordError
 
 from .arrays import storage_of, to_columns, to_table
-from .column_types import can_widen
+from .column_types import CHOSEN, can_widen
 from .data_files import FileWriter, read_file
 from .links import pinned_fields
 from .manifests import plan_files
@@ -74,6 +74,8 @@ def retype(target: Target, name: str, kind: IcebergType) -> None:
         if not any(field.name == name and field.field_type != kind for field in fields):  # an earlier attempt has succeeded
             return
         new = {"field_id": table.metadata.last_column_id + 1, "field_type": kind}
+        if name in target.settings.columns and any(field.name == name and field.doc == CHOSEN for field in fields):
+            new["doc"] = None
         schema = Schema(*(field.model_copy(update=new) if field.name == name else field for field in fields))
         changes = _rewrite(target, schema)
         # The catalog chooses the schema's id, which the snapshot must name.
