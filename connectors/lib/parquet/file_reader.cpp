@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/parquet/file_reader.hpp"
 
+#include <strings.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -29,7 +31,8 @@ void FileReader::Cursor::release_batch() {
   rows = {};
 }
 
-FileReader::FileReader(ReadAt read, std::uint64_t size, std::uint64_t first_row) : read_(std::move(read)), size_(size), row_(first_row) {
+FileReader::FileReader(ReadAt read, std::uint64_t size, std::uint64_t first_row, std::vector<PartitionColumn> partitions)
+    : read_(std::move(read)), size_(size), row_(first_row), partitions_(std::move(partitions)) {
   check_ends();
   check(library().reader_open({this, read_for_library, size}, 0, &file_, &cursor_.reader));
   if (file_.has_int96 != 0) check(library().reader_open({this, read_for_library, size}, 1, &file_, &nanoseconds_.reader));
@@ -102,14 +105,29 @@ bool FileReader::load() {
   }
   loaded_rows_ += cursor_.rows.length;
   view_.emplace(cursor_.schema, cursor_.rows, nanoseconds_.reader != nullptr ? &nanoseconds_.rows : nullptr);
-  if (table_schema_.empty())
-    table_schema_ = format_table_schema(table_of(view_->type(nanoseconds_.reader != nullptr ? &nanoseconds_.schema : nullptr)));
+  if (table_schema_.empty()) describe_rows();
   return true;
+}
+
+void FileReader::describe_rows() {
+  TableSchema table = table_of(view_->type(nanoseconds_.reader != nullptr ? &nanoseconds_.schema : nullptr));
+  partition_json_.clear();
+  for (const PartitionColumn& partition : partitions_) {
+    // Hive writes the names of directories in lower case.
+    const auto has_name = [&](const TableColumn& column) { return ::strcasecmp(column.name.c_str(), partition.column.name.c_str()) == 0; };
+    if (std::ranges::any_of(table.columns, has_name)) continue;
+    if (!table.columns.empty()) partition_json_ += ',';
+    append_json_string(partition.column.name, partition_json_);
+    partition_json_.append(":").append(partition.json);
+    table.columns.push_back(partition.column);
+  }
+  table_schema_ = format_table_schema(table);
 }
 
 std::string_view FileReader::json() {
   json_.clear();
   view_->append(cursor_.rows.length - static_cast<std::int64_t>(loaded_rows_ - row_), scratch_, json_);
+  if (!partition_json_.empty()) json_.insert(json_.size() - 1, partition_json_);
   return json_;
 }
 

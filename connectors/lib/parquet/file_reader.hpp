@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "connectors/lib/parquet/json_view.hpp"
+#include "connectors/lib/parquet/partition_columns.hpp"
 
 namespace sluice::parquet {
 
@@ -16,8 +17,8 @@ using ReadAt = std::function<void(std::uint64_t offset, char* out, std::size_t s
 // through. The reader cannot be used after either.
 class FileReader {
  public:
-  // Reads the footer. Row groups before `first_row` are never read.
-  FileReader(ReadAt read, std::uint64_t size, std::uint64_t first_row);
+  // Reads the footer. Row groups before `first_row` are never read. Each row also gets those of `partitions` that the file lacks.
+  FileReader(ReadAt read, std::uint64_t size, std::uint64_t first_row, std::vector<PartitionColumn> partitions);
   FileReader(const FileReader&) = delete;
   FileReader& operator=(const FileReader&) = delete;
   ~FileReader() = default;
@@ -49,6 +50,7 @@ class FileReader {
   void check_ends();
   void prefetch(std::uint64_t begin, std::uint64_t end);
   [[nodiscard]] bool start_group();
+  void describe_rows();
 
   ReadAt read_;
   std::uint64_t size_;
@@ -67,6 +69,8 @@ class FileReader {
   JsonDocument scratch_;
   std::string json_;
   std::string table_schema_;
+  std::vector<PartitionColumn> partitions_;
+  std::string partition_json_;  // the last members of each row
 };
 
 }  // namespace sluice::parquet

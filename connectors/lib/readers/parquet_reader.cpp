@@ -30,16 +30,25 @@ bool is_parquet(const Options& options, std::string_view name, std::string_view 
   return head.starts_with("PAR1\x15") || (head.starts_with("PAR1") && name.ends_with(".parquet"));
 }
 
+bool is_named_parquet(const Options& options, std::string_view name) {
+  return is_parquet(options, name, "PAR1", {});
+}
+
 Position parquet_end(std::uint64_t size) {
   return make_position(size, Kind::kParquet, kParquetFinished);
 }
 
-ParquetReader::ParquetReader(parquet::ReadAt read, std::uint64_t size, const Position& start)
-    : read_(std::move(read)), size_(size), rows_(detail_of(start, Kind::kParquet) >> 1), finished_(start == parquet_end(size)) {}
+ParquetReader::ParquetReader(parquet::ReadAt read, std::uint64_t size, const Position& start,
+                             std::vector<parquet::PartitionColumn> partitions)
+    : read_(std::move(read)),
+      size_(size),
+      rows_(detail_of(start, Kind::kParquet) >> 1),
+      finished_(start == parquet_end(size)),
+      partitions_(std::move(partitions)) {}
 
 void ParquetReader::load() {
   try {
-    if (!file_) file_.emplace(read_, size_, rows_);
+    if (!file_) file_.emplace(read_, size_, rows_, partitions_);
     finished_ = !file_->load();
   } catch (...) {
     file_.reset();

@@ -10,6 +10,8 @@ inline constexpr std::size_t kParquetHeadBytes = 5;
 
 // True if the input must be read with a ParquetReader. `head` is its start, or empty if that is not known yet.
 [[nodiscard]] bool is_parquet(const Options& options, std::string_view name, std::string_view head, const Position& position);
+// The same for an input that has not been opened.
+[[nodiscard]] bool is_named_parquet(const Options& options, std::string_view name);
 // The position after the last row of a Parquet file of that size.
 [[nodiscard]] Position parquet_end(std::uint64_t size);
 
@@ -17,7 +19,7 @@ inline constexpr std::size_t kParquetHeadBytes = 5;
 // number of consumed rows, and a record's end_offset is its row number, counted from 1. Not thread-safe.
 class ParquetReader {
  public:
-  ParquetReader(parquet::ReadAt read, std::uint64_t size, const Position& start);
+  ParquetReader(parquet::ReadAt read, std::uint64_t size, const Position& start, std::vector<parquet::PartitionColumn> partitions);
 
   // Either decodes a batch of rows, or offers the decoded rows to the consumer. Returns kMore or kFull.
   // Throws ReadError and what `read` throws; the call can then be repeated.
@@ -32,6 +34,7 @@ class ParquetReader {
   std::uint64_t size_;
   std::uint64_t rows_;
   bool finished_;
+  std::vector<parquet::PartitionColumn> partitions_;
   std::optional<parquet::FileReader> file_;
 };
 

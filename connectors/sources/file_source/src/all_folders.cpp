@@ -18,8 +18,9 @@ std::vector<std::string> with_longer_names(std::vector<std::string> patterns) {
 
 }  // namespace
 
-AllFolders::AllFolders(std::vector<std::string> paths, const std::vector<std::string>& exclude, const Context& context)
-    : context_(context), patterns_(paths, exclude), rotated_(with_longer_names(std::move(paths)), exclude) {}
+AllFolders::AllFolders(std::vector<std::string> paths, const std::vector<std::string>& exclude, const readers::Options& reading,
+                       const Context& context)
+    : context_(context), patterns_(paths, exclude, reading), rotated_(with_longer_names(std::move(paths)), exclude, reading) {}
 
 AllFolders::Homes AllFolders::homes_in(const Listing& listing) {
   // By whether links lead to it, then by name.

@@ -19,7 +19,8 @@ namespace sluice::file_source {
 // order. That depends on the names alone, so that all instances of the connector say the same.
 class AllFolders {
  public:
-  AllFolders(std::vector<std::string> paths, const std::vector<std::string>& exclude, const Context& context);
+  AllFolders(std::vector<std::string> paths, const std::vector<std::string>& exclude, const readers::Options& reading,
+             const Context& context);
 
   // Looks anew. Folders with files to read, also with some that a rotation has just given a longer name.
   [[nodiscard]] std::set<std::string> with_files();

@@ -48,6 +48,7 @@ void Conditions::add_read_error(const TrackedFile& file) {
 
 void Conditions::add_problems(const Listing& listing) {
   for (const auto& [path, reason] : listing.problems) add_unreadable(path, reason);
+  for (const auto& [path, table] : listing.tables) add({"file.unreadable", path, Severity::kError, table.problem(), table.cure()});
 }
 
 void Conditions::add_unmatched(const Listing& listing) {

@@ -38,7 +38,7 @@ bool is_sink_position(const std::string& path, std::string_view head) {
 
 FileSet::FileSet(FileSetOptions options, const SourceState& state, const Context& context)
     : options_(std::move(options)),
-      patterns_(options_.paths, options_.exclude),
+      patterns_(options_.paths, options_.exclude, options_.tail.scan),
       context_(context),
       open_(options_.max_open_files),
       watermarks_(state.watermarks),

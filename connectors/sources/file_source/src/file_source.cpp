@@ -142,7 +142,7 @@ FileSource::FileSource(Config config, Context& context)
     : config_(std::move(config)),
       options_(file_set_options(config_, context)),
       context_(context),
-      all_(options_.paths, options_.exclude, context),
+      all_(options_.paths, options_.exclude, options_.tail.scan, context),
       watch_(context),
       on_cancel_(context.stop(), [this] { watch_.interrupt(); }) {}
 
@@ -154,11 +154,12 @@ void FileSource::open(std::optional<std::string_view> state) {
   context_.set_finished(false);
   if (state) before_ = read_state(*state);
   // `sluice doctor` opens the connector without starting a reader.
-  const Listing listing = PathPatterns(options_.paths, options_.exclude).list();
+  const Listing listing = PathPatterns(options_.paths, options_.exclude, options_.tail.scan).list();
   Conditions conditions;
   conditions.add_problems(listing);
   conditions.add_unmatched(listing);
   for (const auto& [id, file] : listing.files) {
+    options_.tail.partition_types->observe(file.path);
     if (::faccessat(AT_FDCWD, file.path.c_str(), R_OK, AT_EACCESS) == 0 || errno == ENOENT) continue;
     conditions.add_unreadable(file.path, fmt::format("cannot open {}: {}", file.path, std::generic_category().message(errno)));
   }

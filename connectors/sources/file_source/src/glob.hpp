@@ -29,6 +29,7 @@ class Glob {
   [[nodiscard]] bool expects_more(const States& states) const { return !states.empty() && *states.begin() < components_.size(); }
   // Sets `name` and returns true if only that name can match next, so that the directory need not be listed.
   [[nodiscard]] bool expects_literal(const States& states, std::string& name) const;
+  [[nodiscard]] const std::vector<std::string>& components() const { return components_; }
   [[nodiscard]] const std::string& file_pattern() const { return components_.back(); }
 
  private:

@@ -7,6 +7,8 @@
 #include <filesystem>
 #include <system_error>
 
+#include "connectors/lib/readers/parquet_reader.hpp"
+
 namespace sluice::file_source {
 namespace {
 
@@ -29,7 +31,8 @@ bool Listing::proves_absence_of(const std::string& path) const {
   return std::none_of(problems.begin(), problems.end(), [&](const auto& problem) { return path.starts_with(problem.first); });
 }
 
-PathPatterns::PathPatterns(const std::vector<std::string>& paths, const std::vector<std::string>& exclude) {
+PathPatterns::PathPatterns(const std::vector<std::string>& paths, const std::vector<std::string>& exclude, readers::Options reading)
+    : reading_(std::move(reading)) {
   for (const std::string& pattern : paths) paths_.emplace_back(pattern, Glob::parse(pattern));
   for (const std::string& pattern : exclude) {
     if (pattern.find('/') == std::string::npos) {
@@ -57,7 +60,33 @@ Listing PathPatterns::list() const {
     for (const Glob& glob : globs) visit(glob, glob.after(""), "", listing, found);
     if (!found.file) listing.unmatched.push_back({pattern, found.directory});
   }
+  for (const auto& [directory, table] : listing.tables)
+    std::erase_if(listing.files, [&log = table.log](const auto& file) { return file.second.path.starts_with(log); });
+  std::erase_if(listing.other_names, [&](const auto& name) { return !listing.files.contains(name.first); });
   return listing;
+}
+
+void PathPatterns::add_file(const Glob& glob, const std::string& path, const FileStatus& status, Listing& listing, Found& found) const {
+  const bool is_parquet = readers::is_named_parquet(reading_, path);
+  if (parquet::is_hidden(path, is_parquet, glob.components())) return;
+  found.file = true;
+  listing.devices.insert(status.id.device);
+  const auto names_in = [&](const std::string& directory) {
+    const auto [known, added] = found.table_logs.try_emplace(directory);
+    if (added && !is_excluded(directory)) {
+      for (const DirectoryEntry& entry : try_list_directory(directory)) known->second.push_back(entry.name);
+    }
+    return std::span<const std::string>(known->second);
+  };
+  // A file that the pattern names is wanted for itself.
+  if (is_parquet && glob.file_pattern().find_first_of("*?[") != std::string::npos) {
+    if (const auto table = parquet::find_logged_table(path, names_in)) {
+      listing.tables.emplace(table->directory, *table);
+      return;
+    }
+  }
+  const auto [known, added] = listing.files.emplace(status.id, Listing::File{path, status});
+  if (!added && known->second.path != path) listing.other_names.emplace(status.id, path);
 }
 
 void PathPatterns::visit(const Glob& glob, const Glob::States& states, const std::string& path, Listing& listing, Found& found) const {
@@ -66,12 +95,7 @@ void PathPatterns::visit(const Glob& glob, const Glob::States& states, const std
   try {
     FileStatus status;
     if (!status_of_path(rooted, status)) return;
-    if (status.regular && glob.is_match(states) && !is_excluded(path)) {
-      found.file = true;
-      listing.devices.insert(status.id.device);
-      const auto [known, added] = listing.files.emplace(status.id, Listing::File{path, status});
-      if (!added && known->second.path != path) listing.other_names.emplace(status.id, path);
-    }
+    if (status.regular && glob.is_match(states) && !is_excluded(path)) add_file(glob, path, status, listing, found);
     if (!status.directory || !glob.expects_more(states)) return;
     if (glob.expects_file(states)) {
       found.directory = true;

@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "connectors/lib/parquet/data_set.hpp"
+#include "connectors/lib/readers/reader.hpp"
 #include "glob.hpp"
 #include "posix.hpp"
 
@@ -31,13 +33,14 @@ struct Listing {
   std::set<std::uint64_t> devices;                 // of those files and directories
   std::map<std::string, std::string> problems;     // path → why it could not be looked at
   std::vector<Unmatched> unmatched;
+  std::map<std::string, parquet::LoggedTable> tables;  // by directory; their files are left out
 };
 
 // The `paths` and `exclude` of the configuration. Stateless.
 class PathPatterns {
  public:
   // Throws as Glob::parse does.
-  PathPatterns(const std::vector<std::string>& paths, const std::vector<std::string>& exclude);
+  PathPatterns(const std::vector<std::string>& paths, const std::vector<std::string>& exclude, readers::Options reading = {});
 
   [[nodiscard]] Listing list() const;
   [[nodiscard]] bool is_excluded(const std::string& path) const;
@@ -46,13 +49,16 @@ class PathPatterns {
   struct Found {
     bool file = false;
     bool directory = false;
+    std::map<std::string, std::vector<std::string>> table_logs{};  // the names in them
   };
 
+  void add_file(const Glob& glob, const std::string& path, const FileStatus& status, Listing& listing, Found& found) const;
   void visit(const Glob& glob, const Glob::States& states, const std::string& path, Listing& listing, Found& found) const;
 
   std::vector<std::pair<std::string, std::vector<Glob>>> paths_;
   std::vector<std::string> excluded_names_;
   std::vector<Glob> excluded_paths_;
+  readers::Options reading_;
 };
 
 [[nodiscard]] std::string directory_of(const std::string& path);

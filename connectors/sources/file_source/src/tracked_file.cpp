@@ -34,6 +34,7 @@ TrackedFile::TrackedFile(FoundFile found, const FilePosition& position, const Ta
       status_(found.status),
       quiet_since_ns_(now.monotonic_ns),
       matched_(found.matched) {
+  options_.partition_types->observe(path_);
   content_.release_buffers();
 }
 
@@ -114,7 +115,9 @@ ScanResult TrackedFile::read(const Now& now, readers::Consumer& consumer) {
 ScanResult TrackedFile::scan(const Now& now, readers::Consumer& consumer) {
   ScanResult result = ScanResult::kEnd;
   if (!content_.is_compressed() || position_.point != compressed_end_) {
-    if (!scanner_) scanner_ = std::make_unique<RecordScanner>(content_, options_.scan, position_.point, survey_.table());
+    if (!scanner_)
+      scanner_ = std::make_unique<RecordScanner>(content_, options_.scan, position_.point, survey_.table(),
+                                                 options_.partition_types->columns_of(path_));
     if (!survey()) {
       unread_ = true;
       return ScanResult::kMore;

@@ -20,6 +20,7 @@ struct TailOptions {
   std::optional<std::uint64_t> partial_line_wait_ns = {};  // nothing means never
   std::uint64_t multiline_timeout_ns = 0;
   bool is_one_off = false;  // held-back data is due as soon as the file has stopped growing
+  std::shared_ptr<parquet::PartitionTypes> partition_types = std::make_shared<parquet::PartitionTypes>();  // shared by all splits
 };
 
 struct Now {

@@ -11,15 +11,17 @@ constexpr std::size_t kOutputBytes = 256 << 10;
 
 }  // namespace
 
-ObjectReader::ObjectReader(Client& client, ObjectInfo object, readers::Position start, const readers::Options& options)
-    : client_(client), object_(std::move(object)), options_(options) {
+ObjectReader::ObjectReader(Client& client, ObjectInfo object, readers::Position start, const readers::Options& options,
+                           std::vector<parquet::PartitionColumn> partitions)
+    : client_(client), object_(std::move(object)), options_(options), partitions_(std::move(partitions)) {
   restart(start);
   detect_parquet();
 }
 
 void ObjectReader::detect_parquet() {
   if (!readers::is_parquet(options_, object_.key, range_, position())) return;
-  parquet_.emplace([this](std::uint64_t offset, char* out, std::size_t size) { read_range(offset, out, size); }, object_.size, position());
+  parquet_.emplace([this](std::uint64_t offset, char* out, std::size_t size) { read_range(offset, out, size); }, object_.size, position(),
+                   partitions_);
 }
 
 void ObjectReader::read_range(std::uint64_t offset, char* out, std::size_t size) {

@@ -20,7 +20,8 @@ class ObjectReader {
   enum class Step : std::uint8_t { kMore, kFull, kEnd };
 
   // `start` is empty or an earlier position(). `options` must outlive the reader.
-  ObjectReader(Client& client, ObjectInfo object, readers::Position start, const readers::Options& options);
+  ObjectReader(Client& client, ObjectInfo object, readers::Position start, const readers::Options& options,
+               std::vector<parquet::PartitionColumn> partitions);
 
   // Decodes one more chunk, with at most one request unless the object is Parquet.
   [[nodiscard]] Step read(readers::Consumer& consumer);
@@ -39,6 +40,7 @@ class ObjectReader {
   Client& client_;
   ObjectInfo object_;
   const readers::Options& options_;
+  std::vector<parquet::PartitionColumn> partitions_;  // for a Parquet object
   readers::CsvSurvey survey_{options_, object_.key};
   std::optional<readers::Reader> reader_;
   std::optional<readers::ParquetReader> parquet_;  // replaces reader_

@@ -10,6 +10,7 @@
 
 #include <sluice/time/rfc3339.hpp>
 
+#include "connectors/lib/parquet/data_set.hpp"
 #include "object_records.hpp"
 
 namespace sluice::s3 {
@@ -18,6 +19,7 @@ namespace {
 constexpr int kStepsPerPoll = 128;
 constexpr std::uint64_t kPollNsMax = 5'000'000'000;
 constexpr std::size_t kSkippedKeysMax = 100;
+constexpr std::uint32_t kTableLogKeys = 50;
 constexpr int kObjectAttemptsMax = 3;
 constexpr std::int64_t kDayUs = 86'400'000'000;
 constexpr Duration kServerClockResolution{1000};
@@ -209,7 +211,9 @@ void S3Source::consider(ObjectInfo object) {
     scan_.unlisted.erase(id);
     if (!begun.empty()) state_.partial[id] = begun.mapped();
   }
-  if (!settings_.selects(object) || (by_time ? !ledger_.note_listed(id, object) : state_.done.contains(id))) return;
+  if (!settings_.selects(object)) return;
+  partition_types_.observe(object.key);
+  if (by_time ? !ledger_.note_listed(id, object) : state_.done.contains(id)) return;
   const auto failed = unreadable_.find(id);
   if (failed != unreadable_.end() && !failed->second.retry) return;
   if (!by_time) {
@@ -335,7 +339,8 @@ bool S3Source::read_object(SourceWriter& writer) {
   const auto& [id, object] = scan_.queue.front();
   if (!scan_.reader) {
     const readers::Position start = state_.partial.contains(id) ? state_.partial.at(id) : readers::Position{};
-    scan_.reader = std::make_unique<ObjectReader>(client_, object, start, reader_options_);
+    refuse_logged_table(object.key);
+    scan_.reader = std::make_unique<ObjectReader>(client_, object, start, reader_options_, partition_types_.columns_of(object.key));
   }
   const auto save_position = [this, key = id, before = scan_.reader->position()] {
     if (scan_.reader->position() == before) return;
@@ -354,6 +359,25 @@ bool S3Source::read_object(SourceWriter& writer) {
   if (progress != ObjectReader::Step::kEnd) return progress == ObjectReader::Step::kMore;
   finish_object();
   return true;
+}
+
+void S3Source::refuse_logged_table(const std::string& key) {
+  // An object that the settings name is wanted for itself.
+  if (!readers::is_named_parquet(reader_options_, key) || key == settings_.prefix || std::ranges::count(settings_.include, key) > 0) return;
+  const auto keys_in = [&](const std::string& directory) -> std::span<const std::string> {
+    if (const auto known = scan_.table_logs.find(directory); known != scan_.table_logs.end()) return known->second;
+    std::vector<std::string> keys;
+    try {
+      if (!settings_.excludes(directory)) {
+        for (ObjectInfo& object : client_.list({.prefix = directory, .max_keys = kTableLogKeys}).objects)
+          keys.push_back(std::move(object.key));
+      }
+    } catch (const S3Error& error) {
+      if (!error.is("AccessDenied")) throw;  // a policy may allow only the prefix
+    }
+    return scan_.table_logs[directory] = std::move(keys);
+  };
+  if (const auto table = parquet::find_logged_table(key, keys_in)) throw std::runtime_error(table->problem() + ". " + table->cure());
 }
 
 void S3Source::finish_object() {

@@ -31,9 +31,10 @@ struct Scan {
   // Modified discovery reads the oldest objects first, once the listing has ended.
   std::vector<ListedObject> unread{};
   std::vector<ListedObject> retries{};
-  std::int64_t started_us = 0;  // on the server's clock; 0 for a listing of one page
-  bool truncated = false;       // `unread` has dropped newer objects
-  bool deferred = false;        // an object was too new for this pass
+  std::int64_t started_us = 0;                                   // on the server's clock; 0 for a listing of one page
+  bool truncated = false;                                        // `unread` has dropped newer objects
+  bool deferred = false;                                         // an object was too new for this pass
+  std::map<std::string, std::vector<std::string>> table_logs{};  // the first keys in them
 };
 
 // Lists a prefix page by page and emits the records of each object that its state does not cover.
@@ -71,6 +72,8 @@ class S3Source final : public Source {
   void finish_scan();
   // True for an object that start_from skips, or that another kind of discovery has read.
   [[nodiscard]] bool counts_as_read(const ObjectInfo& object) const;
+  // Throws std::runtime_error if the object is a data file of a Delta Lake, Iceberg or Hudi table.
+  void refuse_logged_table(const std::string& key);
   void finish_object();
   // Rethrows the error unless it is the fault of the queue's front.
   void handle_read_error(const S3Error& error);
@@ -96,6 +99,7 @@ class S3Source final : public Source {
   Scan scan_;
   bool has_read_listing_ = false;  // a pass has ended that left no object for the next one
   bool has_rescanned_ = false;     // for the objects that the first pass deferred
+  parquet::PartitionTypes partition_types_;
   ReadKeys read_keys_;
   std::optional<LateKeyAudit> audit_;
   std::uint64_t audit_due_ns_ = 0;

@@ -7,6 +7,9 @@
 
 #include <sluice/time/rfc3339.hpp>
 
+#include "connectors/lib/parquet/data_set.hpp"
+#include "connectors/lib/readers/parquet_reader.hpp"
+
 namespace sluice::s3 {
 
 void SourceSettings::bind(Binding<SourceSettings>& b) {
@@ -74,8 +77,23 @@ Format SourceSettings::line_format() const {
 
 bool SourceSettings::selects(const ObjectInfo& object) const {
   if (object.size == 0 || (object.modified_us != 0 && object.modified_us < start_time_us)) return false;
-  const auto matches = [&](const std::string& glob) { return ::fnmatch(glob.c_str(), object.key.c_str(), 0) == 0; };
-  return std::ranges::any_of(include, matches) && std::ranges::none_of(exclude, matches);
+  if (excludes(object.key)) return false;
+  // The prefix spells out every name that begins inside it.
+  std::size_t start = prefix.size();
+  if (!prefix.empty() && !prefix.ends_with('/')) start = std::min(object.key.find('/', start), object.key.size());
+  const std::string_view below = std::string_view(object.key).substr(std::min(start, object.key.size()));
+  const bool is_parquet = readers::is_named_parquet(reader_options(), object.key);
+  return std::ranges::any_of(include, [&](const std::string& glob) {
+    if (::fnmatch(glob.c_str(), object.key.c_str(), 0) != 0) return false;
+    if (!parquet::is_hidden(below, is_parquet, {})) return true;
+    std::vector<std::string> names(1);
+    for (const char c : glob) c == '/' ? (void)names.emplace_back() : names.back().push_back(c);
+    return !parquet::is_hidden(below, is_parquet, names);
+  });
+}
+
+bool SourceSettings::excludes(const std::string& key) const {
+  return std::ranges::any_of(exclude, [&](const std::string& glob) { return ::fnmatch(glob.c_str(), key.c_str(), 0) == 0; });
 }
 
 }  // namespace sluice::s3

@@ -60,6 +60,7 @@ struct SourceSettings : ClientSettings, GapSettings {
   // The label of records that the reader has not converted to JSON.
   [[nodiscard]] Format line_format() const;
   [[nodiscard]] bool selects(const ObjectInfo& object) const;
+  [[nodiscard]] bool excludes(const std::string& key) const;
 };
 
 }  // namespace sluice::s3

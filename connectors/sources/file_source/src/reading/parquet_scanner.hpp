@@ -9,8 +9,8 @@ namespace sluice::file_source {
 // Reads a Parquet file for a RecordScanner. The point's offset is the file's size, and its fingerprint covers every byte.
 class ParquetScanner {
  public:
-  // Both arguments must outlive the scanner.
-  ParquetScanner(FileContent& content, Point& point);
+  // `content` and `point` must outlive the scanner.
+  ParquetScanner(FileContent& content, Point& point, std::vector<parquet::PartitionColumn> partitions);
 
   [[nodiscard]] ScanResult scan(readers::Consumer& consumer);
   // The point after the last row.

@@ -47,8 +47,13 @@ Point last_line_end(FileContent& content, const LineOptions& options) {
 
 }  // namespace
 
-RecordScanner::RecordScanner(FileContent& content, const readers::Options& options, Point& point, readers::CsvTable* csv_table)
-    : content_(content), options_(options), point_(point), reader_(options, content.path(), {point.offset, point.detail}, csv_table) {}
+RecordScanner::RecordScanner(FileContent& content, const readers::Options& options, Point& point, readers::CsvTable* csv_table,
+                             std::vector<parquet::PartitionColumn> partitions)
+    : content_(content),
+      options_(options),
+      point_(point),
+      reader_(options, content.path(), {point.offset, point.detail}, csv_table),
+      partitions_(std::move(partitions)) {}
 
 RecordScanner::~RecordScanner() = default;
 
@@ -58,7 +63,7 @@ void RecordScanner::detect_parquet() {
   if (!readers::is_parquet(options_, content_.path(), head, {point_.offset, point_.detail})) return;
   if (content_.is_compressed()) throw readers::ReadError(readers::ReadError::Cause::kParquet, "the whole file is compressed; unpack it");
   head_ = content_.read(0, kFingerprintBytes);
-  parquet_ = std::make_unique<ParquetScanner>(content_, point_);
+  parquet_ = std::make_unique<ParquetScanner>(content_, point_, partitions_);
 }
 
 bool RecordScanner::start() {

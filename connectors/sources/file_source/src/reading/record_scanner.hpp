@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "connectors/lib/parquet/partition_columns.hpp"
 #include "connectors/lib/readers/reader.hpp"
 #include "reading/file_content.hpp"
 
@@ -40,7 +41,8 @@ class ParquetScanner;
 class RecordScanner {
  public:
   // The scanner moves `point` past each consumed record. All arguments must outlive it.
-  RecordScanner(FileContent& content, const readers::Options& options, Point& point, readers::CsvTable* csv_table = nullptr);
+  RecordScanner(FileContent& content, const readers::Options& options, Point& point, readers::CsvTable* csv_table = nullptr,
+                std::vector<parquet::PartitionColumn> partitions = {});
   ~RecordScanner();
 
   [[nodiscard]] ScanResult scan(const Flush& flush, readers::Consumer& consumer, const Successor& successor = {});
@@ -69,8 +71,9 @@ class RecordScanner {
   const readers::Options& options_;
   Point& point_;  // catches up once per chunk, because hashing per record is too slow
   readers::Reader reader_;
-  std::unique_ptr<ParquetScanner> parquet_;  // replaces reader_
-  Point group_end_;                          // computed before the window moves past it
+  std::unique_ptr<ParquetScanner> parquet_;           // replaces reader_
+  std::vector<parquet::PartitionColumn> partitions_;  // for a Parquet file
+  Point group_end_;                                   // computed before the window moves past it
   std::string head_;
   std::string window_;  // the current chunk and the bytes just before it
   std::uint64_t window_end_ = 0;
