@@ -52,17 +52,17 @@ std::size_t FileWriter::memory_bytes() const {
 
 void FileWriter::write_group() {
   static constexpr std::array kCodecNames{"uncompressed", "snappy", "gzip", "zstd"};
-  ExportedRows rows(group_);
+  ExportedRows rows(group_, layout_);
   if (writer_ == nullptr) {
     check(library().writer_open(rows.schema(), kCodecNames[static_cast<std::size_t>(settings_.codec)], {this, append_to_body}, &writer_));
   }
-  check(library().writer_write(writer_, rows.array()));
+  if (group_.rows() > 0) check(library().writer_write(writer_, rows.array()));
   encoded_input_bytes_ += group_.bytes();
   group_.clear();
 }
 
 std::string FileWriter::finish() {
-  if (group_.rows() > 0) write_group();
+  if (group_.rows() > 0 || writer_ == nullptr) write_group();
   check(library().writer_finish(writer_));
   return std::move(body_);
 }

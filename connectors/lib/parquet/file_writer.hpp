@@ -11,8 +11,9 @@ namespace sluice::parquet {
 // Builds one Parquet file in memory. Throws LibraryError or CancelledError, and cannot be used afterwards.
 class FileWriter {
  public:
-  FileWriter(const WriterSettings& settings, SchemaPtr schema, std::stop_token stop)
-      : settings_(settings), stop_(std::move(stop)), group_(std::move(schema)) {}
+  // `settings` and `layout` must outlive the writer.
+  FileWriter(const WriterSettings& settings, const FileLayout& layout, SchemaPtr schema, std::stop_token stop)
+      : settings_(settings), layout_(layout), stop_(std::move(stop)), group_(std::move(schema)) {}
   FileWriter(const FileWriter&) = delete;
   FileWriter& operator=(const FileWriter&) = delete;
   ~FileWriter();
@@ -24,6 +25,7 @@ class FileWriter {
   void append(const Row& row);
   [[nodiscard]] std::string finish();
 
+  [[nodiscard]] const SchemaPtr& schema() const { return group_.schema(); }
   [[nodiscard]] std::size_t uncompressed_bytes() const { return encoded_input_bytes_ + group_.bytes(); }
   // An estimate that includes the spare capacity of the buffers.
   [[nodiscard]] std::size_t memory_bytes() const;
@@ -34,6 +36,7 @@ class FileWriter {
   void write_group();
 
   const WriterSettings& settings_;
+  const FileLayout& layout_;
   std::stop_token stop_;
   RowGroup group_;
   sluice_parquet_writer* writer_ = nullptr;

@@ -153,8 +153,8 @@ std::size_t RowGroup::expected_length(ColumnId id) const {
   return buffers_[(*schema_)[parent].type == TypeKind::kStruct ? parent : id].length;
 }
 
-ExportedRows::ExportedRows(RowGroup& group) : group_(group) {
-  add_column(nullptr, kRoot);
+ExportedRows::ExportedRows(RowGroup& group, const FileLayout& layout) : group_(group) {
+  add_column(nullptr, kRoot, layout);
   for (Node& node : nodes_) {
     node.schema.n_children = node.array.n_children = static_cast<std::int64_t>(node.child_schemas.size());
     node.schema.children = node.child_schemas.data();
@@ -184,28 +184,38 @@ ExportedRows::Node& ExportedRows::add_node(Node* parent, const char* name, std::
   return node;
 }
 
-void ExportedRows::add_column(Node* parent, ColumnId id) {
+void ExportedRows::add_nulls(Node* parent, const char* name, TypeKind type, std::size_t length) {
+  // One block of zeros serves as the validity bits, the offsets and the values.
+  std::vector<const void*> pointers;
+  if (zeros_.empty() || zeros_.back().size() <= length) zeros_.emplace_back(length + 1);
+  if (type != TypeKind::kUnknown) pointers.assign(type == TypeKind::kString ? 3 : 2, zeros_.back().data());
+  add_node(parent, name, arrow_format({.type = type}), length, std::move(pointers));
+}
+
+void ExportedRows::add_column(Node* parent, ColumnId id, const FileLayout& layout) {
+  if (layout.omits(*group_.schema_, id)) return;
   const Column& column = (*group_.schema_)[id];
   group_.fill_nulls(id, group_.expected_length(id));
   RowGroup::Buffers& buffers = group_.buffers_[id];
+  if (column.type == TypeKind::kUnknown) return add_nulls(parent, column.name.c_str(), layout.type_of(*group_.schema_, id), buffers.length);
   if (column.type == TypeKind::kBool) pack_booleans(buffers.values);
   if (buffers.has_offsets) buffers.offsets.push_back(group_.end_offset(id));
   // Arrow reads whole words, which a short string's own storage does not align.
   for (std::string* bytes : {&buffers.validity, &buffers.values}) bytes->reserve(std::max<std::size_t>(bytes->capacity(), 32));
-  std::vector<const void*> pointers;
-  if (column.type != TypeKind::kUnknown) pointers.push_back(buffers.validity.data());
+  std::vector<const void*> pointers{buffers.validity.data()};
   if (buffers.has_offsets) pointers.push_back(buffers.offsets.data());
-  if (column.type != TypeKind::kUnknown && column.type < TypeKind::kList) pointers.push_back(buffers.values.data());
+  if (column.type < TypeKind::kList) pointers.push_back(buffers.values.data());
   Node* node = &add_node(parent, column.name.c_str(), arrow_format(column), buffers.length, std::move(pointers));
   if (column.type == TypeKind::kJson) node->schema.metadata = kJsonExtension.data();
   if (column.type == TypeKind::kMap) {
     node = &add_node(node, "key_value", "+s", group_.buffers_[column.children.front()].length, {nullptr});
     node->schema.flags = node->array.null_count = 0;
   }
-  for (const ColumnId child : column.children) add_column(node, child);
+  for (const ColumnId child : column.children) add_column(node, child, layout);
   if (column.type == TypeKind::kMap) node->child_schemas.front()->flags = node->child_arrays.front()->null_count = 0;
   // Parquet has no group without members.
-  if (column.type == TypeKind::kStruct && column.children.empty()) add_node(node, "_empty", "n", buffers.length, {});
+  if (column.type == TypeKind::kStruct && node->child_schemas.empty())
+    add_nulls(node, "_empty", layout.allows_null_type ? TypeKind::kUnknown : TypeKind::kString, buffers.length);
 }
 
 }  // namespace sluice::parquet

@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "connectors/lib/parquet/bridge.h"
+#include "connectors/lib/parquet/file_layout.hpp"
 #include "connectors/lib/parquet/row.hpp"
 
 namespace sluice::parquet {
@@ -49,7 +50,7 @@ class RowGroup {
 // Describes a row group in Arrow's C data interface. It borrows the buffers, and the group must be cleared afterwards.
 class ExportedRows {
  public:
-  explicit ExportedRows(RowGroup& group);
+  explicit ExportedRows(RowGroup& group, const FileLayout& layout = {});
 
   [[nodiscard]] ArrowSchema* schema() { return &nodes_.front().schema; }
   [[nodiscard]] ArrowArray* array() { return &nodes_.front().array; }
@@ -65,10 +66,12 @@ class ExportedRows {
   };
 
   Node& add_node(Node* parent, const char* name, std::string format, std::size_t length, std::vector<const void*> buffers);
-  void add_column(Node* parent, ColumnId id);
+  void add_column(Node* parent, ColumnId id, const FileLayout& layout);
+  void add_nulls(Node* parent, const char* name, TypeKind type, std::size_t length);
 
   RowGroup& group_;
   std::deque<Node> nodes_;
+  std::deque<std::vector<std::uint64_t>> zeros_;
 };
 
 }  // namespace sluice::parquet

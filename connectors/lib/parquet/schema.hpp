@@ -61,6 +61,7 @@ class Schema {
   // That column, or kRoot.
   [[nodiscard]] ColumnId absent_list() const { return absent_list_; }
 
+  [[nodiscard]] Type type_at(ColumnId id) const;
   // The type in the form that declare() reads.
   [[nodiscard]] std::string describe(ColumnId id) const;
   // Such as "order.items[].price".
@@ -69,8 +70,6 @@ class Schema {
   [[nodiscard]] bool stores_like(const Schema& other) const;
 
  private:
-  [[nodiscard]] Type type_at(ColumnId id) const;
-
   std::vector<Column> columns_;
   ColumnId absent_list_ = kRoot;
 };

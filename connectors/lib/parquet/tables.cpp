@@ -3,14 +3,17 @@
 
 #include <sluice/outcome.hpp>
 
+#include "connectors/lib/parquet/envelope.hpp"
+
 namespace sluice::parquet {
 namespace {
 
 constexpr std::size_t kDescriptionBytesMax = 2 << 20;
 
-bool is_change_envelope(JsonValue payload) {
-  return payload["source"].kind() == JsonKind::kObject && payload["op"].exists() &&
-         (payload["after"].exists() || payload["before"].exists());
+TableSchema table_of_database(std::string_view columns) {
+  TableSchema table;
+  for (const ColumnDescription& column : describe_columns(columns)) table.columns.push_back({.name = column.name, .type = type_of(column)});
+  return table;
 }
 
 }  // namespace
@@ -58,22 +61,16 @@ SchemaPtr Tables::build_rows(const TableSchema& table) const {
   return schema;
 }
 
-SchemaPtr Tables::build(Description kind, std::string_view text, JsonValue payload) const {
-  if (kind == Description::kTypes || kind == Description::kTableSchema) {
-    TableSchema table = parse_table_schema(text);
-    // Such a column would have the null type in each file without a value for it.
-    if (kind == Description::kTableSchema)
-      std::erase_if(table.columns, [](const TableColumn& column) { return column.type.kind == TypeKind::kUnknown; });
-    return build_rows(table);
-  }
+SchemaPtr Tables::build(Description kind, const TableSchema& table, JsonValue payload) const {
+  if (kind == Description::kTypes || kind == Description::kTableSchema) return build_rows(table);
   const auto schema = std::make_shared<Schema>();
   std::vector<ColumnId> rows{kRoot};
   if (kind == Description::kEnvelopeColumns) rows = {schema->member(kRoot, "before"), schema->member(kRoot, "after")};
   for (const ColumnId row : rows) {
     schema->set_type(row, TypeKind::kStruct, Origin::kDatabase);
-    for (const ColumnDescription& column : describe_columns(text)) {
+    for (const TableColumn& column : table.columns) {
       const auto configured = settings_.columns.find(column.name);
-      const Type source = stored_type(type_of(column), /*has_database_text=*/true);
+      const Type source = stored_type(column.type, /*has_database_text=*/true);
       const Type type = configured != settings_.columns.end() ? parse_type(configured->second) : source;
       const bool is_json_text = type.kind == TypeKind::kJson && source == type;
       const Origin origin = configured == settings_.columns.end() || is_json_text ? Origin::kDatabase : Origin::kDeclared;
@@ -90,29 +87,31 @@ SchemaPtr Tables::build(Description kind, std::string_view text, JsonValue paylo
   return schema;
 }
 
-const TablePtr& Tables::find(const Record& record, JsonValue payload, bool follows_schema) {
+const TablePtr& Tables::find(const Record& record, JsonValue payload, Rules rules) {
   if (record.headers().empty()) return undescribed_;
   std::string_view text = header_or_empty(record, cdc::kColumnsHeader);
   const bool is_change = text.empty() || !header_or_empty(record, cdc::kGenerationHeader).empty();
   if (text.empty()) text = header_or_empty(record, cdc::kConnectColumnsHeader);
   Description kind = is_change ? Description::kUnwrappedColumns : Description::kColumns;
   if (!text.empty() && is_change_envelope(payload)) kind = Description::kEnvelopeColumns;
+  if (rules.has_whole_rows) kind = Description::kColumns;
   if (text.empty()) {
     text = header_or_empty(record, cdc::kTypesHeader);
     kind = Description::kTypes;
   }
-  if (text.empty() && follows_schema) {
-    text = header_or_empty(record, cdc::kTableSchemaHeader);
-    kind = Description::kTableSchema;
-  }
+  if (text.empty()) kind = Description::kTableSchema;
+  const std::string_view table_schema = header_or_empty(record, cdc::kTableSchemaHeader);
+  const bool uses_table_schema =
+      !table_schema.empty() && (text.empty() ? rules.follows_schema : rules.corrects_schema && kind != Description::kEnvelopeColumns);
+  if (uses_table_schema) text = table_schema;
   if (text.empty()) return undescribed_;
-  key_.assign(1, static_cast<char>(kind)).append(text);
+  key_.assign({static_cast<char>(kind), static_cast<char>(uses_table_schema)}).append(text);
   if (const auto found = described_.find(key_); found != described_.end()) return found->second;
   SchemaPtr schema;
   try {
-    schema = build(kind, text, payload);
+    schema = build(kind, uses_table_schema || kind == Description::kTypes ? parse_table_schema(text) : table_of_database(text), payload);
   } catch (const std::invalid_argument& error) {
-    const std::string header(kind == Description::kTableSchema ? cdc::kTableSchemaHeader : cdc::kTypesHeader);
+    const std::string header(uses_table_schema ? cdc::kTableSchemaHeader : cdc::kTypesHeader);
     throw RecordError("parquet.invalid_fields", "the header " + header + " is invalid: " + error.what());
   }
   if (described_bytes_ > kDescriptionBytesMax) {

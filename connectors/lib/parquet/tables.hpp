@@ -23,8 +23,15 @@ class Tables {
  public:
   explicit Tables(const WriterSettings& settings);
 
-  // `follows_schema` tells whether cdc::kTableSchemaHeader counts. Throws RecordError if the record's description is invalid.
-  [[nodiscard]] const TablePtr& find(const Record& record, JsonValue payload, bool follows_schema);
+  // What the record's directory and the sink's mode demand.
+  struct Rules {
+    bool follows_schema = false;   // cdc::kTableSchemaHeader counts if it is the only description
+    bool corrects_schema = false;  // it counts beside an older header, which a transform has made wrong
+    bool has_whole_rows = false;   // the payload is a row of a snapshot
+  };
+
+  // Throws RecordError if the record's description is invalid.
+  [[nodiscard]] const TablePtr& find(const Record& record, JsonValue payload, Rules rules);
 
   // True once a record without a description has added a column.
   [[nodiscard]] bool has_inferred() const { return undescribed_->schema->size() > configured_size_; }
@@ -36,7 +43,7 @@ class Tables {
  private:
   enum class Description : char { kColumns = 'c', kUnwrappedColumns = 'u', kEnvelopeColumns = 'e', kTypes = 't', kTableSchema = 's' };
 
-  [[nodiscard]] SchemaPtr build(Description kind, std::string_view text, JsonValue payload) const;
+  [[nodiscard]] SchemaPtr build(Description kind, const TableSchema& table, JsonValue payload) const;
   [[nodiscard]] SchemaPtr build_rows(const TableSchema& table) const;
   void declare_configured(Schema& schema, ColumnId row) const;
 

@@ -130,6 +130,10 @@ void Client::put(const std::string& key, std::string_view body, Fields headers) 
   send("PUT", key, {}, std::move(headers), body);
 }
 
+void Client::remove(const std::string& key) {
+  send("DELETE", key);
+}
+
 Upload Client::create_upload(const std::string& key, Fields headers) {
   return {key, parse_upload_id(send("POST", key, {{"uploads", ""}}, std::move(headers)).body)};
 }

@@ -44,6 +44,8 @@ class Client {
   // Fails with PreconditionFailed if the object was replaced.
   [[nodiscard]] std::string read(const ObjectInfo& object, std::uint64_t offset, std::uint64_t limit = UINT64_MAX);
   void put(const std::string& key, std::string_view body, Fields headers = {});
+  // Has no effect if the key does not exist.
+  void remove(const std::string& key);
 
   [[nodiscard]] Upload create_upload(const std::string& key, Fields headers);
   // Sends the body in parts and makes the object visible.

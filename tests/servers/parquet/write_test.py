@@ -123,7 +123,7 @@ class Types(LakeTest):
         self.daemon.start()
         self.daemon.command("topic", "create", "s/t", "--partitions", "2")
         restart()
-        write(0, {"wide": 2**53 + 1, "small": 1})
+        write(0, {"wide": 2**53 + 1, "small": 1.5})
         write(1, {"wide": 0.5, "small": 0.5})
         self.assertTrue(self.wait(conflicts, "the warning")[0].endswith(": wide (double, int64)"), conflicts())
         restart()

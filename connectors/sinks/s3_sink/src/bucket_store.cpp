@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+
+#include "key_template.hpp"
 #include "object_store.hpp"
 #include "write_access.hpp"
 
@@ -26,6 +29,22 @@ class BucketStore final : public ObjectStore {
     client_.complete_upload(upload, body, settings_.part_size.bytes);
   }
   void abort_upload(const Upload& upload) override { client_.abort_upload(upload); }
+
+  std::vector<std::string> list_table(const std::string& directory) override {
+    std::vector<std::string> keys;
+    ListRequest request{.prefix = directory};
+    for (bool has_more = true; has_more; has_more = !request.token.empty()) {
+      ListPage page = client_.list(request);
+      for (ObjectInfo& object : page.objects) {
+        const std::string_view below = std::string_view(object.key).substr(std::min(directory.size(), object.key.size()));
+        const auto is_partition = [](std::string_view level) { return level.find('=') != std::string_view::npos; };
+        if (std::ranges::all_of(path_levels(below.substr(0, below.rfind('/') + 1)), is_partition)) keys.push_back(std::move(object.key));
+      }
+      request.token = std::move(page.next_token);
+    }
+    return keys;
+  }
+  void remove(const std::string& key) override { client_.remove(key); }
 
  private:
   const SinkSettings& settings_;

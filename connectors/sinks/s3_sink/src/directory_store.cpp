@@ -5,9 +5,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <filesystem>
+#include <iterator>
 #include <mutex>
 #include <set>
 #include <system_error>
@@ -108,6 +110,30 @@ class DirectoryStore final : public ObjectStore {
     if (::unlink(temporary(upload).c_str()) != 0 && errno != ENOENT) throw_file_error("remove", temporary(upload));
   }
   [[nodiscard]] std::size_t concurrent_uploads() const override { return kConcurrentWrites; }
+
+  std::vector<std::string> list_table(const std::string& directory) override {
+    std::vector<std::string> keys;
+    std::error_code error;
+    for (std::filesystem::directory_iterator entry(root_ / directory, error), end; !error && entry != end; entry.increment(error)) {
+      const std::string name = entry->path().filename();
+      std::error_code vanished;
+      if (!entry->is_directory(vanished)) {
+        keys.push_back(directory + name);
+      } else if (name.find('=') != std::string::npos) {
+        std::ranges::move(list_table(directory + name + '/'), std::back_inserter(keys));
+      }
+    }
+    errno = error.value();
+    if (error && errno != ENOENT) throw_file_error("list", root_ / directory);
+    return keys;
+  }
+
+  void remove(const std::string& key) override {
+    context_.throw_if_cancelled();
+    const path file = root_ / key;
+    if (::unlink(file.c_str()) != 0 && errno != ENOENT) throw_file_error("remove", file);
+    sync_directory(file.parent_path());
+  }
 
  private:
   [[nodiscard]] path temporary(const Upload& upload) const { return scratch_ / (aws::sha256_hex(upload.key) + ".tmp"); }

@@ -8,12 +8,14 @@
 
 #include <sluice/outcome.hpp>
 
+#include "connectors/lib/parquet/partition_columns.hpp"
 #include "key_template.hpp"
 
 namespace sluice::s3 {
 namespace {
 
-constexpr std::string_view kNullPartition = "__HIVE_DEFAULT_PARTITION__";
+using parquet::kNullPartition;
+
 constexpr std::string_view kFieldPrefix = "field.";
 constexpr std::string_view kHeaderPrefix = "header.";
 
@@ -56,11 +58,20 @@ HivePath::HivePath(std::string_view pattern) {
   std::size_t start = 0;
   for (std::size_t open = pattern.find('{'); open != std::string_view::npos; open = pattern.find('{', open + 1)) {
     const std::string_view name = pattern.substr(open + 1, pattern.find('}', open) - open - 1);
-    if (name != "key" && !name.starts_with(kFieldPrefix) && !name.starts_with(kHeaderPrefix)) continue;
+    if (name != "key" && name != "table" && !name.starts_with(kFieldPrefix) && !name.starts_with(kHeaderPrefix)) continue;
     add(pattern.substr(start, open - start), name);
     start = open + name.size() + 2;
   }
   add(pattern.substr(start), "");
+}
+
+std::string_view HivePath::table_name(const NameTemplate::Input& input) {
+  const cdc::TableInfo* table = tables_.read(*input.record);
+  if (table == nullptr) return input.location.topic;
+  // A name with a dot could be that of a table in another schema.
+  const bool is_bare = table->schema.empty() || (table->schema == "public" && table->name.find('.') == std::string::npos);
+  if (is_bare) return table->name;
+  return table_name_ = table->label();
 }
 
 void HivePath::render(const NameTemplate::Input& input, JsonValue payload, std::string& out) {
@@ -73,7 +84,7 @@ void HivePath::render(const NameTemplate::Input& input, JsonValue payload, std::
   for (const Piece& piece : pieces_) {
     out += piece.rendered_prefix;
     if (piece.placeholder.empty()) break;
-    const auto value = placeholder_value(piece.placeholder, *input.record, payload);
+    const auto value = piece.placeholder == "table" ? table_name(input) : placeholder_value(piece.placeholder, *input.record, payload);
     if (!value || (value->empty() && !out.ends_with('='))) {
       out += kNullPartition;
     } else if (reads_as_null(*value)) {

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include <sluice/change/table_info.hpp>
 #include <sluice/name_template.hpp>
 
 namespace sluice::s3 {
@@ -21,11 +22,15 @@ class HivePath {
  private:
   struct Piece {
     NameTemplate prefix;      // literal text, names and times
-    std::string placeholder;  // the key, header or field that follows; empty in the last piece
+    std::string placeholder;  // the table, key, header or field that follows; empty in the last piece
     std::string rendered_prefix{};
   };
 
+  [[nodiscard]] std::string_view table_name(const NameTemplate::Input& input);
+
   std::vector<Piece> pieces_;
+  cdc::TableInfoReader tables_;
+  std::string table_name_;
   std::optional<std::time_t> rendered_time_;
 };
 

@@ -3,6 +3,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <sluice/name_template.hpp>
 
@@ -12,8 +13,10 @@ namespace sluice::s3 {
 [[nodiscard]] std::string key_segment(std::string_view name);
 // Returns `path` with a final slash, unless it is empty. Throws ConfigError at `pointer` for an empty, "." or ".." segment.
 [[nodiscard]] std::string as_directory(std::string path, const char* pointer);
+// The parts between the slashes of a path or a template.
+[[nodiscard]] std::vector<std::string_view> path_levels(std::string_view path);
 
-// The `path_template` setting. One thread at a time.
+// The `path_template` setting. Only HivePath can render {table}. One thread at a time.
 class PathTemplate {
  public:
   // Throws ConfigError.

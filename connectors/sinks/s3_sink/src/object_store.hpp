@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <vector>
 
 #include "sink_settings.hpp"
 
@@ -25,6 +26,9 @@ class ObjectStore {
   [[nodiscard]] virtual Upload create_upload(const std::string& key) = 0;
   virtual void complete_upload(const Upload& upload, std::string_view body) = 0;
   virtual void abort_upload(const Upload& upload) = 0;
+  // The keys of the files in a directory and in the `name=value` directories below it.
+  [[nodiscard]] virtual std::vector<std::string> list_table(const std::string& directory) = 0;
+  virtual void remove(const std::string& key) = 0;
   // How many threads may call complete_upload at once.
   [[nodiscard]] virtual std::size_t concurrent_uploads() const { return 1; }
 };

@@ -1,8 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "parquet_rows.hpp"
 
+#include <fmt/format.h>
+
 #include <sluice/change_event.hpp>
 #include <sluice/outcome.hpp>
+
+#include "connectors/lib/parquet/envelope.hpp"
 
 namespace sluice::s3 {
 namespace {
@@ -11,6 +15,19 @@ constexpr std::size_t kSlotsKept = 64;
 
 bool has_change_header(const Record& record) {
   return !header_or_empty(record, cdc::kGenerationHeader).empty();
+}
+
+JsonValue snapshot_row(const Record& record, const cdc::TableInfo* table, JsonValue payload) {
+  if (table == nullptr) return payload;
+  if (!table->markers || !has_change_header(record) || !parquet::is_change_envelope(payload)) {
+    throw FatalError("s3.not_a_snapshot", "nothing marks where a snapshot of " + table->label() + " begins, so its rows could repeat",
+                     {.hint = "keep the source's own envelope and its truncate events, and remove unwrap_envelope"});
+  }
+  const std::string_view op = payload["op"].text();
+  if (op == "r" || op == "c") return payload["after"];
+  throw FatalError("s3.not_a_snapshot",
+                   fmt::format("the event at offset {} has the operation {:.10}, which changes written rows", record.offset(), op),
+                   {.hint = "set mode = \"append\" with a new directory for a log of changes, or use iceberg_sink for a mirror"});
 }
 
 }  // namespace
@@ -26,12 +43,16 @@ void ParquetRows::begin() {
 
 JsonValue ParquetRows::parse(std::size_t index, const Record& record) {
   while (slots_.size() <= index) slots_.emplace_back();
+  const bool is_marker = !header_or_empty(record, cdc::kMarkerHeader).empty();
+  // Only a log of changes has a row for the truncate event that begins a snapshot.
+  if (is_marker && (unwraps_snapshots_ || record.is_tombstone() || !has_change_header(record))) return {};
   if (!record.is_tombstone()) {
     const JsonValue payload = slots_[index].payload = slots_[index].document.parse(record.payload_or_empty());
+    if (unwraps_snapshots_) return slots_[index].payload = snapshot_row(record, source_tables_.read(record), payload);
     gets_delete_events_ = gets_delete_events_ || (has_change_header(record) && payload["op"].text() == "d" && payload["before"].exists());
     return payload;
   }
-  if (settings_.skip_tombstones || !header_or_empty(record, cdc::kMarkerHeader).empty()) return {};
+  if (settings_.skip_tombstones) return {};
   if (has_change_header(record)) {
     // The tombstone after a delete event adds nothing. After unwrap_envelope, it is all that is left of the delete.
     if (gets_delete_events_) return {};
@@ -41,8 +62,9 @@ JsonValue ParquetRows::parse(std::size_t index, const Record& record) {
   throw RecordError("s3.tombstone", "a tombstone has no fields to write as a Parquet row", {.hint = "set parquet.skip_tombstones = true"});
 }
 
-const parquet::TablePtr& ParquetRows::select(std::size_t index, parquet::Tables& tables, const Record& record, bool follows_schema) {
-  const parquet::TablePtr& table = tables.find(record, slots_[index].payload, follows_schema);
+const parquet::TablePtr& ParquetRows::select(std::size_t index, parquet::Tables& tables, const Record& record,
+                                             parquet::Tables::Rules rules) {
+  const parquet::TablePtr& table = tables.find(record, slots_[index].payload, rules);
   if (table != table_) {
     // Their files could get the same name.
     if (!selected_.empty()) throw RecordError("parquet.invalid_fields", "the parts of a split record describe different columns");
@@ -52,11 +74,16 @@ const parquet::TablePtr& ParquetRows::select(std::size_t index, parquet::Tables&
   return table_;
 }
 
-void ParquetRows::convert() {
+void ParquetRows::convert(bool completes_envelopes) {
   if (selected_.empty()) return;
   parquet::SchemaPtr schema = table_->schema;
   for (const std::size_t index : selected_) schema = converter_.convert(schema, slots_[index].payload, slots_[index].row);
   if (schema == table_->schema) return;
+  if (const JsonValue event = slots_[selected_.front()].payload; completes_envelopes && parquet::is_change_envelope(event)) {
+    const auto completed = std::make_shared<parquet::Schema>(*schema);
+    parquet::complete_envelope(*completed, event);
+    schema = completed;
+  }
   for (const std::size_t index : selected_) schema = converter_.convert(schema, slots_[index].payload, slots_[index].row);
   table_->schema = std::move(schema);
 }

@@ -4,6 +4,8 @@
 #include <deque>
 #include <map>
 
+#include <sluice/change/table_info.hpp>
+
 #include "connectors/lib/parquet/row_converter.hpp"
 #include "connectors/lib/parquet/tables.hpp"
 
@@ -13,18 +15,21 @@ namespace sluice::s3 {
 // that a worker's partitions agree on them. Call begin, then parse and select for each record, then convert. All throw RecordError.
 class ParquetRows {
  public:
-  explicit ParquetRows(const parquet::WriterSettings& settings) : settings_(settings), converter_(settings.max_columns) {}
+  // With `unwraps_snapshots`, a change event gives only its row, and one that updates or deletes throws FatalError.
+  ParquetRows(const parquet::WriterSettings& settings, bool unwraps_snapshots)
+      : settings_(settings), unwraps_snapshots_(unwraps_snapshots), converter_(settings.max_columns) {}
 
   [[nodiscard]] parquet::Tables& tables(const Batch::Location& topic);
 
   void begin();
-  // Returns the payload, or a missing value if the record has no row. `index` counts from 0.
+  // Returns the row, or a missing value if the record has no row. `index` counts from 0.
   [[nodiscard]] JsonValue parse(std::size_t index, const Record& record);
   // Marks the record for conversion.
-  [[nodiscard]] const parquet::TablePtr& select(std::size_t index, parquet::Tables& tables, const Record& record, bool follows_schema);
-  void convert();
+  [[nodiscard]] const parquet::TablePtr& select(std::size_t index, parquet::Tables& tables, const Record& record,
+                                                parquet::Tables::Rules rules);
+  // `completes_envelopes` is false for a directory whose earlier files have only the inferred members.
+  void convert(bool completes_envelopes);
   // Valid until the next begin().
-  [[nodiscard]] JsonValue payload(std::size_t index) const { return slots_[index].payload; }
   [[nodiscard]] const parquet::Row& row(std::size_t index) const { return slots_[index].row; }
 
  private:
@@ -35,8 +40,10 @@ class ParquetRows {
   };
 
   const parquet::WriterSettings& settings_;
+  bool unwraps_snapshots_;
   parquet::RowConverter converter_;
   std::map<std::pair<std::string, std::string>, parquet::Tables> topics_;
+  cdc::TableInfoReader source_tables_;
   std::deque<Slot> slots_;
   std::vector<std::size_t> selected_;
   parquet::TablePtr table_;

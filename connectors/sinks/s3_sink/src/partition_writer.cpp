@@ -45,6 +45,8 @@ PartitionWriter::PartitionWriter(const SinkSettings& settings, ObjectStore& stor
       context_(context),
       path_(settings.path_template),
       stem_(file_stem(part, context.connector_key())),
+      // Query engines skip a file whose name begins with an underscore.
+      file_stem_(settings.format == SinkFormat::kParquet && stem_.starts_with('_') ? "%5F" + stem_.substr(1) : stem_),
       state_key_(fmt::format("{}{}/{}.json", settings.state_directory(), key_segment(context.connector_key()), stem_)),
       durable_next_(part.committed_next()) {
   if (settings.format == SinkFormat::kParquet) {
@@ -52,6 +54,7 @@ PartitionWriter::PartitionWriter(const SinkSettings& settings, ObjectStore& stor
     tables_ = &rows.tables({part.stream(), part.topic()});
     shared_types_.emplace(settings, store, context, part, stem_);
   }
+  if (settings.manages_tables()) table_directory_.emplace(settings, store, context, part, file_stem_);
   recover();
 }
 
@@ -91,10 +94,36 @@ bool PartitionWriter::is_written(const std::string& directory, std::uint64_t off
   return found != written_offsets_.end() && std::ranges::binary_search(found->second, offset);
 }
 
-void PartitionWriter::set_directory(const Batch& batch, const Record& record, JsonValue payload, std::string& directory) {
+NameTemplate::Input PartitionWriter::input_of(const Batch& batch, const Record& record) const {
   const std::chrono::microseconds time(settings_.path_time == PathTime::kOrigin ? record.event_time_us() : record.timestamp_us());
-  const auto minute = std::chrono::floor<std::chrono::minutes>(time);
-  const NameTemplate::Input input{batch.origin_of(record), std::chrono::seconds(minute).count(), &record};
+  return {batch.origin_of(record), std::chrono::seconds(std::chrono::floor<std::chrono::minutes>(time)).count(), &record};
+}
+
+void PartitionWriter::claim_directory(const NameTemplate::Input& input, JsonValue payload) {
+  if (table_directory_ && table_directory_->claim(input, payload) && shared_types_) shared_types_->reset(input, payload);
+}
+
+bool PartitionWriter::apply_marker(const Batch& batch, const Record& record) {
+  has_ended_table_ = false;
+  if (settings_.mode != SinkMode::kSnapshot || record.is_redriven()) return false;
+  const cdc::Marker::Kind kind = cdc::Marker::of(record).kind;
+  if (kind != cdc::Marker::Kind::kBegin && kind != cdc::Marker::Kind::kEnd) return false;
+  const NameTemplate::Input input = input_of(batch, record);
+  claim_directory(input, {});
+  upload();
+  if (kind == cdc::Marker::Kind::kBegin) {
+    if (table_directory_->restart(input)) shared_types_->reset(input, {});
+    return false;
+  }
+  has_ended_table_ = true;
+  const bool has_columns =
+      !header_or_empty(record, cdc::kColumnsHeader).empty() || !header_or_empty(record, cdc::kTableSchemaHeader).empty();
+  return has_columns && !table_directory_->has_own_files(input);
+}
+
+void PartitionWriter::set_directory(const Batch& batch, const Record& record, JsonValue payload, std::string& directory) {
+  const NameTemplate::Input input = input_of(batch, record);
+  const auto minute = std::chrono::floor<std::chrono::minutes>(std::chrono::seconds(input.time));
   if (hive_path_) {
     hive_path_->render(input, payload, directory);
   } else {
@@ -108,7 +137,7 @@ void PartitionWriter::set_directory(const Batch& batch, const Record& record, Js
 }
 
 void PartitionWriter::check_new_directory(const std::string& directory) {
-  if (directory.size() + stem_.size() + kKeySuffixBytesMax > kKeyBytesMax || has_long_segment(directory)) {
+  if (directory.size() + file_stem_.size() + kKeySuffixBytesMax > kKeyBytesMax || has_long_segment(directory)) {
     throw RecordError(
         "record.invalid_name",
         fmt::format("the record's directory has {} bytes; the limits are 255 for one level and 1024 for the key", directory.size()));
@@ -119,8 +148,22 @@ void PartitionWriter::check_new_directory(const std::string& directory) {
   store_.check_directory(directory);
 }
 
-void PartitionWriter::prepare(const Batch& batch, std::uint32_t first) {
+void PartitionWriter::select_table(const Batch& batch, const Record& record, std::uint32_t index, JsonValue payload) {
+  Entry& entry = entries_[index];
+  const NameTemplate::Input input{batch.origin_of(record), 0, &record};
+  const DatasetPtr& dataset = shared_types_->find(input, payload, entry.target.directory);
+  if (entry.dataset != dataset) entry.dataset = dataset;
+  parquet::Tables& tables = record.is_redriven() ? rows_.tables(input.location) : *tables_;
+  const parquet::Tables::Rules rules{
+      .follows_schema = !header_or_empty(record, cdc::kTableSchemaHeader).empty() && shared_types_->follows_schemas(input, payload, tables),
+      .corrects_schema = !dataset->has_first_layout,
+      .has_whole_rows = settings_.mode == SinkMode::kSnapshot};
+  entry.target.table = entry.has_row ? rows_.select(index, tables, record, rules) : tables.find(record, payload, rules);
+}
+
+void PartitionWriter::prepare(const Batch& batch, std::uint32_t first, bool ends_empty_table) {
   const bool is_parquet = settings_.format == SinkFormat::kParquet;
+  bool completes_envelopes = false;
   if (is_parquet) rows_.begin();
   for (std::uint32_t i = 0; i < entries_.size(); ++i) {
     const Record record = batch[first + i];
@@ -129,27 +172,30 @@ void PartitionWriter::prepare(const Batch& batch, std::uint32_t first) {
       throw RecordError("s3.tombstone", "a tombstone has no payload to write in the raw format", {.hint = "set format = \"ndjson\""});
     }
     const JsonValue payload = is_parquet ? rows_.parse(i, record) : JsonValue();
-    entry.skipped = is_parquet && !payload.exists();
+    entry.has_row = !is_parquet || payload.exists();
+    entry.skipped = !entry.has_row && !ends_empty_table;
     if (entry.skipped) continue;
     set_directory(batch, record, payload, entry.target.directory);
     entry.skipped = is_written(entry.target.directory, record.offset());
     if (entry.skipped) continue;
+    if (table_directory_ && entry.target.directory != claimed_directory_) {
+      claim_directory(input_of(batch, record), payload);
+      claimed_directory_ = entry.target.directory;
+    }
     if (is_parquet) {
-      parquet::Tables& tables = record.is_redriven() ? rows_.tables(batch.origin_of(record)) : *tables_;
-      const bool follows_schema = !header_or_empty(record, cdc::kTableSchemaHeader).empty() &&
-                                  shared_types_->follows_schemas({batch.origin_of(record), 0, &record}, payload, tables);
-      entry.target.table = rows_.select(i, tables, record, follows_schema);
+      select_table(batch, record, i, payload);
+      completes_envelopes = !entry.dataset->has_first_layout;
     }
     const auto found = object_index_.find(entry.target);
     entry.object = found == object_index_.end() ? nullptr : found->second;
     if (path_.uses_content() && entry.object == nullptr) check_new_directory(entry.target.directory);
   }
-  if (is_parquet) rows_.convert();
+  if (is_parquet) rows_.convert(completes_envelopes);
 }
 
 bool PartitionWriter::has_space_for_entries() const {
   std::size_t added = 0;
-  for (const auto& [target, skipped, object] : entries_) {
+  for (const auto& [target, skipped, object, dataset, has_row] : entries_) {
     if (skipped) continue;
     if (object != nullptr) {
       if (target.table && !object->file->accepts(target.table->schema)) return false;
@@ -166,11 +212,12 @@ bool PartitionWriter::has_space_for_entries() const {
 std::size_t PartitionWriter::encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object) {
   if (const parquet::TablePtr& table = entries_[index].target.table) {
     if (!object.file) {
-      shared_types_->add_file({batch.origin_of(record), 0, &record}, rows_.payload(index), table);
-      object.file = std::make_unique<parquet::FileWriter>(settings_.parquet, table->schema, context_.stop());
+      object.columns = {.dataset = entries_[index].dataset, .table = table};
+      object.file =
+          std::make_unique<parquet::FileWriter>(settings_.parquet, object.columns.dataset->layout, table->schema, context_.stop());
     }
     object.file->extend(table->schema);
-    object.file->append(rows_.row(index));
+    if (entries_[index].has_row) object.file->append(rows_.row(index));
     return object.file->uncompressed_bytes();
   }
   if (settings_.format == SinkFormat::kRaw) {
@@ -186,8 +233,9 @@ std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
   const std::uint64_t offset = batch[first].offset();
   std::uint32_t end = first;
   while (end < batch.size() && batch[end].offset() == offset) ++end;
+  const bool ends_empty_table = apply_marker(batch, batch[first]);
   entries_.resize(end - first);
-  prepare(batch, first);
+  prepare(batch, first, ends_empty_table);
   if (closed_ || !has_space_for_entries()) upload();
   for (std::uint32_t i = 0; i < entries_.size(); ++i) {
     Entry& entry = entries_[i];
@@ -217,6 +265,7 @@ void PartitionWriter::seal(const Target& target, OpenObject& object) const {
   if (object.file) {
     context_.throw_if_cancelled();
     if (object.file->accepts(target.table->schema)) object.file->extend(target.table->schema);
+    object.columns.schema = object.file->schema();
     object.body = object.file->finish();
     object.file.reset();
   }
@@ -241,9 +290,17 @@ void PartitionWriter::for_each_object(std::size_t threads, const std::function<v
   for (std::future<void>& other : others) other.get();
 }
 
-void PartitionWriter::announce() {
+std::vector<SharedTypes::File> PartitionWriter::seal_all() {
   const unsigned threads = tables_ != nullptr ? std::min(std::thread::hardware_concurrency(), kEncodingThreadsMax) : 1;
   for_each_object(threads, [&](const Target& target, OpenObject& object) { seal(target, object); });
+  std::vector<SharedTypes::File> files;
+  for (const auto& [target, object] : objects_) {
+    if (target.table) files.push_back(object.columns);
+  }
+  return files;
+}
+
+void PartitionWriter::announce() {
   Announcement state{.from = durable_next_, .next = accepted_next_, .objects = written_};
   if (tables_ != nullptr) state.columns = tables_->inferred();
   for (auto& [target, object] : objects_) {
@@ -254,7 +311,8 @@ void PartitionWriter::announce() {
     }
     if (!object.attempt) {
       // With both offsets in the key, a stale writer can never replace an object with a shorter one.
-      const std::string key = fmt::format("{}{}-{:020}-{}{}", target.directory, stem_, object.first, object.last, settings_.extension());
+      const std::string key =
+          fmt::format("{}{}-{:020}-{}{}", target.directory, file_stem_, object.first, object.last, settings_.extension());
       object.attempt = store_.create_upload(key);
     }
     state.objects.push_back({*object.attempt, object.offsets});
@@ -280,12 +338,12 @@ void PartitionWriter::send(OpenObject& object) {
 void PartitionWriter::upload() {
   if (!objects_.empty()) {
     closed_ = true;
-    const bool has_new_types = shared_types_ && shared_types_->exchange();
+    const std::vector<SharedTypes::File> files = seal_all();
+    const bool has_new_types = shared_types_ && shared_types_->exchange(files);
     announce();
     for_each_object(store_.concurrent_uploads(), [&](const Target& /*target*/, OpenObject& object) { send(object); });
     // Another worker may have replaced the object at the same time.
-    if (has_new_types) (void)shared_types_->exchange();
-    if (shared_types_) shared_types_->clear_files();
+    if (has_new_types) (void)shared_types_->exchange(files);
     store_.wrote_data();
   }
   durable_next_ = std::max(durable_next_, accepted_next_);

@@ -17,6 +17,7 @@
 #include "object_store.hpp"
 #include "parquet_rows.hpp"
 #include "shared_types.hpp"
+#include "table_directory.hpp"
 
 namespace sluice::s3 {
 
@@ -37,6 +38,8 @@ class PartitionWriter {
   // Uploads the open objects, if any. After a failure, they take no more records and the call can be repeated.
   void upload();
 
+  // True after an `end` marker in snapshot mode, when no more rows are worth waiting for.
+  [[nodiscard]] bool has_ended_table() const { return has_ended_table_; }
   [[nodiscard]] std::uint64_t durable_next() const { return durable_next_; }
   [[nodiscard]] std::size_t buffered_bytes() const;
 
@@ -56,6 +59,7 @@ class PartitionWriter {
     std::uint64_t first = 0;
     std::uint64_t last = 0;
     std::string body{};
+    SharedTypes::File columns{};                  // has the schema once the object is sealed
     std::unique_ptr<parquet::FileWriter> file{};  // becomes the body when it is sealed
     OffsetList offsets{};
     bool sealed = false;  // the body is final and compressed
@@ -67,19 +71,27 @@ class PartitionWriter {
     Target target{};
     bool skipped = false;
     OpenObject* object = nullptr;  // null if the target has no open object
+    DatasetPtr dataset{};
+    bool has_row = true;  // false for the marker that ends an empty table
   };
 
   void recover();
   [[nodiscard]] bool abort_or_confirm(const Upload& attempt);
   [[nodiscard]] bool is_written(const std::string& directory, std::uint64_t offset) const;
+  [[nodiscard]] NameTemplate::Input input_of(const Batch& batch, const Record& record) const;
+  void claim_directory(const NameTemplate::Input& input, JsonValue payload);
+  // Returns true if the record ends a snapshot that has no rows.
+  [[nodiscard]] bool apply_marker(const Batch& batch, const Record& record);
+  void select_table(const Batch& batch, const Record& record, std::uint32_t index, JsonValue payload);
   void set_directory(const Batch& batch, const Record& record, JsonValue payload, std::string& directory);
   void check_new_directory(const std::string& directory);
-  void prepare(const Batch& batch, std::uint32_t first);
+  void prepare(const Batch& batch, std::uint32_t first, bool ends_empty_table);
   [[nodiscard]] bool has_space_for_entries() const;
   // Returns the object's uncompressed size.
   std::size_t encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object);
   void seal(const Target& target, OpenObject& object) const;
   void for_each_object(std::size_t threads, const std::function<void(const Target&, OpenObject&)>& work);
+  [[nodiscard]] std::vector<SharedTypes::File> seal_all();
   void announce();
   void send(OpenObject& object);
 
@@ -91,19 +103,23 @@ class PartitionWriter {
   std::optional<HivePath> hive_path_;  // replaces path_ for Parquet
   parquet::Tables* tables_ = nullptr;  // of the partition's topic
   std::optional<SharedTypes> shared_types_;
-  std::string stem_;  // the start of every file name of this partition
+  std::optional<TableDirectory> table_directory_;  // if the settings manage tables
+  std::string stem_;                               // identifies the partition
+  std::string file_stem_;                          // the start of its file names
   std::string state_key_;
   std::uint64_t durable_next_;
   std::uint64_t accepted_next_ = 0;
   std::map<Target, OpenObject> objects_;
   std::unordered_map<Target, OpenObject*, TargetHash> object_index_;
   bool closed_ = false;  // an object is full, or the upload has begun
+  bool has_ended_table_ = false;
   std::size_t offset_bytes_ = 0;
   std::vector<AnnouncedObject> written_;                               // before a crash, with offsets from durable_next_ on
   std::map<std::string, std::vector<std::uint64_t>> written_offsets_;  // the same, by directory
   std::vector<Entry> entries_;                                         // the records that share the current offset
   std::optional<std::chrono::minutes> cached_time_;
   std::string cached_directory_;
+  std::optional<std::string> claimed_directory_;  // the last one
 };
 
 }  // namespace sluice::s3

@@ -9,7 +9,7 @@ S3Sink::S3Sink(Config settings, Context& context)
     : settings_(std::move(settings)),
       context_(context),
       store_(settings_.directory.empty() ? make_bucket_store(settings_, context) : make_directory_store(settings_, context)),
-      rows_(settings_.parquet) {}
+      rows_(settings_.parquet, settings_.mode == SinkMode::kSnapshot) {}
 
 void S3Sink::open() {
   store_->open();
@@ -29,6 +29,7 @@ void S3Sink::write(const Batch& batch, WriteResult& result) {
   const std::uint64_t durable_before = writer.durable_next();
   while (result.accepted() < batch.size()) {
     result.accept_until(writer.append(batch, result.accepted()));
+    if (writer.has_ended_table()) writer.upload();
     if (writer.durable_next() != durable_before) result.durable_until(writer.durable_next());
   }
 }

@@ -4,20 +4,35 @@
 #include <map>
 #include <set>
 
+#include "connectors/lib/parquet/file_layout.hpp"
 #include "connectors/lib/parquet/tables.hpp"
 #include "hive_path.hpp"
 #include "object_store.hpp"
 
 namespace sluice::s3 {
 
-// Finds columns whose type differs between files that a query reads together, whichever sink, topic or worker wrote them.
+// The files that a query reads together: a directory with all its times and Hive-style `name=value` levels.
+struct Dataset {
+  std::string name{};
+  // Release 3522de02 began it. New files keep that release's columns and types, so that they agree with its files.
+  bool has_first_layout = false;
+  parquet::FileLayout layout{};
+};
+using DatasetPtr = std::shared_ptr<const Dataset>;
+
+// Finds the differences between the files of a dataset, whichever sink, topic or worker wrote them.
 //
-// Such files form a dataset: a directory with all its times and Hive-style `name=value` levels. A state object holds every type that a
-// column of the dataset has had. Types are only added, so a worker repairs a lost update at its next exchange.
-// One instance serves one partition.
+// A state object holds every type that a column of the dataset has had, and a hash of each set of columns. They are only added, so a
+// worker repairs a lost update at its next exchange. One instance serves one partition.
 class SharedTypes {
  public:
   using NameSets = std::map<std::string, std::set<std::string>>;
+
+  struct File {
+    DatasetPtr dataset{};
+    parquet::TablePtr table{};
+    parquet::SchemaPtr schema{};
+  };
 
   // Shows the conflicts that the partition has met earlier, if they still exist. `stem` identifies the partition.
   SharedTypes(const SinkSettings& settings, ObjectStore& store, Context& context, const Assignment& part, std::string_view stem);
@@ -25,19 +40,23 @@ class SharedTypes {
   // Whether the record's dataset takes its types from cdc::kTableSchemaHeader. One that began with inferred types keeps them, so that
   // its files agree.
   [[nodiscard]] bool follows_schemas(const NameTemplate::Input& input, JsonValue payload, const parquet::Tables& tables);
-  // Call it for the first record of each file.
-  void add_file(const NameTemplate::Input& input, JsonValue payload, const parquet::TablePtr& table);
-  // Adds the files' types to the state objects, and sets a condition for each dataset with a conflict. Returns true if it added a type.
-  [[nodiscard]] bool exchange();
-  void clear_files() { files_.clear(); }
+  // `directory` is the record's.
+  [[nodiscard]] const DatasetPtr& find(const NameTemplate::Input& input, JsonValue payload, const std::string& directory);
+  // Forgets the types of the record's dataset, whose files are gone.
+  void reset(const NameTemplate::Input& input, JsonValue payload);
+  // Adds the files to the state objects, and reports each dataset whose files differ. Returns true if it added something.
+  [[nodiscard]] bool exchange(const std::vector<File>& files);
 
  private:
   [[nodiscard]] std::string dataset_of(const NameTemplate::Input& input, JsonValue payload);
   [[nodiscard]] std::string types_key(const std::string& dataset) const;
-  void collect_types(const parquet::Schema& schema, NameSets& types) const;
+  [[nodiscard]] NameSets load(const std::string& dataset);
+  const DatasetPtr& remember(const std::string& dataset, const NameSets& types);
+  void add_types(const File& file, NameSets& types) const;
+  void add_file(const File& file, NameSets& types);
   [[nodiscard]] bool is_declared(std::string_view path) const;
-  bool exchange(const std::string& dataset, const NameSets& own);
-  void show(const std::string& dataset, const std::string& key, const NameSets& types);
+  [[nodiscard]] std::vector<std::string> conflicting_columns(const NameSets& types) const;
+  void show(const std::string& dataset, const NameSets& types);
 
   ObjectStore& store_;
   Context& context_;
@@ -45,8 +64,11 @@ class SharedTypes {
   HivePath dataset_path_;
   std::string topic_dataset_;  // if the records' content spreads the topic over several datasets
   std::set<std::string, std::less<>> declared_;
-  std::map<std::string, std::set<parquet::TablePtr>> files_;  // by dataset
-  std::map<std::string, bool> follows_schemas_;               // by dataset
+  std::map<std::string, bool> partition_names_;  // true if the level holds the field of that name
+  std::map<std::string, DatasetPtr> datasets_;
+  DatasetPtr last_dataset_;
+  std::string last_directory_;
+  std::map<std::string, bool> follows_schemas_;  // by dataset
   std::string conflicts_key_;
   std::set<std::string> conflicts_;  // the datasets that the object at conflicts_key_ lists
 };

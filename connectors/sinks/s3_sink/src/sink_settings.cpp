@@ -5,6 +5,7 @@
 
 #include "connectors/lib/parquet/library.hpp"
 #include "key_template.hpp"
+#include "table_directory.hpp"
 
 namespace sluice::s3 {
 
@@ -17,6 +18,10 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
              "Directory in the bucket where the sink stores its offsets.");
   b.optional("format", &SinkSettings::format, SinkFormat::kNdjson,
              "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload; `parquet` writes its fields as columns.");
+  b.optional("mode", &SinkSettings::mode, SinkMode::kAppend,
+             "`snapshot` writes each table of a change source as plain Parquet rows, and deletes the files of its earlier snapshots.");
+  b.optional("existing_files", &SinkSettings::existing_files, ExistingFiles::kKeep,
+             "Whether to keep, refuse or delete the files of other jobs in a table's directory, before the first write there.");
   b.section("parquet", &SinkSettings::parquet, "How to write Parquet files.");
   b.optional("nested_payload", &SinkSettings::nested_payload, false,
              "Write a JSON payload as a nested value instead of an escaped string.");
@@ -67,7 +72,11 @@ void SinkSettings::validate() const {
     NameTemplate::refuse(pointer, value);
   }
   (void)state_directory();
+  if (manages_tables()) (void)table_pattern(path_template);
   if (format != SinkFormat::kParquet) {
+    if (mode == SinkMode::kSnapshot) throw ConfigError("/mode", R"(mode = "snapshot" needs format = "parquet")");
+    if (path_template.find("{table}") != std::string::npos)
+      throw ConfigError("/path_template", R"({table} needs format = "parquet")", "use {topic}");
     if (!parquet.columns.empty()) throw ConfigError("/parquet/columns", "columns need format = \"parquet\"");
     return;
   }

@@ -15,6 +15,19 @@ constexpr auto enum_names(SinkFormat) {
       {{"ndjson", SinkFormat::kNdjson}, {"raw", SinkFormat::kRaw}, {"parquet", SinkFormat::kParquet}});
 }
 
+enum class SinkMode : std::uint8_t { kAppend, kSnapshot };
+
+constexpr auto enum_names(SinkMode /*unused*/) {
+  return std::to_array<EnumName<SinkMode>>({{"append", SinkMode::kAppend}, {"snapshot", SinkMode::kSnapshot}});
+}
+
+enum class ExistingFiles : std::uint8_t { kKeep, kFail, kReplace };
+
+constexpr auto enum_names(ExistingFiles /*unused*/) {
+  return std::to_array<EnumName<ExistingFiles>>(
+      {{"keep", ExistingFiles::kKeep}, {"fail", ExistingFiles::kFail}, {"replace", ExistingFiles::kReplace}});
+}
+
 enum class PathTime : std::uint8_t { kLog, kOrigin };
 
 constexpr auto enum_names(PathTime) {
@@ -36,6 +49,8 @@ struct SinkSettings : ClientSettings {
   PathTime path_time = PathTime::kLog;
   std::string state_prefix{};
   SinkFormat format = SinkFormat::kNdjson;
+  SinkMode mode = SinkMode::kAppend;
+  ExistingFiles existing_files = ExistingFiles::kKeep;
   parquet::WriterSettings parquet{};
   bool nested_payload = false;
   Compression compression = Compression::kNone;
@@ -50,6 +65,8 @@ struct SinkSettings : ClientSettings {
 
   static void bind(Binding<SinkSettings>& b);
   void validate() const;
+  // True if the sink looks at, or deletes, the files in a table's directory.
+  [[nodiscard]] bool manages_tables() const { return mode == SinkMode::kSnapshot || existing_files != ExistingFiles::kKeep; }
   [[nodiscard]] std::string state_directory() const;
   [[nodiscard]] std::string extension() const;
   [[nodiscard]] std::string content_type() const;

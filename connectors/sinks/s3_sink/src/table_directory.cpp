@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "table_directory.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include <sluice/outcome.hpp>
+
+#include "key_template.hpp"
+
+namespace sluice::s3 {
+namespace {
+
+constexpr std::size_t kIdentityHashChars = 16;
+
+}  // namespace
+
+std::string table_pattern(std::string_view path_template) {
+  std::string pattern;
+  bool is_below = false;
+  for (const std::string_view level : path_levels(path_template)) {
+    const auto count = [&](std::string_view text) {
+      std::size_t found = 0;
+      for (std::size_t at = level.find(text); at != std::string_view::npos; at = level.find(text, at + 1)) ++found;
+      return found;
+    };
+    const std::size_t names = count("{stream}") + count("{topic}") + count("{table}");
+    is_below = is_below || count("{") > names;
+    if (!is_below) {
+      pattern.append(level).push_back('/');
+    } else if (names > 0 || level.substr(0, level.find('{')).find('=') == std::string_view::npos) {
+      throw ConfigError(
+          "/path_template",
+          fmt::format("mode = \"snapshot\" and existing_files need one directory per table, but the level {} divides it", level),
+          "use a template such as \"{topic}\" or \"{topic}/dt={date}\"");
+    }
+  }
+  return pattern;
+}
+
+TableDirectory::TableDirectory(const SinkSettings& settings, ObjectStore& store, Context& context, const Assignment& part,
+                               std::string file_stem)
+    : settings_(settings),
+      store_(store),
+      context_(context),
+      path_(table_pattern(settings.path_template)),
+      file_stem_(std::move(file_stem)),
+      cluster_id_(part.cluster_id()) {}
+
+std::string TableDirectory::directory_of(const NameTemplate::Input& input, JsonValue payload) {
+  std::string directory;
+  path_.render(input, payload, directory);
+  return directory;
+}
+
+std::vector<std::string> TableDirectory::data_files(const std::string& directory) {
+  std::vector<std::string> keys = store_.list_table(directory);
+  std::erase_if(keys, [&](const std::string& key) { return !key.ends_with(settings_.extension()); });
+  return keys;
+}
+
+std::optional<std::uint64_t> TableDirectory::own_offset(std::string_view key) const {
+  const std::string_view name = key.substr(key.rfind('/') + 1);
+  if (!name.starts_with(file_stem_ + '-')) return std::nullopt;
+  std::uint64_t offset = 0;
+  std::from_chars(name.data() + file_stem_.size() + 1, name.data() + name.size(), offset);
+  return offset;
+}
+
+std::string TableDirectory::state_key(std::string_view subject, std::string_view extension) const {
+  return fmt::format("{}{}/{:.32}.{}", settings_.state_directory(), key_segment(context_.connector_key()), aws::sha256_hex(subject),
+                     extension);
+}
+
+bool TableDirectory::claim(const NameTemplate::Input& input, JsonValue payload) {
+  if (settings_.existing_files == ExistingFiles::kKeep) return false;
+  const std::string directory = directory_of(input, payload);
+  if (claimed_.contains(directory)) return false;
+  const std::string key = state_key(directory, "claim");
+  std::vector<std::string> others = data_files(directory);
+  // Workers write only after the claim. If it is missing now, the listing has none of their files.
+  if (store_.get(key) == cluster_id_) {
+    claimed_.insert(directory);
+    return others.empty();
+  }
+  // The topic may have written files before `existing_files` was set.
+  const std::string identity = file_stem_.substr(file_stem_.size() - kIdentityHashChars);
+  const bool has_own = std::erase_if(others, [&](const std::string& file) { return file.find(identity) != std::string::npos; }) > 0;
+  if (!others.empty() && settings_.existing_files == ExistingFiles::kFail) {
+    const std::string root = settings_.directory.empty() ? "s3://" + settings_.bucket : settings_.directory;
+    throw FatalError("s3.directory_not_empty",
+                     fmt::format("{}/{} already has {} file(s), such as {}", root, directory, others.size(), others.front()),
+                     {.hint = R"(choose another directory, or set existing_files to "replace" or "keep")"});
+  }
+  for (const std::string& file : others) store_.remove(file);
+  store_.put(key, cluster_id_);
+  claimed_.insert(directory);
+  return !has_own;
+}
+
+// File names do not tell tables apart, so one table's snapshot would delete the other's.
+void TableDirectory::check_single_table(const std::string& directory, const Record& record) {
+  const cdc::TableInfo* table = tables_.read(record);
+  if (table == nullptr) return;
+  const std::string key = state_key(directory + file_stem_, "table");
+  const std::optional<std::string> earlier = store_.get(key);
+  if (!earlier) return store_.put(key, table->label());
+  if (*earlier == table->label()) return;
+  throw FatalError("s3.not_a_snapshot", fmt::format("the tables {} and {} share the directory {}", *earlier, table->label(), directory),
+                   {.hint = "put {table} into path_template"});
+}
+
+bool TableDirectory::restart(const NameTemplate::Input& input) {
+  const std::string directory = directory_of(input, {});
+  check_single_table(directory, *input.record);
+  bool is_empty = true;
+  for (const std::string& file : data_files(directory)) {
+    const std::optional<std::uint64_t> offset = own_offset(file);
+    if (offset && *offset < input.record->offset()) {
+      store_.remove(file);
+    } else {
+      is_empty = false;
+    }
+  }
+  return is_empty;
+}
+
+bool TableDirectory::has_own_files(const NameTemplate::Input& input) {
+  return std::ranges::any_of(data_files(directory_of(input, {})), [&](const std::string& file) { return own_offset(file).has_value(); });
+}
+
+}  // namespace sluice::s3

@@ -1,0 +1,48 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <set>
+
+#include <sluice/change/table_info.hpp>
+
+#include "hive_path.hpp"
+#include "object_store.hpp"
+
+namespace sluice::s3 {
+
+// The start of `path_template` that names a table's directory. Throws ConfigError unless all levels below it are `name=value`.
+[[nodiscard]] std::string table_pattern(std::string_view path_template);
+
+// Applies `existing_files` and mode = "snapshot" to the files that a table's directory already has. One instance serves one partition.
+// Every function can be repeated after a failure or a crash.
+class TableDirectory {
+ public:
+  // The names of the partition's files begin with `file_stem`, which ends with a hash of the topic's identity.
+  TableDirectory(const SinkSettings& settings, ObjectStore& store, Context& context, const Assignment& part, std::string file_stem);
+
+  // Call it before a file is written for the record. The job's first call for a directory refuses or deletes the files of others.
+  // Returns true if it has found or left the directory without files.
+  [[nodiscard]] bool claim(const NameTemplate::Input& input, JsonValue payload);
+  // Deletes the partition's files before this `begin` marker. Returns true if the directory has no files afterwards.
+  [[nodiscard]] bool restart(const NameTemplate::Input& input);
+  [[nodiscard]] bool has_own_files(const NameTemplate::Input& input);
+
+ private:
+  [[nodiscard]] std::string directory_of(const NameTemplate::Input& input, JsonValue payload);
+  [[nodiscard]] std::vector<std::string> data_files(const std::string& directory);
+  // The first offset in the file, if it is one of the partition's.
+  [[nodiscard]] std::optional<std::uint64_t> own_offset(std::string_view key) const;
+  [[nodiscard]] std::string state_key(std::string_view subject, std::string_view extension) const;
+  void check_single_table(const std::string& directory, const Record& record);
+
+  const SinkSettings& settings_;
+  ObjectStore& store_;
+  Context& context_;
+  HivePath path_;
+  std::string file_stem_;
+  std::string cluster_id_;
+  std::set<std::string> claimed_;
+  cdc::TableInfoReader tables_;
+};
+
+}  // namespace sluice::s3
