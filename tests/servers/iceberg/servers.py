@@ -12,7 +12,6 @@ import socket
 import socketserver
 import tempfile
 import threading
-import time
 import urllib.parse
 from pathlib import Path
 
@@ -134,13 +133,15 @@ class SlowLink(socketserver.ThreadingTCPServer):
         super().__init__(("127.0.0.1", 0), None)
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
         self.url, self.target = f"http://127.0.0.1:{self.server_address[1]}", ("127.0.0.1", urllib.parse.urlsplit(url).port)
-        self.flowing, self.slow_until = threading.Event(), 0
+        self.flowing, self.fast = threading.Event(), threading.Event()
         self.flowing.set()
+        self.fast.set()
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def crawl_for(self, seconds):
         """Passes 10 kB a second."""
-        self.slow_until = time.monotonic() + seconds
+        self.fast.clear()
+        threading.Timer(seconds, self.fast.set).start()
 
     def finish_request(self, client, _):
         with socket.create_connection(self.target) as server:
@@ -150,8 +151,7 @@ class SlowLink(socketserver.ThreadingTCPServer):
     def pump(self, source, sink):
         with contextlib.suppress(OSError):
             while self.flowing.wait() and (data := source.recv(1000)):
-                if time.monotonic() < self.slow_until:
-                    time.sleep(0.1)
+                self.fast.wait(0.1)
                 sink.sendall(data)
             sink.shutdown(socket.SHUT_WR)
 
