@@ -123,7 +123,7 @@ class Daemon {
     store_ = opened->store;
     auto crashes = pipeline::CrashJournal::open(config_.data_dir, system_clock());
     if (!crashes) daemon_log().warn("crash-loop quarantine is disabled: {}", crashes.error().to_string());
-    plugins_ = make_plugin_catalog(config_, config_.data_dir / "plugins");
+    plugins_ = options_.plugins ? options_.plugins : make_plugin_catalog(config_, config_.data_dir / "plugins");
     const auto connector_deadline = std::chrono::duration_cast<std::chrono::milliseconds>(config_.shutdown_deadline * kConnectorShare);
     supervisor_ =
         std::make_unique<pipeline::Supervisor>(pipeline::Supervisor::Options{.store = store_.get(),
@@ -146,6 +146,7 @@ class Daemon {
     placer_ = backend_->make_placer(*supervisor_);
     if (options_.until_drained || options_.observer != nullptr)
       drain_watch_.emplace(*supervisor_, *store_, *table_watch_, options_, input_has_ended_);
+    if (options_.observer != nullptr) SLUICE_CHECK(options_.observer->start(*supervisor_, *store_));
     make_connector_inputs();
     api_.reset(new http::Api{.store = *store_,
                              .supervisor = *supervisor_,

@@ -2,8 +2,13 @@
 #pragma once
 
 #include <filesystem>
+#include <memory>
 
 #include "runtime/app/console.hpp"
+
+namespace sluice::plugin {
+class PluginCatalog;
+}
 
 namespace sluice::app {
 
@@ -17,8 +22,9 @@ struct RunOptions {
   bool strict = false;
   bool fresh = false;
   double idle_seconds = 7;
-  bool idle_seconds_given = false;  // sources that say when they have finished must then be idle too
-  JobObserver* observer = nullptr;  // with one, every source waits for slow sinks
+  bool idle_seconds_given = false;                   // sources that say when they have finished must then be idle too
+  JobObserver* observer = nullptr;                   // with one, every source waits for slow sinks
+  std::shared_ptr<plugin::PluginCatalog> plugins{};  // of a caller that has already inspected them
 };
 
 // `sluice run`: the daemon, until SIGTERM or SIGINT. Call it on the main thread before any other thread exists. Does not return: the

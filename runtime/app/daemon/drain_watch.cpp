@@ -199,10 +199,14 @@ void DrainWatch::run() {
 }
 
 void DrainWatch::run_without_end() {
-  while (wait_for_next_check(kDrainReminderInterval)) {
+  // The last check follows the stop, so that the observer ends with the current state.
+  for (bool goes_on = true; goes_on;) {
+    goes_on = wait_for_next_check(kDrainReminderInterval);
     const Progress progress{.statuses = supervisor_.list()};
-    if (!options_.observer->observe(progress.statuses) || std::ranges::any_of(progress.statuses, has_failed_for_good))
-      return conclude(progress);
+    if (!options_.observer->observe(progress.statuses) || std::ranges::any_of(progress.statuses, has_failed_for_good)) {
+      if (goes_on) conclude(progress);
+      return;
+    }
   }
 }
 

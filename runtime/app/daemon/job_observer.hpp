@@ -5,6 +5,7 @@
 
 #include "runtime/app/daemon/job_summary.hpp"
 #include "runtime/app/exit_code.hpp"
+#include "runtime/pipeline/supervisor/supervisor.hpp"
 
 namespace sluice::app {
 
@@ -13,6 +14,8 @@ class JobObserver {
  public:
   virtual ~JobObserver() = default;
 
+  // Called before the connectors start. The references are valid until the last call of observe() or conclude().
+  [[nodiscard]] virtual Result<void> start(pipeline::Supervisor& supervisor, const store::Store& store) = 0;
   // Called several times a second while the job runs. Returns false to end the job.
   [[nodiscard]] virtual bool observe(std::span<const pipeline::ConnectorStatus> statuses) = 0;
   // Called once when the job has ended, unless a signal ends it. Returns whether it has succeeded.

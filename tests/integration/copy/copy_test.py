@@ -35,6 +35,8 @@ class Files(CopyCase):
         self.assertEqual(self.copy(*command, "--append")["tables"], {"orders": 2})
         self.assertEqual(self.sql("SELECT count(*) FROM orders"), "4")
         self.assertIn("no file found", self.refusal("absent.csv", SHOP, "--table", "orders", "--replace"))
+        self.write("malformed.csv", ORDERS + "3,x,1,extra\n")
+        self.assertIn("rows are unchanged", self.refusal("malformed.csv", SHOP, "--table", "orders", "--replace"))
         self.assertEqual(self.sql("SELECT count(*) FROM orders"), "4")
         self.copy(*command, "--replace")
         self.assertEqual(self.sql("SELECT count(*) FROM orders"), "2")
@@ -47,6 +49,8 @@ class Files(CopyCase):
         self.write("o'dd [1] ${x}.txt", "id,name\n5,\xe9\n".encode("latin-1"))
         self.assertEqual(self.copy("in/sales-*", SHOP)["tables"], {"sales": 3})
         self.assertEqual(self.copy("in/", SHOP)["tables"], {"in": 4})
+        self.write("events.jsonl", '{"id": 1}\n\n{"id": 2}\n{"id":\n')
+        self.assertIn("row 4 of the input", self.refusal("events.jsonl", SHOP))
         self.copy("in/sales-1.csv", "o'dd [1] ${x}.txt", SHOP, "--table", 'my.Odd "one"', "--format", "csv", "--source-option",
                   "encoding=windows-1252")
         self.assertEqual(self.sql('SELECT string_agg(name, $$$$ ORDER BY id) FROM my."Odd ""one"""'), "ab\xe9")
@@ -191,6 +195,18 @@ class Databases(CopyCase):
         self.assertTrue(self.is_equal())
         self.assertIn("the same database", self.refusal(SHOP, "postgres://127.0.0.1/shop", "--replace"))
 
+    def test_follow_names_a_held_table_at_once_and_fails(self):
+        self.sql("ALTER TABLE crm.notes REPLICA IDENTITY DEFAULT")
+        process = self.start(SHOP, WAREHOUSE, "--follow")
+        self.assertTrue(any("no replica identity" in line for line in process.stderr))
+        process.terminate()
+        self.finish(process, 1)
+        self.drop_slot()
+
+    def drop_slot(self):
+        wait_for(lambda: self.sql("SELECT count(*) FROM pg_replication_slots WHERE active") == "0", "the release of the slot")
+        return self.sql("SELECT slot_name, pg_drop_replication_slot(slot_name) FROM pg_replication_slots").rstrip("|")
+
     def test_follow_resumes_after_a_signal(self):
         for number in (3, 4):
             process = self.start(SHOP, WAREHOUSE, "--follow")
@@ -198,8 +214,7 @@ class Databases(CopyCase):
             wait_for(lambda process=process: process.poll() is not None or self.is_equal(), "equal tables")
             process.send_signal(signal.SIGINT)
             _, err = self.finish(process)
-        self.sql(err[err.index("SELECT pg_drop_replication_slot"):])
-        self.assertEqual(self.sql("SELECT count(*) FROM pg_replication_slots"), "0")
+        self.assertIn(f"pg_drop_replication_slot('{self.drop_slot()}')", err)
 
 
 if __name__ == "__main__":

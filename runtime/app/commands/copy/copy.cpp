@@ -80,7 +80,7 @@ class CopyRun {
   CopyRun(const Console& console, const CopyJob& job, const WorkDirectory& work)
       : console_(console), job_(job), work_(work), endpoints_(job, work) {}
 
-  // Checks both ends. Afterwards the work directory has an attempt and its configuration.
+  // Checks both ends. Afterwards the work directory has the configuration, and the attempt unless a table must first be truncated.
   Result<void> prepare() {
     const bool reads_files_once = !job_.paths.empty() && !job_.options.follow;
     SLUICE_TRY(const std::string input, reads_files_once ? input_digest(job_.paths) : Result<std::string>(""));
@@ -103,20 +103,28 @@ class CopyRun {
     attempt_ = fresh;
     if (earlier) SLUICE_CHECK(endpoints_.configure(attempt_));
     // A database's snapshot replaces the rows by itself.
-    if (job_.options.replace && job_.destination.is_database() && !job_.source.is_database())
-      SLUICE_CHECK(endpoints_.empty_destination_tables());
-    return work_.store(attempt_);
+    must_truncate_ = job_.options.replace && !job_.source.is_database() && std::ranges::any_of(tables, has_rows);
+    return must_truncate_ ? Result<void>() : work_.store(attempt_);
   }
 
   [[noreturn]] void run(bool shows_log) {
     if (resumes_ && !console_.json()) console_.warn(fmt::format("Resuming the copy that began at {}Z.", attempt_.began.substr(0, 19)));
     CopyWatch watch(console_, job_, [this](CopyOutcome outcome) { return finish(std::move(outcome)); });
+    if (must_truncate_) watch.hold_sink(attempt_.run, [this] { return truncate(); });
     if (!shows_log) logging::divert(std::bind_front(&CopyWatch::on_log, &watch));
-    run_daemon(console_, {.config = endpoints_.config_file(), .until_drained = !job_.options.follow, .observer = &watch});
+    run_daemon(
+        console_,
+        {.config = endpoints_.config_file(), .until_drained = !job_.options.follow, .observer = &watch, .plugins = endpoints_.plugins()});
   }
 
  private:
   static bool has_rows(const CopiedTable& table) { return table.rows > 0; }
+
+  Result<void> truncate() {
+    SLUICE_CHECK(endpoints_.empty_destination_tables());
+    must_truncate_ = false;
+    return work_.store(attempt_);
+  }
 
   // s3_sink checks its directories by itself.
   Result<std::vector<CopiedTable>> destination_tables(bool exact) {
@@ -183,8 +191,11 @@ class CopyRun {
     if (job_.options.follow) return outcome.failure ? fail(*outcome.failure) : Result<void>();
     if (!outcome.failure) {
       SLUICE_CHECK(check_complete(outcome));
-      return discard_attempt();
+      SLUICE_CHECK(discard_attempt());
+      if (outcome.delivered > 0 || !job_.options.replace || job_.destination.is_database()) return {};
+      return fail(copy_failure("source", "", "the input has no rows, so the destination's files were not replaced", ""));
     }
+    if (must_truncate_) return fail(std::move(outcome.failure->with("note", "the table's rows are unchanged")));
     if (outcome.has_ended && outcome.delivered == 0 && !resumes_) {
       SLUICE_CHECK(discard_attempt());
     } else if (outcome.has_bad_input && job_.paths.empty()) {
@@ -238,6 +249,7 @@ class CopyRun {
   CopyEndpoints endpoints_;
   CopyAttempt attempt_;
   bool resumes_ = false;
+  bool must_truncate_ = false;
   std::vector<std::string> warnings_;
   std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
 };

@@ -138,7 +138,7 @@ JobEnd file_source_end(const CopyJob& job) {
   JobEnd end{.plugin = is_local ? "file_source" : "s3_source", .plugin_config = job.source.settings};
   json::object& settings = end.plugin_config;
   const std::string format = job.destination.is_database() ? job.options.format : "";
-  settings["format"] = format.empty() ? "auto" : format == "jsonl" ? "json_values" : format;
+  settings["format"] = format.empty() ? "auto" : format != "jsonl" ? format : is_local ? "lines" : "json";
   settings["csv"] = format.empty() || format == "csv" ? json::value(json::object{{"infer_types", true}}) : json::value();
   if (is_local) {
     std::vector<std::string> patterns(job.paths.size());
@@ -155,6 +155,14 @@ JobEnd file_source_end(const CopyJob& job) {
   settings["prefix"] = config_literal(key.substr(0, wildcard));
   if (!key.empty()) settings["include"] = config_literals(wildcard == std::string::npos ? std::vector{key, key + "/*"} : std::vector{key});
   return end;
+}
+
+bool reads_json_lines(const CopyJob& job) {
+  if (job.source.is_database()) return false;
+  if (job.destination.is_database() && !job.options.format.empty()) return job.options.format == "jsonl";
+  const std::string name = fs::path(job.source.path).filename().string();
+  const std::string extensions = name.substr(without_data_extension(name).size());
+  return job.paths.size() <= 1 && (extensions.starts_with(".json") || extensions.starts_with(".ndjson"));
 }
 
 JobEnd database_sink_end(const CopyJob& job) {
@@ -244,6 +252,8 @@ JobRequest CopyJob::request_for_run(const std::string& run, const std::string& s
     end->connector["failure"] = json::object{{"record", "stop"}};
     if (!options.follow) end->connector["restart"] = json::object{{"enabled", false}};
   }
+  // Each batch is a transaction, whose round trips and commit would otherwise take a fifth of the server's time.
+  if (!source.is_database() && destination.is_database()) out.sink.connector["batching"] = json::object{{"max_records", 10'000}};
   if (source.is_database() && options.follow) return out;
   // Delivered records are deleted at once, and the source waits at `hard_bytes`. A database's largest row must fit below that.
   const json::object retention{{"bytes", "1MiB"}, {"hard_bytes", source.is_database() ? "1GiB" : "128MiB"}};
@@ -260,6 +270,8 @@ Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environm
   job.request = {.source = job.source.is_database() ? database_source_end(job) : file_source_end(job),
                  .sink = job.destination.is_database() ? database_sink_end(job) : object_sink_end(job),
                  .topic = "copy/records"};
+  // Decoding skips empty lines.
+  if (reads_json_lines(job)) job.request.sink.connector["input_format"] = "json";
   SLUICE_CHECK(apply_copy_settings(options.source_settings, job.request.source.plugin_config));
   SLUICE_CHECK(apply_copy_settings(options.destination_settings, job.request.sink.plugin_config));
   return job;

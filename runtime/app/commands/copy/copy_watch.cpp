@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <ranges>
+#include <utility>
 
 #include <unistd.h>
 
@@ -63,6 +64,7 @@ const pipeline::Problem* retried_problem(const ConnectorStatus& status) {
 std::string copy_hint(const CopyProblem& problem) {
   if (problem.code == "s3.directory_not_empty") return std::string(error_info(CopyErrc::kNotEmpty).explanation);
   if (problem.code.ends_with(".unreadable")) return "Correct the file, or describe it with --format or --source-option KEY=VALUE.";
+  if (problem.code == "record.invalid_json") return "If the file is a table, pass --format csv.";
   if (problem.hint.contains("failure.record") || problem.hint.contains("sluice connector")) return "";
   return problem.hint;
 }
@@ -103,6 +105,47 @@ std::string counted_noun(std::uint64_t count, std::string_view noun) {
 CopyWatch::CopyWatch(const Console& console, const CopyJob& job, Finish finish)
     : console_(console), job_(job), finish_(std::move(finish)), is_terminal_(!console.json() && isatty(STDERR_FILENO) != 0) {}
 
+void CopyWatch::hold_sink(std::string key, std::function<Result<void>()> prepare) {
+  held_sink_ = std::move(key);
+  prepare_sink_ = std::move(prepare);
+}
+
+Result<void> CopyWatch::start(pipeline::Supervisor& supervisor, const store::Store& store) {
+  supervisor_ = &supervisor;
+  return held_sink_.empty() ? Result<void>() : store.connectors.set_paused(held_sink_, true);
+}
+
+bool CopyWatch::release_sink_if_ready(const ConnectorStatus& source) {
+  if (find_failure({&source, 1})) return false;
+  const bool is_ready = job_.options.follow
+                            ? source.source && source.source->in > 0
+                            : source.input == pipeline::Input::kFinished ||
+                                  std::ranges::count(source.conditions, pipeline::kSinkBehindCode, &plugin::Condition::code) > 0;
+  // Two checks must agree, because the first may have read the conditions before the source's last commit.
+  if (!std::exchange(source_was_ready_, is_ready) || !is_ready) return true;
+  Result<void> released = prepare_sink_();
+  if (released) released = supervisor_->resume(std::exchange(held_sink_, {}));
+  if (!released) outcome_.failure = released.error();
+  return released.has_value();
+}
+
+void CopyWatch::show_new_problems(std::span<const ConnectorStatus> statuses) {
+  std::vector<CopyProblem> problems;
+  for (const ConnectorStatus& status : statuses) add_copy_problems(status, job_, /*has_timed_out=*/false, problems);
+  std::set<std::string> shown;
+  for (const CopyProblem& problem : problems) {
+    // A text can contain a count that keeps changing.
+    std::string identity = problem.text;
+    std::erase_if(identity, [](char c) { return c >= '0' && c <= '9'; });
+    if (!shown.insert(identity).second || shown_problems_.contains(identity)) continue;
+    const std::lock_guard lock(mutex_);
+    if (is_terminal_) fmt::print(stderr, "\r\x1b[K");
+    console_.warn(fmt::format("error: {}: {}", problem.side, problem.text));
+    if (const std::string hint = copy_hint(problem); !hint.empty()) console_.warn("  " + hint);
+  }
+  shown_problems_ = std::move(shown);
+}
+
 void CopyWatch::count(std::span<const ConnectorStatus> statuses) {
   std::uint64_t delivered = 0;
   for (const ConnectorStatus& status : statuses) {
@@ -124,7 +167,12 @@ bool CopyWatch::observe(std::span<const ConnectorStatus> statuses) {
   const Steady::time_point now = Steady::now();
   count(statuses);
   show_progress(statuses, now);
-  if (job_.options.follow) return true;
+  const auto source = std::ranges::find(statuses, config::ConnectorType::kSource, &ConnectorStatus::type);
+  if (!held_sink_.empty() && source != statuses.end() && !release_sink_if_ready(*source)) return false;
+  if (job_.options.follow) {
+    show_new_problems(statuses);
+    return true;
+  }
   for (const ConnectorStatus& status : statuses) {
     const auto has_backlog = [](const pipeline::PartitionStatus& partition) { return partition.lag_records > 0; };
     const bool is_blocked = !error_causes(status).empty() && std::ranges::any_of(status.partitions, has_backlog);
@@ -170,7 +218,7 @@ std::optional<Error> CopyWatch::find_failure(std::span<const ConnectorStatus> st
 bool CopyWatch::conclude(const EndedJob& job) {
   count(job.statuses);
   outcome_.has_ended = !has_timed_out_;
-  outcome_.failure = find_failure(job.statuses);
+  if (!outcome_.failure) outcome_.failure = find_failure(job.statuses);
   if (!outcome_.failure && (job.skipped > 0 || has_timed_out_))
     outcome_.failure = Error(CopyErrc::kFailed, "not all records were delivered");
   for (const ConnectorStatus& status : job.statuses) {

@@ -7,6 +7,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,11 @@ class CopyWatch final : public JobObserver {
   // The references outlive the watch.
   CopyWatch(const Console& console, const CopyJob& job, Finish finish);
 
+  // Keeps the sink paused until the source has read all its input, or as much as the log may hold. Then calls `prepare`, and resumes
+  // the sink. If the source fails before that, `prepare` is never called.
+  void hold_sink(std::string key, std::function<Result<void>()> prepare);
+
+  Result<void> start(pipeline::Supervisor& supervisor, const store::Store& store) override;
   bool observe(std::span<const pipeline::ConnectorStatus> statuses) override;
   bool conclude(const EndedJob& job) override;
   ExitCode finish(ExitCode code) override;
@@ -46,6 +52,9 @@ class CopyWatch final : public JobObserver {
  private:
   using Steady = std::chrono::steady_clock;
 
+  // Returns false if the copy has failed.
+  [[nodiscard]] bool release_sink_if_ready(const pipeline::ConnectorStatus& source);
+  void show_new_problems(std::span<const pipeline::ConnectorStatus> statuses);
   void count(std::span<const pipeline::ConnectorStatus> statuses);
   void show_progress(std::span<const pipeline::ConnectorStatus> statuses, Steady::time_point now);
   [[nodiscard]] std::optional<Error> find_failure(std::span<const pipeline::ConnectorStatus> statuses) const;
@@ -58,6 +67,11 @@ class CopyWatch final : public JobObserver {
   std::vector<pipeline::ConnectorStatus> latest_;
   std::map<std::string, Steady::time_point> failing_since_;  // by connector; reset when records move
   bool has_timed_out_ = false;
+  pipeline::Supervisor* supervisor_ = nullptr;
+  std::string held_sink_;
+  std::function<Result<void>()> prepare_sink_;
+  bool source_was_ready_ = false;
+  std::set<std::string> shown_problems_;
   Steady::time_point shown_at_;
   std::mutex mutex_;  // guards stderr and logged_
   std::vector<std::string> logged_;

@@ -11,8 +11,8 @@
 #include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/plugin_schemas.hpp"
+#include "runtime/pipeline/supervisor/connector_plugin.hpp"
 #include "runtime/pipeline/supervisor/detached_action.hpp"
-#include "runtime/plugin/isolation/isolated_plugin.hpp"
 #include "runtime/plugin/trial.hpp"
 
 namespace sluice::app {
@@ -81,10 +81,6 @@ Result<void> CopyEndpoints::check_source() {
     request.key = source_.key;
     SLUICE_TRY(const plugin::TrialReport report, plugins_->trial(request));
     if (const auto& failure = report.failure) return fail(copy_failure("source", failure->code, failure->text, failure->hint));
-    for (const plugin::Condition& condition : report.conditions) {
-      if (condition.code == "s3.no_objects" && !job_.options.follow)
-        return fail(copy_failure("source", condition.code, condition.text, ""));
-    }
   }
   if (!job_.source.is_database()) {
     tables_.emplace_back(json::object{{"schema", job_.schema}, {"name", job_.table}});
@@ -146,8 +142,10 @@ Result<json::value> CopyEndpoints::act_on_destination(const char* step) {
 
 Result<json::value> CopyEndpoints::act(const config::ConnectorConfig& connector, std::string_view side, const char* action,
                                        const json::object& arguments) {
-  SLUICE_TRY(const auto plugin, isolation::isolate(*plugins_, connector.resolved_plugin.file,
-                                                   {.call_timeout = kCopyActionTimeout, .record_bytes_max = connector.record_bytes_max}));
+  config::ConnectorConfig isolated = connector;
+  isolated.isolation = config::Isolation::kProcess;
+  isolated.process.call_timeout = kCopyActionTimeout;
+  SLUICE_TRY(const auto plugin, pipeline::ConnectorPlugin(*plugins_, isolated).load());
   SLUICE_TRY(const auto result,
              pipeline::run_detached(plugin, connector, {action, json::serialize(arguments)}, {.timeout = kCopyActionTimeout}));
   if (!result) return fail(copy_failure(side, result.error().code, result.error().text, result.error().hint));
