@@ -53,7 +53,8 @@ void OneTimeRead::restore(OneTimeState stored) {
 void OneTimeRead::inspect() {
   listing_ = database_.connect()->list();
   const auto& tables = listing_.tables;
-  if (state_.job->tables.empty() && !tables.empty() && std::ranges::all_of(tables, [](const auto& table) { return bool(table.problem); }))
+  if (state_.job->tables.empty() && !tables.empty() &&
+      std::ranges::all_of(tables, [](const auto& table) { return !table.problem.code.empty(); }))
     throw ConnectorError(database_.code_prefix + ".setup", tables.front().problem.text, {.hint = tables.front().problem.hint});
   show_status();
 }

@@ -2,6 +2,7 @@
 #include "snapshot/read_only_view.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include <fmt/format.h>
 
