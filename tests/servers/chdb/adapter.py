@@ -66,6 +66,26 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
     def mirrored(self):
         return {key: (n, big) for key, n, big in self.select("id, n, big", "t FINAL")}
 
+    def test_created_tables_gain_and_widen_columns(self):
+        def described(schema, row):
+            return {"payload": json.dumps(row), "headers": [{"name": "sluice.schema", "value": schema}]}
+
+        self.connect(self.settings() | {"create_tables": True})
+        self.deliver([described("struct<id: int32, code: int64, day: date>", {"id": 1, "code": 7, "day": "2025-01-31"}),
+                      described("struct<id: decimal(12,2), code: string>", {"id": 19.99, "code": "007"})])
+        self.deliver_rows({"n": 2**62 + 1, "a`b": True, "late": None}, {"": 1}, {"n": 0.5, "late": {"x": [1]}})
+        self.assertEqual(dict(row[:2] for row in map(str.split, self.server.query(f"DESCRIBE {self.name}.t").replace(", ", ",").splitlines())),
+                         {"id": "Nullable(Decimal(12,2))", "code": "Nullable(String)", "day": "Nullable(Date32)",
+                          "n": "Nullable(Decimal(38,18))", "a`b": "Nullable(Bool)", "late": "Nullable(String)"})
+        self.assertCountEqual(self.select("toString(id), code, toString(n)"),
+                              [["1", "7", None], ["19.99", "007", None], [None, None, str(2**62 + 1)], [None, None, "0.5"]])
+        self.assertEqual((self.dead_lettered(), self.conditions()), (1, {}))
+
+    def test_create_tables_keeps_the_types_of_an_existing_table(self):
+        self.connect(self.table("(id Int64) ENGINE = MergeTree ORDER BY tuple()") | {"create_tables": True})
+        self.deliver_rows({"id": 1.5}, {"id": 2, "text": "new"})
+        self.assertEqual((self.select("id, text"), self.dead_lettered()), ([[2, "new"]], 1))
+
     def test_no_value_is_wrapped_clamped_or_dropped(self):
         self.connect(self.table("(at DateTime, day Date, ms DateTime64(3), ns DateTime64(9), small Nullable(UInt8), list Array(Int32), "
                                 "wide Int64, pair Tuple(a Int8), exact Decimal(28, 18)) ENGINE = MergeTree ORDER BY at"))

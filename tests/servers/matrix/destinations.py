@@ -1,0 +1,162 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The sinks of the matrix, each read with its system's own client."""
+import importlib
+import json
+
+from tests.servers.matrix.ends import TABLE, Destination, KafkaServer, S3Server, catalogue_case, with_arrow
+from tests.servers.mirror_conformance.servers import shared
+from tests.support.catalogue import run
+from tests.support.quiet_server import QuietHandler, QuietServer
+
+
+def payloads(text):
+    return [json.loads(json.loads(line)["payload"]) for line in text.splitlines() if line.startswith('{"id"')]
+
+
+class Postgres(Destination):
+    plugin = adapter = "postgres"
+    has_columns = True
+
+    def addresses(self):
+        self.client = importlib.import_module(f"tests.servers.mirror_conformance.{self.adapter}").Adapter(self.name, self.daemon.root)
+        return self.client.settings()
+
+    def rows(self):
+        return [row for table in self.client.tables() if table.endswith(TABLE) for row in self.client.rows(table)]
+
+
+class Mysql(Postgres):
+    plugin = adapter = "mysql"
+
+
+class Mongodb(Postgres):
+    plugin = adapter = "mongodb"
+
+
+class Elasticsearch(Postgres):
+    plugin, adapter = "elasticsearch", "opensearch"
+
+
+class Iceberg(Postgres):
+    plugin = adapter = "iceberg"
+
+
+class Clickhouse(Postgres):
+    plugin = adapter = "clickhouse"
+
+    def rows(self):
+        tables = self.client.query(f"SELECT name FROM system.tables WHERE database = '{self.name}' AND endsWith(name, '{TABLE}')").splitlines()
+        text = "".join(self.client.query(f"SELECT * FROM {self.name}.`{table}` SETTINGS final = 1, output_format_json_quote_64bit_integers = 0 "
+                                         "FORMAT JSONEachRow") for table in tables)
+        return [json.loads(line) for line in text.splitlines()]
+
+
+class Parquet(Destination):
+    """Change events are stored as a log, which `rows` replays."""
+
+    plugin, has_columns, appends = "parquet", True, True
+
+    def rows(self):
+        rows = json.loads(with_arrow("import json, sys, duckdb, pyarrow.parquet\n"
+                                     "rows = duckdb.read_parquet(sys.argv[1] + '/**/*.parquet').arrow().read_all().to_pylist()\n"
+                                     "assert pyarrow.parquet.read_table(sys.argv[1]).num_rows == len(rows)\n"
+                                     "print(json.dumps(rows, default=str))", *self.daemon.root.glob(f"lake/*{TABLE}")))
+        if "op" not in rows[0]:
+            return rows
+        deleted = {event["before"]["id"] for event in rows if event["op"] == "d"}
+        updates = {event["after"]["id"]: event["after"] for event in rows if event["op"] == "u"}
+        created = [event["after"] for event in rows if event["op"] in ("r", "c")]
+        return [updates.get(row["id"], row) for row in created if row["id"] not in deleted]
+
+
+class S3(Destination):
+    plugin = "s3"
+
+    def addresses(self):
+        return shared(S3Server).new_bucket(self.name)
+
+    def rows(self):
+        client, copy = shared(S3Server).minio.s3, self.daemon.root / "object.zst"
+        rows = []
+        for entry in client.list_objects_v2(Bucket=self.name, Prefix=TABLE)["Contents"]:
+            client.download_file(self.name, entry["Key"], str(copy))
+            rows += payloads(run("zstd", "-dc", copy))
+        return rows
+
+
+class File(Destination):
+    plugin = "file"
+
+    def rows(self):
+        return payloads(self.daemon.read("output/records.ndjson"))
+
+
+class Stdout(Destination):
+    plugin = "stdout"
+
+    def rows(self):
+        return payloads(self.daemon.log())
+
+
+class Null(Destination):
+    plugin = "null"
+
+
+class Http(Destination):
+    plugin = "http"
+
+    def addresses(self):
+        received = self.received = []
+
+        class Collector(QuietHandler):
+            def do_HEAD(self):
+                self.answer(200)
+
+            def do_POST(self):
+                received.append(json.loads(self.read_body()))
+                self.answer(200)
+
+        server = QuietServer(Collector)
+        self.cleanup(server.stop)
+        return {"url": server.url}
+
+    def rows(self):
+        return self.received
+
+
+class Kafka(Destination):
+    plugin = "kafka"
+
+    def addresses(self):
+        broker = shared(KafkaServer).broker
+        broker.tool("org.apache.kafka.tools.TopicCommand", "--create", "--topic", self.name)
+        return {"brokers": [broker.address()], "topic": self.name}
+
+    def rows(self):
+        return [json.loads(line) for line in shared(KafkaServer).broker.kcat("-C", "-e", "-t", self.name).splitlines()]
+
+
+class Mqtt(Destination):
+    plugin = "mqtt"
+
+    def addresses(self):
+        self.case = catalogue_case(self.plugin, "Sink", self.name)
+        return self.case.create()
+
+    def rows(self):
+        return self.case.read()
+
+
+class Nats(Mqtt):
+    plugin = "nats"
+
+
+class Redis(Mqtt):
+    plugin = "redis"
+
+    def addresses(self):
+        return super().addresses() | {"key": f"{self.name}:rows"}
+
+
+class Influxdb(Mqtt):
+    plugin, has_columns = "influxdb", True

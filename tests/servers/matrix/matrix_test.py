@@ -1,0 +1,125 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the jobs that `sluice init` writes, with only their addresses filled in, twice. The source changes between the runs.
+
+Each group of cells is a class, and has a CTest entry. Usage: BUILD [GROUP...] [-k CELL], with sdk/python in PYTHONPATH.
+"""
+import os
+import subprocess
+import tomllib
+import unittest
+
+from tests.servers.matrix import destinations as to
+from tests.servers.matrix import origins as of
+from tests.servers.matrix.ends import PARQUET_LIBRARIES, TABLE
+from tests.support.command_line import BUILD, PROGRAM, main
+from tests.support.connector_files import toml
+from tests.support.daemon import Daemon
+from tests.support.waiting import wait_for
+
+PATIENCE = float(os.environ.get("SLUICE_TEST_TIMEOUT", 240))
+TABLE_SOURCES = (of.Csv, of.Parquet, of.Singer, of.PostgresChanges, of.MysqlChanges)
+POLLING = (of.PostgresPolling, of.KeylessPolling)  # for the sinks that upsert
+
+
+def into(destination, *further):
+    return [(origin, destination) for origin in (*TABLE_SOURCES, *further)]
+
+
+GROUPS = {
+    "postgres": into(to.Postgres, *POLLING, of.Airbyte),
+    "mysql": into(to.Mysql, *POLLING),
+    "clickhouse": into(to.Clickhouse, *POLLING),
+    "mongodb": into(to.Mongodb, *POLLING),
+    "opensearch": into(to.Elasticsearch, *POLLING),
+    "iceberg": into(to.Iceberg),
+    "parquet": into(to.Parquet),
+    "s3": [(of.S3, to.Postgres), (of.Csv, to.S3)],
+    "kafka": [(of.Kafka, to.Postgres), (of.Csv, to.Kafka)],
+    "http": [(of.Http, to.Postgres), (of.Webhook, to.Postgres), (of.Csv, to.Http), (of.Csv, to.Influxdb)],
+    "queues": [*((origin, to.Postgres) for origin in (of.Mqtt, of.Nats, of.Redis, of.Syslog)),
+               *((of.Csv, destination) for destination in (to.Mqtt, to.Nats, to.Redis))],
+    "local": [(of.Csv, to.File), (of.Csv, to.Stdout), (of.Random, to.Null)],
+}
+
+
+def new_rows(first, count):
+    return [{"id": n, "text": f"""Zürich '); "a,b" {{{n}}}"""} for n in range(first, first + count)]
+
+
+class Cell(unittest.TestCase):
+    maxDiff = None
+
+    def create_job(self):
+        root = self.daemon.root
+        self.daemon.config.unlink()
+        addresses = {"source": self.origin.addresses(), "sink": self.destination.addresses()}
+        done = subprocess.run([PROGRAM, "init", "--source", self.origin.plugin, "--sink", self.destination.plugin, "--dir", root,
+                               "--topic", "main/position" if self.origin.routes else f"main/{TABLE}"],
+                              capture_output=True, text=True, timeout=300, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.keys = {}
+        for path in root.glob("connectors.d/*.toml"):
+            file = tomllib.loads(path.read_text(encoding="utf-8"))
+            file["plugin_config"] = file.get("plugin_config", {}) | addresses[file["type"]]
+            path.write_text("".join(f"{name} = {toml(value)}\n" for name, value in file.items()), encoding="utf-8")
+            self.keys[file["type"]] = file["key"]
+
+    def stored(self):
+        rows = [self.origin.row(row) for row in self.destination.rows()]
+        if self.destination.has_columns and self.origin.is_typed:
+            self.assertEqual([row for row in rows if isinstance(row["id"], str)], [], "a number is stored as text")
+        return sorted((int(row["id"]), row["text"]) for row in rows)
+
+    def drain(self, rows):
+        self.origin.add(rows)
+        self.assertEqual(self.daemon.spawn("--until-drained", "--strict", "--idle-seconds", "2").wait(PATIENCE), 0, self.daemon.log_tail())
+
+    def stream(self, rows):
+        daemon, sink = self.daemon.start(), self.keys["sink"]
+        for key in self.keys.values():
+            wait_for(lambda key=key: daemon.status(key)["state"] == "running", f"{key} to run")
+        self.origin.add(rows)
+        total = rows[-1]["id"]
+        wait_for(lambda: sum(part["in"] - part["pending"] for part in daemon.status(sink)["partitions"]) >= total, "the sink to commit")
+        for key in self.keys.values():
+            self.assertEqual([found for found in daemon.status(key)["conditions"] if found["severity"] != "info"], [])
+        self.assertEqual(daemon.stop(), 0, daemon.log_tail())
+
+    def run_and_compare(self, added, expected):
+        (self.drain if self.origin.finishes else self.stream)(added)
+        if not isinstance(self.destination, to.Null):
+            self.assertEqual(self.stored(), sorted((row["id"], row["text"]) for row in expected), self.daemon.log_tail())
+
+    def check(self, origin, destination):
+        self.daemon = self.enterContext(Daemon(BUILD))
+        self.origin, self.destination = origin(self.daemon, self.addCleanup), destination(self.daemon, self.addCleanup)
+        self.create_job()
+        first, second = new_rows(1, 5), new_rows(6, 2)
+        self.run_and_compare(first, first)
+
+        expected = first + second
+        if origin.can_edit:
+            updated = first[0] | {"text": "changed"}
+            expected = [updated, *(self.origin.edit(updated, first[1]) or []), *expected[2:]]
+        self.run_and_compare(second, expected + first if origin.repeats and destination.appends else expected)
+
+
+class Coverage(unittest.TestCase):
+    def test_every_bundled_plugin_is_in_a_cell(self):
+        cells = [cell for group in GROUPS.values() for cell in group]
+        covered = {f"{origin.plugin}_source" for origin, _ in cells} | {f"{destination.plugin}_sink" for _, destination in cells}
+        self.assertEqual({path.stem for path in (BUILD / "plugins").glob("*_s*.*")} - covered, set())
+
+
+def group_class(name, cells):
+    def test_of(origin, destination):
+        return lambda self: self.check(origin, destination)
+
+    return type(name, (Cell,), {f"test_{origin.__name__}_to_{destination.__name__}": test_of(origin, destination) for origin, destination in cells})
+
+
+globals().update({name: group_class(name, cells) for name, cells in GROUPS.items()})
+
+if __name__ == "__main__":
+    os.environ |= {"SLUICE__HTTP__ADDRESS": "127.0.0.1:0", "LD_LIBRARY_PATH": str(PARQUET_LIBRARIES)}
+    main()
