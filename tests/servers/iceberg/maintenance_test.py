@@ -98,7 +98,8 @@ class Mirror(unittest.TestCase):
         proxy.faults = [lambda forward: table.engine("compact") and forward()]  # moves the rows that the commit deletes
         job.source("UPDATE items SET n = 2 WHERE id IN (1, 2)")
         job.converges("items")
-        self.assertEqual((proxy.faults, operations(table)[-2:]), ([], ["replace", "overwrite"]))
+        job.wait(lambda: operations(table)[-3:] == ["replace", "overwrite", "replace"], "the removal of the delete file that the engine has left")
+        self.assertEqual((proxy.faults, total(table, "delete-files")), ([], 1))
         self.assert_readers_agree(job, "items")
 
     def test_deletes_and_compaction_keep_each_partition_spec(self):
@@ -163,6 +164,8 @@ class Events(SinkCase):
         self.write_numbers(2, 3)
         set_ref(self.table, "work", "branch", **{"min-snapshots-to-keep": 1})
         set_properties(self.table, {AGE: "0", COUNT: "2"})
+        self.table.engine("append_copy")
+        self.table.engine("roll_back", self.table.snapshot()["parent-snapshot-id"])
         for n in range(3, 18):
             self.write_numbers(n, n + 1)
         self.assertEqual((sorted(self.table.metadata()["refs"]), len(operations(self.table))), (["audit", "main", "work"], 4))

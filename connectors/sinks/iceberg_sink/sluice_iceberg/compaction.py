@@ -11,8 +11,8 @@ from pyiceberg.manifest import FileFormat
 from pyiceberg.table import FileScanTask, Table
 
 from .data_files import read_file, write_like
-from .deletes import own_deletes
-from .manifests import plan_files
+from .deletes import data_file_of, own_deletes
+from .manifests import current_entries, plan_files
 from .policy import DELETED_SHARE_MAX, number, writes_deletes
 from .snapshot import FileChanges
 
@@ -38,7 +38,8 @@ def _groups(tasks: list[FileScanTask], target_bytes: int) -> Iterator[list[FileS
         if not tier or len(members) < _FAN_IN:
             yield from ([task] for task in members if _is_worn(task))
             continue
-        group, size = [], 0
+        group: list[FileScanTask] = []
+        size = 0
         for task in reversed(members):  # the oldest first
             size += task.file.file_size_in_bytes
             if size > target_bytes or len(group) == _BUDGET_FILES:
@@ -47,12 +48,21 @@ def _groups(tasks: list[FileScanTask], target_bytes: int) -> Iterator[list[FileS
         yield group
 
 
+def _dangling(table: Table, tasks: list[FileScanTask]) -> set[str]:
+    """Another engine's compaction can leave delete files whose data files are gone."""
+    if table.current_snapshot().summary["total-delete-files"] == "0":
+        return set()
+    data = {task.file.file_path for task in tasks}
+    return {entry.data_file.file_path for entry in current_entries(table) if (path := data_file_of(entry.data_file)) and path not in data}
+
+
 def compact(table: Table, has_updates: bool, is_cancelled: Callable[[], bool]) -> FileChanges | None:
     """Writes the new files. Returns None if no file needs it."""
     limit = _COPY_ON_WRITE_TARGET_BYTES if has_updates and not writes_deletes(table.properties) else _TARGET_BYTES
     target_bytes = min(limit, number(table.properties, "write.target-file-size-bytes", limit, 1))
-    changes, size = FileChanges(keeps_rows=True), 0
-    for group in _groups([task for task in plan_files(table) if task.file.file_format == FileFormat.PARQUET], target_bytes):
+    tasks = plan_files(table)
+    changes, size = FileChanges(removed=_dangling(table, tasks), keeps_rows=True), 0
+    for group in _groups([task for task in tasks if task.file.file_format == FileFormat.PARQUET], target_bytes):
         if size >= _BUDGET_BYTES or len(changes.removed) >= _BUDGET_FILES or is_cancelled():
             break
         changes.added += write_like(table, group[0].file, (piece for task in group for piece in read_file(table, task, table.schema())))

@@ -30,10 +30,15 @@ def deleted_positions(table: Table, task: FileScanTask) -> BitMap:
     return positions
 
 
+def data_file_of(deletes: DataFile) -> str | None:
+    """The path of the only data file that a delete file concerns."""
+    path: bytes | None = (deletes.lower_bounds or {}).get(_PATH_ID)
+    return path.decode(errors="replace") if path and path == (deletes.upper_bounds or {}).get(_PATH_ID) else None
+
+
 def own_deletes(task: FileScanTask) -> list[DataFile]:
     """The delete files that concern no other data file."""
-    path = task.file.file_path.encode()
-    return [file for file in task.delete_files if (file.lower_bounds or {}).get(_PATH_ID) == path == (file.upper_bounds or {}).get(_PATH_ID)]
+    return [file for file in task.delete_files if data_file_of(file) == task.file.file_path]
 
 
 def write_deletes(table: Table, data: DataFile, positions: BitMap) -> DataFile:

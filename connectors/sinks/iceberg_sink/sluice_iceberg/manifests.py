@@ -2,6 +2,7 @@
 # mypy: disable-error-code="import-not-found, import-untyped"
 """Lists the files of a snapshot. Manifests never change, so the recent ones are cached."""
 import threading
+from collections.abc import Iterator
 
 import cachetools
 from pyiceberg.io import FileIO
@@ -26,17 +27,21 @@ def has_live_files(manifest: ManifestFile) -> bool:
     return bool(manifest.has_added_files() or manifest.has_existing_files())
 
 
+def current_entries(table: Table) -> Iterator[ManifestEntry]:
+    snapshot = table.current_snapshot()
+    for manifest in snapshot.manifests(table.io) if snapshot else []:
+        yield from live_entries(table.io, manifest)
+
+
 def plan_files(table: Table) -> list[FileScanTask]:
     """The data files of the current snapshot, each with its position delete files."""
-    snapshot = table.current_snapshot()
     data, deletes = [], DeleteFileIndex()
-    for manifest in snapshot.manifests(table.io) if snapshot else []:
-        for entry in live_entries(table.io, manifest):
-            if entry.data_file.content == DataFileContent.DATA:
-                data.append(entry)
-            elif entry.data_file.content == DataFileContent.POSITION_DELETES:
-                deletes.add_delete_file(entry, entry.data_file.partition)
-            else:
-                raise TransientError("iceberg.table_changed", f"another writer has added equality deletes to table {table.name()[-1]}, "
-                                     "which the sink cannot read", hint="Compact the table with a query engine, so that it has no delete files.")
+    for entry in current_entries(table):
+        if entry.data_file.content == DataFileContent.DATA:
+            data.append(entry)
+        elif entry.data_file.content == DataFileContent.POSITION_DELETES:
+            deletes.add_delete_file(entry, entry.data_file.partition)
+        else:
+            raise TransientError("iceberg.table_changed", f"another writer has added equality deletes to table {table.name()[-1]}, which the sink cannot read",
+                                 hint="Compact the table with a query engine, so that it has no delete files.")
     return [FileScanTask(entry.data_file, deletes.for_data_file(entry.sequence_number or 0, entry.data_file, entry.data_file.partition)) for entry in data]

@@ -7,6 +7,7 @@ import dataclasses
 import functools
 import itertools
 import math
+import operator
 from collections.abc import Callable, Collection, Iterator
 from typing import Any
 
@@ -49,7 +50,7 @@ class Matcher:
         self._first = fields[key_ids[0]]
         self._kind = str(self._first.field_type)
         self._has_floats = any(str(field.field_type) in ("float", "double") for field in self.schema.fields)
-        firsts = {key[0] for key in keys}
+        firsts = dict.fromkeys(map(operator.itemgetter(0), keys))  # keeps their order, which is often sorted
         self._can_filter = None not in firsts and (self._kind in (*_INTEGERS, "string", "binary", "uuid") or self._kind.startswith("decimal"))
         self._firsts = sorted(firsts) if self._can_filter else []
         self._first_array: pa.Array | None = None
@@ -180,7 +181,10 @@ class ChangeBuffer:
         writer = FileWriter(table)
         heirs = {row.base: row for row in self._rows.values() if row and row.base}
         surplus = -self._counts
-        keys = {*self._loaded.numbers, *self._rows} if self.has_key else set(surplus)
+        if not self.has_key:
+            keys: Collection[Key] = set(surplus)
+        else:
+            keys = {*self._loaded.numbers, *self._rows} if self._rows else self._loaded.numbers
         changes = FileChanges(removes_all=self.is_truncated)
         if keys and not self.is_truncated:
             matcher = Matcher(table, self.key_ids, keys)

@@ -23,6 +23,7 @@ VERIFY_ACTIONS = (Action("compare_describe", "Describes a table for `sluice mirr
 
 _U32 = struct.Struct("<I").pack
 _ABSENT = b"\xff" * 4
+_TIME_AND_OFFSET = (_U32(20) + b"%020d") * 2
 _IDLE_SHARE = 5  # failing retries take at most a sixth of the time
 
 
@@ -60,8 +61,8 @@ def _pack(batch: Batch) -> bytes:
             headers = record.headers
             fields = (field for name, value in headers for field in (name.encode(errors="surrogateescape"), value))
             packed_headers = _U32(len(headers)) + b"".join(_U32(len(field)) + field for field in fields)
-        time_us, offset, key, payload = b"%d" % record.origin_timestamp_us, b"%d" % record.offset, record.key, record.payload
-        parts += (_U32(len(time_us)), time_us, _U32(len(offset)), offset, _ABSENT if key is None else _U32(len(key)), key or b"",
+        key, payload = record.key, record.payload
+        parts += (_TIME_AND_OFFSET % (record.origin_timestamp_us, record.offset), _ABSENT if key is None else _U32(len(key)), key or b"",
                   _ABSENT if payload is None else _U32(len(payload)), payload or b"", packed_headers)
     return b"".join(parts)
 
