@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <utility>
 
 #include <fmt/format.h>
 
@@ -28,15 +27,15 @@ std::string checksummed_name(std::string_view name) {
 const TableSchema* StoredNames::rename(mirror::RowChange& change, const TableSchema* described, Rule rule) {
   names_.clear();
   const auto replace = [&](std::string_view& name) {
-    if (std::string stored = rule(name); !stored.empty()) name = names_.emplace_back(std::move(stored));
+    if (!rule.is_possible(name)) name = names_.emplace_back(rule.replacement(name));
   };
   replace(change.table);
   for (mirror::Field& field : change.values) replace(field.name);
-  const auto is_kept = [&](const TableColumn& column) { return rule(column.name).empty(); };
+  const auto is_kept = [&](const TableColumn& column) { return rule.is_possible(column.name); };
   if (described == nullptr || std::ranges::all_of(described->columns, is_kept)) return described;
   described_ = *described;
   for (TableColumn& column : described_.columns) {
-    if (!is_kept(column)) column.name = rule(column.name);
+    if (!is_kept(column)) column.name = rule.replacement(column.name);
   }
   return &described_;
 }

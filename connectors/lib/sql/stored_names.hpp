@@ -26,8 +26,10 @@ namespace sluice::sql {
 // Renames the table and the fields of a record whose names the database cannot store.
 class StoredNames {
  public:
-  // Returns the name to use instead, or nothing to keep it.
-  using Rule = std::string (*)(std::string_view name);
+  struct Rule {
+    bool (*is_possible)(std::string_view name);
+    std::string (*replacement)(std::string_view name) = checksummed_name;
+  };
 
   // Both results are valid until the next call. The description may be null.
   [[nodiscard]] const TableSchema* rename(mirror::RowChange& change, const TableSchema* described, Rule rule);

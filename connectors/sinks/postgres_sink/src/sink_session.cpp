@@ -10,14 +10,22 @@
 namespace sluice::postgres {
 namespace {
 
-std::string replace_long_name(std::string_view name) {
-  return name.size() > kIdentifierBytesMax ? sql::checksummed_name(name) : "";
+bool is_short_name(std::string_view name) {
+  return name.size() <= kIdentifierBytesMax;
 }
 
-std::string replace_long_or_reserved_name(std::string_view name) {
-  const bool is_reserved = name == "xmin" || name == "xmax" || name == "cmin" || name == "cmax" || name == "ctid" || name == "tableoid";
-  return is_reserved ? sql::unreserved_name(name) : replace_long_name(name);
+bool is_free_name(std::string_view name) {
+  using std::string_view_literals::operator""sv;
+  if (name.size() != 4) return is_short_name(name) && name != "tableoid"sv;
+  return (name[0] != 'x' && name[0] != 'c') || (name.substr(1) != "min"sv && name.substr(1) != "max"sv && name != "ctid"sv);
 }
+
+std::string replace_taken_name(std::string_view name) {
+  return is_short_name(name) ? sql::unreserved_name(name) : sql::checksummed_name(name);
+}
+
+constexpr sql::StoredNames::Rule kShortNames{.is_possible = is_short_name};
+constexpr sql::StoredNames::Rule kFreeNames{.is_possible = is_free_name, .replacement = replace_taken_name};
 
 }  // namespace
 
@@ -142,10 +150,9 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   const TableSchema* described = description_of(record, *change);
   const std::string_view header = described != nullptr ? header_or_empty(record, cdc::kTableSchemaHeader) : "";
   if (config_.mode != Mode::kCdc && (described != nullptr || change->source_columns.empty()))
-    described = names_.rename(*change, described, header.empty() ? replace_long_name : replace_long_or_reserved_name);
+    described = names_.rename(*change, described, header.empty() ? kShortNames : kFreeNames);
   if (config_.mode != Mode::kCdc && !config_.create_tables) match_cut_names(*change);
-  const bool may_lack_key = described != nullptr && !header.empty() && change->source_columns.empty();
-  key_ = key_names(*change, described, may_lack_key);  // a copy, because reloading the table's definition would invalidate the names
+  key_ = key_names(record, *change, described);  // a copy, because reloading the table's definition would invalidate the names
   for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1);
   if (described != nullptr && !header.empty() && !record.is_tombstone()) widen_columns(*change, *described, header);
   if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) writer_.write(*removal, {});
@@ -174,12 +181,18 @@ void SinkSession::widen_columns(const RowChange& change, const TableSchema& desc
   writer_.forget();
 }
 
-const std::vector<std::string>& SinkSession::key_names(RowChange& change, const TableSchema* described, bool may_lack_key) {
+bool SinkSession::is_described_without_key(const Record& record, const RowChange& change) {
+  if (!config_.create_tables || !config_.payload_column.empty() || record.is_tombstone()) return false;
+  if (change.source_columns.empty() ? header_or_empty(record, cdc::kTableSchemaHeader).empty() : record.has_key()) return false;
+  return std::ranges::none_of(schemas_.read(record)->columns, &TableColumn::key);
+}
+
+const std::vector<std::string>& SinkSession::key_names(const Record& record, RowChange& change, const TableSchema* described) {
   if (config_.mode != Mode::kUpsert || !config_.key_columns.empty()) return config_.key_columns;
   TargetTable& target = writer_.table(change.schema, change.table);
-  const bool appends =
-      may_lack_key && change.operation == ChangeOperation::kUpsert && std::ranges::none_of(described->columns, &TableColumn::key);
-  if (target.primary_key().empty() && !(appends && target.exists())) {
+  if (!target.primary_key().empty()) return target.primary_key();
+  const bool appends = is_described_without_key(record, change);
+  if (!appends || !target.exists()) {
     writer_.finish();
     target.adapt(change, described, /*may_lack_key=*/appends);
   }

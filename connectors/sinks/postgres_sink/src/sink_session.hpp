@@ -43,7 +43,8 @@ class SinkSession final : public sql::Session {
   // Null if the change's own source columns describe it, or if no column will be created from a description.
   [[nodiscard]] const TableSchema* description_of(const Record& record, const RowChange& change);
   // Makes the change an insert if neither its description nor its table has a key.
-  [[nodiscard]] const std::vector<std::string>& key_names(RowChange& change, const TableSchema* described, bool may_lack_key);
+  [[nodiscard]] const std::vector<std::string>& key_names(const Record& record, RowChange& change, const TableSchema* described);
+  [[nodiscard]] bool is_described_without_key(const Record& record, const RowChange& change);
   void widen_columns(const RowChange& change, const TableSchema& described, std::string_view header);
   void check_is_not_source(const RowChange& change);
   void match_other_case(RowChange& change);

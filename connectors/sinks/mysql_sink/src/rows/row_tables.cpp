@@ -20,13 +20,12 @@ namespace {
 constexpr int kWidestDigits = 65;
 constexpr int kWidestScale = 30;
 
-std::string replace_impossible_name(std::string_view name) {
+bool is_possible_name(std::string_view name) {
   constexpr std::ptrdiff_t kCharactersMax = 64;
   const auto starts_character = [](char c) { return (static_cast<unsigned char>(c) & 0xC0U) != 0x80U; };
   const auto is_beyond_bmp = [](char c) { return static_cast<unsigned char>(c) >= 0xF0U; };
-  const bool is_possible = !name.empty() && !name.ends_with(' ') && std::ranges::none_of(name, is_beyond_bmp) &&
-                           std::ranges::count_if(name, starts_character) <= kCharactersMax;
-  return is_possible ? "" : sql::checksummed_name(name);
+  return !name.empty() && !name.ends_with(' ') && std::ranges::none_of(name, is_beyond_bmp) &&
+         std::ranges::count_if(name, starts_character) <= kCharactersMax;
 }
 
 bool exceeds_decimal(const sql::Decimal& number, int scale) {
@@ -218,7 +217,7 @@ const Table* RowTables::adapt(const Record& record, RowChange& change) {
   // A database's columns describe the rows inside an envelope.
   const bool is_envelope = header_or_empty(record, cdc::kTableSchemaHeader).empty() && has_field("op") && has_field("source");
   const TableSchema* described = is_envelope || !settings_.payload_column.empty() ? nullptr : schemas_.read(record);
-  described = names_.rename(change, described, replace_impossible_name);
+  described = names_.rename(change, described, {.is_possible = is_possible_name});
   if (change.operation == ChangeOperation::kDelete) return read(change.table) == nullptr ? nullptr : &writer_.table(change.table);
   if (!statement(change, described).empty()) run_ddl(change, described);
   const Table& table = writer_.table(change.table);
