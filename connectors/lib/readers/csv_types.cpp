@@ -59,9 +59,10 @@ bool starts_with_iso_date(std::string_view text) {
   const unsigned century = digit_pair(text, 0);
   const unsigned year = digit_pair(text, 2);
   if (century > 99 || year > 99 || century + year == 0) return false;
-  return std::chrono::year_month_day(std::chrono::year(static_cast<int>((century * 100) + year)), std::chrono::month(digit_pair(text, 5)),
-                                     std::chrono::day(digit_pair(text, 8)))
-      .ok();
+  const std::chrono::month month(digit_pair(text, 5));
+  const unsigned day = digit_pair(text, 8);
+  if (day >= 1 && day <= 28) return month.ok();
+  return std::chrono::year_month_day(std::chrono::year(static_cast<int>((century * 100) + year)), month, std::chrono::day(day)).ok();
 }
 
 // Z, +01, +0100 or +01:00.
@@ -130,8 +131,12 @@ void CsvColumn::append_json(const CsvCell& cell, std::string& out) const {
     out += cell.text;
   } else if (kind_ == TypeKind::kBool) {
     out += cell.text.size() == 4 ? "true" : "false";
-  } else {
+  } else if (kind_ == TypeKind::kString) {
     append_json_string(cell.text, out);
+  } else {
+    out += '"';
+    out += cell.text;
+    out += '"';
   }
 }
 

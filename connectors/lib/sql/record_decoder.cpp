@@ -28,7 +28,12 @@ RowChange* RecordDecoder::decode(const Record& record, std::string_view topic, A
   } else if (settings_.payload_column.empty()) {
     const JsonValue row = payload_.parse(record.payload_or_empty());
     if (row.kind() != JsonKind::kObject) reject("the payload is not a JSON object");
-    for (const JsonValue member : row) row_.values.push_back({.name = member.key(), .value = member});
+    for (const JsonValue member : row) {
+      // Filling the field in place is measurably faster than copying one.
+      Field& field = row_.values.emplace_back();
+      field.name = member.key();
+      field.value = member;
+    }
   } else {
     row_.values.push_back({.name = settings_.payload_column, .bytes = record.payload_or_empty(), .is_payload = true});
   }

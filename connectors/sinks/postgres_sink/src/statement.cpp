@@ -264,15 +264,19 @@ std::string Statement::condition(const TargetTable& table, const RowChange& chan
 }
 
 void Statement::bind(const RowChange& change, Tuple& row, std::vector<std::string>& scratch) const {
-  row.assign(parameters_.size(), {});
+  row.resize(parameters_.size());
   scratch.resize(std::max(scratch.size(), row.size()));
   for (std::size_t i = 0; i < row.size(); ++i) {
     const Parameter& source = parameters_[i];
     const Field& field = (source.from_match ? change.match : change.values)[source.field];
-    if (field.value.is_null()) continue;
-    row[i] = {.kind = Cell::Kind::kText, .text = field_as_text(field, source.kind, fields_are_text_, scratch[i])};
-    if (source.kind == ColumnKind::kDateTime && is_mysql_zero_date(change, field)) row[i].text = "-infinity";
-    row[i].text = without_nul(row[i].text, field.name, source.is_jsonb, replace_nul_, scratch[i]);
+    if (field.value.is_null()) {
+      row[i] = {};
+      continue;
+    }
+    std::string_view text = field_as_text(field, source.kind, fields_are_text_, scratch[i]);
+    if (source.kind == ColumnKind::kDateTime && is_mysql_zero_date(change, field)) text = "-infinity";
+    row[i].kind = Cell::Kind::kText;
+    row[i].text = without_nul(text, field.name, source.is_jsonb, replace_nul_, scratch[i]);
   }
 }
 
