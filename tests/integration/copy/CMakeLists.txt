@@ -5,5 +5,5 @@ foreach(group IN ITEMS Files Interruptions Databases)
   sluice_python_test(Copy.${name} copy_test.py ARGS ${CMAKE_BINARY_DIR} ${group})
   set_tests_properties(Copy.${name} PROPERTIES LABELS integration TIMEOUT 600)
 endforeach()
-# It waits for the command's retry limit, and loads many rows under the sanitizers.
-set_tests_properties(Copy.interruptions PROPERTIES LABELS servers)
+# These are slow under the sanitizers, so the CI suite `copy` runs them.
+set_tests_properties(Copy.interruptions Copy.databases PROPERTIES LABELS servers)

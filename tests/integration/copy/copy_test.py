@@ -49,6 +49,8 @@ class Files(CopyCase):
         self.write("o'dd [1] ${x}.txt", "id,name\n5,\xe9\n".encode("latin-1"))
         self.assertEqual(self.copy("in/sales-*", SHOP)["tables"], {"sales": 3})
         self.assertEqual(self.copy("in/", SHOP)["tables"], {"in": 4})
+        self.write("in/sales-2.csv", "id,name\n3,c\n")
+        self.assertIn("sales-2.csv.gz may be a copy of", self.refusal("in/", SHOP, "--replace"))
         self.write("events.jsonl", '{"id": 1}\n\n{"id": 2}\n{"id":\n')
         self.assertIn("row 4 of the input", self.refusal("events.jsonl", SHOP))
         self.copy("in/sales-1.csv", "o'dd [1] ${x}.txt", SHOP, "--table", 'my.Odd "one"', "--format", "csv", "--source-option",

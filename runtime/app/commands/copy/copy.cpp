@@ -196,7 +196,8 @@ class CopyRun {
       return fail(copy_failure("source", "", "the input has no rows, so the destination's files were not replaced", ""));
     }
     if (must_truncate_) return fail(std::move(outcome.failure->with("note", "the table's rows are unchanged")));
-    if (outcome.has_ended && outcome.delivered == 0 && !resumes_) {
+    // Without the attempt, only the check for existing rows would prevent duplicates.
+    if (outcome.has_ended && outcome.delivered == 0 && !resumes_ && !job_.options.append) {
       SLUICE_CHECK(discard_attempt());
     } else if (outcome.has_bad_input && job_.paths.empty()) {
       attempt_.input = kMalformedCopyInput;

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
-#include <span>
+#include <iterator>
 #include <system_error>
 
 #include <glob.h>
@@ -54,6 +54,22 @@ Result<std::string> describe_input_file(const std::string& file) {
   return fmt::format("{} {} {} {}.{}\n", file, facts.st_ino, facts.st_size, facts.st_mtim.tv_sec, facts.st_mtim.tv_nsec);
 }
 
+// file_source skips such a file if it repeats the start of the other, as a log's rotated copy does. `files` is sorted.
+Result<void> check_no_rotated_copies(const std::vector<std::string>& files) {
+  for (auto file = files.begin(); file != files.end(); ++file) {
+    for (auto other = std::next(file); other != files.end() && other->starts_with(*file); ++other) {
+      std::string_view suffix = std::string_view(*other).substr(file->size());
+      if (suffix.ends_with(".gz") || suffix.ends_with(".zst")) suffix = suffix.substr(0, suffix.rfind('.'));
+      const bool is_numbered = suffix.find_first_of("._-") == 0 && suffix.find_first_not_of("0123456789._-:T") == std::string_view::npos;
+      if (*other == *file || (!suffix.empty() && !is_numbered)) continue;
+      return fail(
+          Errc::kInvalidArgument,
+          fmt::format("{} may be a copy of {}; select one of them, and add the other with --append if you need both", *other, *file));
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 std::string literal_pattern(std::string_view text) {
@@ -75,16 +91,18 @@ std::string input_pattern(const std::string& path) {
 }
 
 Result<std::string> input_digest(const std::vector<std::string>& paths) {
-  std::string description;
+  std::vector<std::string> files;
   for (const std::string& path : paths) {
-    std::vector<std::string> files;
+    const std::size_t before = files.size();
     add_matching_files(input_pattern(path), files);
-    if (files.empty()) return fail(Errc::kNotFound, fmt::format("no file found at {}", path));
-    std::ranges::sort(files);
-    for (const std::string& file : files) {
-      SLUICE_TRY(const std::string line, describe_input_file(file));
-      description += line;
-    }
+    if (files.size() == before) return fail(Errc::kNotFound, fmt::format("no file found at {}", path));
+  }
+  std::ranges::sort(files);
+  SLUICE_CHECK(check_no_rotated_copies(files));
+  std::string description;
+  for (const std::string& file : files) {
+    SLUICE_TRY(const std::string line, describe_input_file(file));
+    description += line;
   }
   return fmt::format("{:016x}", xxh3_64(as_bytes(description)));
 }
