@@ -20,6 +20,10 @@ std::int64_t column_id_of(std::string_view name) {
   return static_cast<std::int64_t>(text_hash(name) >> 16U) + 1;
 }
 
+std::string columns_checksum(std::string_view header) {
+  return fmt::format("{:016x}", text_hash(header));
+}
+
 bool is_deleted_row(JsonValue data) {
   const auto is_set = [](JsonValue time) { return !time.text().empty() && time.kind() != JsonKind::kBool; };
   return is_set(data["_sdc_deleted_at"]) || is_set(data["_ab_cdc_deleted_at"]);
@@ -53,7 +57,8 @@ void ChangeEvents::restore(JsonValue stored) {
                 .open = entry["open"].as_bool().value_or(false),
                 .restarts = entry["restarts"].as_bool().value_or(false),
                 .row_version = text("row_version"),
-                .live_version = text("live_version")};
+                .live_version = text("live_version"),
+                .staged = text("staged")};
     for (const JsonValue column : entry["columns"]) {
       const ValueType type = restored_value_type(column["type"]);
       table.columns.push_back({std::string(column.key()), column["was"].exists() ? restored_value_type(column["was"]) : type, type});
@@ -73,10 +78,11 @@ std::string ChangeEvents::state() const {
     std::vector<std::string> key(table.key.size());
     std::ranges::transform(table.key, key.begin(), json_strings);
     tables.push_back(fmt::format(R"({}:{{"schema":{},"name":{},"topic":{},"method":{},"key":{},"version":{},"due":{},"open":{},)"
-                                 R"("restarts":{},"row_version":{},"live_version":{},"columns":{{{}}}}})",
+                                 R"("restarts":{},"row_version":{},"live_version":{},"staged":{},"columns":{{{}}}}})",
                                  json_string(id), json_string(table.schema), json_string(table.name), json_string(table.topic),
                                  json_string(table.method), json_array(key), table.version, static_cast<int>(table.due), table.open,
-                                 table.restarts, json_string(table.row_version), json_string(table.live_version), fmt::join(columns, ",")));
+                                 table.restarts, json_string(table.row_version), json_string(table.live_version), json_string(table.staged),
+                                 fmt::join(columns, ",")));
   }
   return fmt::format(R"({{"generation":{},"commit":{},"tables":{{{}}}}})", json_string(generation_), commit_, fmt::join(tables, ","));
 }
@@ -94,6 +100,7 @@ void ChangeEvents::plan(const std::vector<Stream>& streams, const std::set<std::
   for (const Stream& stream : streams) {
     if (const auto known = tables_.find(stream.name); known != tables_.end()) {
       known->second.selected = stream.selected;
+      known->second.run.is_left_out = stream.selected && stream.extent == Extent::kAll && !running.contains(stream.name);
       if (!stream.selected && stream.shares_position) known->second.method.clear();
     }
     if (!running.contains(stream.name)) continue;
@@ -200,7 +207,7 @@ std::size_t ChangeEvents::column_position(Table& table, std::string_view name) {
 bool ChangeEvents::encode(Table& table, const Feed& feed, JsonValue data, bool key_only) {
   values_.assign(table.columns.size(), {});
   for (const JsonValue member : key_only ? JsonValue() : data) {
-    if (member.is_null() || feed.excluded.contains(member.key())) continue;
+    if (feed.excluded.contains(member.key()) || (member.is_null() && !table.run.positions.contains(member.key()))) continue;
     const std::size_t position = column_position(table, member.key());
     values_.resize(table.columns.size());
     values_[position] = member;
@@ -267,14 +274,19 @@ void ChangeEvents::describe(Table& table, const Feed& feed) {
   }
   table.run.columns_header = fmt::format("{{{}}}", fmt::join(columns, ","));
   table.run.table_header = info.encode();
+  // MySQL's staging table cannot gain a column.
+  if (!table.staged.empty() && table.staged != columns_checksum(table.run.columns_header)) restart(table, feed, "it has a new field");
 }
 
 void ChangeEvents::begin(Table& table, const Feed& feed) {
   table.due = Due::kNo;
   table.open = table.run.replaced = true;
   table.version = commit_;
+  table.staged.clear();
+  const bool has_rows = !table.name.empty();
   changed(table);
   describe(table, feed);
+  if (has_rows) table.staged = columns_checksum(table.run.columns_header);
   const std::int64_t now_us = context_.wall_us();
   send(table, {.payload = envelope(table, 't', "null", "null", now_us),
                .headers = {{cdc::kMarkerHeader, cdc::Marker{.kind = cdc::Marker::Kind::kBegin}.encode()}, {cdc::kTableCountHeader, "1"}},
@@ -299,14 +311,15 @@ void ChangeEvents::send(const Table& table, TapRecord record) {
 
 void ChangeEvents::row(const Feed& feed, JsonValue data, TapRecord record, std::string_view version) {
   Table& table = enter(feed);
+  if (table.run.is_left_out) return;
   table.run.has_unversioned_rows = table.run.has_unversioned_rows || version.empty();
   if (!version.empty()) note_version(table, version);
   const bool begins = prepare(table, feed);
   const bool deletes = record.key && !settings_.ignore_deletes && is_deleted_row(data);
   if (!encode(table, feed, data, deletes) && !begins) restart(table, feed, "a column needs a wider type");
-  if (table.restarts) return;
   if (begins) begin(table, feed);
-  describe(table, feed);
+  if (!table.restarts) describe(table, feed);
+  if (table.restarts) return;
   std::string row = "{";
   std::string key = "{";
   const auto append = [&](std::string& object, std::size_t i) {
@@ -314,7 +327,7 @@ void ChangeEvents::row(const Feed& feed, JsonValue data, TapRecord record, std::
     object.append(":").append(cells_[i]);
   };
   for (std::size_t i = 0; i < cells_.size(); ++i) {
-    if (table.columns[i].type != kUntyped) append(row, i);
+    if (table.columns[i].type != kUntyped && (values_[i].exists() || !feed.omits_unchanged || table.open)) append(row, i);
     if (std::ranges::count(table.run.key_positions, i) > 0) append(key, i);
   }
   key += '}';
@@ -340,9 +353,11 @@ void ChangeEvents::completed(const Feed& feed) {
   const bool awaits_activation = !table.live_version.empty() && table.live_version != table.row_version && feed.extent != Extent::kAll;
   if (!table.open || table.restarts || awaits_activation) return;
   describe(table, feed);
+  if (table.restarts) return;
   const cdc::Marker end{.kind = cdc::Marker::Kind::kEnd, .commit = commit_, .index = ++index_};
   send(table, {.payload = std::nullopt, .headers = {{cdc::kMarkerHeader, end.encode()}}, .time_us = context_.wall_us()});
   table.open = false;
+  table.staged.clear();
   changed(table);
   listener_.clear_warning("tap.deletes_not_copied", feed.id);
 }

@@ -55,6 +55,7 @@ class ChangeEvents {
   struct Run {
     std::optional<std::uint64_t> feed_revision;
     bool entered = false;
+    bool is_left_out = false;  // another run reads all its rows
     bool replaced = false;
     bool has_unversioned_rows = false;
     std::map<std::string, std::size_t, std::less<>> positions;  // in Table::columns
@@ -75,6 +76,7 @@ class ChangeEvents {
     bool restarts = false;          // see restarts()
     std::string row_version = {};   // Singer's latest `version`
     std::string live_version = {};  // that of the latest ACTIVATE_VERSION
+    std::string staged = {};        // a checksum of the columns with which a reload of existing rows has begun
     bool selected = true;
     Run run = {};
   };
@@ -90,6 +92,7 @@ class ChangeEvents {
   bool encode(Table& table, const Feed& feed, JsonValue data, bool key_only);
   void restart(Table& table, const Feed& feed, std::string_view reason);
   void changed(Table& table);
+  // Builds the headers. It can make the stream restart.
   void describe(Table& table, const Feed& feed);
   void begin(Table& table, const Feed& feed);
   [[nodiscard]] std::string envelope(const Table& table, char op, std::string_view before, std::string_view after, std::int64_t time_us);

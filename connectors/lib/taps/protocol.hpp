@@ -37,7 +37,8 @@ struct Feed {
   KeyFields key = {};
   FieldNames excluded = {};
   Extent extent = Extent::kChanges;
-  bool from_start = false;  // the program got no position for the stream
+  bool from_start = false;       // the program got no position for the stream
+  bool omits_unchanged = false;  // a row of a database's log may lack large values that did not change
 
   // Set by describe_feed.
   std::vector<TableColumn> columns = {};

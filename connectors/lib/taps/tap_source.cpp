@@ -129,9 +129,13 @@ void Schedule::choose_streams() {
 void Schedule::end_run(bool succeeded) {
   for (const std::string& name : succeeded ? running_ : program_.completed_streams()) pending_.erase(name);
   const auto is_new = [&](const std::string& name) { return !restarted_.contains(name); };
-  const bool restarts = program_.changes() != nullptr && std::ranges::any_of(program_.changes()->restarts(), is_new);
+  const std::vector<std::string> restarts = program_.changes() != nullptr ? program_.changes()->restarts() : std::vector<std::string>();
   phase_ = Phase::kEnded;
-  if (succeeded && (!pending_.empty() || !resyncs_.empty() || restarts)) return plan();
+  if (succeeded && (!pending_.empty() || !resyncs_.empty() || std::ranges::any_of(restarts, is_new))) return plan();
+  if (succeeded && !restarts.empty()) {
+    throw ConnectorError("tap.run_failed", fmt::format("the key or the columns of {} changed during two runs in a row", restarts.front()),
+                         {.hint = "the stream is read again; if its key keeps changing, set key_fields"});
+  }
   // A failure after the last stream, such as an exit code, may concern any of them.
   if (!succeeded && pending_.empty()) pending_ = running_;
   const bool keeps_token = !program_.config().is_changed() && (succeeded || keeps_token_);

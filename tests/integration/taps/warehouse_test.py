@@ -79,8 +79,15 @@ class Warehouse(TapTest):
         reloaded = self.singer("reloaded", [columns, good], [columns, good, row(id=3, late=True), bad])
         streamed = self.singer("streamed", [columns, good, marks], [columns, bad], cursor_fields={"a": "id"})
         rekeyed = self.singer("rekeyed", [schema(), *rows(1), marks], [schema(key=["id", "n"]), row(id=1, n=1), row(id=1, n=2)], cursor_fields={"a": "id"})
+        # The run that repeats `a` must not add the rows of `b` again, although this tap sends them.
+        both = [schema(), schema("b", key=[]), *rows(1), *rows(1, stream="b")]
+        grown = self.singer("grown", both, [*both, row(id=2, late=1)], entries=[singer.entry("a"), singer.entry("b", key_properties=[])])
+        edits = [schema(), row(id=1, a="x", b="y")], [row(id=1, a=None)]
+        log, api = self.singer("log", *edits, sync_modes={"a": "LOG_BASED"}), self.singer("api", *edits, cursor_fields={"a": "id"})
         for _ in range(2):
-            self.assertEqual(self.run_once(typed, reloaded, streamed, rekeyed), {})
+            self.assertEqual(self.run_once(typed, reloaded, streamed, rekeyed, grown, log, api), {})
+        self.assertEqual((len(grown.lines("calls")), self.ids("grown.a"), self.ids("grown.b")), (3, "1 2", "1"))
+        self.assertEqual(self.sql("SELECT * FROM log.a; SELECT * FROM api.a"), ["1||y", "1||"])
         self.assertEqual(self.types("typed.a"), ["bigint", "timestamp with time zone", "date", "numeric(38,2)", "numeric", "bytea", "jsonb", "bigint",
                                                  "text", "jsonb"])
         self.assertEqual(self.sql("SET timezone = UTC; SELECT * FROM typed.a ORDER BY id"),
@@ -128,6 +135,11 @@ class Warehouse(TapTest):
         self.assertEqual(self.run_once(*taps), {})
         self.assertEqual(self.run_once(*taps), {"unnamed": ["tap.deletes_not_copied"]})
         self.assertEqual([(self.ids(f"{tap.key}.a"), self.ids(f"{tap.key}.b")) for tap in taps], [("1 2", "1 2"), ("1 2", "1 2"), ("1 2", "2")])
+
+    def test_a_stream_that_never_settles_fails_the_run(self):
+        tap = self.singer("flapping", [schema(), *rows(1), schema(key=["n"]), row(n=1)])
+        self.daemon.start()
+        self.assert_fails(tap, "tap.run_failed", "two runs in a row")
 
     def test_snapshots_replace_a_table_and_a_switch_reads_everything(self):
         marks = singer.state({"bookmarks": {"a": 1}})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Real Singer taps and Airbyte sources read local data, and resume after kill -9. Run install.sh first."""
+"""Real Singer taps and Airbyte sources read local data, resume after kill -9, and load PostgreSQL. Run install.sh first."""
 import json
 import os
 import signal
@@ -8,7 +8,8 @@ import unittest
 import urllib.parse
 from pathlib import Path
 
-from tests.integration.taps.tap_fixture import Job, tap_file
+from tests.integration.taps import singer_test as singer
+from tests.integration.taps.tap_fixture import Job, Tap, mirror_file, tap_file
 from tests.servers.mysql.adapter import Server as MariaDb
 from tests.support.catalogue import PASSWORD
 from tests.support.command_line import BUILD, main
@@ -50,6 +51,54 @@ def manifest(url):
 
 
 class RealTaps(unittest.TestCase):
+    def loader(self, target, plugin, program, **settings):
+        """Returns a function that runs the job once with a config. It loads the schema `tap` of `target`."""
+        daemon = self.enterContext(Daemon(BUILD, {"tap_out": mirror_file("tap", target)}))
+
+        def load(config):
+            daemon.deploy("tap", tap_file("tap", plugin, command=[str(TAPS / program)], config=json.dumps(config), records="changes",
+                                          max_failed_runs=1, **settings))
+            job = Job(daemon.start(), "tap")
+            wait_for(lambda: job.why()["last_error"] or "source.run_finished" in job.conditions(), "the run", seconds=300)
+            self.assertEqual((list(job.conditions()), job.delivered()), (["source.run_finished"], {}), daemon.log_tail())
+            daemon.stop()
+
+        return load
+
+    def test_meltano_postgres_loads_a_warehouse(self):
+        server = self.enterContext(Postgres())
+        server.sql("postgres", f"""
+            CREATE TABLE orders (id int PRIMARY KEY, price numeric, at timestamptz, day date, note text, paid boolean, u uuid, doc jsonb);
+            INSERT INTO orders SELECT i, {EXACT}, '2024-01-01 12:00:00.5+02', '1950-01-01', 'é' || i, i > 2, md5(i::text)::uuid, '{{"a": [1]}}'
+              FROM generate_series(1, 500) i;
+            CREATE TABLE visits AS SELECT i % 3 AS page FROM generate_series(1, 9) i;
+            CREATE TABLE events (id int PRIMARY KEY, n int); INSERT INTO events VALUES (1, 1);
+            CREATE TABLE emptied (id int PRIMARY KEY); INSERT INTO emptied VALUES (1)""")
+        load = self.loader(server, "singer_source", "meltano/bin/tap-postgres", secrets={"password": server.env["PGPASSWORD"]},
+                           select=["public-*"], cursor_fields={"public-events": "id"})
+        for change in ("", """DELETE FROM orders WHERE id % 7 = 0; UPDATE orders SET note = NULL WHERE id < 9; ALTER TABLE orders ADD n int DEFAULT 4;
+                              DELETE FROM visits WHERE page = 1; INSERT INTO events VALUES (2, 2); DELETE FROM emptied"""):
+            server.sql("postgres", change)
+            load({"host": "127.0.0.1", "port": int(server.env["PGPORT"]), "user": "postgres", "database": "postgres", "filter_schemas": ["public"]})
+            for table in ("orders", "visits", "events", "emptied"):
+                query = "SELECT to_jsonb(t) FROM {} t ORDER BY 1"
+                self.assertEqual(server.sql("postgres", query.format(f'tap."public-{table}"')), server.sql("postgres", query.format(table)))
+
+    def test_faker_loads_a_warehouse(self):
+        target = self.enterContext(Postgres())
+        load = self.loader(target, "airbyte_source", "airbyte/bin/source-faker", select=["users"], sync_modes={"users": "full_refresh"})
+        ages = []
+        for count in (30, 20):
+            load({"count": count, "seed": count, "parallelism": 1})
+            self.assertEqual(target.sql("postgres", "SELECT count(*), pg_typeof(min(created_at)) FROM tap.users"), f"{count}|timestamp with time zone")
+            ages.append(target.sql("postgres", "SELECT array_agg(age ORDER BY id) FROM tap.users WHERE id <= 20"))
+        self.assertNotEqual(*ages)
+
+    def test_doctor_checks_the_streams_of_a_slow_discovery(self):
+        daemon = self.enterContext(Daemon(BUILD))
+        Tap(daemon, "slow", "singer_source", [["delay", 16], *singer.catalog(singer.entry("a"))], [[]]).configure(select=["b"])
+        self.assertIn("the program offers db-a", daemon.output("doctor"))
+
     def resumes(self, plugin, program, topic, total, kill_after, config, **settings):
         """Kills the daemon during the first run, which a rate limit slows down. Returns the job and the number of repeated records."""
         daemon = self.enterContext(Daemon(BUILD))
@@ -98,6 +147,13 @@ class RealTaps(unittest.TestCase):
                                      secrets={"password": PASSWORD}, cursor_fields={"orders": "id"})
         self.assertLess(repeated, 4000)
         self.assertIn(EXACT, job.records("shop-orders")[0]["payload"])
+
+        target = self.enterContext(Postgres())
+        load = self.loader(target, "singer_source", "pipelinewise/bin/tap-mysql", secrets={"password": PASSWORD})
+        for change in ("DELETE FROM shop.orders WHERE id > 100", "DELETE FROM shop.orders WHERE id < 10; UPDATE shop.orders SET price = id"):
+            server.sql(change)
+            load({"host": "127.0.0.1", "port": server.port, "user": "sluice", "filter_dbs": "shop"})
+        self.assertEqual(target.sql("postgres", 'SELECT count(*), min(id), bool_and(price = id) FROM tap."shop-orders"'), "91|10|t")
 
     def test_airbyte_declarative_manifest(self):
         api = QuietServer(Orders)

@@ -17,7 +17,7 @@ class SingerSource final : public taps::TapSource<Settings, SingerProtocol> {
 
 constexpr sluice::Code kSingerSourceCodes[] = {
     {"singer.deletes_not_copied", sluice::CodeKind::kInvalidInput,
-     "The tap replaced all rows of a stream, but rows deleted at the origin stay in the sinks. Set `activate_version`."},
+     "The tap replaced all rows of a stream, but rows deleted at the origin stay in the sinks. Set `records` or `activate_version`."},
     {"singer.method_changed", sluice::CodeKind::kGiveUp,
      "A stream's replication method or cursor changed, and its bookmark cannot be reset. Restore the setting, or use a new key."},
     {"tap.stream_silent", sluice::CodeKind::kInvalidInput,

@@ -251,6 +251,7 @@ SingerProtocol::Route& SingerProtocol::route_of(const std::string& name, taps::L
     // A tap can describe a stream that it was not asked to read.
     route.feed.extent = running_.contains(stream->name) ? stream->extent : taps::Extent::kChanges;
     route.feed.from_start = starts_over(given_state_, *stream);
+    route.feed.omits_unchanged = stream->mode == "LOG_BASED";
     route.has_own_key = stream->has_own_key;
     const auto sharing = std::ranges::count_if(configured_, [&](const auto& other) { return other.selected && other.short_name == name; });
     if (sharing > 1 && stream->name != name) {
