@@ -125,8 +125,10 @@ class Mirror(unittest.TestCase):
         job.capture["snapshot_chunk_rows"] = 100
         job.capture_options = "rate_limit.records_per_second = 300"
         job.reload()
+        seen = table.metadata()["last-sequence-number"]
         job.snapshot("items")
-        job.wait(lambda: "sluice_reload" in table.metadata()["refs"] and json.loads(table.engine("read_ref", "sluice_reload")), "the reload's first rows")
+        job.wait(lambda: any(each["sequence-number"] > seen and "added-records" in each["summary"] for each in table.metadata()["snapshots"]),
+                 "the reload's first rows")
         job.source("UPDATE items SET n = 1 WHERE id = 2; DELETE FROM items WHERE id = 3")
         job.converges("items")
         job.wait(lambda: len(operations(table)) == 1 and unused_and_missing(table) == (set(), set()), "the expiry of the branch's snapshots")
