@@ -88,6 +88,17 @@ TEST_F(S3SourceTest, EachCsvObjectKeepsItsHeaderOverRestarts) {
   EXPECT_THAT(take(), ElementsAre());
 }
 
+TEST_F(S3SourceTest, CsvTypesComeFromTheWholeObjectAlsoAfterARestart) {
+  bucket.client().put("a.csv", "x,y\n1,2\n3,007");
+  bucket.client().put("b.csv.gz", gzip_compress("x;y\nn/a;4\n5;6.5\n"));
+  bucket.client().put("c.log", "x,y\n");
+  for (const char* wanted : {R"({"x":1,"y":"2"})", R"({"x":3,"y":"007"})", R"({"x":"n/a","y":4})", R"({"x":"5","y":6.5})", "x,y"}) {
+    restart(R"("format":"auto","csv":{"infer_types":true})");
+    EXPECT_THAT(take(1), ElementsAre(wanted));
+  }
+  EXPECT_THAT(take(), ElementsAre());
+}
+
 TEST_F(S3SourceTest, DetectsTheFormatOfEachObjectAndResumesInIt) {
   using namespace file_source;
   bucket.client().put("a", "PAR1\x15\x04\nrows\n");
