@@ -11,7 +11,7 @@ import unittest
 from tests.servers.matrix import destinations as to
 from tests.servers.matrix import origins as of
 from tests.servers.matrix.ends import PARQUET_LIBRARIES, TABLE
-from tests.support.command_line import BUILD, PROGRAM, main
+from tests.support.command_line import BUILD, PROGRAM, SOURCE, main
 from tests.support.connector_files import toml
 from tests.support.daemon import Daemon
 from tests.support.waiting import wait_for
@@ -108,7 +108,7 @@ class Coverage(unittest.TestCase):
     def test_every_bundled_plugin_is_in_a_cell(self):
         cells = [cell for group in GROUPS.values() for cell in group]
         covered = {f"{origin.plugin}_source" for origin, _ in cells} | {f"{destination.plugin}_sink" for _, destination in cells}
-        self.assertEqual({path.stem for path in (BUILD / "plugins").glob("*_s*.*")} - covered, set())
+        self.assertEqual({path.parent.name for path in SOURCE.glob("connectors/s*/*/README.md")} - covered, set())
 
 
 def group_class(name, cells):
