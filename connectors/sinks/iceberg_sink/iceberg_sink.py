@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The plugin file. It imports pyiceberg only in `open`, so that it can describe itself without it."""
 import contextlib
+import gc
 import importlib.metadata
 import importlib.util
 import os
@@ -18,6 +19,7 @@ from sluice_iceberg.settings import Settings
 __version__ = sluice.__version__
 SLUICE_CODES = CODES
 _PYICEBERG = "0.12"
+_GC_ALLOCATIONS = 50_000  # more than one batch makes
 
 
 class CheckedSettings(Settings):
@@ -67,6 +69,8 @@ class IcebergSink(sluice.Sink[CheckedSettings]):
         from sluice_iceberg.mirror import MirrorWriter
         from sluice_iceberg.writer import AppendWriter
 
+        gc.freeze()  # collections would scan the libraries' objects again and again
+        gc.set_threshold(_GC_ALLOCATIONS)
         self._retried_errors = retried_errors
         self._traffic = TrafficMonitor(self.context)
         with retried_errors():

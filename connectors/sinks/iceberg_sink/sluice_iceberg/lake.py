@@ -36,6 +36,12 @@ class _S3FileIO(PyArrowFileIO):  # type: ignore[misc]
         return super()._initialize_fs(scheme, netloc)
 
 
+@functools.lru_cache(maxsize=16)
+def _file_io(properties: frozenset[tuple[str, str]]) -> _S3FileIO:
+    """Keeps the S3 client and its connections from one load of a table to the next."""
+    return _S3FileIO(dict(properties))
+
+
 class _Catalog(RestCatalog):  # type: ignore[misc]
     """Adds timeouts, and keeps the catalog's responses from choosing code, files or the daemon's credentials."""
 
@@ -51,7 +57,7 @@ class _Catalog(RestCatalog):  # type: ignore[misc]
         has_key = "s3.access-key-id" in self._own
         offered = {name: value for name, value in {**self.properties, **properties}.items()
                    if not name.endswith("impl") and not (has_key and name.endswith(_CREDENTIALS))}
-        return _S3FileIO(offered | self._own)
+        return _file_io(frozenset(item for item in (offered | self._own).items() if isinstance(item[1], str)))
 
     def _create_session(self) -> requests.Session:
         for name in ("auth", "ssl", "rest.sigv4-enabled"):
@@ -112,6 +118,7 @@ def retried_errors() -> Iterator[None]:
             exceptions.NoSuchTableError, exceptions.TableAlreadyExistsError) as error:
         raise ConnectorError("iceberg.catalog", f"a request to the catalog failed: {error}", hint="Check `url` and the catalog's log.") from error
     except OSError as error:
+        _file_io.cache_clear()  # the client may have guessed its region during an outage
         raise ConnectorError("iceberg.storage", f"cannot access a table's files: {error}", hint="Check the [s3] settings and the bucket.") from error
 
 
