@@ -76,7 +76,7 @@ void SinkSettings::validate() const {
   if (format != SinkFormat::kParquet) {
     if (mode == SinkMode::kSnapshot) throw ConfigError("/mode", R"(mode = "snapshot" needs format = "parquet")");
     if (path_template.find("{table}") != std::string::npos)
-      throw ConfigError("/path_template", R"({table} needs format = "parquet")", "use {topic}");
+      throw ConfigError("/path_template", "unknown placeholder {table} for this format", R"(use {topic}, or set format = "parquet")");
     if (!parquet.columns.empty()) throw ConfigError("/parquet/columns", "columns need format = \"parquet\"");
     return;
   }
