@@ -22,8 +22,9 @@ class SinkTemplate(sluice.ChunkedSink[SinkTemplateSettings]):
     replay_idempotent = True
     # After a status such as 400 or 422 in `push`, the SDK finds the rejected record. Sluice retries a 401 or 503, so those lose nothing.
     http_errors_reject_records = True
-    # Tells `sluice init` that the sink needs JSON payloads.
+    # Tells `sluice init` that the sink needs JSON payloads, and what to write into a new job.
     job_declaration = """
+        start.plugin_config.url = "http://127.0.0.1:8000"
         accepts.objects.wants = ["columns"]
         accepts.changes.wants = ["no_tombstones"]
     """
