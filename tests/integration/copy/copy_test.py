@@ -168,6 +168,12 @@ class Interruptions(CopyCase):
         self.assertTrue(self.copy("numbers.csv", SHOP)["resumed"])
         self.assert_complete()
 
+    def test_an_input_above_the_backlog_limit_waits_for_the_sink(self):
+        self.write("wide.csv", "id,note\n" + "".join(f"{i},{os.urandom(2000).hex()}\n" for i in range(45_000)))
+        self.sql("CREATE TABLE wide (id bigint, note text); ALTER TABLE wide ALTER note SET STORAGE EXTERNAL; INSERT INTO wide VALUES (-1)")
+        self.copy("wide.csv", SHOP, "--replace")
+        self.assertEqual(self.sql("SELECT count(*), count(DISTINCT id), min(id) FROM wide"), "45000|45000|0")
+
 
 class Databases(CopyCase):
     TABLES = ("orders", "crm.notes", "empty")

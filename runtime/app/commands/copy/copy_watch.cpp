@@ -27,9 +27,8 @@ constexpr std::size_t kCopyProgressColumns = 78;
 constexpr std::size_t kCopyMessagesMax = 10;
 
 // Warnings that do not mean that data is missing or wrong. Every other warning fails a copy.
-constexpr auto kHarmlessCopyWarnings =
-    std::to_array<std::string_view>({"file.polling", "mysql.collation", "mysql.durability", "mysql.replica", "mysql.triggers",
-                                     "postgres.triggers", pipeline::kSinkBehindCode});
+constexpr auto kHarmlessCopyWarnings = std::to_array<std::string_view>(
+    {"file.polling", "mysql.collation", "mysql.durability", "mysql.replica", "mysql.triggers", "postgres.triggers"});
 
 struct CopyProblem {
   std::string_view side;
@@ -43,6 +42,7 @@ std::string_view copy_side_of(const ConnectorStatus& status) {
 }
 
 bool fails_copy(const plugin::Condition& condition, bool follows) {
+  if (condition.code == pipeline::kSinkBehindCode) return false;
   if (condition.severity == plugin::Severity::kError) return true;
   if (follows) return false;
   // These can be mere notices, because a daemon waits for input.
