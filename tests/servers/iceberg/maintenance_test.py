@@ -143,6 +143,7 @@ class Events(SinkCase):
 
     def test_an_existing_table_changes_only_when_configured(self):
         self.table.create([{"id": 1, "name": "n", "type": "long", "required": False}])
+        set_properties(self.table, {"write.delete.mode": "merge-on-read", AGE: "0", COUNT: "1"})  # for the owner's own engine
         self.start(mode="cdc")
         self.change("c", *range(20))
         for n in range(20, 29):
@@ -150,7 +151,8 @@ class Events(SinkCase):
         self.change("u", 0)
         self.assertEqual((total(self.table, "delete-files"), "replace" in operations(self.table)), (0, False))
         history = operations(self.table)
-        set_properties(self.table, {"write.delete.mode": "merge-on-read", AGE: "0", "gc.enabled": "false"})
+        self.assertEqual(len(history), self.table.metadata()["last-sequence-number"])
+        set_properties(self.table, {"sluice.delete-files.enabled": "true", "sluice.expiry.enabled": "true", "gc.enabled": "false"})
         self.change("u", 1)
         self.assertEqual((total(self.table, "delete-files"), operations(self.table)), (1, [*history, "overwrite"]))
         set_properties(self.table, {"sluice.compaction.enabled": "true", "gc.enabled": "true"})

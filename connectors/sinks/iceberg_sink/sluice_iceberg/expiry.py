@@ -15,7 +15,7 @@ from pyiceberg.table.refs import SnapshotRefType
 from pyiceberg.table.snapshots import Snapshot
 
 from .manifests import live_entries
-from .policy import MAX_AGE, MAX_REF_AGE, MIN_SNAPSHOTS, number
+from .policy import DEFAULT_MAX_AGE_MS, MAX_AGE, MAX_REF_AGE, MIN_SNAPSHOTS, number
 
 _CACHED_PATHS_MAX = 50_000
 _CACHED_MANIFESTS_MAX = 5000
@@ -33,7 +33,7 @@ class Expired:
 def find_expired(metadata: TableMetadata, now_ms: int, kept_sequence: int, kept_refs: Collection[str]) -> Expired:
     """The main branch keeps its snapshots from `kept_sequence` on."""
     properties = metadata.properties
-    max_age, min_count = number(properties, MAX_AGE, 0, 0), number(properties, MIN_SNAPSHOTS, 1, 1)
+    max_age, min_count = number(properties, MAX_AGE, DEFAULT_MAX_AGE_MS, 0), number(properties, MIN_SNAPSHOTS, 1, 1)
     snapshots = {snapshot.snapshot_id: snapshot for snapshot in metadata.snapshots}
     refs, kept, on_branches = [], set(), set()
     cutoff = now_ms - max_age

@@ -1,30 +1,39 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The table properties that select the write mode and the maintenance. A table without them is rewritten on change, and keeps all its files."""
+"""The table properties that select the write mode and the maintenance.
+
+Each feature needs a property of Sluice's own, because a table's owner may have set Iceberg's properties for another engine.
+"""
 from collections.abc import Mapping
 
 MAX_AGE = "history.expire.max-snapshot-age-ms"
 MIN_SNAPSHOTS = "history.expire.min-snapshots-to-keep"
 MAX_REF_AGE = "history.expire.max-ref-age-ms"
 DELETED_SHARE_MAX = 0.3  # of a data file's rows; from there on, the file is rewritten
-_DELETE_MODE = "write.delete.mode"
+DEFAULT_MAX_AGE_MS = 5 * 86_400_000  # Iceberg's
+_DELETE_FILES = "sluice.delete-files.enabled"
+_EXPIRY = "sluice.expiry.enabled"
 _COMPACTION = "sluice.compaction.enabled"
 
 
 def new_table_properties(has_updates: bool) -> dict[str, str]:
-    properties = {MAX_AGE: "60000", MIN_SNAPSHOTS: "100", _COMPACTION: "true", "write.metadata.previous-versions-max": "10"}
-    return properties | ({_DELETE_MODE: "merge-on-read"} if has_updates else {})
+    properties = {_COMPACTION: "true", _EXPIRY: "true", MAX_AGE: "60000", MIN_SNAPSHOTS: "100", "write.metadata.previous-versions-max": "10"}
+    return properties | ({_DELETE_FILES: "true"} if has_updates else {})
+
+
+def _is_on(properties: Mapping[str, str], name: str, default: str = "false") -> bool:
+    return properties.get(name, default).lower() == "true"
 
 
 def writes_deletes(properties: Mapping[str, str]) -> bool:
-    return properties.get(_DELETE_MODE, "").lower() == "merge-on-read"
+    return _is_on(properties, _DELETE_FILES) and properties.get("write.delete.mode", "").lower() != "copy-on-write"
 
 
 def compacts(properties: Mapping[str, str]) -> bool:
-    return properties.get(_COMPACTION, "").lower() == "true"
+    return _is_on(properties, _COMPACTION)
 
 
 def expires(properties: Mapping[str, str]) -> bool:
-    return MAX_AGE in properties and properties.get("gc.enabled", "true").lower() == "true"
+    return _is_on(properties, _EXPIRY) and _is_on(properties, "gc.enabled", "true")
 
 
 def number(properties: Mapping[str, str], name: str, default: int, minimum: int) -> int:
