@@ -249,9 +249,16 @@ void CsvRows::require_header() const {
       "no header with two or more columns in the first {} lines; set csv.delimiter, or csv.header_line for a single column", lines_));
 }
 
+// Concatenated files repeat their header. In a table of text only, such a row may be data.
+bool CsvRows::is_repeated_header() const {
+  if (names_.size() < 2 || !std::ranges::equal(cells_, header_cells_, {}, &CsvCell::text)) return false;
+  return table_ == nullptr || table_->is_surveying || table_->has_typed_column();
+}
+
 CsvRows::Step CsvRows::convert() {
-  // Concatenated files repeat their header.
-  if (is_empty_row() || (names_.size() > 1 && std::ranges::equal(cells_, header_cells_, {}, &CsvCell::text))) return Step::kSkip;
+  // Databases write the null of a single column as an empty line.
+  if (table_ != nullptr && names_.size() == 1 && cells_.empty()) cells_.push_back({.is_null = true});
+  if (is_empty_row() || is_repeated_header()) return Step::kSkip;
   if (!is_utf8(row_)) return reject(kNotUtf8);
   if (cells_.size() < names_.size() || has_filled(std::span(cells_).subspan(names_.size()))) {
     if (lines_ == 0) return reject(fmt::format("has {} fields, but csv.columns has {}; check csv.delimiter", cells_.size(), names_.size()));

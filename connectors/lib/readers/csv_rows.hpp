@@ -55,6 +55,7 @@ class CsvRows {
   [[nodiscard]] Step find_header();
   [[nodiscard]] CsvDialect dialect(char delimiter, bool padded = false) const;
   [[nodiscard]] bool is_empty_row() const;
+  [[nodiscard]] bool is_repeated_header() const;
   [[nodiscard]] bool split_simple_row();
   [[nodiscard]] bool may_be_several_rows() const;
   void skip_title();

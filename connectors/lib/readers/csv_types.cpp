@@ -155,6 +155,13 @@ void CsvTable::add_row(std::span<const CsvCell> cells) {
   }
 }
 
+bool CsvTable::has_typed_column() const {
+  return std::ranges::any_of(columns_, [](const CsvColumn& column) {
+    const TypeKind kind = column.type().kind;
+    return kind != TypeKind::kUnknown && kind != TypeKind::kString;
+  });
+}
+
 std::string_view CsvTable::description(std::span<const std::string> names) {
   if (description_.empty()) {
     TableSchema table;

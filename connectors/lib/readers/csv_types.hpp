@@ -40,6 +40,8 @@ class CsvTable {
  public:
   void add_row(std::span<const CsvCell> cells);
   [[nodiscard]] const CsvColumn& column(std::size_t index) const { return columns_[index]; }
+  // Whether some column has values and is not text.
+  [[nodiscard]] bool has_typed_column() const;
   // The value of cdc::kTableSchemaHeader. `names` has one entry for each cell of the last row. Valid until the next call.
   [[nodiscard]] std::string_view description(std::span<const std::string> names);
 

@@ -57,6 +57,21 @@ class RowTables:
         self.assertIn("1 dead letter", self.run_job(code=1))
         self.assertRegex(self.types("t")["owned"], "^int")
 
+    def test_json_values_are_not_converted(self):
+        self.deploy_sink()
+        self.daemon.write("rows-1", '{"a": true, "b": true, "n": 1}\n{"a": "yes", "b": 0, "n": "007"}\n')
+        self.deploy_source("rows", "t")
+        self.run_job()
+        self.assertEqual(self.select("a, b, n", "t ORDER BY n LIMIT 1"), [["yes", "0", "007"]])
+
+    def test_an_existing_column_rounds_nothing(self):
+        self.sql(f"CREATE TABLE t (x decimal(5,1), n int, at {self.seconds})")
+        self.deploy_sink()
+        self.daemon.write("csv-1", "x,n,at\n1.50,,2024-01-01 10:00:00.000\n19.99,,\n,0.5,\n,,2024-01-01 10:00:00.5\n")
+        self.deploy_source("csv", "t", format="csv", **{"csv.infer_types": True})
+        self.assertIn("dead letter", self.run_job(code=1))
+        self.assertEqual(self.select("x", "t"), [["1.5"]])
+
     def test_each_stream_has_its_own_key_and_names(self):
         self.deploy_sink(mode="upsert")
         self.deploy_stream("a", "by_id", 'table "a" key("id") struct<id: int64, v: string>', {"id": 1, "v": "old"}, {"id": 1, "v": "new"})
@@ -75,7 +90,7 @@ class RowTables:
 
 
 class PostgresTables(RowTables, unittest.TestCase):
-    plugin, ten = "postgres_sink", "10"
+    plugin, ten, seconds = "postgres_sink", "10", "timestamp(0)"
     csv_types = ["bigint", "numeric", "text", "boolean", "text", "numeric", "date", "timestamp with time zone", "bigint", "bigint", "bigint"]
     take_over = "ALTER TABLE t ALTER owned TYPE int"
 
@@ -109,7 +124,7 @@ class PostgresTables(RowTables, unittest.TestCase):
 
 
 class MysqlTables(RowTables, unittest.TestCase):
-    plugin, ten = "mysql_sink", "10.00"
+    plugin, ten, seconds = "mysql_sink", "10.00", "datetime"
     csv_types = ["bigint(20)", "decimal(65,2)", "longtext", "tinyint(1)", "longtext", "decimal(65,0)", "date", "datetime(6)", *["bigint(20)"] * 3]
     take_over = "ALTER TABLE t MODIFY owned int"
 

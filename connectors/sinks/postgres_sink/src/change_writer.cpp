@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "change_writer.hpp"
 
+#include <algorithm>
 #include <set>
 
 #include <fmt/format.h>
 
+#include "connectors/lib/sql/decimal.hpp"
 #include "debezium_fit.hpp"
 
 namespace sluice::postgres {
@@ -49,6 +51,18 @@ void check_dates(const TargetTable& table, const Statement& statement, const Row
   }
 }
 
+void check_scales(const TargetTable& table, const Statement& statement, const RowChange& change) {
+  for (const auto& [position, scale] : statement.scaled_values()) {
+    const Field& field = change.values[position];
+    const std::optional<sql::Decimal> number = sql::parse_decimal(field.value.text());
+    if (number ? number->digits.empty() || number->scale() <= scale : sql::fraction_digits(field.value.text()) <= std::max(scale, 0))
+      continue;
+    throw RecordError("postgres.record",
+                      fmt::format("the value for column {} would be rounded to fit {}", quote(field.name), table.column(field.name)->type),
+                      {.hint = "Widen the column, or set `allow_rounding = true`."});
+  }
+}
+
 }  // namespace
 
 void ChangeWriter::write(RowChange& change, const Options& options) {
@@ -78,7 +92,10 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     if (locator != nullptr) cached = &statement(change, options, locator->name);
   }
   const auto& [target, chosen] = *cached;
-  if (options.described != nullptr && !config_.allow_rounding) check_dates(*target, chosen, change);
+  if (options.described != nullptr && !config_.allow_rounding) {
+    check_dates(*target, chosen, change);
+    check_scales(*target, chosen, change);
+  }
   if (change.needs_value_check) fit_debezium_values(table(change.schema, change.table), config_.allow_rounding, change, fitted_);
   chosen.bind(change, row_, scratch_);
   if (!change.has_postgres_text && change.source_columns.empty()) {

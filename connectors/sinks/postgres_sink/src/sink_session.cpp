@@ -155,6 +155,8 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   key_ = key_names(record, *change, described);  // a copy, because reloading the table's definition would invalidate the names
   for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1);
   if (described != nullptr && !header.empty() && !record.is_tombstone()) widen_columns(*change, *described, header);
+  if (described == nullptr && config_.create_tables && config_.mode != Mode::kCdc && change->source_columns.empty())
+    widen_for_values(*change);
   if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) writer_.write(*removal, {});
   writer_.write(*change, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader), .described = described});
 }
@@ -178,6 +180,15 @@ void SinkSession::widen_columns(const RowChange& change, const TableSchema& desc
   if (target.wider_columns(described).empty()) return target.set_fitted_description(header);
   writer_.finish();
   target.widen(described);
+  writer_.forget();
+}
+
+void SinkSession::widen_for_values(const RowChange& change) {
+  TargetTable& target = writer_.table(change.schema, change.table);
+  const TableSchema needed = target.converted_fields(change);
+  if (needed.columns.empty()) return;
+  writer_.finish();
+  target.widen(needed);
   writer_.forget();
 }
 

@@ -46,6 +46,7 @@ class SinkSession final : public sql::Session {
   [[nodiscard]] const std::vector<std::string>& key_names(const Record& record, RowChange& change, const TableSchema* described);
   [[nodiscard]] bool is_described_without_key(const Record& record, const RowChange& change);
   void widen_columns(const RowChange& change, const TableSchema& described, std::string_view header);
+  void widen_for_values(const RowChange& change);
   void check_is_not_source(const RowChange& change);
   void match_other_case(RowChange& change);
   void match_cut_names(RowChange& change);

@@ -158,6 +158,9 @@ std::string Statement::parameter(bool from_match, std::size_t field, const Colum
   parameters_.push_back(
       {.from_match = from_match, .field = field, .kind = column.kind, .is_jsonb = column.base_type == "jsonb", .column = column.name});
   if (!from_match && (column.base_type == "date" || column.base_type == "date[]")) date_values_.push_back(field);
+  const std::string& type = column.base_type;
+  const bool may_have_scale = type.starts_with("numeric(") || type.starts_with("timestamp(") || type.starts_with("time(");
+  if (!from_match && may_have_scale) scaled_values_.emplace_back(field, std::stoi(type.substr(type.find_last_of("(,") + 1)));
   if (!from_match && column.kind == ColumnKind::kBinary) binary_values_.push_back(field);
   return fmt::format("${}", parameters_.size());
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "target_table.hpp"
@@ -38,6 +39,8 @@ class Statement {
   [[nodiscard]] const std::vector<std::size_t>& binary_values() const { return binary_values_; }
   // The same for columns of dates without a time.
   [[nodiscard]] const std::vector<std::size_t>& date_values() const { return date_values_; }
+  // The same for numbers and times with a declared number of fraction digits, each with that number.
+  [[nodiscard]] const std::vector<std::pair<std::size_t, int>>& scaled_values() const { return scaled_values_; }
   // Whether the change is lost unless the statement finds a row.
   [[nodiscard]] bool needs_row() const { return needs_row_; }
   [[nodiscard]] const std::vector<Parameter>& parameters() const { return parameters_; }
@@ -63,6 +66,7 @@ class Statement {
   std::vector<Parameter> parameters_;
   std::vector<std::size_t> binary_values_;
   std::vector<std::size_t> date_values_;
+  std::vector<std::pair<std::size_t, int>> scaled_values_;
   std::string sql_;
   std::string copy_sql_;
   std::string conflict_clause_;

@@ -2,6 +2,7 @@
 #include "target_table.hpp"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include <fmt/format.h>
@@ -9,6 +10,7 @@
 
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/column_widening.hpp"
+#include "connectors/lib/sql/decimal.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 
 namespace sluice::postgres {
@@ -44,6 +46,26 @@ oid::Modified column_type_for(const Type& type, bool has_database_text) {
 // The server would drop the time.
 bool is_date_with_time(const Type& type, JsonValue value) {
   return type.kind == TypeKind::kDate && value.text().find(':') != std::string_view::npos;
+}
+
+// The server rejects the remaining values of another kind.
+bool would_be_converted(TypeKind column, JsonValue value) {
+  if (value.kind() != JsonKind::kString && (value.kind() != JsonKind::kNumber || column != TypeKind::kBool)) return false;
+  constexpr std::string_view kSpace = " \t\n\r\f\v";
+  const std::string_view text = value.text();
+  const std::size_t first = text.find_first_not_of(kSpace);
+  if (first == std::string_view::npos) return false;
+  const std::string word = sql::lower_case(text.substr(first, text.find_last_not_of(kSpace) + 1 - first));
+  if (column == TypeKind::kBool) {
+    constexpr auto kWords = std::to_array<std::string_view>({"true", "false", "yes", "no", "on", "off", "1", "0"});
+    return text != "true" && text != "false" &&
+           std::ranges::any_of(kWords, [&](std::string_view whole) { return whole.starts_with(word); });
+  }
+  if (column != TypeKind::kDecimal || !sql::parse_decimal(std::string_view(word).substr(word.starts_with('+') ? 1 : 0))) return false;
+  const std::string_view digits = text.substr(text.starts_with('-') ? 1 : 0);
+  const bool has_leading_zero = digits.size() > 1 && digits[0] == '0' && digits[1] != '.';
+  return has_leading_zero || digits.starts_with('.') || digits.ends_with('.') ||
+         digits.find_first_not_of("0123456789.") != std::string_view::npos;
 }
 
 // The described key, or else the one that the source's table has.
@@ -193,6 +215,16 @@ std::vector<TableColumn> TargetTable::wider_columns(const TableSchema& described
   return wider;
 }
 
+TableSchema TargetTable::converted_fields(const RowChange& change) const {
+  TableSchema table;
+  for (const Field& field : change.values) {
+    const auto chosen = chosen_types_.find(field.name);
+    if (chosen != chosen_types_.end() && would_be_converted(chosen->second.kind, field.value))
+      table.columns.push_back({.name = std::string(field.name), .type = {.kind = TypeKind::kString}});
+  }
+  return table;
+}
+
 void TargetTable::widen(const TableSchema& described) {
   sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
   load();
@@ -212,6 +244,8 @@ std::string TargetTable::define(const Field& field, const std::vector<ColumnDesc
     type = resolve_type(sql_, source->native_type, source->native_modifier, source->base_type, source->base_modifier);
   } else if (column != nullptr && column->type.kind != TypeKind::kUnknown && !is_date_with_time(column->type, field.value)) {
     type = choose_type(field.name, column->type, described->has_database_text);
+  } else if (described == nullptr && config_.mode != Mode::kCdc && source_columns.empty() && (type == "boolean" || type == "numeric")) {
+    type = choose_type(field.name, {.kind = type == "boolean" ? TypeKind::kBool : TypeKind::kDecimal}, /*has_database_text=*/false);
   }
   return fmt::format("{} {}", checked_name(field.name), type);
 }

@@ -43,7 +43,9 @@ class TargetTable {
   void adapt(const RowChange& change, const TableSchema* described = nullptr, bool may_lack_key = false);
   // The columns whose type the sink has chosen and that are too narrow for the description, with their new types.
   [[nodiscard]] std::vector<TableColumn> wider_columns(const TableSchema& described) const;
-  // Alters those columns. Prepared statements for the table are outdated afterwards.
+  // Describes as text the fields whose value the server would convert to the type that the sink has chosen, as it makes 7 of "007".
+  [[nodiscard]] TableSchema converted_fields(const RowChange& change) const;
+  // Alters the wider_columns. Prepared statements for the table are outdated afterwards.
   void widen(const TableSchema& described);
   // The header of a description that needs no wider column. Reloading the definition clears it.
   [[nodiscard]] const std::string& fitted_description() const { return fitted_description_; }

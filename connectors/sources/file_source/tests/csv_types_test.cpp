@@ -80,6 +80,12 @@ TEST(CsvTypes, ASingleColumnNeedsNoSetting) {
   EXPECT_NE(TypedCsv("1\n2\n").error.find("may not be the header"), std::string::npos);
 }
 
+TEST(CsvTypes, RowsThatMayBeDataAreKept) {
+  EXPECT_EQ(TypedCsv("v\n1\n\n2\n").rows, (Lines{R"({"v":1})", R"({"v":null})", R"({"v":2})"}));
+  EXPECT_EQ(TypedCsv("en,de\nyes,ja\nen,de\n").rows, (Lines{R"({"en":"yes","de":"ja"})", R"({"en":"en","de":"de"})"}));
+  EXPECT_EQ(TypedCsv("n,de\nn,de\n1,ja\nn,de\n").rows, Lines{R"({"n":1,"de":"ja"})"});
+}
+
 TEST(CsvTypes, TheRowsBeforeABadRowAreTypedAndTheErrorHasItsLine) {
   const TypedCsv file("a,b\n1,\"x\ny\"\n2\n");
   EXPECT_EQ(file.rows, Lines{R"({"a":1,"b":"x\ny"})"});

@@ -79,6 +79,27 @@ std::optional<Type> widened_for(const Type& present, const Type* described, Json
   return exceeds_decimal(*number, scale) || overflows_integer ? sql::wider_type(present, type_of_number(text)) : std::nullopt;
 }
 
+// The server rounds without an error, also in strict mode.
+void check_exact(const Table& table, const Field& field) {
+  const Table::Definition* const column = table.definition(field.name);
+  const std::string_view text = field.value.text();
+  if (column == nullptr || field.value.as_int64()) return;
+  const mysql::ColumnType& type = column->type;
+  bool is_rounded = false;
+  if (type.base == "decimal" || type.integer_bits() != 0) {
+    const std::optional<sql::Decimal> number = sql::parse_decimal(text);
+    is_rounded = number && number->scale() > type.scale;
+  } else if (type.base == "date") {
+    is_rounded =
+        text.find(':') != std::string_view::npos && text.find_first_of("123456789", text.find_first_of("T ")) != std::string_view::npos;
+  } else if (column->column.kind == ColumnKind::kDateTime || type.base == "time") {
+    is_rounded = sql::fraction_digits(text) > type.length;
+  }
+  if (!is_rounded) return;
+  throw RecordError("mysql.record", fmt::format("the value for column {} would be rounded to fit {}", column->column.quoted, type.name),
+                    {.hint = "Widen the column. Without `create_tables`, the server rounds."});
+}
+
 sql::TrackedColumn as_source_column(const TableColumn& column, bool has_database_text) {
   oid::Modified type = oid::of(column.type);
   // Outside a database's text, bytes are base64.
@@ -221,6 +242,7 @@ const Table* RowTables::adapt(const Record& record, RowChange& change) {
   if (change.operation == ChangeOperation::kDelete) return read(change.table) == nullptr ? nullptr : &writer_.table(change.table);
   if (!statement(change, described).empty()) run_ddl(change, described);
   const Table& table = writer_.table(change.table);
+  for (const Field& field : change.values) check_exact(table, field);
   const bool has_no_key = described != nullptr && std::ranges::none_of(described->columns, &TableColumn::key);
   if (has_no_key && settings_.key_columns.empty() && !table.unique_indexes().contains("PRIMARY"))
     change.operation = ChangeOperation::kInsert;
