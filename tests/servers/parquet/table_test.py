@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A directory of s3_sink is one table to DuckDB and pyarrow with default options. Usage: table_test.py BUILD_DIR [unittest arguments]"""
 import json
+import shutil
 import tempfile
 from datetime import date
 from decimal import Decimal
@@ -196,6 +197,36 @@ class Snapshots(TableTest):
 
         self.restart_and_replace(lambda key: server.s3.put_object(Bucket="lake", Key=key, Body=b"other"), read, directory=None, bucket="lake",
                                  url=server.endpoint, aws={"access_key_id": USER, "secret_access_key": SECRET})
+
+    def test_replace_keeps_the_files_of_the_same_job(self):
+        def ids():
+            return sorted(row["id"] for row in self.table("all"))
+
+        self.start(["t", "u"], path_template="all")
+        self.write("u", {"id": 1})
+        self.start(["t", "u"], path_template="all", existing_files="replace")
+        self.write("t", {"id": 2})
+        self.assertEqual(ids(), [1, 2])
+        self.restore()
+        self.start(["t", "u"], path_template="all", existing_files="replace")
+        self.write("t", {"id": 3})
+        self.assertEqual(ids(), [1, 2, 3])
+
+    def test_a_snapshot_replaces_the_files_from_before_a_restore(self):
+        for value in (1, 2):
+            self.start(["t"], mode="snapshot", existing_files="fail")
+            self.write("t", None, headers={"sluice.marker": "begin 0 0"})
+            self.write("t", {"id": value})
+            self.assertEqual(self.table("t"), [{"id": value}])
+            self.restore()
+
+    def restore(self):
+        self.assertEqual(self.daemon.stop(), 0)
+        backup = self.root / "backup"
+        shutil.rmtree(backup, ignore_errors=True)
+        self.daemon.command("backup", str(backup))
+        shutil.rmtree(self.root / "data")
+        self.daemon.command("restore", str(backup))
 
     def test_a_template_that_divides_a_table_is_refused(self):
         for template in ("{topic}/{date}", "dt={date}/t={topic}"):

@@ -5,6 +5,7 @@
 
 #include <sluice/base64.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/mirror/store.hpp>
 
 namespace sluice::s3 {
 namespace {
@@ -54,9 +55,10 @@ OffsetList OffsetList::from_bytes(std::string bytes) {
 std::string Announcement::encode() const {
   const bool single = objects.size() == 1 && !objects.front().upload.id.empty();
   std::string out = fmt::format(R"({{"version":{},"from":{},"next":{},)", single ? 1 : 2, from, next);
-  if (!columns.empty()) {
-    out += R"("columns":)";
-    append_json_string(columns, out);
+  for (const auto& [name, text] : {std::pair{"columns", &columns}, std::pair{"origin", &origin}}) {
+    if (text->empty()) continue;
+    out += fmt::format(R"("{}":)", name);
+    append_json_string(*text, out);
     out += ',';
   }
   if (single) {
@@ -85,6 +87,7 @@ std::optional<Announcement> Announcement::decode(std::string_view json) {
   if (from < 0 || next <= from) return std::nullopt;
   Announcement found{static_cast<std::uint64_t>(from), static_cast<std::uint64_t>(next)};
   found.columns = state["columns"].text();
+  found.origin = state["origin"].text();
   if (const Upload single = upload_of(state); state["version"].as_int64() == 1 && !single.key.empty() && !single.id.empty()) {
     found.objects.push_back({single});
   } else if (state["version"].as_int64() == 2) {
@@ -96,6 +99,10 @@ std::optional<Announcement> Announcement::decode(std::string_view json) {
   }
   if (found.objects.empty()) return std::nullopt;
   return found;
+}
+
+std::string origin_of(const Assignment& part) {
+  return fmt::format("{}/{}", mirror::job_of(part.cluster_id()), part.stream());
 }
 
 }  // namespace sluice::s3

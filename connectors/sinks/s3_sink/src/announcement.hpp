@@ -7,6 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include <sluice/record.hpp>
+
 #include "connectors/lib/s3/client.hpp"
 
 namespace sluice::s3 {
@@ -38,11 +40,15 @@ struct Announcement {
   std::uint64_t next = 0;
   std::vector<AnnouncedObject> objects{};
   std::string columns{};  // for Parquet, the types that were inferred
+  std::string origin{};   // origin_of() the partition; release 0.2 stored none
 
   // A single object is stored without its offsets, as version 1, which earlier releases read.
   [[nodiscard]] std::string encode() const;
   // Returns nothing for a corrupt or newer state.
   [[nodiscard]] static std::optional<Announcement> decode(std::string_view json);
 };
+
+// mirror::job_of() the cluster id, a slash and the stream. `sluice restore` keeps it.
+[[nodiscard]] std::string origin_of(const Assignment& part);
 
 }  // namespace sluice::s3

@@ -48,6 +48,7 @@ PartitionWriter::PartitionWriter(const SinkSettings& settings, ObjectStore& stor
       // Query engines skip a file whose name begins with an underscore.
       file_stem_(settings.format == SinkFormat::kParquet && stem_.starts_with('_') ? "%5F" + stem_.substr(1) : stem_),
       state_key_(fmt::format("{}{}/{}.json", settings.state_directory(), key_segment(context.connector_key()), stem_)),
+      origin_(origin_of(part)),
       durable_next_(part.committed_next()) {
   if (settings.format == SinkFormat::kParquet) {
     hive_path_.emplace(settings.path_template);
@@ -301,7 +302,7 @@ std::vector<SharedTypes::File> PartitionWriter::seal_all() {
 }
 
 void PartitionWriter::announce() {
-  Announcement state{.from = durable_next_, .next = accepted_next_, .objects = written_};
+  Announcement state{.from = durable_next_, .next = accepted_next_, .objects = written_, .origin = origin_};
   if (tables_ != nullptr) state.columns = tables_->inferred();
   for (auto& [target, object] : objects_) {
     if (object.in_doubt) {

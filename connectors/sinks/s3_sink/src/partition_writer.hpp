@@ -107,6 +107,7 @@ class PartitionWriter {
   std::string stem_;                               // identifies the partition
   std::string file_stem_;                          // the start of its file names
   std::string state_key_;
+  std::string origin_;
   std::uint64_t durable_next_;
   std::uint64_t accepted_next_ = 0;
   std::map<Target, OpenObject> objects_;

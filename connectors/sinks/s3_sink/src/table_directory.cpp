@@ -6,14 +6,23 @@
 #include <algorithm>
 #include <charconv>
 
+#include <sluice/mirror/store.hpp>
 #include <sluice/outcome.hpp>
 
+#include "announcement.hpp"
 #include "key_template.hpp"
 
 namespace sluice::s3 {
 namespace {
 
 constexpr std::size_t kIdentityHashChars = 16;
+
+// A file's name is its stem and two offsets, joined by dashes.
+std::string_view stem_of_file(std::string_view key) {
+  std::string_view name = key.substr(key.rfind('/') + 1);
+  for (int offsets = 0; offsets < 2; ++offsets) name = name.substr(0, name.rfind('-'));
+  return name;
+}
 
 }  // namespace
 
@@ -47,7 +56,8 @@ TableDirectory::TableDirectory(const SinkSettings& settings, ObjectStore& store,
       context_(context),
       path_(table_pattern(settings.path_template)),
       file_stem_(std::move(file_stem)),
-      cluster_id_(part.cluster_id()) {}
+      job_(mirror::job_of(part.cluster_id())),
+      origin_(origin_of(part)) {}
 
 std::string TableDirectory::directory_of(const NameTemplate::Input& input, JsonValue payload) {
   std::string directory;
@@ -56,6 +66,7 @@ std::string TableDirectory::directory_of(const NameTemplate::Input& input, JsonV
 }
 
 std::vector<std::string> TableDirectory::data_files(const std::string& directory) {
+  origins_.clear();
   std::vector<std::string> keys = store_.list_table(directory);
   std::erase_if(keys, [&](const std::string& key) { return !key.ends_with(settings_.extension()); });
   return keys;
@@ -67,6 +78,28 @@ std::optional<std::uint64_t> TableDirectory::own_offset(std::string_view key) co
   std::uint64_t offset = 0;
   std::from_chars(name.data() + file_stem_.size() + 1, name.data() + name.size(), offset);
   return offset;
+}
+
+const std::optional<std::string>& TableDirectory::origin_of_file(std::string_view key) {
+  std::string stem(stem_of_file(key));
+  if (stem.starts_with("%5F")) stem.replace(0, 3, "_");
+  const auto [entry, is_new] = origins_.try_emplace(stem);
+  if (!is_new || stem.size() <= kIdentityHashChars || stem[stem.size() - kIdentityHashChars - 1] != '-') return entry->second;
+  const auto text = store_.get(fmt::format("{}{}/{}.json", settings_.state_directory(), key_segment(context_.connector_key()), stem));
+  if (const auto state = text ? Announcement::decode(*text) : std::nullopt) entry->second = state->origin;
+  return entry->second;
+}
+
+bool TableDirectory::is_of_this_job(std::string_view key) {
+  if (stem_of_file(key).ends_with(std::string_view(file_stem_).substr(file_stem_.size() - kIdentityHashChars))) return true;
+  const std::optional<std::string>& origin = origin_of_file(key);
+  return origin && (origin->empty() || origin->starts_with(job_ + '/'));
+}
+
+bool TableDirectory::is_of_predecessor(std::string_view key) {
+  const std::string_view stem = stem_of_file(key);
+  return stem.size() == file_stem_.size() && stem != file_stem_ &&
+         file_stem_.starts_with(stem.substr(0, stem.size() - kIdentityHashChars)) && origin_of_file(key) == origin_;
 }
 
 std::string TableDirectory::state_key(std::string_view subject, std::string_view extension) const {
@@ -81,13 +114,12 @@ bool TableDirectory::claim(const NameTemplate::Input& input, JsonValue payload) 
   const std::string key = state_key(directory, "claim");
   std::vector<std::string> others = data_files(directory);
   // Workers write only after the claim. If it is missing now, the listing has none of their files.
-  if (store_.get(key) == cluster_id_) {
+  if (store_.get(key) == job_) {
     claimed_.insert(directory);
     return others.empty();
   }
-  // The topic may have written files before `existing_files` was set.
-  const std::string identity = file_stem_.substr(file_stem_.size() - kIdentityHashChars);
-  const bool has_own = std::erase_if(others, [&](const std::string& file) { return file.find(identity) != std::string::npos; }) > 0;
+  // The job may have written files before `existing_files` was set.
+  const bool has_own = std::erase_if(others, [&](const std::string& file) { return is_of_this_job(file); }) > 0;
   if (!others.empty() && settings_.existing_files == ExistingFiles::kFail) {
     const std::string root = settings_.directory.empty() ? "s3://" + settings_.bucket : settings_.directory;
     throw FatalError("s3.directory_not_empty",
@@ -95,7 +127,7 @@ bool TableDirectory::claim(const NameTemplate::Input& input, JsonValue payload) 
                      {.hint = R"(choose another directory, or set existing_files to "replace" or "keep")"});
   }
   for (const std::string& file : others) store_.remove(file);
-  store_.put(key, cluster_id_);
+  store_.put(key, job_);
   claimed_.insert(directory);
   return !has_own;
 }
@@ -118,7 +150,7 @@ bool TableDirectory::restart(const NameTemplate::Input& input) {
   bool is_empty = true;
   for (const std::string& file : data_files(directory)) {
     const std::optional<std::uint64_t> offset = own_offset(file);
-    if (offset && *offset < input.record->offset()) {
+    if (offset ? *offset < input.record->offset() : is_of_predecessor(file)) {
       store_.remove(file);
     } else {
       is_empty = false;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <set>
 
 #include <sluice/change/table_info.hpp>
@@ -32,6 +33,12 @@ class TableDirectory {
   [[nodiscard]] std::vector<std::string> data_files(const std::string& directory);
   // The first offset in the file, if it is one of the partition's.
   [[nodiscard]] std::optional<std::uint64_t> own_offset(std::string_view key) const;
+  // The `origin` in the state object of the partition that wrote the file. Returns nothing if this connector key has no such object.
+  [[nodiscard]] const std::optional<std::string>& origin_of_file(std::string_view key);
+  // Whether this job wrote the file, for any topic, and before or after a restore.
+  [[nodiscard]] bool is_of_this_job(std::string_view key);
+  // Whether this partition wrote the file before a restore, or before its topic was created again.
+  [[nodiscard]] bool is_of_predecessor(std::string_view key);
   [[nodiscard]] std::string state_key(std::string_view subject, std::string_view extension) const;
   void check_single_table(const std::string& directory, const Record& record);
 
@@ -40,7 +47,9 @@ class TableDirectory {
   Context& context_;
   HivePath path_;
   std::string file_stem_;
-  std::string cluster_id_;
+  std::string job_;
+  std::string origin_;
+  std::map<std::string, std::optional<std::string>> origins_;  // by file stem; valid for one listing
   std::set<std::string> claimed_;
   cdc::TableInfoReader tables_;
 };
