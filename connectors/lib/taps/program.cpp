@@ -209,6 +209,7 @@ void Program::row(const Feed& feed, JsonValue data, TapRecord record, std::strin
 }
 
 void Program::activated(const Feed& feed, std::string_view version) {
+  if (changes_ && version.empty() && feed.extent == Extent::kPerhapsAll) return;
   versioned_.insert(feed.id);
   if (changes_ && !version.empty()) changes_->activated(feed, version);
 }

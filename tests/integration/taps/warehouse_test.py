@@ -125,16 +125,22 @@ class Warehouse(TapTest):
         self.assertEqual([calls["keyless"], calls["whole"], calls["resumed"]], [None, None, [page["state"]]])
 
     def test_a_stream_that_may_be_a_child_keeps_its_rows(self):
-        def tap(key, child, **settings):
+        def tap(key, child, has_versions=False, **settings):
+            def children(version, *ids):
+                if not has_versions:
+                    return rows(*ids, stream="b")
+                return [singer.activate(version) | {"stream": "b"}, *rows(*ids, stream="b", version=version)]
+
             marks = singer.state({"bookmarks": {"a": 1}})
-            return self.singer(key, [*rows(1), *rows(1, 2, stream="b"), marks], [*rows(2), *rows(2, stream="b")], entries=[singer.entry("a"), child],
+            return self.singer(key, [*rows(1), *children(1, 1, 2), marks], [*rows(2), *children(2, 2)], entries=[singer.entry("a"), child],
                                cursor_fields={"a": "id"}, **settings)
 
         taps = [tap("named", singer.entry("b", metadata=[{"breadcrumb": [], "metadata": {"parent-tap-stream-id": "db-a"}}])),
-                tap("unnamed", singer.entry("b")), tap("declared", singer.entry("b"), sync_modes={"b": "FULL_TABLE"})]
+                tap("unnamed", singer.entry("b")), tap("declared", singer.entry("b"), sync_modes={"b": "FULL_TABLE"}),
+                tap("versioned", singer.entry("b"), has_versions=True)]
         self.assertEqual(self.run_once(*taps), {})
-        self.assertEqual(self.run_once(*taps), {"unnamed": ["tap.deletes_not_copied"]})
-        self.assertEqual([(self.ids(f"{tap.key}.a"), self.ids(f"{tap.key}.b")) for tap in taps], [("1 2", "1 2"), ("1 2", "1 2"), ("1 2", "2")])
+        self.assertEqual(self.run_once(*taps), {"unnamed": ["tap.deletes_not_copied"], "versioned": ["tap.deletes_not_copied"]})
+        self.assertEqual([(self.ids(f"{tap.key}.a"), self.ids(f"{tap.key}.b")) for tap in taps], [("1 2", "1 2"), ("1 2", "1 2"), ("1 2", "2"), ("1 2", "1 2")])
 
     def test_a_stream_that_never_settles_fails_the_run(self):
         tap = self.singer("flapping", [schema(), *rows(1), schema(key=["n"]), row(n=1)])

@@ -283,11 +283,12 @@ void SingerProtocol::read_record(const std::string& name, const taps::Message& m
   listener.row(route.feed, data, std::move(record), applied_version(route, message["version"].text()));
 }
 
-// Meltano's SDK gives a child stream a new version in each run, also if it reads only a part of it.
+// Meltano's SDK gives a child stream a new version in each run, also if it reads only a part of it. It names no parents.
 std::string_view SingerProtocol::applied_version(const Route& route, std::string_view version) const {
   if (version.empty() || settings_.records != taps::Records::kChanges || settings_.activate_version == ActivateVersion::kIgnore) return {};
   const taps::Stream* stream = find_stream(route.feed.id);
-  return stream != nullptr && follows_parent(*stream) ? std::string_view() : version;
+  const bool may_be_partial = stream != nullptr && (follows_parent(*stream) || stream->extent == taps::Extent::kPerhapsAll);
+  return may_be_partial ? std::string_view() : version;
 }
 
 void SingerProtocol::read_activation(const std::string& name, const taps::Message& message, taps::Listener& listener) {
