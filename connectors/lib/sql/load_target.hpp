@@ -25,11 +25,14 @@ struct LoadTarget {
   // The target table of a source's table. The arguments are unquoted.
   std::function<Name(const std::string& schema, const std::string& table)> target_of;
   std::function<bool(const std::string& table)> exists;
+  // The table without its inheritance children, as FROM and TRUNCATE take it.
+  std::function<std::string(const std::string& table)> own_rows = [](const std::string& table) { return table; };
   // Differs between any two databases.
   std::function<std::string()> identity;
+  std::function<std::string(std::string_view text)> literal;
   char name_quote = '"';
-  std::string offsets_table;      // unquoted
-  std::string connector_literal;  // the connector's key
+  std::string offsets_table;  // unquoted
+  std::string connector;      // the key
 };
 
 // Throws RecordError for invalid arguments.

@@ -27,6 +27,7 @@ struct SinkSettings {
   bool apply_truncates = true;
   bool create_tables = false;
   bool drop_columns = true;
+  bool keep_existing_rows = false;
 
   bool table_is_template = false;
 

@@ -74,6 +74,25 @@ class Files(CopyCase):
         self.assertTrue(self.copy("orders.csv", SHOP)["resumed"])
         self.assertEqual(self.sql("SELECT id FROM orders ORDER BY id"), "1\n2")
 
+    def test_a_copy_does_not_resume_on_the_rows_of_another(self):
+        self.sql("CREATE TABLE t (id int CONSTRAINT small CHECK (id < 2), name text); CREATE TABLE child () INHERITS (t);"
+                 "INSERT INTO child VALUES (0, 'child')")
+        for name in "ab":
+            self.write(f"{name}.csv", f"id,name\n1,{name}\n2,{name}\n")
+            self.refusal(f"{name}.csv", SHOP, "--table", "t", "--replace")
+        self.sql("ALTER TABLE t DROP CONSTRAINT small")
+        self.assertFalse(self.copy("a.csv", SHOP, "--table", "t", "--replace")["resumed"])
+        self.write("empty.csv", "")
+        self.assertIn("no rows", self.refusal("empty.csv", SHOP, "--table", "t", "--replace"))
+        self.assertEqual(self.sql("SELECT name FROM t ORDER BY id"), "child\na\na")
+
+    def test_a_guessed_header_fails_the_copy(self):
+        self.write("names.csv", "name\nann\nbob\nSmith;John\ncat;dog\n")
+        self.assertIn("csv.header_line", self.refusal("names.csv", SHOP))
+        self.refusal("names.csv", SHOP)
+        self.write("titled.csv", "Report\n\n" + ORDERS)
+        self.assertEqual(self.copy("titled.csv", SHOP, "--source-option", "csv.header_line=3")["rows"], 2)
+
     def test_a_password_is_neither_printed_nor_saved(self):
         self.write("orders.csv", ORDERS)
         password, port = self.env.pop("PGPASSWORD"), self.env["PGPORT"]
@@ -82,9 +101,10 @@ class Files(CopyCase):
                                  (2, url, url), (2, url.replace("postgres:/", "oracle:/")), (2, f"host=x password={password}")]:
             self.assertNotIn(password, self.refusal("orders.csv", *arguments, code=code))
         self.assertEqual(self.work_directories(), [])
-        saved = self.copy("orders.csv", url, "--save", "job")
-        self.assertEqual(saved["variables"], ["SLUICE_DESTINATION_PASSWORD"])
-        self.assertNotIn(password, "".join((self.root / name).read_text() for name in saved["files"]))
+        for arguments in ([url, "--save", "job"], [SHOP, "--destination-option", f"password={password}", "--save", "other"]):
+            saved = self.copy("orders.csv", *arguments)
+            self.assertEqual(saved["variables"], ["SLUICE_DESTINATION_PASSWORD"])
+            self.assertNotIn(password, "".join((self.root / name).read_text() for name in saved["files"]))
         environment = self.env | {"SLUICE_DESTINATION_PASSWORD": password, "SLUICE__HTTP__TCP": "false"}
         done = subprocess.run([PROGRAM, "run", "--until-drained", "--strict"], cwd=self.root / "job", env=environment, capture_output=True,
                               text=True, check=False)
@@ -210,6 +230,30 @@ class Databases(CopyCase):
         process.terminate()
         self.finish(process, 1)
         self.drop_slot()
+
+    def test_follow_refuses_a_later_table_whose_target_has_rows(self):
+        self.sql("CREATE TABLE mine (id int PRIMARY KEY); INSERT INTO mine VALUES (7)", "warehouse")
+        process = self.start(SHOP, WAREHOUSE, "--follow", "--source-option", "idle_interval=200ms")
+        wait_for(self.is_equal, "equal tables")
+        self.sql("ALTER TABLE orders RENAME TO sales; INSERT INTO sales VALUES (3, 1)")
+        wait_for(lambda: self.postgres.digest("shop", "sales") == self.postgres.digest("warehouse", "sales"), "the renamed table")
+        self.sql("CREATE TABLE mine (id int PRIMARY KEY); INSERT INTO mine VALUES (1)")
+        self.assertTrue(any("mine" in line and "has not written" in line for line in process.stderr))
+        process.terminate()
+        self.finish(process, 1)
+        self.drop_slot()
+        self.assertEqual(self.sql("TABLE mine", "warehouse"), "7")
+
+    def test_a_resumed_copy_refuses_a_table_that_got_rows_meanwhile(self):
+        self.sql("CREATE USER partial PASSWORD 'only-reads'; GRANT USAGE ON SCHEMA crm TO partial; GRANT SELECT ON orders, empty TO partial")
+        command = ["postgres://partial:only-reads@localhost/shop", WAREHOUSE]
+        self.refusal(*command)
+        self.sql("CREATE SCHEMA IF NOT EXISTS crm; CREATE TABLE crm.notes (text text); INSERT INTO crm.notes VALUES ('mine')", "warehouse")
+        self.sql("GRANT SELECT ON crm.notes TO partial")
+        self.assertIn("has not written", self.refusal(*command))
+        self.assertEqual(self.sql("TABLE crm.notes", "warehouse"), "mine")
+        self.copy(*command, "--replace")
+        self.assertTrue(self.is_equal())
 
     def drop_slot(self):
         wait_for(lambda: self.sql("SELECT count(*) FROM pg_replication_slots WHERE active") == "0", "the release of the slot")

@@ -17,6 +17,8 @@ std::string MirrorTarget::untracked_owner(const TargetName& target, const cdc::T
       return fmt::format("{} from database {}", writer.source, writer.database);
     }
   }
+  if (sink_settings_.keep_existing_rows && is_new && !inspect(target).identity.empty() && !is_empty(target))
+    return "other data: it has rows that this sink has not written";
   return "";
 }
 

@@ -36,9 +36,10 @@ std::string prepare_load(const Settings& config, Context& context, std::string_v
                                   .target_of = target_of,
                                   .exists = exists,
                                   .identity = [&] { return connection.server_identity() + " " + query("SELECT DATABASE()"); },
+                                  .literal = [&](std::string_view text) { return connection.literal(text); },
                                   .name_quote = '`',
                                   .offsets_table = config.offsets_table,
-                                  .connector_literal = connection.literal(context.connector_key())},
+                                  .connector = std::string(context.connector_key())},
                                  arguments);
 }
 

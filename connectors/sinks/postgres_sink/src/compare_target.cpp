@@ -21,13 +21,18 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
     const std::string& name = config.table.empty() ? table : config.table;
     return sql::LoadTarget::Name{quote(chosen) + "." + quote(name), chosen == current_schema ? name : chosen + "." + name};
   };
+  const auto own_rows = [&](const std::string& table) {
+    return connection.query("SELECT relkind = 'r' FROM pg_class WHERE oid = $1::regclass", {table}).flag(0, 0) ? "ONLY " + table : table;
+  };
   return sql::act_on_load_target(
       {.query = query,
        .target_of = target_of,
        .exists = [&](const std::string& table) { return !connection.query("SELECT to_regclass($1)", {table}).is_null(0, 0); },
+       .own_rows = own_rows,
        .identity = [&] { return query("SELECT extract(epoch FROM pg_postmaster_start_time()) || ' ' || current_database()"); },
+       .literal = string_literal,
        .offsets_table = config.offsets_table,
-       .connector_literal = string_literal(context.connector_key())},
+       .connector = std::string(context.connector_key())},
       arguments);
 }
 

@@ -29,6 +29,8 @@ void SinkConfig::bind(Binding<SinkConfig>& b) {
   b.optional<bool>("ignore_unknown_fields", &SinkConfig::ignore_unknown_fields, false, "Drop fields that have no column.");
   b.optional<bool>("apply_truncates", &SinkConfig::apply_truncates, true,
                    "Let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");
+  b.optional<bool>("keep_existing_rows", &SinkConfig::keep_existing_rows, false,
+                   "In a mirror, refuse a table whose target has rows that this sink has not written.");
   b.optional<std::string>("offsets_table", &SinkConfig::offsets_table, "sluice_offsets",
                           "Table on the search path that stores the sink's offsets. Created if missing.");
 }

@@ -30,7 +30,7 @@ namespace sluice::app {
 namespace {
 
 constexpr std::size_t kCopyTablesNamedMax = 10;
-// Stored as CopyAttempt::input once an object in a bucket has proved malformed. The corrected object would be read from its start.
+// Stored as CopyAttempt::input once the input has proved malformed. A corrected object would be read from its start.
 constexpr const char* kMalformedCopyInput = "malformed";
 
 std::string random_copy_name(std::string_view prefix) {
@@ -63,10 +63,9 @@ Result<ExitCode> save_copy_job(const Console& console, const CopyJob& job) {
   }
   text += fmt::format("\nNothing was copied. In {}, run:\n  sluice run{}\n", printable(job.options.save.string()),
                       job.options.follow ? "" : " --until-drained --strict");
-  for (const CopyAddress* address : {&job.source, &job.destination}) {
-    if (!address->password) continue;
-    variables.emplace_back(address->password_variable);
-    text += fmt::format("The password is not saved. Set {} first.\n", address->password_variable);
+  for (const auto& [variable, secret] : job.secrets) {
+    variables.emplace_back(variable);
+    text += fmt::format("A secret is not saved. Set {} first.\n", variable);
   }
   if (job.destination.is_database())
     text += fmt::format("The saved job {} the rows of existing tables.\n", job.source.is_database() ? "replaces" : "adds to");
@@ -85,11 +84,12 @@ class CopyRun {
     const bool reads_files_once = !job_.paths.empty() && !job_.options.follow;
     SLUICE_TRY(const std::string input, reads_files_once ? input_digest(job_.paths) : Result<std::string>(""));
     SLUICE_TRY(const std::optional<CopyAttempt> earlier, work_.attempt());
-    const CopyAttempt fresh{.run = random_copy_name("copy_"),
+    const CopyAttempt fresh{.run = random_copy_name(job_.run_prefix()),
                             .slot = earlier ? earlier->slot : random_copy_name("sluice_"),
                             .began = format_rfc3339(system_clock().wall()),
                             .input = input,
-                            .replaces = job_.options.replace};
+                            .replaces = job_.options.replace,
+                            .appends = job_.options.append};
     attempt_ = earlier.value_or(fresh);
     SLUICE_CHECK(endpoints_.configure(attempt_));
     SLUICE_CHECK(endpoints_.check_source());
@@ -104,6 +104,7 @@ class CopyRun {
     if (earlier) SLUICE_CHECK(endpoints_.configure(attempt_));
     // A database's snapshot replaces the rows by itself.
     must_truncate_ = job_.options.replace && !job_.source.is_database() && std::ranges::any_of(tables, has_rows);
+    if (loads_table() && std::ranges::none_of(tables, has_rows)) SLUICE_CHECK(endpoints_.supersede_other_attempts());
     return must_truncate_ ? Result<void>() : work_.store(attempt_);
   }
 
@@ -111,7 +112,10 @@ class CopyRun {
     if (resumes_ && !console_.json()) console_.warn(fmt::format("Resuming the copy that began at {}Z.", attempt_.began.substr(0, 19)));
     CopyWatch watch(console_, job_, [this](CopyOutcome outcome) { return finish(std::move(outcome)); });
     if (must_truncate_) watch.hold_sink(attempt_.run, [this] { return truncate(); });
-    if (!shows_log) logging::divert(std::bind_front(&CopyWatch::on_log, &watch));
+    logging::divert([&watch, shows_log](logging::Level level, std::string_view connector, std::string_view message) {
+      if (shows_log) fmt::print(stderr, "{:<5} [{}] {}\n", logging::to_string(level), connector, message);
+      watch.on_log(level, connector, message);
+    });
     run_daemon(
         console_,
         {.config = endpoints_.config_file(), .until_drained = !job_.options.follow, .observer = &watch, .plugins = endpoints_.plugins()});
@@ -120,9 +124,20 @@ class CopyRun {
  private:
   static bool has_rows(const CopiedTable& table) { return table.rows > 0; }
 
+  [[nodiscard]] bool loads_table() const { return !job_.source.is_database() && job_.destination.is_database(); }
+
+  // Whether the table's rows are still the attempt's. The offset is read last, because a killed process may yet commit.
+  Result<bool> owns_table() {
+    const bool shares_table = attempt_.appends || job_.options.follow;
+    SLUICE_TRY(const std::vector<CopiedTable> tables, destination_tables(/*exact=*/!shares_table));
+    SLUICE_TRY(const std::uint64_t committed, endpoints_.committed_records());
+    return committed > 0 && (shares_table || tables.front().rows <= committed);
+  }
+
   Result<void> truncate() {
     SLUICE_CHECK(endpoints_.empty_destination_tables());
     must_truncate_ = false;
+    SLUICE_CHECK(endpoints_.supersede_other_attempts());
     return work_.store(attempt_);
   }
 
@@ -132,7 +147,7 @@ class CopyRun {
     return endpoints_.destination_tables(exact);
   }
 
-  Result<bool> can_resume(const std::string& input, const std::vector<CopiedTable>& tables) const {
+  Result<bool> can_resume(const std::string& input, const std::vector<CopiedTable>& tables) {
     if (job_.options.fresh || (job_.options.replace && !attempt_.replaces)) return false;
     std::error_code ignored;
     const bool is_empty = job_.destination.is_database() ? std::ranges::none_of(tables, has_rows)
@@ -140,7 +155,7 @@ class CopyRun {
                                                                !std::filesystem::exists(job_.destination.path, ignored);
     // The user may have removed what the attempt had copied. A change stream keeps its position, because its tables may really be empty.
     if (is_empty && !(job_.options.follow && job_.source.is_database())) return false;
-    if (input == attempt_.input) return true;
+    if (input == attempt_.input) return loads_table() ? owns_table() : Result<bool>(true);
     if (!job_.options.append) return false;
     return fail(copy_failure("source", "", "the input has changed since an incomplete copy appended some of its rows",
                              "Delete those rows at the destination, then pass --fresh."));
@@ -158,7 +173,7 @@ class CopyRun {
     Error error(CopyErrc::kNotEmpty, fmt::format("{} {} already {} rows; nothing was copied", count == 1 ? "table" : "tables",
                                                  fmt::join(names, ", "), count == 1 ? "has" : "have"));
     if (had_attempt)
-      error.with("note", "an earlier copy was incomplete, and is not resumed because the input has changed or --fresh is set");
+      error.with("note", "an earlier copy was incomplete, and is not resumed after --fresh or a change of its input or table");
     return fail(std::move(error));
   }
 
@@ -179,10 +194,10 @@ class CopyRun {
     for (const CopiedTable& table : tables) {
       const auto read = outcome.tables.find(table.source);
       const std::uint64_t copied = !job_.source.is_database() ? outcome.rows : read != outcome.tables.end() ? read->second : 0;
-      if (table.rows >= copied) continue;
+      if (table.rows == copied || (attempt_.appends && table.rows > copied)) continue;
       return fail(copy_failure("destination", "",
                                fmt::format("table {} has {}, but {} were copied", table.name, counted_noun(table.rows, "row"), copied),
-                               "Rows were deleted while the copy was interrupted. Copy it again with --fresh --replace."));
+                               "The table was changed while the copy was interrupted. Copy it again with --fresh --replace."));
     }
     return {};
   }
@@ -199,7 +214,7 @@ class CopyRun {
     // Without the attempt, only the check for existing rows would prevent duplicates.
     if (outcome.has_ended && outcome.delivered == 0 && !resumes_ && !job_.options.append) {
       SLUICE_CHECK(discard_attempt());
-    } else if (outcome.has_bad_input && job_.paths.empty()) {
+    } else if (outcome.has_bad_input) {
       attempt_.input = kMalformedCopyInput;
       SLUICE_CHECK(work_.store(attempt_));
     }
@@ -265,12 +280,10 @@ Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
     return ExitCode::kUsage;
   }
   if (!options.save.empty()) return save_copy_job(console, *job);
-  for (const CopyAddress* address : {&job->source, &job->destination}) {
-    if (address->password) setenv(address->password_variable.c_str(), address->password->c_str(), /*replace=*/1);
-  }
+  for (const auto& [variable, secret] : job->secrets) setenv(variable.c_str(), secret.c_str(), /*replace=*/1);
   // A service's settings, such as its data directory, must not redirect the copy.
   for (const auto& [name, value] : environment) {
-    if (name.starts_with("SLUICE__") && !name.starts_with("SLUICE__LOG__")) unsetenv(name.c_str());
+    if (name.starts_with("SLUICE__") && (name != "SLUICE__LOG__LEVEL" || value == "error")) unsetenv(name.c_str());
   }
   const auto work = WorkDirectory::open(job->key(), environment);
   if (!work) {

@@ -12,6 +12,7 @@
 
 #include "core/base/checksum.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
+#include "runtime/base/url_secrets.hpp"
 
 namespace sluice::app {
 namespace fs = std::filesystem;
@@ -194,11 +195,25 @@ JobEnd object_sink_end(const CopyJob& job) {
   return end;
 }
 
+// Replaces each secret value with a reference to a variable, such as SLUICE_SOURCE_TLS_KEY_PASSWORD.
+void extract_copy_secrets(std::vector<std::string>& assignments, std::string_view prefix, config::Environment& secrets) {
+  for (std::string& assignment : assignments) {
+    const std::string key = assignment.substr(0, assignment.find('='));
+    const bool is_secret = is_secret_name(key) || key == "proxy" || key == "aws.external_id";
+    if (!is_secret || key == assignment || assignment.contains("${env:") || assignment.contains("${file:")) continue;
+    std::string variable(prefix);
+    for (const unsigned char c : key) variable += std::isalnum(c) != 0 ? static_cast<char>(std::toupper(c)) : '_';
+    secrets[variable] = assignment.substr(key.size() + 1);
+    assignment = fmt::format("{}=${{env:{}}}", key, variable);
+  }
+}
+
 // A value that is not JSON is a string.
 Result<void> apply_copy_settings(const std::vector<std::string>& assignments, json::object& settings) {
   for (const std::string_view assignment : assignments) {
     const std::size_t equals = assignment.find('=');
     if (equals == 0 || equals == std::string_view::npos) return fail(Errc::kInvalidArgument, "write an option as KEY=VALUE");
+    if (assignment.starts_with("connection=")) return fail(Errc::kInvalidArgument, "write the connection as the postgres:// URL");
     json::object* table = &settings;
     std::string_view key = assignment.substr(0, equals);
     for (std::size_t dot = key.find('.'); dot != std::string_view::npos; dot = key.find('.')) {
@@ -234,6 +249,11 @@ Result<void> parse_copy_addresses(CopyJob& job, const config::Environment& envir
 
 }  // namespace
 
+std::string CopyJob::run_prefix() const {
+  const std::string name = fmt::format("{}.{}", schema.empty() ? "public" : schema, table);
+  return source.is_database() ? "copy_" : fmt::format("copy_t{:016x}_", xxh3_64(as_bytes(name)));
+}
+
 std::string CopyJob::key() const {
   const std::string identity =
       fmt::format("{::?}", std::array{source.identity, destination.identity, options.format, fmt::format("{::?}", paths),
@@ -242,7 +262,7 @@ std::string CopyJob::key() const {
   return fmt::format("{:016x}", xxh3_64(as_bytes(identity)));
 }
 
-JobRequest CopyJob::request_for_run(const std::string& run, const std::string& slot) const {
+JobRequest CopyJob::request_for_run(const std::string& run, const std::string& slot, bool replaces) const {
   JobRequest out = request;
   out.unique_name = slot;
   out.source.connector["key"] = "source";
@@ -254,6 +274,8 @@ JobRequest CopyJob::request_for_run(const std::string& run, const std::string& s
   }
   // Each batch is a transaction, whose round trips and commit would otherwise take a fifth of the server's time.
   if (!source.is_database() && destination.is_database()) out.sink.connector["batching"] = json::object{{"max_records", 10'000}};
+  // The source can gain a table after the command has checked the destination.
+  if (source.is_database() && destination.is_database() && !replaces) out.sink.plugin_config["keep_existing_rows"] = true;
   if (source.is_database() && options.follow) return out;
   // Delivered records are deleted at once, and the source waits at `hard_bytes`. A database's largest row must fit below that.
   const json::object retention{{"bytes", "1MiB"}, {"hard_bytes", source.is_database() ? "1GiB" : "128MiB"}};
@@ -265,6 +287,11 @@ JobRequest CopyJob::request_for_run(const std::string& run, const std::string& s
 Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environment& environment) {
   CopyJob job{.options = options};
   SLUICE_CHECK(parse_copy_addresses(job, environment));
+  for (const CopyAddress* address : {&job.source, &job.destination}) {
+    if (address->password) job.secrets[address->password_variable] = *address->password;
+  }
+  extract_copy_secrets(job.options.source_settings, "SLUICE_SOURCE_", job.secrets);
+  extract_copy_secrets(job.options.destination_settings, "SLUICE_DESTINATION_", job.secrets);
   if (!job.source.is_database()) SLUICE_CHECK(choose_copy_table(job));
   SLUICE_CHECK(check_copy_arguments(job));
   job.request = {.source = job.source.is_database() ? database_source_end(job) : file_source_end(job),
@@ -272,8 +299,8 @@ Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environm
                  .topic = "copy/records"};
   // Decoding skips empty lines.
   if (reads_json_lines(job)) job.request.sink.connector["input_format"] = "json";
-  SLUICE_CHECK(apply_copy_settings(options.source_settings, job.request.source.plugin_config));
-  SLUICE_CHECK(apply_copy_settings(options.destination_settings, job.request.sink.plugin_config));
+  SLUICE_CHECK(apply_copy_settings(job.options.source_settings, job.request.source.plugin_config));
+  SLUICE_CHECK(apply_copy_settings(job.options.destination_settings, job.request.sink.plugin_config));
   return job;
 }
 

@@ -20,10 +20,14 @@ struct CopyJob {
   std::string table{};
   JobRequest request{};  // the job as --save writes it
 
+  config::Environment secrets{};  // from the arguments, by the variable that `request` references
+
+  // The start of the key of each attempt's sink. It is equal for all copies of files into one table.
+  [[nodiscard]] std::string run_prefix() const;
   // Equal for two commands that copy the same data to the same place.
   [[nodiscard]] std::string key() const;
   // The request for a run in a work directory. `run` becomes the sink's key, under which the destination stores its offsets.
-  [[nodiscard]] JobRequest request_for_run(const std::string& run, const std::string& slot) const;
+  [[nodiscard]] JobRequest request_for_run(const std::string& run, const std::string& slot, bool replaces) const;
 };
 
 // Every error is a usage error.

@@ -63,7 +63,8 @@ const pipeline::Problem* retried_problem(const ConnectorStatus& status) {
 // Replaces advice about a daemon's settings and commands with this command's.
 std::string copy_hint(const CopyProblem& problem) {
   if (problem.code == "s3.directory_not_empty") return std::string(error_info(CopyErrc::kNotEmpty).explanation);
-  if (problem.code.ends_with(".unreadable")) return "Correct the file, or describe it with --format or --source-option KEY=VALUE.";
+  if (problem.code.ends_with(".unreadable") && !problem.hint.contains("query engine"))
+    return "Correct the file, or describe it with --format or --source-option KEY=VALUE.";
   if (problem.code == "record.invalid_json") return "If the file is a table, pass --format csv.";
   if (problem.hint.contains("failure.record") || problem.hint.contains("sluice connector")) return "";
   return problem.hint;
@@ -123,10 +124,19 @@ bool CopyWatch::release_sink_if_ready(const ConnectorStatus& source) {
                                   std::ranges::count(source.conditions, pipeline::kSinkBehindCode, &plugin::Condition::code) > 0;
   // Two checks must agree, because the first may have read the conditions before the source's last commit.
   if (!std::exchange(source_was_ready_, is_ready) || !is_ready) return true;
-  Result<void> released = prepare_sink_();
+  const bool is_empty = !source.source || source.source->in == 0;
+  Result<void> released = is_empty ? Result<void>(fail(copy_failure("source", "", "the input has no rows", ""))) : prepare_sink_();
   if (released) released = supervisor_->resume(std::exchange(held_sink_, {}));
   if (!released) outcome_.failure = released.error();
   return released.has_value();
+}
+
+bool CopyWatch::fails_for_guessed_header() {
+  const std::lock_guard lock(mutex_);
+  if (guessed_header_.empty()) return false;
+  outcome_.has_bad_input = true;
+  outcome_.failure = copy_failure("source", "", guessed_header_, "The skipped lines may be data. Pass --source-option csv.header_line=N.");
+  return true;
 }
 
 void CopyWatch::show_new_problems(std::span<const ConnectorStatus> statuses) {
@@ -167,6 +177,7 @@ bool CopyWatch::observe(std::span<const ConnectorStatus> statuses) {
   const Steady::time_point now = Steady::now();
   count(statuses);
   show_progress(statuses, now);
+  if (fails_for_guessed_header()) return false;
   const auto source = std::ranges::find(statuses, config::ConnectorType::kSource, &ConnectorStatus::type);
   if (!held_sink_.empty() && source != statuses.end() && !release_sink_if_ready(*source)) return false;
   if (job_.options.follow) {
@@ -218,7 +229,7 @@ std::optional<Error> CopyWatch::find_failure(std::span<const ConnectorStatus> st
 bool CopyWatch::conclude(const EndedJob& job) {
   count(job.statuses);
   outcome_.has_ended = !has_timed_out_;
-  if (!outcome_.failure) outcome_.failure = find_failure(job.statuses);
+  if (!fails_for_guessed_header() && !outcome_.failure) outcome_.failure = find_failure(job.statuses);
   if (!outcome_.failure && (job.skipped > 0 || has_timed_out_))
     outcome_.failure = Error(CopyErrc::kFailed, "not all records were delivered");
   for (const ConnectorStatus& status : job.statuses) {
@@ -246,10 +257,13 @@ ExitCode CopyWatch::finish(ExitCode code) {
 void CopyWatch::on_log(logging::Level level, std::string_view connector, std::string_view message) {
   // The daemon's own warnings concern its API and its recovery after a kill.
   if (level < (connector.empty() ? logging::Level::kError : logging::Level::kWarn)) return;
+  if (message.starts_with("the source waits for sink") && !job_.options.follow) return;
   const std::string text =
       connector.empty() ? std::string(message) : fmt::format("{}: {}", connector.starts_with("source") ? "source" : "destination", message);
   const std::lock_guard lock(mutex_);
-  if (connector.empty() || job_.options.follow) {
+  if (message.contains("skipped a title") && !job_.options.follow) {
+    guessed_header_ = message;
+  } else if (connector.empty() || job_.options.follow) {
     if (is_terminal_) fmt::print(stderr, "\r\x1b[K");
     console_.warn(fmt::format("{}: {}", level == logging::Level::kError ? "error" : "warning", text));
   } else if (logged_.size() < kCopyMessagesMax) {

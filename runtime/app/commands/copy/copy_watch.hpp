@@ -54,6 +54,7 @@ class CopyWatch final : public JobObserver {
 
   // Returns false if the copy has failed.
   [[nodiscard]] bool release_sink_if_ready(const pipeline::ConnectorStatus& source);
+  [[nodiscard]] bool fails_for_guessed_header();
   void show_new_problems(std::span<const pipeline::ConnectorStatus> statuses);
   void count(std::span<const pipeline::ConnectorStatus> statuses);
   void show_progress(std::span<const pipeline::ConnectorStatus> statuses, Steady::time_point now);
@@ -73,8 +74,9 @@ class CopyWatch final : public JobObserver {
   bool source_was_ready_ = false;
   std::set<std::string> shown_problems_;
   Steady::time_point shown_at_;
-  std::mutex mutex_;  // guards stderr and logged_
+  std::mutex mutex_;  // guards stderr and the members below
   std::vector<std::string> logged_;
+  std::string guessed_header_;  // the CSV reader's warning, which only the log has
 };
 
 }  // namespace sluice::app

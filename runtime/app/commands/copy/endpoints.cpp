@@ -51,7 +51,7 @@ CopyEndpoints::CopyEndpoints(const CopyJob& job, const WorkDirectory& work)
     : job_(job), work_(work), plugins_(make_plugin_catalog({}, work.path() / "plugins")) {}
 
 Result<void> CopyEndpoints::configure(const CopyAttempt& attempt) {
-  SLUICE_TRY(JobPlan plan, plan_job(*plugins_, job_.request_for_run(attempt.run, attempt.slot)));
+  SLUICE_TRY(JobPlan plan, plan_job(*plugins_, job_.request_for_run(attempt.run, attempt.slot, attempt.replaces)));
   plan.files.front().text = kCopyDaemonFile;
   for (const char* name : {"sluice.toml", "connectors.d"}) {
     std::error_code reported_by_write_job;
@@ -126,6 +126,16 @@ Result<void> CopyEndpoints::check_databases_differ() {
 
 Result<void> CopyEndpoints::empty_destination_tables() {
   SLUICE_CHECK(act_on_destination("truncate"));
+  return {};
+}
+
+Result<std::uint64_t> CopyEndpoints::committed_records() {
+  SLUICE_TRY(const json::value response, act_on_destination("offset"));
+  return number_or_zero(response, "offset");
+}
+
+Result<void> CopyEndpoints::supersede_other_attempts() {
+  SLUICE_CHECK(act_on_destination("supersede"));
   return {};
 }
 

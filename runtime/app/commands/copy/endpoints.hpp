@@ -45,6 +45,10 @@ class CopyEndpoints {
   [[nodiscard]] Result<std::vector<CopiedTable>> destination_tables(bool exact);
   [[nodiscard]] Result<void> check_databases_differ();
   [[nodiscard]] Result<void> empty_destination_tables();
+  // The number of records that the configured attempt has committed at the destination.
+  [[nodiscard]] Result<std::uint64_t> committed_records();
+  // Deletes the offsets of other copies into the same table, so that they cannot resume.
+  [[nodiscard]] Result<void> supersede_other_attempts();
   // Deletes the offsets and table states that the configured attempt has stored at the destination.
   [[nodiscard]] Result<void> forget_attempt();
 

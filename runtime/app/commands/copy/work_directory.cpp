@@ -80,12 +80,13 @@ Result<std::optional<CopyAttempt>> WorkDirectory::attempt() const {
                      .slot = text_field(stored, "slot"),
                      .began = text_field(stored, "began"),
                      .input = text_field(stored, "input"),
-                     .replaces = value_field(stored, "replaces") == true};
+                     .replaces = value_field(stored, "replaces") == true,
+                     .appends = value_field(stored, "appends") == true};
 }
 
 Result<void> WorkDirectory::store(const CopyAttempt& attempt) const {
-  const boost::json::object stored{
-      {"run", attempt.run}, {"slot", attempt.slot}, {"began", attempt.began}, {"input", attempt.input}, {"replaces", attempt.replaces}};
+  const boost::json::object stored{{"run", attempt.run},     {"slot", attempt.slot},         {"began", attempt.began},
+                                   {"input", attempt.input}, {"replaces", attempt.replaces}, {"appends", attempt.appends}};
   return files::write_atomically(path_ / kAttemptFile, boost::json::serialize(stored) + "\n", 0600);
 }
 

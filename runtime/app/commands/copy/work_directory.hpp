@@ -18,6 +18,7 @@ struct CopyAttempt {
   std::string began{};  // RFC 3339
   std::string input{};  // see input_digest()
   bool replaces = false;
+  bool appends = false;
 };
 
 // The private directory of one copy, below the user's state directory. It is locked while this object exists.
