@@ -63,6 +63,45 @@ class Tables(SinkCase):
         self.assertEqual(list(self.conditions()), [IGNORED])
         self.assertIn("column big, because the stored value '9007199254740993' does not fit", self.conditions()[IGNORED]["text"])
 
+    def test_an_unchanged_setting_does_not_overrule_the_owner(self):
+        self.table.create([{"id": 1, "name": "n", "type": "long", "required": False}])
+        settings = {"partition_by": ["bucket(2, n)"], "table_properties.owner": "sink", "columns.n": "double"}
+        for number in range(2):
+            self.start(**settings)
+            self.write({"n": number})
+            self.assertEqual((partitioning(self.table), self.table.columns(), self.table.metadata()["properties"].get("owner")), ([], {"n": "long"}, None))
+            self.assertEqual(self.conditions()[IGNORED]["text"].count("`tables.events`"), 3)
+        self.start(**settings | {"table_properties.owner": "changed", "tables.events.columns.n": "double", "partition_by": []})
+        self.write({"n": 2})
+        self.assertEqual((self.table.columns(), self.table.metadata()["properties"]["owner"], self.conditions()), ({"n": "double"}, "changed", {}))
+        self.table.engine("remove_property", "owner")
+        self.start(table_properties__owner="changed")
+        self.write({"n": 3})
+        self.assertEqual((self.table.metadata()["properties"].get("owner"), list(self.conditions())), (None, [IGNORED]))
+
+    def test_buffered_values_follow_a_column_that_another_writer_replaces(self):
+        def replace_before_the_commit(price, kind):
+            def replace(forward):
+                metadata = self.table.metadata()
+                field = {"id": metadata["last-column-id"] + 1, "name": "price", "type": kind, "required": False}
+                self.table.catalog.request("POST", self.table.path, {"requirements": [], "updates": [
+                    {"action": "add-schema", "schema": {"type": "struct", "fields": [field]}}, {"action": "set-current-schema", "schema-id": -1}]})
+                return forward()
+
+            proxy.faults = [replace]
+            self.produce({"price": price})
+
+        proxy = self.enterContext(CommitProxy())
+        self.start(url=proxy.url)
+        replace_before_the_commit(20, "decimal(9, 2)")
+        self.settle()
+        self.assertEqual((self.table.rows(), self.conditions()), ([{"price": "20.00"}], {}))
+        replace_before_the_commit(0.5, "long")
+        self.stops_with("iceberg.migration")
+        self.start()
+        self.settle()
+        self.assertEqual((len(self.table.rows()), self.dead_letters()), (1, 1))
+
     def test_a_later_description_replaces_only_the_columns_whose_type_the_sink_chose(self):
         self.table.create([{"id": 1, "name": "own", "type": "decimal(5, 1)", "required": False}])
         self.start(table="{field.to}")

@@ -8,7 +8,7 @@ from typing import Any
 import pyarrow as pa
 from pyiceberg.schema import Schema
 from pyiceberg.types import IcebergType, NestedField
-from sluice import RecordError
+from sluice import FatalError, RecordError
 from sluice.headers import COLUMNS_HEADER
 from sluice.table_schema import TableSchema, read_table_schema
 
@@ -17,8 +17,9 @@ from .checkpoint import Checkpoint
 from .column_types import CHOSEN, can_widen, check_new_names, described_types, infer_type, new_field, parse_type, replacement, source_types, widened
 from .data_files import FileWriter
 from .message import Log, Message
-from .retype import obstacle, retype
+from .retype import converted, obstacle, retype
 from .snapshot import FileChanges
+from .table_settings import why_unasked
 from .target import Session, Target
 from .values import Column, Row
 
@@ -57,7 +58,7 @@ class Appender(Target):
 
     def clear_buffer(self) -> None:
         self._rows: list[Row] = []
-        self._sealed: list[tuple[dict[int, pa.Array], int]] = []
+        self._sealed: list[tuple[dict[int, pa.Array], int, Schema]] = []
         self._open_bytes = self._sealed_bytes = 0
 
     def has_envelopes(self) -> bool:
@@ -71,9 +72,20 @@ class Appender(Target):
     def write_files(self) -> FileChanges:
         self._seal()
         writer = FileWriter(self.table)
-        for columns, length in self._sealed:
-            writer.add(to_table(columns, length, self.table.schema()))
+        for columns, length, schema in self._sealed:
+            writer.add(to_table(columns | self._for_successors(columns, schema), length, self.table.schema()))
         return FileChanges(writer.finish())
+
+    def _for_successors(self, columns: dict[int, pa.Array], schema: Schema) -> dict[int, pa.Array]:
+        """Another writer may have replaced a column since the rows were buffered. Its successor has the same name and a new id."""
+        current = self.table.schema()
+        gone = {field.name: field for field in schema.fields if field.field_id not in current.field_ids}
+        try:
+            return {new.field_id: converted(pa.chunked_array([columns[old.field_id]]), old, new)
+                    for new in current.fields if new.field_id not in columns and (old := gone.get(new.name))}
+        except RecordError as error:
+            raise FatalError("iceberg.migration", f"another writer has replaced a column of table {self.label}, and the uncommitted value {error.text}",
+                             hint="Restart the connector. It reads the records again, and dead-letters those that do not fit.") from None
 
     def prepare(self, message: Message, fields: dict[str, Any], later: Callable[[], Iterable[dict[str, Any]]]) -> Callable[[], None] | None:
         """Returns the function that buffers the row, or None if the table has it. `later` gives the rest of the batch."""
@@ -125,7 +137,7 @@ class Appender(Target):
         """Arrow's arrays take a fraction of the memory."""
         if self._rows:
             columns = to_columns(self._rows, self._schema)
-            self._sealed.append((columns, len(self._rows)))
+            self._sealed.append((columns, len(self._rows), self._schema))
             self._sealed_bytes += sum(column.nbytes for column in columns.values())
             self._rows, self._open_bytes = [], 0
 
@@ -161,7 +173,10 @@ class Appender(Target):
     def _obstacle(self, field: NestedField, kind: IcebergType) -> str:
         if not self.session.settings.create_tables:
             return f"it is {field.field_type} and `create_tables` is off"
-        return "" if can_widen(field.field_type, kind) else self._refused.get((field.name, str(kind))) or obstacle(self.table, field, kind)
+        if can_widen(field.field_type, kind):
+            return ""
+        unasked = why_unasked(self, f"columns.{field.name}") if field.name in self.settings.columns else ""
+        return self._refused.get((field.name, str(kind))) or obstacle(self.table, field, kind) or unasked
 
     def _replace_columns(self, described: dict[str, str], fields: dict[str, Any]) -> None:
         """A column gets its declared type. One whose type the sink chose follows the description, if a value needs that."""

@@ -125,6 +125,7 @@ def retried_errors() -> Iterator[None]:
 class Lake:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
+        self.created: set[str] = set()  # the tables that this instance has created
         self._namespace = tuple(settings.namespace.split("."))
         try:
             self._catalog = _Catalog(settings.timeout.total_seconds(), settings.catalog_properties())
@@ -153,12 +154,14 @@ class Lake:
             if not self._catalog.namespace_exists(self._namespace[:depth]):
                 self._catalog.create_namespace_if_not_exists(self._namespace[:depth])
         try:
-            return self._checked(self._catalog.create_table((*self._namespace, name), schema, partition_spec=spec, properties=properties))
+            table = self._checked(self._catalog.create_table((*self._namespace, name), schema, partition_spec=spec, properties=properties))
         except exceptions.BadRequestError as error:
             if not is_data or not self._settings.mirrors:
                 raise
             raise TransientError("iceberg.catalog", f"the catalog refused to create table {self.label(name)}: {error}",  # holds only this table
                                  hint="Check the table's name, `partition_by` and `table_properties`.") from error
+        self.created.add(name)
+        return table
 
     def rename(self, old: str, new: str) -> None:
         self._catalog.rename_table((*self._namespace, old), (*self._namespace, new))

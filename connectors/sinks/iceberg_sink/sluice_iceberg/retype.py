@@ -32,7 +32,7 @@ def obstacle(table: Table, field: NestedField, kind: IcebergType) -> str:
     return ""
 
 
-def _converted(values: pa.ChunkedArray, old: NestedField, new: NestedField) -> pa.Array:
+def converted(values: pa.ChunkedArray, old: NestedField, new: NestedField) -> pa.Array:
     """Each value is converted as if a record had brought it. Raises RecordError if one would change."""
     column = Column(new)
     rows = [{column.id: column.convert(spell(old.field_type, value))} for value in storage_of(values).to_pylist()]
@@ -53,7 +53,7 @@ def _rewrite(target: Target, schema: Schema) -> FileChanges:
     try:
         for piece in (piece for task in plan_files(table) for piece in read_file(table, task, old)):
             target.session.context.raise_if_cancelled()
-            columns = {after.field_id: values if before.field_id == after.field_id else _converted(values, before, after)
+            columns = {after.field_id: values if before.field_id == after.field_id else converted(values, before, after)
                        for before, after, values in zip(old.fields, schema.fields, piece.columns, strict=True)}
             writer.add(to_table(columns, len(piece), schema))
     except RecordError:
