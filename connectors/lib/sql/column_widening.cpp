@@ -31,7 +31,7 @@ Type common_number(const Type& present, const Type& needed) {
   const auto [low, high] = std::minmax(present.kind, needed.kind);
   if (is_integer_kind(high) || (high != TypeKind::kDecimal && !is_integer_kind(low))) return {.kind = high};
   if (high == TypeKind::kDouble && low < TypeKind::kInt64) return {.kind = high};
-  const Type a = as_decimal(present);
+  Type a = as_decimal(present);
   const Type b = as_decimal(needed);
   if (a.precision != 0 && b.precision != 0 && a.scale >= b.scale && a.precision - a.scale >= b.precision - b.scale) return a;
   if (a.precision == 0 || b.precision == 0 || std::max(a.precision, b.precision) > kOpenPrecision) return {.kind = TypeKind::kDecimal};

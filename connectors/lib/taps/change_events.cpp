@@ -71,6 +71,7 @@ std::string ChangeEvents::state() const {
   std::vector<std::string> tables;
   for (const auto& [id, table] : tables_) {
     std::vector<std::string> columns;
+    columns.reserve(table.columns.size());
     for (const Column& column : table.columns) {
       columns.push_back(fmt::format(R"({}:{{"type":{}{}}})", json_string(column.name), stored_value_type(column.type),
                                     column.declared == column.type ? "" : R"(,"was":)" + stored_value_type(column.declared)));

@@ -56,7 +56,10 @@ std::optional<PlainDecimal> parse_plain_decimal(std::string_view text) {
   std::string digits(take_digits(text));
   if (digits.empty() || (digits.size() > 1 && digits.front() == '0')) return std::nullopt;
   std::ptrdiff_t point = std::ssize(digits);
-  if (take_one_of(text, ".") && std::ssize(digits += take_digits(text)) == point) return std::nullopt;
+  if (take_one_of(text, ".")) {
+    digits += take_digits(text);
+    if (std::ssize(digits) == point) return std::nullopt;
+  }
   if (take_one_of(text, "eE")) {
     const bool is_down = text.starts_with('-');
     take_one_of(text, "+-");

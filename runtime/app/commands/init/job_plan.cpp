@@ -107,6 +107,7 @@ Result<RecordKind> choose_accepted_kind(const JobConnector& source, const JobCon
     if (accepts.contains(kind)) return kind;
   }
   std::vector<std::string_view> accepted;
+  accepted.reserve(accepts.size());
   for (const auto& entry : accepts) accepted.push_back(describe(entry.first));
   return fail(Errc::kInvalidArgument,
               fmt::format("`{}` produces {}, but `{}` accepts only {}; choose another pair, or write the job by hand with transforms that "

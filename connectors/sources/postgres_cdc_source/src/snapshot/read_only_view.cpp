@@ -162,7 +162,7 @@ bool ReadOnlyView::next(Tuple& row) {
 }
 
 void ReadOnlyView::abandon_table(const SqlError& error) {
-  if (needs_new_snapshot(error)) throw error;
+  if (needs_new_snapshot(error)) throw;
   // libpq still has the end of a failed COPY.
   while (sql_.next_result()) {
   }

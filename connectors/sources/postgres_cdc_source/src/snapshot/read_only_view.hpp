@@ -23,6 +23,7 @@ class ReadOnlyView final : public cdc::SnapshotView {
   [[nodiscard]] Listing describe();
   void lock(const TableDefinition& table);
   // Throws RecordError if the snapshot has survived the error of the current table, and otherwise the error itself.
+  // Call it only from the handler that has caught `error`.
   [[noreturn]] void abandon_table(const SqlError& error);
 
   const CdcConfig& config_;
