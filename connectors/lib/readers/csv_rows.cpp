@@ -100,7 +100,9 @@ bool CsvRows::split_simple_row() {
     std::size_t end = 0;
     if (quoting && start < row.size() && row[start] == '"') {
       end = row.find('"', start + 1);
-      if (end == std::string_view::npos || (++end < row.size() && row[end] != delimiter_)) return false;
+      if (end == std::string_view::npos) return false;
+      ++end;
+      if (end < row.size() && row[end] != delimiter_) return false;
       cell.text = row.substr(start + 1, end - start - 2);
     } else {
       end = std::min(row.find(delimiter_, start), row.size());
