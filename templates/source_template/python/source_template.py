@@ -22,11 +22,7 @@ class SourceTemplateSettings(sluice.Settings):
 class SourceTemplate(sluice.PagedSource[SourceTemplateSettings]):
     """Reads the items of a paged JSON API."""
 
-    # Tells `sluice init` which sinks fit, and what to write into a new job.
-    job_declaration = """
-        produces = "objects"
-        start.plugin_config.url = "http://127.0.0.1:8000"
-    """
+    job_declaration = 'start.plugin_config.url = "http://127.0.0.1:8000"'  # what `sluice init` writes into a new job
 
     def connect(self) -> None:
         sluice.check_connectivity(self.context, self.settings.connect, lambda: self.get(limit=1))

@@ -68,7 +68,7 @@ class PythonScaffold(unittest.TestCase):
     def test_a_cpp_project_has_no_python(self):
         self.run_command(self.sluice, "new", "sink", "json")
         self.assertEqual(sorted(os.listdir(self.home / "json")),
-                         [".dockerignore", ".gitignore", "CMakeLists.txt", "Dockerfile", "LICENSE", "README.md", "example", "src", "tests"])
+                         [".dockerignore", ".gitignore", "CMakeLists.txt", "Dockerfile", "LICENSE", "README.md", "example", "job.toml", "src", "tests"])
 
 
 if __name__ == "__main__":
