@@ -14,7 +14,7 @@ namespace {
 node::Completion<node::PartitionView> with_bounds(Completion<OffsetBounds> done) {
   return [done = std::move(done)](Result<node::PartitionView> view) mutable {
     if (!view) return done(fail(std::move(view).error()));
-    done(OffsetBounds{view->first_offset, view->state->next_offset()});
+    done(node::bounds_of(*view));
   };
 }
 

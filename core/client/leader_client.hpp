@@ -59,7 +59,7 @@ class LeaderClient {
               Completion<LeaderAppend> done);
   // A primary that has just been replaced may still return committed records with an old high watermark.
   void read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<UndecodedRead> done);
-  // Returns the bounds, which can be stale like those of read(). If `from` is the end, the watcher runs once after the next commit.
+  // Returns the bounds, which can be stale like those of read(). If no record follows `from`, the watcher runs at the next commit.
   void watch(PartitionRef partition, std::optional<View> view, Offset from, std::weak_ptr<const Watcher> watcher,
              Completion<OffsetBounds> done);
 

@@ -4,6 +4,14 @@
 
 namespace sluice::node {
 
+OffsetBounds bounds_of(const PartitionView& view) {
+  OffsetBounds bounds{view.first_offset, view.state->next_offset(), std::max(view.first_offset, view.state->records_end())};
+  for (const partition::OffsetRange& gap : view.state->gaps()) {
+    if (gap.from < bounds.first || gap.to - gap.from >= kLongGapOffsets) bounds.gaps.push_back(gap);
+  }
+  return bounds;
+}
+
 void Node::append_as_leader(GroupId group, std::optional<View> view, AppendRequest request, Completion<LeaderAppend> done) {
   const std::uint64_t bytes = request.draft.stored_bytes();
   auto append = [view, request = std::move(request)](PartitionAccess access, auto then) mutable {
@@ -33,8 +41,9 @@ void Node::watch_as_leader(GroupId group, std::optional<View> view, Offset from,
     const auto host = access.as_leader(view, false);
     const Result<PartitionView> now = host ? (*host)->inspect() : fail(host.error());
     if (!now) return then(fail(now.error()));
-    if (from == now->state->next_offset() && !watcher.expired()) (*host)->watch(watcher);
-    then(OffsetBounds{now->first_offset, now->state->next_offset()});
+    OffsetBounds bounds = bounds_of(*now);
+    if (bounds.is_at_end(bounds.without_gaps(from)) && !watcher.expired()) (*host)->watch(watcher);
+    then(std::move(bounds));
   });
 }
 

@@ -14,6 +14,8 @@
 namespace sluice::partition {
 namespace {
 
+constexpr std::ptrdiff_t kTrimmedGapsKept = 64;  // they tell how many records a reader below the floor has missed
+
 Result<void> check_name(std::string_view what, std::string_view name, std::size_t bytes_max) {
   if (name.empty() || name.size() > bytes_max) {
     return fail(Errc::kInvalidName, fmt::format("a {} name has {} bytes, 1 to {} are allowed", what, name.size(), bytes_max));
@@ -37,6 +39,13 @@ bool any_bucket_shrinks(const Accounting& from, const Accounting& to) {
 }
 
 }  // namespace
+
+Offset PartitionState::records_end() const {
+  Offset end = next_offset_;
+  for (auto gap = gaps_.rbegin(); gap != gaps_.rend() && gap->to == end; ++gap) end = gap->from;
+  if (end <= prefix_.end) end = prefix_.blocks.empty() ? floor_offset_ : prefix_.blocks.back().end;
+  return std::max(end, floor_offset_);
+}
 
 const GroupPosition* PartitionState::consumer(std::string_view group) const {
   const auto found = consumers_.find(group);
@@ -263,6 +272,10 @@ void PartitionState::forget_connector(const std::string& key) {
 
 void PartitionState::add_gap(OffsetRange gap) {
   if (gap.from >= gap.to) return;
+  if (gaps_.size() == kGapsMax && gaps_.back().to == gap.from) {
+    gaps_.back().to = gap.to;  // a crash loop must not evict the gap that follows the last record
+    return;
+  }
   if (gaps_.size() == kGapsMax) gaps_.erase(gaps_.begin());
   gaps_.push_back(gap);
 }
@@ -270,7 +283,8 @@ void PartitionState::add_gap(OffsetRange gap) {
 void PartitionState::trim(Offset floor) {
   floor_offset_ = floor;
   if (floor >= prefix_.end) prefix_.blocks = {};
-  std::erase_if(gaps_, [&](const OffsetRange& gap) { return gap.to <= std::max(floor, prefix_.end); });
+  const auto live = std::ranges::upper_bound(gaps_, std::max(floor, prefix_.end), {}, &OffsetRange::to);
+  if (live - gaps_.begin() > kTrimmedGapsKept) gaps_.erase(gaps_.begin(), live - kTrimmedGapsKept);
 }
 
 Result<void> PartitionState::publish(PublishPrefix op) {

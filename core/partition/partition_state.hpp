@@ -36,6 +36,8 @@ class PartitionState {
   [[nodiscard]] Op last_op() const { return last_op_; }
   [[nodiscard]] U128 last_identity() const { return last_identity_; }  // of the entry last_op(); undefined if there is none
   [[nodiscard]] Offset next_offset() const { return next_offset_; }
+  // One past the newest record that is still stored, or the floor if there is none. Only gaps lie between it and next_offset().
+  [[nodiscard]] Offset records_end() const;
   [[nodiscard]] Offset floor_offset() const { return floor_offset_; }  // everything below is trimmed
   [[nodiscard]] TimestampUs last_timestamp() const { return last_timestamp_; }
   [[nodiscard]] const std::map<std::string, GroupPosition, std::less<>>& consumers() const { return consumers_; }
@@ -44,7 +46,7 @@ class PartitionState {
   [[nodiscard]] Epoch forgotten_epoch() const { return forgotten_epoch_; }
   // The highest of all states that were forgotten here; 0: none was.
   [[nodiscard]] std::uint64_t forgotten_sequence() const { return forgotten_sequence_; }
-  // Offsets above the floor and the compacted prefix that hold no record, ascending.
+  // Offsets that never held a record, ascending. Of the gaps below the floor or in the compacted prefix, only the newest are kept.
   [[nodiscard]] const std::vector<OffsetRange>& gaps() const { return gaps_; }
   [[nodiscard]] const ClientTable& clients() const { return clients_; }
   [[nodiscard]] const ProducerTable& producers() const { return producers_; }

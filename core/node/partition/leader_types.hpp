@@ -2,6 +2,7 @@
 // The values of the calls that only a partition's primary serves.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "core/base/ids.hpp"
+#include "core/partition/gaps.hpp"
 
 namespace sluice::node {
 
@@ -20,10 +22,28 @@ struct Leadership {
   bool is_local = false;  // this node is the primary and has a quorum
 };
 
+// A power loss or a restore leaves a longer gap than this. The transaction markers of an imported topic leave shorter ones.
+inline constexpr std::uint64_t kLongGapOffsets = 1024;
+
+// first <= end <= next.
 struct OffsetBounds {
   Offset first{};
-  Offset next{};
+  Offset next{};                               // the next record gets this offset
+  Offset end{};                                // one past the last record, or `first` if there is none
+  std::vector<partition::OffsetRange> gaps{};  // the long ones, and those that begin below `first`
+
+  // True if a reader at `position` is in range and has nothing to read.
+  [[nodiscard]] bool is_at_end(Offset position) const { return end <= position && position <= next; }
+  // The position that yields the same records as `position` and is closest to them. Unchanged if the reader would miss a record.
+  [[nodiscard]] Offset without_gaps(Offset position) const {
+    if (is_at_end(position)) return end;
+    const Offset skipped = partition::skip_gaps(gaps, position);
+    return position > next || skipped < first ? position : std::min(skipped, end);
+  }
 };
+
+struct PartitionView;
+[[nodiscard]] OffsetBounds bounds_of(const PartitionView& view);
 
 struct LeaderAppend {
   Offset base_offset{};

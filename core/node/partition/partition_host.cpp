@@ -94,7 +94,7 @@ void PartitionHost::append(AppendRequest request, ProposeDone done) {
   const bool numbered = request.draft.header().has(entry::flag::kHasClient);
   if (numbered && !requests_.is_next(state_.clients(), request.draft.header(), done)) return;
   const bool sequenced = request.draft.header().has(entry::flag::kHasProducer);
-  if (sequenced && !producers_.is_next(state_.producers(), request.draft.header(), clock_.wall(), done)) return;
+  if (sequenced && !producers_.is_next(state_, request.draft.header(), clock_.wall(), done)) return;
   // Before admission, which counts what it admits as begun: a refused one is to be tried again as it was.
   if (auto full = group_.storage_full()) return done(fail(std::move(*full)));
   if (options_.room != nullptr) {

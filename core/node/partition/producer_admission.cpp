@@ -12,46 +12,60 @@ namespace sluice::node {
 namespace {
 
 constexpr std::size_t kPostponedProducersMax = 4096;
+constexpr std::uint32_t kLostRecordsMax = 1U << 30;  // a batch that is further ahead counts as behind, because sequences wrap
+
+// True if the batches between the producer's last known one and `batch` may have been acknowledged and then lost. A restore, a recovery
+// and a power loss each leave a gap.
+bool may_follow_lost_batches(const partition::PartitionState& state, const partition::ProducerTable::Producer& known,
+                             entry::ProducerSequence batch) {
+  if (state.gaps().empty() || state.gaps().back().from <= known.batches.back().base_offset) return false;
+  if (batch.epoch != known.epoch) return batch.epoch > known.epoch;
+  return (static_cast<std::uint32_t>(batch.first - known.next()) & INT32_MAX) < kLostRecordsMax;
+}
 
 }  // namespace
 
-bool ProducerAdmission::is_next(const partition::ProducerTable& applied, const entry::EntryHeader& header, TimestampUs now,
+bool ProducerAdmission::is_next(const partition::PartitionState& state, const entry::EntryHeader& header, TimestampUs now,
                                 ProposeDone& done) {
   const entry::ProducerSequence batch = header.producer();
   if (InFlight* first = find_in_flight(batch, header.message_count)) {
     first->retries.push_back(std::move(done));
     return false;
   }
-  const auto duplicate = applied.find_duplicate(batch, header.message_count);
+  const auto duplicate = state.producers().find_duplicate(batch, header.message_count);
   if (duplicate && *duplicate) {
     done(Proposed{Op(0), **duplicate, **duplicate + header.message_count});
     return false;
   }
-  const Result<void> admitted = duplicate ? check_next(applied, batch, now) : fail(duplicate.error());
+  const Result<void> admitted = duplicate ? check_next(state, batch, now) : fail(duplicate.error());
   if (!admitted) done(fail(admitted.error()));
   return admitted.has_value();
 }
 
-Result<void> ProducerAdmission::check_next(const partition::ProducerTable& applied, entry::ProducerSequence batch, TimestampUs now) {
+Result<void> ProducerAdmission::check_next(const partition::PartitionState& state, entry::ProducerSequence batch, TimestampUs now) {
   if (const auto found = in_flight_.find(batch.id); found != in_flight_.end()) {
     const InFlight& last = found->second.back();
     return partition::check_follows(batch, last.batch.epoch, partition::sequence_after(last.batch.first, last.count));
   }
-  if (const auto* known = applied.find(batch.id)) return partition::check_follows(batch, known->epoch, known->next());
-  if (applied.has_capacity(now)) return check_first(batch);
+  if (const auto* known = state.producers().find(batch.id)) {
+    if (!may_follow_lost_batches(state, *known, batch)) return partition::check_follows(batch, known->epoch, known->next());
+    return check_first(batch, batch.epoch == known->epoch ? known->next() : 0);
+  }
+  if (state.producers().has_capacity(now)) return check_first(batch, 0);
   return fail(Errc::kBusy, fmt::format("the partition has {} active producers, which is the limit", partition::kProducersMax));
 }
 
-// An unknown producer may start at any sequence, because it may have been evicted. But its batch may also have overtaken an earlier one
-// that failed. Clients retry their oldest batch first, so only a batch that comes twice with no lower one in between is admitted.
-Result<void> ProducerAdmission::check_first(entry::ProducerSequence batch) {
+// A producer may continue at any sequence if it was evicted or the log lost its last batches. But its batch may also have overtaken an
+// earlier one that failed. Clients retry their oldest batch first, so a batch other than the expected one is admitted only if it comes
+// twice with no lower one in between.
+Result<void> ProducerAdmission::check_first(entry::ProducerSequence batch, std::int32_t expected) {
   if (postponed_.size() >= kPostponedProducersMax && !postponed_.contains(batch.id)) postponed_.erase(postponed_.begin());
   const auto [found, added] = postponed_.try_emplace(batch.id, batch);
   entry::ProducerSequence& lowest = found->second;
   if (!added && lowest.epoch == batch.epoch && lowest.first == batch.first) return {};
   if (lowest.epoch != batch.epoch || batch.first < lowest.first) lowest = batch;
-  if (batch.first == 0) return {};
-  return fail(Errc::kBusy, fmt::format("producer {} is new to the partition and starts at sequence {}; retry", batch.id, batch.first));
+  if (batch.first == expected) return {};
+  return fail(Errc::kBusy, fmt::format("the partition has no batch of producer {} just before sequence {}; retry", batch.id, batch.first));
 }
 
 ProducerAdmission::InFlight* ProducerAdmission::find_in_flight(entry::ProducerSequence batch, std::uint32_t count) {

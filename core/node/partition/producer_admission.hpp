@@ -8,7 +8,7 @@
 
 #include "core/entry/entry.hpp"
 #include "core/node/group/proposal.hpp"
-#include "core/partition/producer_table.hpp"
+#include "core/partition/partition_state.hpp"
 
 namespace sluice::node {
 
@@ -18,7 +18,7 @@ class ProducerAdmission {
  public:
   // Returns true if the batch is its producer's next one. Otherwise calls `done`, with the first attempt's result or with an error:
   // partition.fenced, partition.out_of_sequence, partition.duplicate_no_result or node.busy.
-  [[nodiscard]] bool is_next(const partition::ProducerTable& applied, const entry::EntryHeader& batch, TimestampUs now, ProposeDone& done);
+  [[nodiscard]] bool is_next(const partition::PartitionState& state, const entry::EntryHeader& batch, TimestampUs now, ProposeDone& done);
   // Returns the completion with which to propose an admitted batch.
   [[nodiscard]] ProposeDone begin(const entry::EntryHeader& batch, ProposeDone done);
 
@@ -29,13 +29,13 @@ class ProducerAdmission {
     std::vector<ProposeDone> retries{};
   };
 
-  [[nodiscard]] Result<void> check_next(const partition::ProducerTable& applied, entry::ProducerSequence batch, TimestampUs now);
-  [[nodiscard]] Result<void> check_first(entry::ProducerSequence batch);
+  [[nodiscard]] Result<void> check_next(const partition::PartitionState& state, entry::ProducerSequence batch, TimestampUs now);
+  [[nodiscard]] Result<void> check_first(entry::ProducerSequence batch, std::int32_t expected);
   [[nodiscard]] InFlight* find_in_flight(entry::ProducerSequence batch, std::uint32_t count);
   [[nodiscard]] std::vector<ProposeDone> finish(entry::ProducerSequence batch, std::uint32_t count);
 
   std::map<std::int64_t, std::deque<InFlight>> in_flight_;     // by producer; no list is empty
-  std::map<std::int64_t, entry::ProducerSequence> postponed_;  // the lowest batch of each unknown producer that was asked to retry
+  std::map<std::int64_t, entry::ProducerSequence> postponed_;  // the lowest batch of each producer that was asked to retry
 };
 
 }  // namespace sluice::node

@@ -135,7 +135,9 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     first_read_ = next_part_;
     for (std::size_t planned = bytes_; next_part_ < parts_.size() && !is_full_ && (planned < bytes_max_ || planned == 0); ++next_part_) {
       Part& part = parts_[next_part_];
-      if (!part.bounds || part.from == part.bounds->next) continue;
+      if (!part.bounds) continue;
+      skip_deleted_gap(part);
+      if (part.bounds->is_at_end(part.from)) continue;
       const std::size_t bytes =
           std::max<std::size_t>(std::min(left_of(part.bytes_max, part.records.size()), left_of(bytes_max_, bytes_)), 1);
       planned += std::max(bytes, bytes_max_ / kReadsAtOnceMax);
@@ -154,19 +156,28 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
       Part& part = parts_[i];
       if (is_full_ || i > next_part_) part.read.reset();
       if (!part.read) continue;
-      const Result<client::ReadResult> read = *part.read ? (**part.read)() : fail(part.read->error());
+      Result<client::ReadResult> read = *part.read ? (**part.read)() : fail(part.read->error());
       part.read.reset();
       if (read && read->records.empty() && read->next > part.from) {
         skip_gap(part, *read);
         // Read again from this part on: some clients cross a gap only if the response has a record after it.
-        if (part.from < part.bounds->next) next_part_ = i;
+        if (part.from < part.bounds->end) next_part_ = i;
       } else if (read) {
+        // A consumer that crossed a gap after the last record would commit an offset beyond the reported end.
+        if (!read->records.empty()) read->next = read->records.back().offset.next();
         encode(part, *read);
       } else if (part.records.empty()) {
         set_error(*part.out, to_refusal(read.error()).code);
       }
     }
     read_some();
+  }
+
+  // A consumer below the first offset has missed nothing if only a gap was deleted.
+  static void skip_deleted_gap(Part& part) {
+    if (part.from >= part.bounds->first || part.bounds->without_gaps(part.from) < part.bounds->first) return;
+    part.from = part.bounds->first;
+    part.skipped_gap = true;
   }
 
   // A gap does not count towards min_bytes. KafkaJS ignores an empty batch, and would fetch it in a busy loop.
@@ -196,6 +207,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     const Offset next = encode_batches(part.records, part.from, read, options);
     bytes_ += part.records.size() - before;
     part.bounds->next = std::max(part.bounds->next, read.high_watermark);
+    if (!read.records.empty()) part.bounds->end = std::max(part.bounds->end, read.next);
     has_news_ = has_news_ || next != part.from;
     decoded_bytes_ += decoded;
     const bool was_cut = next < read.next;
@@ -211,7 +223,9 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
         set_error(*part.out, part.records.empty() ? to_refusal(part.bounds.error()).code : ErrorCode::kNone);
         continue;
       }
-      part.out->high_watermark = part.out->last_stable_offset = static_cast<std::int64_t>(part.bounds->next.value());
+      // For a consumer inside the last gap, the log ends at its position: librdkafka reports the end only if the two are equal.
+      const Offset end = part.bounds->is_at_end(part.from) ? part.from : part.bounds->end;
+      part.out->high_watermark = part.out->last_stable_offset = static_cast<std::int64_t>(end.value());
       part.out->log_start_offset = static_cast<std::int64_t>(part.bounds->first.value());
     }
     if (is_due_ || std::cmp_greater_equal(bytes_, call_.request.min_bytes)) return respond();

@@ -41,11 +41,11 @@ client::Completion<client::OffsetBounds> use_bounds(std::shared_ptr<void> pendin
       result.error_code = to_refusal(bounds.error()).code;
     } else if (search != nullptr) {
       search->query.first = bounds->first;
-      search->query.next = bounds->next;
+      search->query.next = bounds->end;
       search->has_bounds = true;
     } else {
       result.error_code = ErrorCode::kNone;
-      result.offset = static_cast<std::int64_t>((timestamp == kLatestOffset ? bounds->next : bounds->first).value());
+      result.offset = static_cast<std::int64_t>((timestamp == kLatestOffset ? bounds->end : bounds->first).value());
     }
   };
 }

@@ -6,7 +6,7 @@
 namespace sluice::kafka_api {
 namespace {
 
-// Offsets are never reused, so no epoch was truncated: each ends where the log does.
+// Offsets are never reused, so no epoch was truncated: each ends after the log's last record.
 void find_epoch_ends(Broker& broker, Call<OffsetForLeaderEpochRequest> call, const TopicSet& topics) {
   const auto pending = std::make_shared<PendingResponse<OffsetForLeaderEpochRequest>>(std::move(call));
   pending->response.topics.reserve(pending->call.request.topics.size());
@@ -24,7 +24,7 @@ void find_epoch_ends(Broker& broker, Call<OffsetForLeaderEpochRequest> call, con
                                   result.error_code = bounds ? ErrorCode::kNone : to_refusal(bounds.error()).code;
                                   if (!bounds) return;
                                   result.leader_epoch = epoch;
-                                  result.end_offset = static_cast<std::int64_t>(bounds->next.value());
+                                  result.end_offset = static_cast<std::int64_t>(bounds->end.value());
                                 });
     }
   }

@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "core/partition/gaps.hpp"
 #include "runtime/api/kafka/groups/state/consumer_protocol.hpp"
 
 namespace sluice::kafka_api {
@@ -15,7 +16,7 @@ std::optional<std::uint64_t> PartitionLag::records() const {
 std::uint64_t PartitionLag::expired() const {
   if (committed == nullptr) return 0;
   const Offset position(static_cast<std::uint64_t>(committed->offset));
-  return committed->expired + (log != nullptr && position < log->first_offset ? log->first_offset - position : 0);
+  return committed->expired + (log != nullptr ? partition::count_outside_gaps(log->gaps, position, log->first_offset) : 0);
 }
 
 std::map<OffsetKey, PartitionLag> partition_lags(const GroupSnapshot& group, const TopicsByName& topics) {

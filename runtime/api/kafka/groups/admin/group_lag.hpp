@@ -15,7 +15,7 @@ struct PartitionLag {
 
   // The records after the committed offset, if both ends are known.
   [[nodiscard]] std::optional<std::uint64_t> records() const;
-  // The offsets that were deleted before the group committed them.
+  // The records that were deleted before the group committed them.
   [[nodiscard]] std::uint64_t expired() const;
 };
 
