@@ -60,6 +60,7 @@ class ProducerTable {
   void record(const entry::EntryHeader& entry);
 
   [[nodiscard]] std::size_t size() const { return producers_.size(); }
+  [[nodiscard]] const std::map<std::int64_t, Producer>& all() const { return producers_; }
   void encode(ByteWriter& writer) const;
   [[nodiscard]] static Result<ProducerTable> decode(ByteReader& reader);
 
