@@ -69,6 +69,7 @@ class LeaderClient {
   void trim(PartitionRef partition, Offset floor, Completion<OffsetBounds> done);
 
  private:
+  friend class Inspector;
   node::Node& node_;
   std::shared_ptr<BatchDecoder> decoder_;
 };

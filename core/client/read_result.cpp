@@ -66,6 +66,7 @@ Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome 
       const bool full = result.records.size() >= records_max || (bytes > request.bytes_max && !result.records.empty());
       if (full && !request.whole_entries) return result;
       result.records.push_back({found.offset, found.timestamp, found.record});
+      result.gap_offsets += found.offset - result.next;
       result.next = found.offset.next();
     }
   }

@@ -65,15 +65,31 @@ BatchBuilder::BatchBuilder(std::size_t entry_bytes_max) : bytes_max_(std::min(en
 }
 
 Result<void> BatchBuilder::add(const RecordView& record) {
+  return add_frame(record, span_);
+}
+
+void BatchBuilder::import_at(Offset base, bool origin_time) {
+  base_ = base;
+  flags_ = origin_time ? flag::kImported | flag::kOriginTime : flag::kImported;
+}
+
+Result<void> BatchBuilder::add_at(Offset offset, const RecordView& record) {
+  if (offset < base_ + span_) return fail(Errc::kBadRecord, fmt::format("the record has offset {}, below {}", offset, base_ + span_));
+  if (offset - base_ >= UINT32_MAX) return fail(Errc::kBatchFull, fmt::format("offset {} is too far from the batch at {}", offset, base_));
+  return add_frame(record, static_cast<std::uint32_t>(offset - base_));
+}
+
+Result<void> BatchBuilder::add_frame(const RecordView& record, std::uint32_t offset_delta) {
   const std::size_t size = frame_bytes(record);
   if (size > bytes_max_ - std::min(bytes_max_, bytes_.size()) && count_ != 0) {
     return fail(Errc::kBatchFull, fmt::format("the record has {} bytes, but the batch has space for only {}", size,
                                               bytes_max_ - std::min(bytes_max_, bytes_.size())));
   }
   if (count_ == 0) first_origin_ = min_origin_ = record.origin_timestamp;
-  SLUICE_CHECK(append_message(bytes_, record, {.offset = count_, .timestamp = origin_delta(first_origin_, record.origin_timestamp)}));
+  SLUICE_CHECK(append_message(bytes_, record, {.offset = offset_delta, .timestamp = origin_delta(first_origin_, record.origin_timestamp)}));
   min_origin_ = std::min(min_origin_, record.origin_timestamp);
   ++count_;
+  span_ = offset_delta + 1;
   return {};
 }
 
@@ -113,6 +129,11 @@ Result<EntryDraft> BatchBuilder::finish(std::optional<Bytes> source_state, Codec
   header.message_count = count_;
   header.messages_bytes = narrow<std::uint32_t>(messages_bytes);
   header.min_origin_timestamp = min_origin_;
+  header.flags = flags_;
+  if (header.has(flag::kImported)) {
+    header.base_offset = base_;
+    header.next_offset = base_ + span_;
+  }
   if (compressed_.codec != Codec::kNone) replace_frames(compressed_.codec, compressed_.frames, header, bytes_);
   return EntryDraft::complete(header, std::move(bytes_));
 }
@@ -140,10 +161,15 @@ Result<BatchView> BatchView::parse(const EntryView& entry, Buffer (*allocate)(st
   BatchView batch(entry, std::move(inflated));
   const Bytes frames = batch.frames_;
   std::size_t at = 0;
+  std::uint64_t delta_min = 0;
+  const std::uint64_t offsets = header.next_offset - header.base_offset;
   for (std::uint32_t i = 0; i < header.message_count; ++i) {
     SLUICE_TRY(const Message message, decode_message(frames.subspan(at)));
-    if (message.deltas.offset != i)
+    // The deltas ascend, and the last record has the entry's last offset.
+    const std::uint64_t delta_max = offsets - (header.message_count - i);
+    if (message.deltas.offset < (i + 1 == header.message_count ? delta_max : delta_min) || message.deltas.offset > delta_max)
       return fail(Errc::kBadShape, fmt::format("record {} of the batch has the wrong offset delta {}", i, message.deltas.offset));
+    delta_min = std::uint64_t{message.deltas.offset} + 1;
     at += message.frame_bytes;
   }
   if (at != frames.size() && !SLUICE_MUTATED(kBatchTailIgnored))
@@ -154,7 +180,8 @@ Result<BatchView> BatchView::parse(const EntryView& entry, Buffer (*allocate)(st
 PositionedRecord BatchView::Iterator::operator*() const {
   Message message = frame::decode_checked(batch_->frames_.data() + at_);
   message.record.origin_timestamp = origin_at(batch_->header_.min_origin_timestamp, message.deltas.timestamp);
-  return {batch_->header_.base_offset + index_, batch_->header_.base_timestamp, message.record};
+  const TimestampUs timestamp = batch_->header_.has(flag::kOriginTime) ? message.record.origin_timestamp : batch_->header_.base_timestamp;
+  return {batch_->header_.base_offset + message.deltas.offset, timestamp, message.record};
 }
 
 BatchView::Iterator& BatchView::Iterator::operator++() {
@@ -166,7 +193,7 @@ BatchView::Iterator& BatchView::Iterator::operator++() {
 BatchView::Iterator BatchView::from(Offset offset) const {
   Iterator at = begin();
   if (offset >= header_.next_offset) return end();
-  for (Offset next = header_.base_offset; next < offset; next = next.next()) ++at;
+  while ((*at).offset < offset) ++at;
   return at;
 }
 

@@ -23,6 +23,10 @@ class BatchBuilder {
 
   // Copies the record. Errors: entry.record_too_large, entry.batch_full; the batch is unchanged then.
   [[nodiscard]] Result<void> add(const RecordView& record);
+  // Makes this an imported batch, which a partition accepts only while it ends at `base`. Call it first, and then use add_at().
+  void import_at(Offset base, bool origin_time);
+  // As add(). Offsets must ascend from the base. Also fails with entry.batch_full if the batch would span 2^32 offsets.
+  [[nodiscard]] Result<void> add_at(Offset offset, const RecordView& record);
   void reserve(std::size_t bytes) { bytes_.reserve(bytes); }
 
   [[nodiscard]] std::uint32_t count() const { return count_; }
@@ -43,11 +47,15 @@ class BatchBuilder {
     ByteVector frames{};
   };
 
+  [[nodiscard]] Result<void> add_frame(const RecordView& record, std::uint32_t offset_delta);
   void rebase_timestamps();
 
   std::size_t bytes_max_;
   ByteVector bytes_;
   std::uint32_t count_ = 0;
+  std::uint32_t span_ = 0;  // one past the last offset delta
+  std::uint16_t flags_ = 0;
+  Offset base_;
   TimestampUs first_origin_;
   TimestampUs min_origin_;
   Compressed compressed_;

@@ -137,7 +137,8 @@ Result<void> check_shape(const EntryHeader& h) {
   if (h.kind == EntryKind::kMessages) {
     const std::size_t frames = h.codec == Codec::kNone ? h.messages_bytes : h.uncompressed_bytes;
     const bool plausible = h.message_count != 0 && h.messages_bytes <= body && frames / kMessageHeaderBytes >= h.message_count;
-    if (!plausible || offsets != h.message_count) {
+    const bool covers = h.has(flag::kImported) ? offsets >= h.message_count && offsets <= UINT32_MAX : offsets == h.message_count;
+    if (!plausible || !covers) {
       return fail(Errc::kBadShape, fmt::format("inconsistent batch header: {} records in {} of {} bytes over {} offsets", h.message_count,
                                                h.messages_bytes, body, offsets));
     }
@@ -264,6 +265,18 @@ EntryDraft EntryDraft::gap(Offset next) {
   return complete(header, ByteVector(kEntryHeaderBytes));
 }
 
+EntryDraft EntryDraft::imported_gap(Offset from, Offset next) {
+  EntryDraft draft = gap(next);
+  draft.header_.base_offset = from;
+  draft.header_.flags |= flag::kImported;
+  return draft;
+}
+
+Offset EntryDraft::next_offset(Offset base) const {
+  if (header_.kind == EntryKind::kGap) return header_.next_offset;
+  return base + (header_.has(flag::kImported) ? header_.next_offset - header_.base_offset : header_.message_count);
+}
+
 EntryDraft EntryDraft::copy_of(const EntryView& entry) {
   EntryHeader header = entry.header();
   header.flags &= static_cast<std::uint16_t>(~(flag::kMustSync | flag::kFirstOfSegment));
@@ -302,8 +315,8 @@ SharedEntry EntryDraft::stamp(const EntryStamp& stamp) && {
   header_.parent = stamp.parent;
   header_.commit = stamp.commit;
   header_.view = stamp.view;
+  header_.next_offset = next_offset(stamp.base_offset);
   header_.base_offset = stamp.base_offset;
-  if (header_.kind != EntryKind::kGap) header_.next_offset = stamp.base_offset + header_.message_count;
   const bool gap = header_.kind == EntryKind::kGap;
   SLUICE_ASSERT(gap ? header_.next_offset > header_.base_offset : header_.next_offset >= header_.base_offset,
                 "invalid entry header: offsets {} to {}", header_.base_offset, header_.next_offset);

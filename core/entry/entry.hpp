@@ -32,7 +32,10 @@ inline constexpr std::uint16_t kMustSync = 1u << 0;        // acknowledged only 
 inline constexpr std::uint16_t kFirstOfSegment = 1u << 1;  // the primary decided to roll before this entry
 inline constexpr std::uint16_t kHasClient = 1u << 2;       // client and request are set
 inline constexpr std::uint16_t kHasProducer = 1u << 3;     // client and request hold a Kafka producer's id, epoch and first sequence
-inline constexpr std::uint16_t kAll = kMustSync | kFirstOfSegment | kHasClient | kHasProducer;
+// The next two need feature level 3.
+inline constexpr std::uint16_t kImported = 1u << 4;    // the writer chose the offsets; a batch may skip some before each record
+inline constexpr std::uint16_t kOriginTime = 1u << 5;  // readers get each record's origin timestamp as its log timestamp
+inline constexpr std::uint16_t kAll = kMustSync | kFirstOfSegment | kHasClient | kHasProducer | kImported | kOriginTime;
 }  // namespace flag
 
 // Identifies a batch of an idempotent Kafka producer. No field is negative.
@@ -144,6 +147,8 @@ class EntryDraft {
   [[nodiscard]] static Result<EntryDraft> operation(EntryKind kind, Bytes body);
   // Offsets [stamp.base_offset, next) are skipped for ever.
   [[nodiscard]] static EntryDraft gap(Offset next);
+  // A gap that a partition accepts only while it ends at `from`. Requires from < next.
+  [[nodiscard]] static EntryDraft imported_gap(Offset from, Offset next);
   // Copies a verified entry so that it can be stamped again. Keeps its client and request, and does not rehash the body.
   [[nodiscard]] static EntryDraft copy_of(const EntryView& entry);
 
@@ -157,6 +162,8 @@ class EntryDraft {
   [[nodiscard]] EntryKind kind() const { return header_.kind; }
   [[nodiscard]] std::uint32_t message_count() const { return header_.message_count; }
   [[nodiscard]] std::size_t stored_bytes() const { return header_.stored_bytes(); }
+  // The offset that follows the entry if it starts at `base`.
+  [[nodiscard]] Offset next_offset(Offset base) const;
 
   // Writes the header and gives up the bytes. Hashes the header only. The stamp is checked by assertion: it is the primary's own.
   [[nodiscard]] SharedEntry stamp(const EntryStamp& stamp) &&;
@@ -167,7 +174,7 @@ class EntryDraft {
   [[nodiscard]] static EntryDraft complete(EntryHeader header, ByteVector bytes);
   EntryDraft(EntryHeader header, ByteVector bytes) : header_(header), bytes_(std::move(bytes)) {}
 
-  EntryHeader header_;  // for a gap, next_offset is final; else it is set by stamp()
+  EntryHeader header_;  // stamp() sets the offsets, unless the entry is a gap or imported
   ByteVector bytes_;    // kEntryHeaderBytes of room, body, padding
 };
 

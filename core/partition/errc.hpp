@@ -25,6 +25,7 @@ enum class Errc : std::uint8_t {
   kProducerUnknown,
   kMalformed,
   kTooNew,
+  kEndMoved,
 };
 [[nodiscard]] const ErrorInfo& error_info(Errc code);
 

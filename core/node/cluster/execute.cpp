@@ -14,7 +14,8 @@ std::unexpected<Error> unsupported(const PrimaryRequest& request) {
 void execute_append(PartitionHost& host, const PrimaryRequest& request, Completion<Committed> done) {
   const auto entry = entry::EntryView::verify(request.body.bytes);
   if (!entry) return done(fail(entry.error()));
-  if (entry->header().kind != entry::EntryKind::kMessages || !request.number) return done(unsupported(request));
+  const bool is_imported_gap = entry->header().kind == entry::EntryKind::kGap && entry->header().has(entry::flag::kImported);
+  if ((entry->header().kind != entry::EntryKind::kMessages && !is_imported_gap) || !request.number) return done(unsupported(request));
   std::optional<SourceClaim> source = request.source;
   if (const Bytes section = entry->body().subspan(entry->header().messages_bytes); source && !section.empty()) {
     const auto envelope = partition::decode_envelope(section);
@@ -36,6 +37,7 @@ PrimaryRequest to_request(AppendRequest append) {
   if (const auto& header = append.draft.header(); header.has(entry::flag::kHasClient)) request.number = {header.client, header.request};
   entry::EntryStamp placeholder{};
   placeholder.op = Op(1);
+  if (append.draft.header().has(entry::flag::kImported)) placeholder.base_offset = append.draft.header().base_offset;
   const entry::SharedEntry entry = std::move(append.draft).stamp(placeholder);
   request.body = {entry.view.bytes(), entry.owner};
   return request;

@@ -12,6 +12,7 @@
 #include "core/node/errc.hpp"
 #include "core/node/replication/peer_replication.hpp"
 #include "core/node/replication/replica_errors.hpp"
+#include "core/partition/errc.hpp"
 
 namespace sluice::node {
 namespace {
@@ -198,6 +199,11 @@ void GroupHost::propose(entry::EntryDraft draft, bool must_sync, bool begins_seg
   if (fenced_ || closing_ || !leads()) return done(fail(refusal()));
   if (auto full = storage_full()) return done(fail(std::move(*full)));
   if (fenced_) return done(fail(*fenced_));
+  // Waiting proposals fail together when the view ends, so the entry is stamped at this offset or not at all.
+  if (const entry::EntryHeader& header = draft.header(); header.has(entry::flag::kImported) && header.base_offset != next_offset()) {
+    return done(fail(partition::Errc::kEndMoved,
+                     fmt::format("the imported records begin at {}, but the partition ends at {}", header.base_offset, next_offset())));
+  }
   if (!proposals_.has_waiting() && may_append()) {
     append(std::move(draft), must_sync, begins_segment, std::move(done));
   } else {

@@ -22,10 +22,7 @@ ProposalQueue::Waiting ProposalQueue::pop_waiting() {
 }
 
 Offset ProposalQueue::offset_after_waiting(Offset base) const {
-  for (std::size_t i = 0; i < waiting_.size(); ++i) {
-    const entry::EntryDraft& draft = waiting_[i].draft;
-    base = draft.kind() == entry::EntryKind::kGap ? draft.header().next_offset : base + draft.message_count();
-  }
+  for (std::size_t i = 0; i < waiting_.size(); ++i) base = waiting_[i].draft.next_offset(base);
   return base;
 }
 

@@ -115,8 +115,8 @@ void PartitionHost::append(AppendRequest request, ProposeDone done) {
 void PartitionHost::append_draft(entry::EntryDraft draft, bool must_sync, ProposeDone done) {
   const auto since = group_.segment_since();
   const TimestampUs now = clock_.wall();
-  // A gap starts a segment, so that retention can delete the records before it and keep the gap.
-  const bool is_gap = draft.kind() == entry::EntryKind::kGap;
+  // A gap starts a segment, so that retention can delete the records before it and keep the gap. Imported gaps are too many.
+  const bool is_gap = draft.kind() == entry::EntryKind::kGap && !draft.header().has(entry::flag::kImported);
   if (is_gap || (since && roll_is_due(options_.topic.retention, dates_.segment_start(*since, now), now))) {
     dates_.on_roll();
     group_.propose_with_roll(std::move(draft), must_sync, std::move(done));

@@ -122,7 +122,7 @@ TEST(Entry, RefusesFieldsThatDoNotBelongTogetherEvenWithARightChecksum) {
       {161, 2, 1, "entry.bad_shape"},
       {164, 1, 1, "entry.newer_release"},
       {162, 8, 2, "entry.bad_shape"},  // a producer in an operation
-      {162, 16, 2, "entry.newer_release"},
+      {162, 64, 2, "entry.newer_release"},
       {191, 1, 1, "entry.newer_release"},
   };
   for (const Forgery& forgery : forgeries) {
