@@ -9,6 +9,7 @@
 #include "core/client/answer.hpp"
 #include "core/client/client_impl.hpp"
 #include "core/metadata/errc.hpp"
+#include "core/metadata/kafka_configs.hpp"
 #include "core/node/partition/retention.hpp"
 
 namespace sluice::client {
@@ -88,6 +89,11 @@ TopicInfo to_info(const metadata::Topic& topic) {
   return info;
 }
 
+// The feature level is too low for the command, or the primary runs an older release.
+bool is_too_new(const Result<void>& outcome) {
+  return !outcome && (outcome.error().is(metadata::Errc::kFeatureLevel) || outcome.error().is(metadata::Errc::kTooNew));
+}
+
 }  // namespace
 
 Result<std::vector<TopicInfo>> Client::Impl::describe(const std::vector<metadata::Topic>& topics) {
@@ -108,8 +114,11 @@ Result<std::vector<TopicInfo>> Client::Impl::describe(const std::vector<metadata
 }
 
 Result<TopicInfo> Client::create_topic(const TopicName& name, const TopicOptions& options) {
-  SLUICE_CHECK(Answer<void>::wait(kOperationDeadline,
-                                  [&](auto done) { impl_->node.propose(metadata::CreateTopic{name, options, View(0)}, std::move(done)); }));
+  const Result<void> created = Answer<void>::wait(
+      kOperationDeadline, [&](auto done) { impl_->node.propose(metadata::CreateTopic{name, options, View(0)}, std::move(done)); });
+  if (const auto older = metadata::without_kafka_configs(options); is_too_new(created) && older && *older != options)
+    return create_topic(name, *older);
+  SLUICE_CHECK(created);
   return describe_topic(name);
 }
 
@@ -165,7 +174,9 @@ Result<TopicInfo> Client::configure_topic(const TopicName& name, const TopicOpti
   const Result<void> changed = Answer<void>::wait(
       kOperationDeadline, [&](auto done) { impl_->node.propose(metadata::ConfigureTopic{name, options, base}, std::move(done)); });
   if (changed) return describe_topic(name);
-  if (!changed.error().is(metadata::Errc::kFeatureLevel) && !changed.error().is(metadata::Errc::kTooNew)) return fail(changed.error());
+  if (!is_too_new(changed)) return fail(changed.error());
+  if (const auto older = metadata::without_kafka_configs(options); older && *older != options && !options.uses_record_time)
+    return configure_topic(name, *older, base);
   // Retention can also change without a base at feature level 1, and under a primary of release 0.1, which cannot merge.
   SLUICE_TRY(TopicInfo topic, describe_topic(name));
   const TopicOptions merged = metadata::merge_options(topic.options, base.value_or(topic.options), options);

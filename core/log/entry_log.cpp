@@ -101,6 +101,10 @@ std::optional<Offset> EntryLog::mint_from() const {
 std::optional<Error> EntryLog::storage_full() {
   return impl_->writer.storage_full();
 }
+void EntryLog::set_segment_bytes(std::uint64_t bytes) {
+  impl_->io.set_segment_bytes(bytes);
+}
+
 const LogOptions& EntryLog::options() const {
   return impl_->io.options();
 }

@@ -156,6 +156,8 @@ class EntryLog {
   // by this call and by append.
   [[nodiscard]] std::optional<Error> storage_full();
   [[nodiscard]] const LogOptions& options() const;
+  // Applies from the next entry on, also to the active segment.
+  void set_segment_bytes(std::uint64_t bytes);
 
   // The stamp of the next entry: op, parent, offsets, roll flag, and the timestamp max(now, last + 1). The caller adds view and commit.
   [[nodiscard]] entry::EntryStamp next_stamp(const entry::EntryDraft& draft, TimestampUs now, bool must_sync) const;

@@ -28,6 +28,7 @@ class LogIo {
 
   [[nodiscard]] storage::Storage& storage() const { return storage_; }
   [[nodiscard]] const LogOptions& options() const { return options_; }
+  void set_segment_bytes(std::uint64_t bytes) { options_.segment_bytes = bytes; }
   [[nodiscard]] const std::string& directory() const { return options_.directory; }
 
   // Runs `job` on an I/O thread, and later passes its return value to `done` on the shard. The job must not touch any component.

@@ -52,10 +52,13 @@ bool skip_consumer_groups(ByteReader& reader) {
   return true;
 }
 
-// Compaction compares keys within one partition.
-Result<void> refuse_moved_keys(const TopicName& name) {
+// Compaction compares keys within one partition. Kafka lets keys move all the same, so its rule applies to a policy that is stored as a
+// Kafka config.
+Result<void> check_moved_keys(const TopicName& name, const TopicOptions& options, FeatureLevel level) {
+  if (options.kafka_configs.contains("cleanup.policy")) return {};
   return fail(Errc::kInvalidOption,
-              fmt::format("topic '{}' cannot both be compacted and have added partitions; create a new topic", to_string(name)));
+              fmt::format("topic '{}' cannot both be compacted and have added partitions; create a new topic{}", to_string(name),
+                          level < FeatureLevel::kStatePatches ? ". Kafka clients may do this after `sluice cluster upgrade --yes`" : ""));
 }
 
 }  // namespace
@@ -83,7 +86,9 @@ Result<void> Catalog::check(const Command& command) const {
             const TopicOptions merged = merge_options(current, configure.base.value_or(current), configure.options);
             SLUICE_CHECK(validate(merged));
             if (merged.cleanup != current.cleanup && current.cleanup == Cleanup::kDelete && !topics_.at(configure.name).added.empty())
-              return refuse_moved_keys(configure.name);
+              SLUICE_CHECK(check_moved_keys(configure.name, merged, feature_level_));
+            if (merged.segment_bytes != current.segment_bytes)
+              SLUICE_CHECK(check_level("changing segment_bytes", FeatureLevel::kStatePatches, feature_level_));
             return check_changeable(current, merged);
           },
           [](const RetiredCommand&) { return Result<void>(); },
@@ -113,7 +118,7 @@ Result<void> Catalog::check_add(const AddPartitions& add) const {
                                                   to_string(add.name), current, add.total));
   }
   SLUICE_CHECK(validate(options));
-  if (options.cleanup != Cleanup::kDelete) return refuse_moved_keys(add.name);
+  if (options.cleanup != Cleanup::kDelete) SLUICE_CHECK(check_moved_keys(add.name, options, feature_level_));
   return check_capacity(add.total - current);
 }
 
@@ -145,7 +150,10 @@ Result<Change> Catalog::apply(Op op, const Command& command) {
                  [&](const CreateTopic& create) { change.created = apply_create(create); },
                  [&](const DeleteTopic& remove) { change.deleted = apply_delete(remove); },
                  [&](const SetRetention& set) {
-                   topics_.at(set.name).options.retention = set.retention;
+                   TopicOptions& current = topics_.at(set.name).options;
+                   TopicOptions wanted = current;
+                   wanted.retention = set.retention;
+                   current = merge_options(current, current, wanted);
                    change.options_changed = true;
                  },
                  [&](const SetPaused& set) {
@@ -210,7 +218,7 @@ ByteVector Catalog::encode_snapshot() const {
   if (!stored_.all().empty()) version = 5;
   if (feature_level_ > FeatureLevel::kInitial) version = 6;
   for (const auto& [name, topic] : topics_)
-    version = std::max(version, topic.added.empty() ? required_version(name, topic.options) : std::uint16_t{7});
+    version = std::max({version, required_version(name, topic.options), topic.added.empty() ? version : std::uint16_t{7}});
   writer.put(version);
   writer.put(applied_.value());
   writer.put(next_group_.value());
@@ -315,7 +323,8 @@ Result<Catalog> Catalog::decode_snapshot(Bytes bytes) {
   }
   if (*version >= 7) SLUICE_CHECK(catalog.decode_added(reader));
   for (const auto& [name, topic] : catalog.topics_) {
-    if (required_version(name, topic.options) >= 7 && *version < 7) return malformed_snapshot("a topic needs a newer format version");
+    if (required_version(name, topic.options) > std::max<std::uint16_t>(*version, 6))
+      return malformed_snapshot("a topic needs a newer format version");
   }
   if (!reader.finished()) return malformed_snapshot("bytes left over at the end");
   return catalog;

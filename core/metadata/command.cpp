@@ -106,7 +106,9 @@ enum class OptionTag : std::uint8_t {
   kTombstoneAge = 4,
   kTimestampType = 5,
   kPartitioner = 6,
-  kBatchBytesMax = 7
+  kBatchBytesMax = 7,
+  kUsesRecordTime = 8,
+  kKafkaConfigs = 9  // the value counts the names and values that follow
 };
 
 std::map<OptionTag, std::uint64_t> tagged_options(const TopicOptions& options) {
@@ -120,6 +122,8 @@ std::map<OptionTag, std::uint64_t> tagged_options(const TopicOptions& options) {
   if (options.timestamp_type != defaults.timestamp_type) out[OptionTag::kTimestampType] = std::to_underlying(options.timestamp_type);
   if (options.partitioner != defaults.partitioner) out[OptionTag::kPartitioner] = std::to_underlying(options.partitioner);
   if (options.batch_bytes_max) out[OptionTag::kBatchBytesMax] = *options.batch_bytes_max;
+  if (options.uses_record_time) out[OptionTag::kUsesRecordTime] = 1;
+  if (!options.kafka_configs.empty()) out[OptionTag::kKafkaConfigs] = options.kafka_configs.size();
   return out;
 }
 
@@ -146,8 +150,34 @@ bool set_tagged_option(OptionTag tag, std::uint64_t value, TopicOptions& options
       return set(options.partitioner, Partitioner::kMurmur2, Partitioner::kMurmur2);
     case OptionTag::kBatchBytesMax:
       return set(options.batch_bytes_max.emplace(), std::uint32_t{0}, std::numeric_limits<std::uint32_t>::max());
+    case OptionTag::kUsesRecordTime:
+      return set(options.uses_record_time, true, true);
+    case OptionTag::kKafkaConfigs:
+      return value != 0;
   }
   return false;
+}
+
+Result<void> decode_kafka_configs(ByteReader& fields, std::uint64_t count, KafkaConfigs& configs) {
+  while (configs.size() < count) {
+    const auto name = fields.get_sized();
+    const auto value = fields.get_sized();
+    if (!name || !value || (!configs.empty() && configs.rbegin()->first >= as_text(*name)))
+      return malformed_command("a Kafka config is truncated or out of order");
+    configs.emplace_hint(configs.end(), as_text(*name), as_text(*value));
+  }
+  return {};
+}
+
+bool has_kafka_fields(const TopicOptions& options) {
+  return options.uses_record_time || !options.kafka_configs.empty();
+}
+
+std::uint16_t version_for(const Command& command) {
+  if (const auto* create = std::get_if<CreateTopic>(&command)) return required_version(create->name, create->options);
+  const auto* change = std::get_if<ConfigureTopic>(&command);
+  if (change != nullptr && (has_kafka_fields(change->options) || (change->base && has_kafka_fields(*change->base)))) return 8;
+  return version_for(kind_of(command));
 }
 
 Result<void> decode_tagged_options(ByteReader& fields, TopicOptions& options) {
@@ -158,6 +188,7 @@ Result<void> decode_tagged_options(ByteReader& fields, TopicOptions& options) {
     previous = *tag;
     if (!set_tagged_option(OptionTag{*tag}, *value, options))
       return malformed_command(fmt::format("unknown topic option {} = {}", *tag, *value));
+    if (OptionTag{*tag} == OptionTag::kKafkaConfigs) SLUICE_CHECK(decode_kafka_configs(fields, *value, options.kafka_configs));
   }
   return {};
 }
@@ -281,10 +312,15 @@ void encode(ByteWriter& writer, const TopicOptions& options) {
     fields.put(static_cast<std::uint8_t>(tag));
     fields.put(value);
   }
+  for (const auto& [name, value] : options.kafka_configs) {
+    fields.put_sized(name);
+    fields.put_sized(value);
+  }
   writer.put_sized(block);
 }
 
 std::uint16_t required_version(const TopicName& name, const TopicOptions& options) {
+  if (has_kafka_fields(options)) return 8;
   if (is_extended(name) || !first_extended_option(options).empty()) return 7;
   return tagged_options(options).empty() ? 2 : 4;
 }
@@ -317,21 +353,23 @@ Result<TopicOptions> decode_topic_options(ByteReader& reader) {
   return options;
 }
 
-Result<void> check_level(const Command& command, FeatureLevel level) {
-  if (level >= FeatureLevel::kNegotiated) return {};
-  const std::string feature = extended_feature(command);
-  if (feature.empty()) return {};
+Result<void> check_level(std::string_view feature, FeatureLevel needed, FeatureLevel level) {
+  if (level >= needed) return {};
   return fail(Errc::kFeatureLevel, fmt::format("{} needs feature level {}, and the level is {}. Run `sluice cluster upgrade --yes` first",
-                                               feature, FeatureLevel::kNegotiated, level));
+                                               feature, needed, level));
+}
+
+Result<void> check_level(const Command& command, FeatureLevel level) {
+  if (version_for(command) >= 8) return check_level("this topic config", FeatureLevel::kStatePatches, level);
+  const std::string feature = extended_feature(command);
+  return feature.empty() ? Result<void>() : check_level(feature, FeatureLevel::kNegotiated, level);
 }
 
 ByteVector encode(const Command& command) {
   ByteVector out;
   ByteWriter writer(out);
-  const CommandKind kind = kind_of(command);
-  const auto* created = std::get_if<CreateTopic>(&command);
-  writer.put(created != nullptr ? required_version(created->name, created->options) : version_for(kind));
-  writer.put(static_cast<std::uint16_t>(kind));
+  writer.put(version_for(command));
+  writer.put(static_cast<std::uint16_t>(kind_of(command)));
   std::visit(Overload{
                  [&](const CreateTopic& create) {
                    encode(writer, create.name);

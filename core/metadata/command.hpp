@@ -16,8 +16,9 @@ namespace sluice::metadata {
 
 // Version of commands and snapshots. A reader takes every version up to this one and refuses a newer one with both numbers.
 // Version 3 is written for connectors and consumer groups alone, version 4 for topics with tagged options,
-// version 5 for stored definitions, version 6 for a feature level, and version 7 for the topic features of level 2.
-inline constexpr std::uint16_t kFormatVersion = 7;
+// version 5 for stored definitions, version 6 for a feature level, version 7 for the topic features of level 2, and version 8
+// for Kafka's topic configs.
+inline constexpr std::uint16_t kFormatVersion = 8;
 
 struct CreateTopic {
   TopicName name;
@@ -92,6 +93,7 @@ using Command = std::variant<CreateTopic, DeleteTopic, SetPaused, DefineConnecto
 
 // Fails with metadata.feature_level, and names the feature, unless `level` allows the command.
 [[nodiscard]] Result<void> check_level(const Command& command, FeatureLevel level);
+[[nodiscard]] Result<void> check_level(std::string_view feature, FeatureLevel needed, FeatureLevel level);
 
 [[nodiscard]] ByteVector encode(const Command& command);
 // Checks shape and version, not meaning: apply does that.

@@ -10,6 +10,7 @@
 
 #include "core/entry/limits.hpp"
 #include "core/metadata/errc.hpp"
+#include "core/metadata/kafka_configs.hpp"
 
 namespace sluice::metadata {
 namespace {
@@ -62,6 +63,23 @@ Result<Enum> parse_choice(std::string_view option, const std::array<std::string_
   return fail(Errc::kInvalidOption, fmt::format("unknown {} '{}': use '{}'", option, shown_name(name), fmt::join(names, "' or '")));
 }
 
+// Each config comes from the request if that changes it, and otherwise from `current`. It stays only if its option came from there too.
+KafkaConfigs merge_kafka_configs(const TopicOptions& merged, const TopicOptions& current, const TopicOptions& base,
+                                 const TopicOptions& wanted) {
+  const auto value_in = [](const TopicOptions& options, const std::string& name) {
+    const auto found = options.kafka_configs.find(name);
+    return found == options.kafka_configs.end() ? std::nullopt : std::optional<std::string_view>(found->second);
+  };
+  KafkaConfigs out;
+  for (const TopicOptions* source : {&current, &wanted}) {
+    for (const auto& [name, value] : source->kafka_configs) {
+      const TopicOptions* decisive = value_in(base, name) == value_in(wanted, name) ? &current : &wanted;
+      if (source == decisive && has_same_option(name, merged, *source)) out.emplace(name, value);
+    }
+  }
+  return out;
+}
+
 }  // namespace
 
 PartitionOrigin Topic::origin_of(std::size_t partition) const {
@@ -98,11 +116,14 @@ TopicOptions merge_options(TopicOptions current, const TopicOptions& base, const
   const auto merge = [](auto& out, const auto& before, const auto& after, auto... fields) {
     ((out.*fields = after.*fields == before.*fields ? out.*fields : after.*fields), ...);
   };
+  const TopicOptions former = current;
   merge(current, base, wanted, &TopicOptions::partitions, &TopicOptions::enforce_fsync, &TopicOptions::flush_interval,
         &TopicOptions::segment_bytes, &TopicOptions::index_sync, &TopicOptions::compression, &TopicOptions::cleanup,
-        &TopicOptions::tombstone_age, &TopicOptions::timestamp_type, &TopicOptions::partitioner, &TopicOptions::batch_bytes_max);
+        &TopicOptions::tombstone_age, &TopicOptions::timestamp_type, &TopicOptions::partitioner, &TopicOptions::batch_bytes_max,
+        &TopicOptions::uses_record_time);
   merge(current.retention, base.retention, wanted.retention, &RetentionOptions::bytes, &RetentionOptions::wait_for_consumers,
         &RetentionOptions::hard_bytes, &RetentionOptions::age);
+  current.kafka_configs = merge_kafka_configs(current, former, base, wanted);
   return current;
 }
 
@@ -110,7 +131,6 @@ Result<void> check_changeable(const TopicOptions& current, const TopicOptions& w
   std::vector<std::string_view> fixed;
   if (wanted.partitions != current.partitions) fixed.emplace_back("partitions (use `sluice topic add-partitions`)");
   if (wanted.enforce_fsync != current.enforce_fsync) fixed.emplace_back("enforce_fsync");
-  if (wanted.segment_bytes != current.segment_bytes) fixed.emplace_back("segment_bytes");
   if (wanted.index_sync != current.index_sync) fixed.emplace_back("index_sync");
   if (fixed.empty()) return {};
   return fail(Errc::kInvalidOption, fmt::format("cannot change {} of an existing topic", fmt::join(fixed, ", ")));
@@ -175,6 +195,12 @@ Result<void> validate(const TopicOptions& options) {
   if (options.batch_bytes_max && (*options.batch_bytes_max == 0 || *options.batch_bytes_max > entry::kEntryBytesMax)) {
     return fail(Errc::kInvalidOption,
                 fmt::format("batch_bytes_max = {} is out of range, 1 to {} are allowed", *options.batch_bytes_max, entry::kEntryBytesMax));
+  }
+  std::size_t config_bytes = 0;
+  for (const auto& [name, value] : options.kafka_configs) config_bytes += name.size() + value.size();
+  if (config_bytes > kKafkaConfigsBytesMax) {
+    return fail(Errc::kInvalidOption,
+                fmt::format("the topic configs have {} bytes, at most {} are allowed", config_bytes, kKafkaConfigsBytesMax));
   }
   return validate(options.retention);
 }

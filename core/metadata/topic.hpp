@@ -5,6 +5,8 @@
 #include <chrono>
 #include <compare>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -56,6 +58,9 @@ enum class TimestampType : std::uint8_t { kCreateTime, kLogAppendTime };
 // The hash that maps a key to a partition. Kafka's Java client uses murmur2.
 enum class Partitioner : std::uint8_t { kXxh3, kMurmur2 };
 
+// By name. See kafka_configs.hpp.
+using KafkaConfigs = std::map<std::string, std::string, std::less<>>;
+
 struct TopicOptions {
   std::uint32_t partitions = 1;                    // 1..kPartitionsMax
   bool enforce_fsync = true;                       // acknowledged after the flush; false: after the bytes are in the page cache
@@ -72,6 +77,11 @@ struct TopicOptions {
   Partitioner partitioner = Partitioner::kXxh3;
   std::optional<std::uint32_t> batch_bytes_max{};  // Kafka's max.message.bytes; absent = the limit of an entry
 
+  // Other values than these defaults need FeatureLevel::kStatePatches.
+  // Kafka's rules for kCreateTime apply: retention ages a record by its own timestamp, which by default may be at most an hour ahead.
+  bool uses_record_time = false;
+  KafkaConfigs kafka_configs{};  // that a client set; at most kKafkaConfigsBytesMax
+
   friend bool operator==(const TopicOptions&, const TopicOptions&) = default;
 };
 inline constexpr std::uint32_t kPartitionsMax = 4096;
@@ -82,6 +92,7 @@ inline constexpr std::chrono::milliseconds kFlushIntervalMax{60'000};
 inline constexpr std::chrono::milliseconds kRetentionAgeMin = std::chrono::seconds(1);
 inline constexpr std::chrono::milliseconds kRetentionAgeMax = std::chrono::hours(24) * 36'500;
 inline constexpr std::chrono::milliseconds kTombstoneAgeMax = kRetentionAgeMax;
+inline constexpr std::size_t kKafkaConfigsBytesMax = 8192;
 
 // The catalog command that created a partition.
 struct PartitionOrigin {
@@ -127,9 +138,10 @@ struct Topic {
 [[nodiscard]] std::string_view to_string(TimestampType type);
 [[nodiscard]] std::string_view to_string(Partitioner partitioner);
 // Fails with metadata.invalid_option, and names them, if `wanted` differs in options that cannot change on an existing topic:
-// partitions, enforce_fsync, segment_bytes and index_sync.
+// partitions, enforce_fsync and index_sync.
 [[nodiscard]] Result<void> check_changeable(const TopicOptions& current, const TopicOptions& wanted);
 // Returns `current` with the options in which `wanted` differs from `base`, so that a concurrent change of another option survives.
+// Removes a stored Kafka config if its option changes without it.
 [[nodiscard]] TopicOptions merge_options(TopicOptions current, const TopicOptions& base, const TopicOptions& wanted);
 // Whether release 0.1 refuses this name.
 [[nodiscard]] bool is_extended(const TopicName& name);

@@ -30,7 +30,7 @@ bool kafka_keeps_option(std::string_view key) {
 
 std::string remedy_for_option(std::string_view key, const std::string& topic) {
   if (key == "partitions") return fmt::format("run `sluice topic add-partitions {}` for more partitions", topic);
-  if (key == "enforce_fsync" || key == "index_sync" || key == "segment_bytes") return "create the topic again";
+  if (key == "enforce_fsync" || key == "index_sync") return "create the topic again";
   return fmt::format("run `sluice topic configure {}`", topic);
 }
 

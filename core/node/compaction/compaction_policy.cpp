@@ -5,6 +5,8 @@
 #include <limits>
 #include <utility>
 
+#include "core/metadata/kafka_configs.hpp"
+
 namespace sluice::node {
 namespace {
 
@@ -13,11 +15,39 @@ bool has_elapsed(std::chrono::microseconds span, TimestampUs since, TimestampUs 
 }
 
 std::chrono::microseconds idle_pass_interval(const metadata::TopicOptions& options, std::uint64_t prefix_bytes) {
-  const auto wanted = std::clamp<std::chrono::milliseconds>(options.tombstone_age, kCompactionIntervalMin, kCompactionIntervalMax);
-  return std::max<std::chrono::microseconds>(wanted, std::chrono::seconds(prefix_bytes / kIdleCopyBytesPerSecond));
+  return std::max<std::chrono::microseconds>(compaction_interval(options), std::chrono::seconds(prefix_bytes / kIdleCopyBytesPerSecond));
+}
+
+// With a minimum lag, a segment takes records for this long, because it is compacted only when its last record is old enough.
+std::chrono::milliseconds lagged_segment_span(std::chrono::milliseconds min_lag) {
+  return std::max<std::chrono::milliseconds>(min_lag / kSegmentsPerAge, kCompactionIntervalMin);
+}
+
+// The longest time between two passes that keeps the maximum lag.
+std::optional<std::chrono::milliseconds> pass_deadline(const metadata::KafkaTimeLimits& limits) {
+  if (!limits.max_compaction_lag) return std::nullopt;
+  const auto min_lag = limits.min_compaction_lag.value_or(std::chrono::milliseconds(0));
+  return std::max(*limits.max_compaction_lag - min_lag, lagged_segment_span(min_lag));
+}
+
+// The end of the leading segments whose records have all reached the minimum lag.
+Offset end_of_old_records(const Retained& partition, std::optional<std::chrono::milliseconds> min_lag, TimestampUs now) {
+  if (!min_lag || has_elapsed(*min_lag, partition.last_timestamp, now)) return partition.next;
+  Offset end = partition.floor;
+  for (const log::EntryLog::SegmentInfo& segment : partition.whole) {
+    if (!has_elapsed(*min_lag, segment.last_timestamp, now)) break;
+    end = segment.next_offset;
+  }
+  return end;
 }
 
 }  // namespace
+
+std::chrono::milliseconds compaction_interval(const metadata::TopicOptions& options) {
+  const auto wanted = std::min({options.tombstone_age, metadata::kafka_segment_age(options).value_or(kCompactionIntervalMax),
+                                pass_deadline(metadata::kafka_time_limits(options)).value_or(kCompactionIntervalMax)});
+  return std::clamp<std::chrono::milliseconds>(wanted, kCompactionIntervalMin, kCompactionIntervalMax);
+}
 
 Released released_by(const partition::CompactedPrefix& prefix, Offset floor) {
   const auto blocks = prefix.blocks_from(floor);
@@ -49,7 +79,9 @@ CompactionVerdict judge_compaction(const metadata::TopicOptions& options, const 
   const Retained& partition = candidate.partition;
   const Released released = released_by(prefix, partition.floor);
   const Offset unread = std::min(partition.unread, partition.held.value_or(partition.unread));
-  CompactionVerdict verdict{.end = std::max(released.offset, options.retention.wait_for_consumers ? unread : partition.next)};
+  const metadata::KafkaTimeLimits limits = metadata::kafka_time_limits(options);
+  const Offset old_end = end_of_old_records(partition, limits.min_compaction_lag, now);
+  CompactionVerdict verdict{.end = std::max(released.offset, std::min(old_end, options.retention.wait_for_consumers ? unread : old_end))};
   if (has_elapsed(options.tombstone_age, prefix.aging_since, now)) verdict.tombstones_end = std::min(prefix.aging_end, unread);
 
   std::uint64_t active_bytes = partition.size_bytes;
@@ -64,12 +96,20 @@ CompactionVerdict judge_compaction(const metadata::TopicOptions& options, const 
 
   const bool has_expired_tombstone = prefix.end > partition.floor && prefix.first_tombstone < verdict.tombstones_end;
   const TimestampUs oldest = partition.whole.empty() ? candidate.active_since : partition.whole.front().last_timestamp;
-  const bool has_waited = has_elapsed(idle_pass_interval(options, prefix_bytes), prefix.passes == 0 ? oldest : prefix.published_at, now);
+  const TimestampUs waits_since = prefix.passes == 0 ? oldest : prefix.published_at;
+  const bool has_waited = has_elapsed(idle_pass_interval(options, prefix_bytes), waits_since, now);
   // Behind a slow sink, each copy stays on disk until the sink has passed it.
   const bool pays = verdict.end == partition.next || freed_bytes >= prefix_bytes;
-  if (freed_bytes >= due_bytes || (has_waited && pays && (verdict.end > released.offset || has_expired_tombstone))) {
+  // The maximum lag overrides the cost of a pass, but does not hurry one that a sink holds back.
+  const auto deadline = pass_deadline(limits);
+  const bool is_overdue = deadline && verdict.end >= old_end && has_elapsed(*deadline, waits_since, now);
+  const bool has_work = verdict.end > released.offset || has_expired_tombstone;
+  const bool active_has_records = partition.next > (partition.whole.empty() ? released.offset : partition.whole.back().next_offset);
+  const bool must_age = old_end < partition.next && active_has_records &&
+                        has_elapsed(lagged_segment_span(*limits.min_compaction_lag), candidate.active_since, now);
+  if (freed_bytes >= due_bytes || (has_work && (is_overdue || (has_waited && pays)))) {
     verdict.action = CompactionVerdict::Action::kCompact;
-  } else if (active_bytes >= due_bytes && (partition.whole.empty() || partition.whole.back().next_offset <= verdict.end)) {
+  } else if (must_age || (active_bytes >= due_bytes && (partition.whole.empty() || partition.whole.back().next_offset <= verdict.end))) {
     verdict.action = CompactionVerdict::Action::kRoll;
   }
   return verdict;

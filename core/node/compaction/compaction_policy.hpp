@@ -16,6 +16,9 @@ inline constexpr std::chrono::seconds kCompactionIntervalMin{1};
 inline constexpr std::chrono::seconds kCompactionIntervalMax = std::chrono::hours(1);
 inline constexpr std::uint64_t kIdleCopyBytesPerSecond = 256ULL << 10;  // spaces out the passes that growth does not cause
 
+// How long a partition that grows little waits for its next pass.
+[[nodiscard]] std::chrono::milliseconds compaction_interval(const metadata::TopicOptions& options);
+
 // The leading segments that hold nothing a reader needs: those that end at or below both bounds.
 struct Released {
   Offset offset{};
@@ -33,7 +36,7 @@ struct Released {
 struct CompactionVerdict {
   enum class Action : std::uint8_t {
     kNone,
-    kRoll,  // starts a segment, so that a consumer that is always slightly behind can get past the current one
+    kRoll,  // starts a segment, so that a consumer that is always slightly behind can get past the current one, or so that it can age
     kCompact,
   };
   Action action = Action::kNone;

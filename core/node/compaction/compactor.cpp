@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "core/log/errc.hpp"
+#include "core/metadata/kafka_configs.hpp"
 #include "core/node/compaction/compaction_pass.hpp"
 #include "core/partition/errc.hpp"
 
@@ -76,11 +77,10 @@ void Compactor::look() {
   if (!is_enabled()) return;
   const auto& after = group().log().options().after;
   if (!std::exchange(has_timer_, true)) {
-    after(std::clamp<std::chrono::milliseconds>(partition_.options.topic.tombstone_age, kCompactionIntervalMin, kCompactionLookMax),
-          lifetime_.guard([this] {
-            has_timer_ = false;
-            look();
-          }));
+    after(std::min<std::chrono::milliseconds>(compaction_interval(partition_.options.topic), kCompactionLookMax), lifetime_.guard([this] {
+      has_timer_ = false;
+      look();
+    }));
   }
   looked_at_bytes_ = group().log().size_bytes();
   if (run_ || queued_ || judge().action == CompactionVerdict::Action::kNone) return;
@@ -119,7 +119,8 @@ void Compactor::plan(const CompactionVerdict& verdict, Offset rolled_at) {
   if (!view) return end(fail(view.error()));
   // Records that were in flight at the verdict precede the roll, and their segment can only go if the pass covers them.
   const bool waits =
-      topic.retention.wait_for_consumers && (!partition_.state.consumers().empty() || !held_offsets(partition_.state).empty());
+      metadata::kafka_time_limits(topic).min_compaction_lag ||
+      (topic.retention.wait_for_consumers && (!partition_.state.consumers().empty() || !held_offsets(partition_.state).empty()));
   PassPlan plan{.from = view->first_offset,
                 .end = std::max(view->first_offset, waits ? verdict.end : rolled_at),
                 .tombstones_end = verdict.tombstones_end,

@@ -20,6 +20,7 @@ PartitionHost::PartitionHost(Options options, std::unique_ptr<log::EntryLog> log
       shard_(shard),
       clock_(clock),
       state_(std::move(state)),
+      start_gap_end_(peers ? Offset(0) : log->mint_from().value_or(Offset(0))),
       compactor_(make_compactor()),
       group_(std::move(log), *this, clock, start, std::move(peers)) {
   learn_sources();
@@ -94,7 +95,7 @@ void PartitionHost::append(AppendRequest request, ProposeDone done) {
   const bool numbered = request.draft.header().has(entry::flag::kHasClient);
   if (numbered && !requests_.is_next(state_.clients(), request.draft.header(), done)) return;
   const bool sequenced = request.draft.header().has(entry::flag::kHasProducer);
-  if (sequenced && !producers_.is_next(state_, request.draft.header(), clock_.wall(), done)) return;
+  if (sequenced && !producers_.is_next(state_, request.draft.header(), clock_.wall(), done, state_.next_offset() < start_gap_end_)) return;
   // Before admission, which counts what it admits as begun: a refused one is to be tried again as it was.
   if (auto full = group_.storage_full()) return done(fail(std::move(*full)));
   if (options_.room != nullptr) {
@@ -117,7 +118,7 @@ void PartitionHost::append_draft(entry::EntryDraft draft, bool must_sync, Propos
   const TimestampUs now = clock_.wall();
   // A gap starts a segment, so that retention can delete the records before it and keep the gap. Imported gaps are too many.
   const bool is_gap = draft.kind() == entry::EntryKind::kGap && !draft.header().has(entry::flag::kImported);
-  if (is_gap || (since && roll_is_due(options_.topic.retention, dates_.segment_start(*since, now), now))) {
+  if (is_gap || (since && begins_segment(options_.topic, draft.kind(), dates_.segment_start(*since, now), now))) {
     dates_.on_roll();
     group_.propose_with_roll(std::move(draft), must_sync, std::move(done));
   } else {

@@ -25,6 +25,7 @@
 #include "core/node/group/group_host.hpp"
 #include "core/node/partition/leader_types.hpp"
 #include "core/node/partition/producer_admission.hpp"
+#include "core/node/partition/record_ages.hpp"
 #include "core/node/partition/request_admission.hpp"
 #include "core/node/partition/retention.hpp"
 #include "core/node/shard.hpp"
@@ -210,6 +211,7 @@ class PartitionHost final : public StateMachine {
   // partition_retention.cpp
   void apply_retention(bool confirmed = false);
   [[nodiscard]] Retained retained(TimestampUs now) const;
+  void read_record_times(const RecordAges::Range& wanted);
   void purge(Completion<PartitionView> done, Clock::Monotonic asked_at);
   // Returns true if the log has writes that wait for space, and lets them use the reserve.
   bool unblock_log();
@@ -248,6 +250,8 @@ class PartitionHost final : public StateMachine {
   Op released_op_;
   mutable FutureDates dates_{clock_};  // readers update it too: the clock can go back while nothing is written
   bool published_ = false;             // a compacted prefix, since the last on_commit()
+  RecordAges record_ages_;
+  Offset start_gap_end_;  // of the gap that a start after a power loss appends; 0 if there is none
   std::unique_ptr<Compactor> compactor_;
   GroupHost group_;  // last: its destructor answers what is in flight
 };

@@ -31,7 +31,7 @@ void PartitionHost::read(const ReadRequest& request, Completion<ReadOutcome> don
     return done(fail(out_of_range_error(options_.name, request.from, now.first_offset, next)));
   }
   // Only a confirmed primary knows the end. A backup or a deposed primary may lack committed records.
-  if (request.from > next && (group_.leads() || SLUICE_MUTATED(kBackupsKnowTheEnd))) {
+  if (request.from > std::max(next, start_gap_end_) && (group_.leads() || SLUICE_MUTATED(kBackupsKnowTheEnd))) {
     return group_.confirm_view([this, request, done = std::move(done)](Result<void> confirmed) mutable {
       if (!confirmed && (request.wait_max.count() <= 0 || !check_open())) return done(fail(std::move(confirmed).error()));
       if (request.from <= state_.next_offset()) return read(request, std::move(done));

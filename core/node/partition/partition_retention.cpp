@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "core/node/compaction/compaction_queue.hpp"
 #include "core/node/compaction/compactor.hpp"
 #include "core/node/partition/deletion_report.hpp"
 #include "core/node/partition/partition_host.hpp"
@@ -53,6 +54,7 @@ void PartitionHost::resume_retention() {
 
 void PartitionHost::set_options(const metadata::TopicOptions& options) {
   options_.topic = options;
+  group_.log().set_segment_bytes(options.segment_bytes);
   compactor_->cancel();  // the pass was planned with the old options
   set_retention(options.retention);
   compactor_->look();
@@ -89,6 +91,28 @@ Retained PartitionHost::retained(TimestampUs now) const {
           .held = held};
 }
 
+void PartitionHost::read_record_times(const RecordAges::Range& wanted) {
+  const auto range = std::make_shared<RecordAges::Range>(wanted);
+  auto finish = record_ages_.lifetime().guard([this, range](const Result<void>& measured) {
+    record_ages_.on_read(measured ? std::optional(*range) : std::nullopt);
+    if (group_.closing() || group_.fenced()) return;
+    // A trim that overtakes the read is no failure.
+    const bool failed = !measured && group_.leads() && !measured.error().is(Errc::kOutOfRange);
+    if (failed) on_warning(Error(measured.error()).with("while", "reading timestamps for retention"));
+    look_again(measured ? std::chrono::microseconds(0) : failed ? kRetentionLookMax : kRetentionLookMin);
+  });
+  auto on_read = [this, range, finish](Result<ReadOutcome> outcome) mutable {
+    if (!outcome) return finish(Result<void>(fail(std::move(outcome).error())));
+    auto measure = [range, records = *std::move(outcome)]() -> Result<void> {
+      SLUICE_TRY(*range, RecordAges::measure(*range, records.entries, records.gap_end));
+      return {};
+    };
+    if (!options_.compaction_queue) return finish(measure());
+    options_.compaction_queue->io().submit(std::move(measure), std::move(finish));
+  };
+  read({.from = wanted.from}, record_ages_.lifetime().guard(std::move(on_read)));
+}
+
 void PartitionHost::apply_retention(bool confirmed) {
   if (!retention_due_ || trimming_ || compactor_->is_running() || group_.closing() || group_.fenced()) return;
   // The primary decides. This replica may be the next one, and nothing may be written by then.
@@ -111,12 +135,16 @@ void PartitionHost::apply_retention(bool confirmed) {
   for (auto& block : stored.whole) {
     if (block.next_offset <= state_.prefix().end) block.last_timestamp = dates_.arrival(block.next_offset, block.last_timestamp, now);
   }
+  const bool by_record_time = options_.topic.uses_record_time && options_.topic.timestamp_type == metadata::TimestampType::kCreateTime;
+  const auto undated =
+      by_record_time && options.age ? record_ages_.redate(stored, *options.age, state_.prefix().published_op, now) : std::nullopt;
   // Superseded records and unpublished copies must not push out live keys. Compaction removes them, unless it is failing.
   if (options.bytes && options_.topic.cleanup != metadata::Cleanup::kDelete && !compactor_->status().error)
     options.bytes = limit_for_prefix(*options.bytes, stored, state_.prefix());
   RetentionVerdict verdict = judge_retention(options, stored, now);
   verdict.floor = before_trailing_gaps(verdict.floor, state_.gaps(), group_.log());
   look_again(verdict.look_again);
+  if (undated) read_record_times(*undated);
   if (verdict.floor <= state_.floor_offset()) return;
   if (unblock_log()) return look_again(kRetentionLookMin);
   if (confirmed || !options_.confirm_retention) return trim(verdict);
@@ -205,6 +233,7 @@ void PartitionHost::look_again(std::optional<std::chrono::nanoseconds> in) {
   retention_timer_ = shard_.after(*in, [this] {
     retention_timer_.reset();
     retention_due_ = true;
+    if (trimming_) return look_again(kRetentionLookMin);
     apply_retention();
   });
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "core/base/mutation.hpp"
+#include "core/metadata/kafka_configs.hpp"
 
 namespace sluice::node {
 namespace {
@@ -90,6 +91,13 @@ std::uint64_t bytes_from(const Retained& partition, Offset from) {
 
 bool roll_is_due(const metadata::RetentionOptions& options, TimestampUs since, TimestampUs now) {
   return options.age && since <= now - microseconds_of(*options.age) / kSegmentsPerAge && !SLUICE_MUTATED(kOldSegmentGoesOn);
+}
+
+bool begins_segment(const metadata::TopicOptions& options, entry::EntryKind kind, TimestampUs since, TimestampUs now) {
+  if (roll_is_due(options.retention, since, now)) return true;
+  const bool deletes = options.cleanup != metadata::Cleanup::kCompact && (options.retention.age || options.retention.bytes);
+  const auto age = deletes && kind == entry::EntryKind::kMessages ? metadata::kafka_segment_age(options) : std::nullopt;
+  return age && since <= now - microseconds_of(*age);
 }
 
 }  // namespace sluice::node

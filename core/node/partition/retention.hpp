@@ -53,5 +53,7 @@ struct RetentionVerdict {
 
 // Whether the next entry begins a segment because the active one, whose first entry is of `since`, has taken entries for long enough.
 [[nodiscard]] bool roll_is_due(const metadata::RetentionOptions& options, TimestampUs since, TimestampUs now);
+// The same for an entry of `kind`. Records also begin a segment after Kafka's `segment.ms`, if that lets a retention limit act sooner.
+[[nodiscard]] bool begins_segment(const metadata::TopicOptions& options, entry::EntryKind kind, TimestampUs since, TimestampUs now);
 
 }  // namespace sluice::node

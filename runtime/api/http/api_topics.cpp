@@ -3,6 +3,7 @@
 #include <set>
 #include <utility>
 
+#include "core/metadata/kafka_configs.hpp"
 #include "runtime/api/http/api.hpp"
 #include "runtime/api/http/api_json.hpp"
 #include "runtime/api/http/api_parameters.hpp"
@@ -23,10 +24,6 @@ namespace json = boost::json;
 
 namespace {
 
-constexpr const char* kMovedKeysWarning =
-    "The topic is compacted and has added partitions, so a key that moved keeps its old value. Set `cleanup` to delete, or create a new "
-    "topic.";
-
 Result<Response> list_topics(Api& api, const Request& request) {
   SLUICE_TRY(const auto topics, api.store.topics.list_topics());
   json::object out;
@@ -39,15 +36,16 @@ Result<Response> list_topics(Api& api, const Request& request) {
 }
 
 Result<Response> create_topic(Api& api, const Request& request) {
-  SLUICE_TRY(const auto body,
-             body_object(request, {"name", "partitions", "enforce_fsync", "flush_interval_ms", "segment_bytes", "retention_bytes",
-                                   "retention_age_ms", "wait_for_consumers", "hard_bytes", "index_sync", "compression", "cleanup",
-                                   "tombstone_age_ms", "timestamp_type", "partitioner", "batch_bytes_max"}));
+  SLUICE_TRY(const auto body, body_object(request, {"name", "partitions", "enforce_fsync", "flush_interval_ms", "segment_bytes",
+                                                    "retention_bytes", "retention_age_ms", "wait_for_consumers", "hard_bytes", "index_sync",
+                                                    "compression", "cleanup", "tombstone_age_ms", "timestamp_type", "partitioner",
+                                                    "batch_bytes_max", "uses_record_time", "kafka_configs"}));
   SLUICE_TRY(const auto name_text, string_field(body, "name"));
   if (!name_text) return fail(Errc::kBadRequest, "'name' is missing: the topic as \"stream/topic\"");
   SLUICE_TRY(const auto name, client::parse_topic_name(*name_text));
   SLUICE_CHECK(request.check_stream(name.stream));
-  SLUICE_TRY(const auto options, with_option_fields({}, body));
+  SLUICE_TRY(const auto with_fields, with_option_fields({}, body));
+  SLUICE_TRY(const auto options, with_kafka_configs(with_fields, body));
   SLUICE_TRY(const auto topic, api.store.topics.create_topic(name, options));
   return json_response(topic_json(topic), 201);
 }
@@ -84,9 +82,11 @@ template <typename Change>
 Result<Response> change_topic(Api& api, const json::object& body, client::TopicInfo topic, const client::TopicOptions& wanted,
                               Change change) {
   SLUICE_TRY(const auto dry_run, bool_field(body, "dry_run"));
-  SLUICE_TRY(auto warnings, review_topic_change(api.store.reader, topic, wanted));
+  SLUICE_TRY(const auto allow_moved_keys, bool_field(body, "allow_moved_keys"));
+  SLUICE_TRY(auto warnings, review_topic_change(api.store.reader, topic, wanted, allow_moved_keys.value_or(false)));
   if (!dry_run.value_or(false)) {
     SLUICE_TRY(topic, change(topic.name));
+    log_moved_keys(topic);
   }
   if (pipeline::has_moved_keys(topic)) warnings.emplace_back(kMovedKeysWarning);
   json::object out = topic_json(topic);
@@ -94,8 +94,18 @@ Result<Response> change_topic(Api& api, const json::object& body, client::TopicI
   return json_response(out);
 }
 
+// The catalog lets a compacted topic have added partitions only if its cleanup policy is stored as a Kafka config.
+Result<client::TopicOptions> with_moved_keys_allowed(client::TopicOptions options, const json::object& body) {
+  SLUICE_TRY(const auto allowed, bool_field(body, "allow_moved_keys"));
+  if (!allowed.value_or(false) || options.cleanup == client::Cleanup::kDelete) return options;
+  const auto stored = options.kafka_configs.find("cleanup.policy");
+  if (stored == options.kafka_configs.end() || metadata::parse_cleanup(stored->second).value_or(options.cleanup) != options.cleanup)
+    SLUICE_CHECK(metadata::set_kafka_config(options, "cleanup.policy", metadata::to_string(options.cleanup)));
+  return options;
+}
+
 Result<Response> add_partitions(Api& api, const Request& request) {
-  SLUICE_TRY(const auto body, body_object(request, {"total", "dry_run"}));
+  SLUICE_TRY(const auto body, body_object(request, {"total", "allow_moved_keys", "dry_run"}));
   SLUICE_TRY(const auto total, number_field(body, "total", 1, client::kPartitionsMax));
   if (!total) return fail(Errc::kBadRequest, "'total' is missing: the number of partitions that the topic should have");
   SLUICE_TRY(const auto topic, api.store.topics.describe_topic(topic_parameter(request)));
@@ -105,7 +115,9 @@ Result<Response> add_partitions(Api& api, const Request& request) {
     return fail(Errc::kBadRequest, fmt::format("{} has {} partitions, and partitions cannot be removed; 'total' is {}",
                                                client::to_string(topic.name), topic.options.partitions, *total));
   }
-  return change_topic(api, body, topic, wanted, [&](const client::TopicName& name) {
+  return change_topic(api, body, topic, wanted, [&](const client::TopicName& name) -> Result<client::TopicInfo> {
+    SLUICE_TRY(const auto allowing, with_moved_keys_allowed(topic.options, body));
+    if (allowing != topic.options) SLUICE_CHECK(api.store.topics.configure_topic(name, allowing, topic.options));
     auto added = api.store.topics.add_partitions(name, wanted.partitions);
     if (added || added.error().code() != "metadata.invalid_option") return added;
     // The request may be repeated, also while the first one is in progress.
@@ -115,13 +127,16 @@ Result<Response> add_partitions(Api& api, const Request& request) {
 }
 
 Result<Response> configure_topic(Api& api, const Request& request) {
-  SLUICE_TRY(const auto body,
-             body_object(request, {"partitions", "enforce_fsync", "flush_interval_ms", "segment_bytes", "retention_bytes",
-                                   "retention_age_ms", "wait_for_consumers", "hard_bytes", "index_sync", "compression", "cleanup",
-                                   "tombstone_age_ms", "timestamp_type", "partitioner", "batch_bytes_max", "dry_run"}));
-  if (body.size() == body.count("dry_run")) return fail(Errc::kBadRequest, "nothing to change; give at least one option");
+  SLUICE_TRY(const auto body, body_object(request, {"partitions", "enforce_fsync", "flush_interval_ms", "segment_bytes", "retention_bytes",
+                                                    "retention_age_ms", "wait_for_consumers", "hard_bytes", "index_sync", "compression",
+                                                    "cleanup", "tombstone_age_ms", "timestamp_type", "partitioner", "batch_bytes_max",
+                                                    "uses_record_time", "kafka_configs", "allow_moved_keys", "dry_run"}));
+  if (body.size() == body.count("dry_run") + body.count("allow_moved_keys"))
+    return fail(Errc::kBadRequest, "nothing to change; give at least one option");
   SLUICE_TRY(const auto topic, api.store.topics.describe_topic(topic_parameter(request)));
-  SLUICE_TRY(const auto wanted, with_option_fields(topic.options, body));
+  SLUICE_TRY(const auto with_fields, with_option_fields(topic.options, body));
+  SLUICE_TRY(const auto with_configs, with_kafka_configs(with_fields, body));
+  SLUICE_TRY(const auto wanted, with_moved_keys_allowed(with_configs, body));
   SLUICE_CHECK(metadata::check_changeable(topic.options, wanted));
   SLUICE_CHECK(metadata::validate(wanted.retention));
   return change_topic(api, body, topic, wanted,

@@ -222,6 +222,9 @@ json::object topic_json(const client::TopicInfo& topic) {
   const auto& age = topic.options.retention.age;
   retention["age_ms"] = age ? json::value(age->count()) : json::value(nullptr);
   options["retention"] = std::move(retention);
+  options["uses_record_time"] = topic.options.uses_record_time;
+  json::object& configs = options["kafka_configs"].emplace_object();
+  for (const auto& [name, value] : topic.options.kafka_configs) configs[name] = value;
   out["options"] = std::move(options);
   json::array partitions;
   for (const client::PartitionInfo& partition : topic.partitions) {

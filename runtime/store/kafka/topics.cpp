@@ -109,6 +109,7 @@ Result<client::TopicInfo> Topics::create_topic(const client::TopicName& name, co
   settings.insert({{"cleanup.policy", "delete"},
                    {"max.message.bytes", std::to_string(kMessageBytesMax)},
                    {"segment.bytes", std::to_string(std::max<std::uint64_t>(options.segment_bytes, kMessageBytesMax))}});
+  settings.insert(options.kafka_configs.begin(), options.kafka_configs.end());
   SLUICE_CHECK(internal_.meta().sync());
   const Properties stale = tombstones(topic);  // left over if another tool deleted the topic
   SLUICE_CHECK(internal_.admin().create(topic, narrow<int>(options.partitions), settings));
@@ -148,6 +149,9 @@ Result<client::TopicInfo> Topics::configure_topic(const client::TopicName& name,
   SLUICE_TRY(const Properties former_retention, retention_settings(base.retention));
   Properties changes = changed_settings(policy_settings(options), policy_settings(base));
   changes.merge(changed_settings(retention, former_retention));
+  if (options.segment_bytes != base.segment_bytes)
+    changes["segment.bytes"] = std::to_string(std::max<std::uint64_t>(options.segment_bytes, kMessageBytesMax));
+  changes.insert(options.kafka_configs.begin(), options.kafka_configs.end());
   if (!changes.empty()) SLUICE_CHECK(internal_.admin().change_settings(topic, changes));
   changes.merge(settings_of(topic));
   cache_settings(topic, std::move(changes));

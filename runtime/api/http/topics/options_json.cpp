@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "core/entry/limits.hpp"
+#include "core/metadata/kafka_configs.hpp"
 #include "runtime/api/http/api_json.hpp"
 #include "runtime/api/http/errc.hpp"
 
@@ -66,6 +67,23 @@ Result<client::TopicOptions> with_option_fields(client::TopicOptions options, co
   SLUICE_CHECK(fields.choice("timestamp_type", metadata::parse_timestamp_type, options.timestamp_type));
   SLUICE_CHECK(fields.choice("partitioner", metadata::parse_partitioner, options.partitioner));
   SLUICE_CHECK(fields.limit("batch_bytes_max", 1, entry::kEntryBytesMax, options.batch_bytes_max));
+  SLUICE_CHECK(fields.flag("uses_record_time", options.uses_record_time));
+  return options;
+}
+
+Result<client::TopicOptions> with_kafka_configs(client::TopicOptions options, const boost::json::object& body) {
+  const boost::json::value* configs = body.if_contains("kafka_configs");
+  if (configs == nullptr || configs->is_null()) return options;
+  if (!configs->is_object()) return fail(Errc::kBadRequest, "'kafka_configs' must be an object");
+  for (const auto& config : configs->get_object()) {
+    if (config.value().is_null()) {
+      metadata::reset_kafka_config(options, config.key(), {.enforce_fsync = options.enforce_fsync});
+      continue;
+    }
+    if (!config.value().is_string()) return fail(Errc::kBadRequest, "the values of 'kafka_configs' must be strings or null");
+    SLUICE_CHECK(metadata::set_kafka_config(options, config.key(), config.value().get_string()));
+  }
+  SLUICE_CHECK(metadata::check_kafka_configs(options));
   return options;
 }
 

@@ -9,12 +9,17 @@
 
 namespace sluice::http {
 
-// Returns warnings for the operator. Fails with base.invalid_argument if the change would make a destination or the topic wrong.
-[[nodiscard]] Result<std::vector<std::string>> review_topic_change(store::RecordReader& reader, const client::TopicInfo& topic,
-                                                                   const client::TopicOptions& wanted);
+inline constexpr const char* kMovedKeysWarning =
+    "The topic is compacted and has added partitions, so a key that moved keeps its old value. Set `cleanup` to delete, or create a new "
+    "topic.";
 
-// The part of review_topic_change() that refuses to compact a topic whose keys may have moved to other partitions.
-[[nodiscard]] Result<void> check_compaction_may_start(const client::TopicInfo& topic, const client::TopicOptions& wanted);
+// Returns warnings for the operator. Fails with base.invalid_argument if the change would make a destination or the topic wrong.
+// `allow_moved_keys` lets a topic both be compacted and have added partitions, as Kafka does.
+[[nodiscard]] Result<std::vector<std::string>> review_topic_change(store::RecordReader& reader, const client::TopicInfo& topic,
+                                                                   const client::TopicOptions& wanted, bool allow_moved_keys);
+
+// Logs kMovedKeysWarning if it applies.
+void log_moved_keys(const client::TopicInfo& topic);
 
 // The records that a consumer group has not committed, over all partitions in which it has a position.
 struct ConsumerLag {

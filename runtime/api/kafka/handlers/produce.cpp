@@ -3,6 +3,8 @@
 
 #include "core/base/clock.hpp"
 #include "core/base/random.hpp"
+#include "core/metadata/kafka_configs.hpp"
+#include "runtime/api/kafka/broker/existing_topic.hpp"
 #include "runtime/api/kafka/broker/pending_response.hpp"
 #include "runtime/api/kafka/counters.hpp"
 #include "runtime/api/kafka/handlers/handlers.hpp"
@@ -17,6 +19,7 @@ namespace {
 using PendingProduce = std::shared_ptr<PendingResponse<ProduceRequest>>;
 using ProduceResult = ProduceResponse::TopicProduceResponse::PartitionProduceResponse;
 
+constexpr std::int16_t kZstdProduceVersion = 7;
 constexpr std::size_t kRequestInflatedBytesMax = 4 * kInflatedBytesMax;
 
 bool has_produced_partitions(const TopicSet& topics, const ProduceRequest& request) {
@@ -69,14 +72,17 @@ class Production {
     pending_->response.responses.reserve(call.request.topic_data.size());
     for (const auto& data : call.request.topic_data) {
       const Outcome<const Topic*> topic =
-          valid ? find_topic(topics, *call.caller, http::Role::kReadWrite, data.name) : std::unexpected(valid.error());
+          valid ? find_existing_topic(topics, *call.caller, http::Role::kReadWrite, data.name) : std::unexpected(valid.error());
       auto& results = pending_->response.responses.emplace_back(data.name).partition_responses;
       results.reserve(data.partition_data.size());
       for (const auto& partition : data.partition_data) {
         results.push_back({.index = partition.index, .error_code = ErrorCode::kRequestTimedOut, .base_offset = -1});
         const auto led = find_led_partition(broker_, topic, partition.index, -1);
+        const std::size_t refused_before = refused_records_.size();
         auto batch = led ? decode(led->topic->stored.options, partition.records.value_or(Bytes())) : std::unexpected(led.error());
         batch ? append(*led, *std::move(batch), results.back()) : set_produce_error(results.back(), std::move(batch).error());
+        for (std::size_t i = refused_before; i < refused_records_.size(); ++i)
+          results.back().record_errors.push_back({refused_records_[i]});
       }
     }
     call.request.topic_data.clear();
@@ -100,10 +106,16 @@ class Production {
       return refuse(ErrorCode::kMessageTooLarge, fmt::format("the request decompresses to more than {} bytes", kRequestInflatedBytesMax));
     thread_local SeededRandom low(system_random().next());
     thread_local SeededRandom high(system_random().next());
+    const bool is_create_time = options.timestamp_type == metadata::TimestampType::kCreateTime;
+    const auto limits = is_create_time ? metadata::kafka_time_limits(options) : metadata::KafkaTimeLimits();
     auto batch = decode_batch(records, {.first_id = {low.next(), high.next()},
                                         .now = system_clock().wall(),
                                         .needs_keys = options.cleanup != metadata::Cleanup::kDelete,
-                                        .inflated_bytes = &inflated_});
+                                        .inflated_bytes = &inflated_,
+                                        .before_max = limits.timestamp_before,
+                                        .after_max = limits.timestamp_after,
+                                        .allows_zstd = pending_->call.version >= kZstdProduceVersion,
+                                        .refused_records = &refused_records_});
     if (batch) bytes_ += batch->records.size_bytes();
     return batch;
   }
@@ -115,6 +127,7 @@ class Production {
       if (!stored) return set_produce_error(result, to_refusal(stored.error()));
       result.error_code = ErrorCode::kNone;
       result.base_offset = static_cast<std::int64_t>(stored->base_offset.value());
+      if (stored->first_offset) result.log_start_offset = static_cast<std::int64_t>(stored->first_offset->value());
       if (!stored->timestamp) return;
       counters->produced_records += stored->next_offset - stored->base_offset;
       if (log_time) result.log_append_time_ms = to_millis(*stored->timestamp);
@@ -127,6 +140,7 @@ class Production {
   PendingProduce pending_;
   std::size_t bytes_ = 0;
   std::size_t inflated_ = 0;
+  std::vector<std::int32_t> refused_records_;
 };
 
 }  // namespace

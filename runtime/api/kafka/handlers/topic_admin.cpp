@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
+#include "core/metadata/errc.hpp"
 #include "runtime/api/http/access/audit_log.hpp"
 
 namespace sluice::kafka_api {
@@ -23,7 +24,7 @@ Outcome<void> TopicAdmin::delete_topic(const client::TopicName& name) const {
 }
 
 Outcome<void> TopicAdmin::add_partitions(const client::TopicName& name, std::int32_t total, bool dry_run) const {
-  return call("POST", name, "partitions", fmt::format(R"({{"total":{},"dry_run":{}}})", total, dry_run));
+  return call("POST", name, "partitions", fmt::format(R"({{"total":{},"allow_moved_keys":true,"dry_run":{}}})", total, dry_run));
 }
 
 Outcome<void> TopicAdmin::call(std::string method, const client::TopicName& name, std::string_view action, std::string body) const {
@@ -58,6 +59,7 @@ Refusal to_admin_refusal(const Error& error) {
   if (error.is(client::Errc::kTopicExists)) return with(ErrorCode::kTopicAlreadyExists);
   if (error.is(client::Errc::kTopicNotFound)) return with(ErrorCode::kUnknownTopicOrPartition);
   if (error.is(client::Errc::kStorageFull)) return with(ErrorCode::kKafkaStorageError);
+  if (error.is(metadata::Errc::kFeatureLevel) || error.is(metadata::Errc::kTooNew)) return with(ErrorCode::kInvalidConfig);
   if (error.kind() == ErrorKind::kInvalidInput) return with(ErrorCode::kInvalidConfig);
   return with(error.kind() == ErrorKind::kConflict ? ErrorCode::kPolicyViolation : ErrorCode::kRequestTimedOut);
 }
@@ -65,7 +67,9 @@ Refusal to_admin_refusal(const Error& error) {
 void audit(const Caller& caller, std::string_view action, std::string_view topic, const Outcome<void>& outcome) {
   const std::string peer = fmt::format("{}:{}", caller.peer.host, caller.peer.port);
   const std::string result = outcome ? "ok" : fmt::format("error_{}", static_cast<int>(outcome.error().code));
-  http::write_audit_line({.key_name = caller.key.name, .peer = peer, .action = action, .object = topic, .outcome = result});
+  const std::string details = caller.port->name.empty() ? "" : "listener=" + caller.port->name;
+  http::write_audit_line(
+      {.key_name = caller.key.name, .peer = peer, .action = action, .object = topic, .outcome = result, .details = details});
 }
 
 }  // namespace sluice::kafka_api

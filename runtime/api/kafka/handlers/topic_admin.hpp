@@ -40,6 +40,21 @@ template <typename Request>
   return count <= kTopicsMax;
 }
 
+// Pairs the first item of each name with its outcome so far. As in Kafka, a request that repeats a topic does not change it.
+template <typename Item>
+[[nodiscard]] std::vector<std::pair<const Item*, Outcome<void>>> distinct_topics(const std::vector<Item>& items) {
+  std::vector<std::pair<const Item*, Outcome<void>>> distinct;
+  std::map<std::string_view, std::size_t> positions;
+  for (const Item& item : items) {
+    if (const auto [at, added] = positions.try_emplace(item.name, distinct.size()); added) {
+      distinct.emplace_back(&item, Outcome<void>());
+    } else {
+      distinct[at->second].second = refuse(ErrorCode::kInvalidRequest, "the request names the topic twice");
+    }
+  }
+  return distinct;
+}
+
 void audit(const Caller& caller, std::string_view action, std::string_view topic, const Outcome<void>& outcome);
 
 // Stands in for std::expected::and_then, which libstdc++ 12 lacks.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// Maps Kafka's topic configs to topic options and back.
+// Topic configs as this broker presents them: with its defaults, and with the source of each value.
 #pragma once
 
+#include "core/metadata/kafka_configs.hpp"
 #include "runtime/api/kafka/broker/broker.hpp"
 
 namespace sluice::kafka_api {
@@ -9,23 +10,29 @@ namespace sluice::kafka_api {
 inline constexpr std::int8_t kTopicResource = 2;
 inline constexpr std::int8_t kBrokerResource = 4;
 
+// The values are those of the protocol.
+enum class ConfigSource : std::int8_t { kTopic = 1, kStaticBroker = 4, kDefault = 5 };
+
 struct ConfigValue {
   std::string name;
   std::string value;
+  metadata::KafkaConfigType type = metadata::KafkaConfigType::kInt;
+  ConfigSource source = ConfigSource::kDefault;
   bool read_only = false;
-  bool is_default = true;
-
-  // The protocol's DEFAULT_CONFIG or DYNAMIC_TOPIC_CONFIG.
-  [[nodiscard]] std::int8_t source() const { return is_default ? 5 : 1; }
 };
 
-// A topic that a Kafka client creates keeps everything, and its retention waits for sinks.
+// The options of a topic that a Kafka client creates without configs.
 [[nodiscard]] client::TopicOptions default_topic_options(const BrokerOptions& options);
+// What the configs of this topic return to when they are reset. `default_retention` applies only to a topic under Kafka's rules, so that a
+// tool that resets configs, such as MirrorMaker, cannot delete the records of an older one.
+[[nodiscard]] client::TopicOptions defaults_for(const Broker& broker, const client::TopicOptions& options);
 
-[[nodiscard]] std::vector<ConfigValue> describe_configs(const client::TopicOptions& options);
+// A value counts as set on the topic if a client set it, or if it differs from defaults_for().
+[[nodiscard]] std::vector<ConfigValue> describe_configs(const Broker& broker, const client::TopicOptions& options);
+// The broker configs that supply the defaults of topic configs.
+[[nodiscard]] std::vector<ConfigValue> describe_topic_defaults(const Broker& broker);
 
-// An absent value restores the default. Accepts the configs that only tune Kafka's own storage, and logs that they have no effect.
 // Errors: kInvalidConfig.
-[[nodiscard]] Outcome<void> set_config(client::TopicOptions& options, std::string_view name, const std::optional<std::string>& value);
+[[nodiscard]] Outcome<void> set_config(const Broker& broker, client::TopicOptions& options, std::string_view name, std::string_view value);
 
 }  // namespace sluice::kafka_api

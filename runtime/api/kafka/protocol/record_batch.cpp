@@ -31,6 +31,8 @@ constexpr std::size_t kRecords = 61;
 
 constexpr std::int8_t kBatchMagic = 2;
 constexpr int kCodecMask = 0x07;
+constexpr int kZstdBatchCodec = 4;
+constexpr std::size_t kRefusedRecordsMax = 10'000;
 constexpr std::int16_t kLogAppendTimeBit = 0x08;
 constexpr int kTransactionBits = 0x30;
 constexpr std::int64_t kNoTimestamp = -1;
@@ -84,11 +86,24 @@ std::optional<TimestampUs> record_time(std::int64_t first, std::int64_t delta, T
   return millis == kNoTimestamp ? now : TimestampUs(micros);
 }
 
+Outcome<void> check_record_time(std::uint32_t index, TimestampUs time, const DecodeOptions& options) {
+  if (!options.before_max && !options.after_max) return {};
+  const std::chrono::milliseconds ahead(to_millis(time) - to_millis(options.now));
+  const bool is_late = ahead.count() > 0;
+  const auto& limit = is_late ? options.after_max : options.before_max;
+  if (!limit || std::chrono::abs(ahead) <= *limit) return {};
+  return refuse(
+      ErrorCode::kInvalidTimestamp,
+      fmt::format("the timestamp {0} of record {1} is {2} ms {3} the broker's time; the topic's message.timestamp.{3}.max.ms is {4}",
+                  to_millis(time), index, std::chrono::abs(ahead).count(), is_late ? "after" : "before", limit->count()));
+}
+
 Outcome<void> add_records(client::AppendBatch& out, Bytes records, std::uint32_t count, std::int64_t first_time,
                           const DecodeOptions& options) {
   out.reserve(entry::kEntryHeaderBytes + records.size() + std::min<std::size_t>(count, records.size() / 7) * entry::kMessageHeaderBytes);
   Reader all(records);
   Headers headers;
+  Outcome<void> batch;
   for (std::uint32_t i = 0; i < count; ++i) {
     Reader reader(all.take(static_cast<std::size_t>(all.zigzag())));
     reader.take(1);
@@ -99,12 +114,19 @@ Outcome<void> add_records(client::AppendBatch& out, Bytes records, std::uint32_t
     if (auto read = read_headers(reader, headers); !read) return read;
     if (reader.failed() || !reader.rest().empty() || offset_delta != i) return invalid_batch(fmt::format("record {} is malformed", i));
     if (!time) return refuse(ErrorCode::kInvalidTimestamp, fmt::format("the timestamp of record {} is out of range; use milliseconds", i));
-    if (!key && options.needs_keys) return invalid_batch(fmt::format("record {} has no key, which a compacted topic requires", i));
+    Outcome<void> allowed = check_record_time(i, *time, options);
+    if (!key && options.needs_keys) allowed = invalid_batch(fmt::format("record {} has no key, which a compacted topic requires", i));
+    if (!allowed) {
+      // As in Kafka, one wrong timestamp decides the code of the batch.
+      if (batch || (batch.error().code != allowed.error().code && allowed.error().code == ErrorCode::kInvalidTimestamp)) batch = allowed;
+      if (options.refused_records == nullptr || options.refused_records->size() >= kRefusedRecordsMax) return batch;
+      options.refused_records->push_back(narrow<std::int32_t>(i));
+    }
     const auto added = out.add({{options.first_id.low + i, options.first_id.high}, key, value, *time, headers.view()});
     if (!added) return refuse(ErrorCode::kMessageTooLarge, added.error().message());
   }
   if (!all.rest().empty()) return invalid_batch("bytes follow the last record of the batch");
-  return {};
+  return batch;
 }
 
 std::uint64_t to_zigzag(std::int64_t value) {
@@ -213,6 +235,8 @@ Outcome<ProducedBatch> decode_batch(Bytes bytes, const DecodeOptions& options) {
   Bytes records = bytes.subspan(batch_at::kRecords);
   Outcome<std::string> inflated;
   if (const int codec = load_be<std::int16_t>(&bytes[batch_at::kAttributes]) & kCodecMask; codec != 0) {
+    if (codec == kZstdBatchCodec && !options.allows_zstd)
+      return refuse(ErrorCode::kUnsupportedCompressionType, "zstd needs version 7 of the Produce request; upgrade the client");
     inflated = decompress(codec, records, kInflatedBytesMax);
     if (options.inflated_bytes != nullptr) *options.inflated_bytes += inflated ? inflated->size() : kInflatedBytesMax;
     if (!inflated) return std::unexpected(std::move(inflated).error());

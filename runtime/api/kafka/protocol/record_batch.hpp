@@ -19,6 +19,12 @@ struct DecodeOptions {
   TimestampUs now{};  // for records without a timestamp
   bool needs_keys = false;
   std::size_t* inflated_bytes = nullptr;  // if set, grows by the decompression work, also for a batch that is refused
+  // How far a record's timestamp may be from `now`.
+  std::optional<std::chrono::milliseconds> before_max{};
+  std::optional<std::chrono::milliseconds> after_max{};
+  bool allows_zstd = true;
+  // If set, receives the indexes of the records that lack a key or are outside the time limits. It stops growing at 10,000.
+  std::vector<std::int32_t>* refused_records = nullptr;
 };
 struct ProducedBatch {
   client::AppendBatch records{};

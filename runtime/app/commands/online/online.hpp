@@ -54,6 +54,8 @@ struct TopicConfigure {
   TopicPolicies policies;
   std::optional<std::string> compression;
   std::optional<std::uint64_t> flush_interval_ms;
+  std::optional<std::uint64_t> segment_bytes;
+  std::optional<bool> uses_record_time;
   bool confirmed = false;  // needed if the change has warnings
 };
 [[nodiscard]] Result<ExitCode> topic_configure(const Console& console, const ServerOptions& server, const TopicConfigure& options);

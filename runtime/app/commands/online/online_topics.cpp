@@ -112,6 +112,7 @@ void print_topic(const Console& console, const json::value& topic) {
       value_field(retention, "bytes").is_null() ? "unlimited" : format_bytes(number_or_zero(retention, "bytes")) + " per partition";
   const bool ages = !value_field(retention, "age_ms").is_null();
   const std::string keep_for = ages ? format_span(std::chrono::milliseconds(number_or_zero(retention, "age_ms"))) : "unlimited";
+  const bool by_record_time = text_field(options, "uses_record_time") == "true" && text_field(options, "timestamp_type") == "create_time";
   const std::uint64_t hard_bytes = number_or_zero(retention, "hard_bytes");
   const std::uint64_t batch_bytes = number_or_zero(options, "batch_bytes_max");
   console.print(describe({{"topic", text_field(topic, "name")},
@@ -121,7 +122,7 @@ void print_topic(const Console& console, const json::value& topic) {
                           {"compression", text_field(options, "compression")},
                           {"segment size", format_bytes(number_or_zero(options, "segment_bytes"))},
                           {"retention size", keep},
-                          {"retention time", keep_for},
+                          {"retention time", ages && by_record_time ? keep_for + ", by record timestamp" : keep_for},
                           {"hard size limit", hard_bytes == 0 ? "unlimited" : format_bytes(hard_bytes)},
                           {"waits for consumers", text_field(retention, "wait_for_consumers")},
                           {"cleanup", text_field(options, "cleanup")},
@@ -129,6 +130,11 @@ void print_topic(const Console& console, const json::value& topic) {
                           {"partitioner", text_field(options, "partitioner")},
                           {"timestamp type", text_field(options, "timestamp_type")},
                           {"Kafka batch limit", batch_bytes == 0 ? "unlimited" : format_bytes(batch_bytes)}}));
+  if (const json::object* configs = value_field(options, "kafka_configs").if_object(); configs != nullptr && !configs->empty()) {
+    console.print("\nKafka configs\n");
+    for (const auto& config : *configs)
+      console.print(fmt::format("  {}={}\n", printable(config.key()), text_field(value_field(options, "kafka_configs"), config.key())));
+  }
   Table table({"PARTITION", "GROUP", "FIRST", "NEXT", "SIZE", "DAMAGED", "REFUSED"});
   for (const json::value& partition : array_field(topic, "partitions")) {
     table.add({text_field(partition, "partition"), text_field(partition, "group"), text_field(partition, "first_offset"),
@@ -196,6 +202,8 @@ Result<ExitCode> topic_configure(const Console& console, const ServerOptions& se
   SLUICE_CHECK(put_policies(body, options.policies));
   if (options.compression) body["compression"] = *options.compression;
   if (options.flush_interval_ms) body["flush_interval_ms"] = *options.flush_interval_ms;
+  if (options.segment_bytes) body["segment_bytes"] = *options.segment_bytes;
+  if (options.uses_record_time) body["uses_record_time"] = *options.uses_record_time;
   SLUICE_TRY(const std::string target, topic_target(options.retention.name));
   SLUICE_TRY(const Remote remote, Remote::find(server));
   if (!options.confirmed) {
