@@ -15,6 +15,7 @@
 #include "runtime/api/http/errc.hpp"
 #include "runtime/api/kafka/groups/admin/errc.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/import/errc.hpp"
 #include "runtime/app/mirror/errc.hpp"
 #include "runtime/app/outcome_codes.hpp"
 #include "runtime/config/encryption/secret_keys.hpp"
@@ -54,6 +55,7 @@ std::vector<const ErrorInfo*> collect() {
   append_codes<kafka_api::GroupErrc>(out);
   append_codes<mirror::Errc>(out);
   append_codes<CopyErrc>(out);
+  append_codes<ImportErrc>(out);
   append_codes<store::kafka::Errc>(out);
   for (const ErrorInfo& info : outcome_codes()) out.push_back(&info);
   // core/client hands on the rows of the libraries below it.

@@ -24,7 +24,7 @@ struct CommandGroup {
 constexpr auto kCommandGroups = std::to_array<CommandGroup>({
     {"sluice", "Job commands", "copy init check run reload mirror"},
     {"sluice", "Connector commands", "status top connector why dlq state"},
-    {"sluice", "Data commands", "topic produce consume group"},
+    {"sluice", "Data commands", "topic produce consume group import"},
     {"sluice", "Development commands", "new plugin preview test"},
     {"sluice", "Maintenance commands", "doctor backup restore cluster migrate log"},
     {"sluice connector", "Status commands", "list status why logs audit"},
@@ -69,6 +69,8 @@ constexpr auto kCommandExamples = std::to_array<CommandExample>({
     {"sluice consume", "shop/orders --offset latest --follow"},
     {"sluice group describe", "billing"},
     {"sluice group reset", "billing --offset earliest --yes"},
+    {"sluice import kafka", "--from kafka:9092 --follow"},
+    {"sluice import kafka", "--from kafka:9093 --command-config client.properties --topic 'shop.*'"},
     {"sluice preview", "orders_out --input sample.ndjson"},
     {"sluice plugin inspect", "http_sink"},
     {"sluice new sink", "acme_store"},

@@ -4,9 +4,11 @@
 #include "core/backup/offset_gap.hpp"
 #include "core/client/client.hpp"
 #include "core/client/leader_client.hpp"
+#include "core/node/cluster/cluster.hpp"
 #include "runtime/api/kafka/groups/admin/group_routes.hpp"
 #include "runtime/api/kafka/groups/coordinator.hpp"
 #include "runtime/app/daemon/backup_cut.hpp"
+#include "runtime/app/daemon/import/import_routes.hpp"
 #include "runtime/app/daemon/progress_lines.hpp"
 #include "runtime/app/daemon/recovery_log.hpp"
 #include "runtime/app/daemon/runtime_dir.hpp"
@@ -58,9 +60,10 @@ class EmbeddedBackend final : public Backend {
     placement::cluster::add_upgrade_route(router, *node_);
     add_backup_cut_route(router, *node_);
     kafka_api::add_group_routes(router, *groups_, *client_);
+    add_import_routes(router, *node_, *client_, *leader_client_, *groups_);
   }
   Result<std::uint16_t> start_kafka_api(KafkaService& service, http::Router& router) override {
-    return service.start(config_, *client_, *leader_client_, *groups_, router);
+    return service.start(config_, *client_, *leader_client_, *groups_, router, [this] { return needs_upgrade(); });
   }
   void beat(Heartbeat::Answer answer) override { node_->beat(std::move(answer)); }
   Result<void> close(std::chrono::nanoseconds timeout) override {
@@ -70,6 +73,14 @@ class EmbeddedBackend final : public Backend {
   [[nodiscard]] std::optional<Error> fatal() const override { return node_ ? node_->fatal() : std::nullopt; }
 
  private:
+  // The catalog of a new member starts at the first feature level, and gets the cluster's from the log.
+  [[nodiscard]] bool needs_upgrade() const {
+    if (node_->cluster() == nullptr) return true;
+    const node::ClusterStatus status = node_->cluster()->status();
+    const node::MemberStatus& self = status.members[status.self];
+    return self.caught_up && self.levels.required < metadata::FeatureLevel::kNegotiated;
+  }
+
   const config::DaemonConfig& config_;
   const Hooks hooks_;
   const logging::Logger log_;

@@ -41,6 +41,11 @@ SCRIPT = [
     ("configureTopic", {"topic": "new"}, {"compression": "zstd"}),
     ("resetGroup", {}, {"topic": "s/t", "to": "earliest"}),
     *((name, {}, None) for name in ("listGroups", "describeGroup", "deleteGroup")),
+    ("importTopic", {}, {"name": "moved", "configs": {"cleanup.policy": "compact", "unknown": "1"}}),
+    ("describeImportedTopic", {"name": "s.t"}, None),
+    ("readDigests", {"name": "s.t", "query": "?incarnation={incarnation}&partition=0&offset=0"}, None),
+    ("importRecords", {}, {"writes": [{"name": "absent"}]}),
+    ("importGroup", {}, {"offsets": []}),
     ("setRetention", {"topic": "new"}, {"retention_age_ms": 60000}),
     *((name, {"topic": "new"}, {}) for name in ("purgeTopic", "deleteTopic")),
     ("validateDefinition", {}, {"definition": "key = 1"}),
@@ -71,7 +76,8 @@ def strict_document(node):
     schemas = document["components"]["schemas"]
     for name in ("Header", "ImportedState"):  # requests may have other fields here
         del schemas[name]["additionalProperties"]
-    del schemas["NewTopic"]["properties"]["partitions"]  # thousands of partitions take too long to create
+    for name in ("NewTopic", "ImportTopic"):
+        del schemas[name]["properties"]["partitions"]  # thousands of partitions take too long to create
     return document
 
 
@@ -99,10 +105,13 @@ class OpenApi(ClusterTest):
 
         for name, values, body in rows:
             route, operation = by_id[name]
+            query = values.get("query", "")
+            if "{incarnation}" in query:
+                query = query.format(incarnation=node.get("import/topics/s.t")["incarnation"])
             with self.subTest(name), plain(node) as api:
                 if body is not None:
                     validate(operation["requestBody"]["content"]["application/json"]["schema"], body)
-                reply = send(api, route.format_map(PATH_VALUES | values) + values.get("query", ""), ADMIN, None if body is None else json.dumps(body))
+                reply = send(api, route.format_map(PATH_VALUES | values) + query, ADMIN, None if body is None else json.dumps(body))
                 self.assertIn(reply.status, (200, 201), reply.body)
                 (content,) = operation["responses"][str(reply.status)]["content"].values()
                 validate(content["schema"], reply.body)

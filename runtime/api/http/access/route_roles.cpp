@@ -37,6 +37,8 @@ constexpr auto kReadOnlyRoutes = std::to_array<std::string_view>({
     "/api/v1/definitions/{key}/versions/{version}",
     "/api/v1/groups",
     "/api/v1/groups/{group}",
+    "/api/v1/import/topics/{name}",
+    "/api/v1/import/topics/{name}/digests",
     "/api/v1/nodes",
     "/api/v1/plugins",
     "/api/v1/problems",

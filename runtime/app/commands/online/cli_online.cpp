@@ -9,6 +9,7 @@
 
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/app/commands/cluster.hpp"
+#include "runtime/app/commands/import/import_kafka.hpp"
 #include "runtime/app/commands/mirror/mirror.hpp"
 #include "runtime/app/commands/online/connector_health.hpp"
 #include "runtime/app/commands/online/online.hpp"
@@ -61,6 +62,22 @@ void add_top_command(CLI::App& app, CommandLine& line) {
       ->capture_default_str()
       ->check(CLI::IsMember(std::vector<std::string>(kActivityOrders.begin(), kActivityOrders.end())));
   command->add_flag("--once", top.once, "Print one sample and exit; the default without a terminal");
+}
+
+void add_import_commands(CLI::App& app, CommandLine& line) {
+  CLI::App& group = add_group(app, "import", "Move from another system to Sluice");
+  auto& options = line.make<ImportKafkaOptions>();
+  CLI::App* kafka = add_remote_command(group, line, "kafka", "Copy and verify the topics and consumer groups of a Kafka cluster",
+                                       [&](const Console& c) { return import_kafka(c, line.server, options); });
+  kafka->add_option("--from", options.brokers, "Brokers of the old cluster: HOST:PORT, separated by commas")->required();
+  kafka->add_option("--command-config", options.command_config, "Properties file with the old cluster's TLS and SASL settings");
+  kafka->add_flag("--follow", options.follow, "Keep copying until SIGTERM or Ctrl-C, then finish the import");
+  for (const auto& [noun, selection] : {std::pair<std::string, NameSelection*>("topic", &options.topics), {"group", &options.groups}}) {
+    kafka->add_option("--" + noun, selection->included, "Import only this " + noun + ", or those that match a pattern; may be repeated")
+        ->allow_extra_args(false);
+    kafka->add_option("--exclude-" + noun, selection->excluded, "Skip this " + noun + ", or those that match a pattern; may be repeated")
+        ->allow_extra_args(false);
+  }
 }
 
 void add_cluster_commands(CLI::App& app, CommandLine& line) {
@@ -139,6 +156,10 @@ void add_topic_change_commands(CLI::App& group, CommandLine& line) {
   add_policy_options(*command, configure.policies);
   command->add_option("--compression", configure.compression, "Compression of new batches: lz4, zstd or none");
   command->add_option("--flush-interval-ms", configure.flush_interval_ms, "Fsync interval of a topic that was created with --no-fsync");
+  command->add_option("--segment-bytes", configure.segment_bytes, "Maximum size of a segment file, such as 64MiB")
+      ->transform(expand_size_unit);
+  command->add_option("--record-time", configure.uses_record_time,
+                      "Age records by their own timestamps, as Kafka does, and not by their arrival: true or false");
   command->add_flag("--yes", configure.confirmed, "Confirm a change that moves keys or starts compaction");
   auto& add = line.make<TopicAddPartitions>();
   command = add_remote_command(group, line, "add-partitions", "Raise the number of partitions; a dry run without --yes",
@@ -454,6 +475,7 @@ void add_online_commands(CLI::App& app, CommandLine& line) {
   add_dead_letter_commands(app, line);
   add_reload_commands(app, line);
   add_mirror_commands(app, line);
+  add_import_commands(app, line);
 }
 
 }  // namespace sluice::app

@@ -32,7 +32,9 @@ namespace sluice::store::kafka {
   X(queue_destroy) X(queue_forward) X(queue_get_background) X(queue_get_main) X(queue_length) X(queue_new) X(queue_poll) \
   X(subscribe) X(topic_conf_set) X(topic_destroy) X(topic_name) X(topic_new) X(topic_partition_list_add) \
   X(topic_partition_list_destroy) X(topic_partition_list_new) X(topic_result_error) X(topic_result_error_string) X(unsubscribe) \
-  X(version)
+  X(version) X(ConsumerGroupListing_group_id) X(ConsumerGroupListing_state) X(ListConsumerGroups) X(ListConsumerGroups_result_errors) \
+  X(ListConsumerGroups_result_valid) X(ListConsumerGroupOffsets) X(ListConsumerGroupOffsets_destroy) X(ListConsumerGroupOffsets_new) \
+  X(ListConsumerGroupOffsets_result_groups) X(group_result_error) X(group_result_partitions) X(ConfigResource_name)
 // clang-format on
 
 // The functions of librdkafka, without their prefix. The library is loaded on demand, so the embedded log does not depend on it.
@@ -62,6 +64,7 @@ struct Destroy {
   void operator()(rd_kafka_NewTopic_t* topic) const { rd().NewTopic_destroy(topic); }
   void operator()(rd_kafka_DeleteTopic_t* topic) const { rd().DeleteTopic_destroy(topic); }
   void operator()(rd_kafka_DeleteRecords_t* records) const { rd().DeleteRecords_destroy(records); }
+  void operator()(rd_kafka_ListConsumerGroupOffsets_t* request) const { rd().ListConsumerGroupOffsets_destroy(request); }
   void operator()(rd_kafka_ConfigResource_t* resource) const { rd().ConfigResource_destroy(resource); }
 };
 

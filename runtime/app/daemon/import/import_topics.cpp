@@ -1,0 +1,141 @@
+// SPDX-License-Identifier: Apache-2.0
+// Creates the topics of an import, and describes their records.
+#include "core/client/answer.hpp"
+#include "core/metadata/kafka_configs.hpp"
+#include "core/node/node.hpp"
+#include "runtime/api/http/errc.hpp"
+#include "runtime/api/kafka/protocol/record_batch.hpp"
+#include "runtime/app/daemon/import/import_service.hpp"
+#include "runtime/app/daemon/import/record_digest.hpp"
+#include "runtime/base/parse_number.hpp"
+
+namespace sluice::app {
+namespace json = boost::json;
+namespace {
+
+constexpr std::uint32_t kDigestsPerPage = 4096;
+
+Result<metadata::KafkaConfigs> configs_field(const json::object& body, std::string_view name) {
+  metadata::KafkaConfigs configs;
+  const json::value* given = body.if_contains(name);
+  if (given == nullptr) return configs;
+  if (!given->is_object()) return fail(http::Errc::kBadRequest, fmt::format("the field '{}' must be an object", name));
+  for (const auto& field : given->get_object()) {
+    SLUICE_TRY(const auto value, http::string_field(given->get_object(), field.key()));
+    if (value) configs.emplace(field.key(), *value);
+  }
+  return configs;
+}
+
+Result<client::TopicName> imported_name(const std::string& kafka_name) {
+  const auto name = kafka_api::to_sluice_name(kafka_name);
+  if (!name) return fail(http::Errc::kBadRequest, name.error().message);
+  return *name;
+}
+
+Result<void> reconfigure_imported(client::Client& client, const client::TopicName& name, const client::TopicOptions& current,
+                                  client::TopicOptions wanted) {
+  const std::uint32_t partitions = std::exchange(wanted.partitions, current.partitions);
+  wanted.enforce_fsync = current.enforce_fsync;
+  wanted.index_sync = current.index_sync;
+  if (wanted != current) SLUICE_CHECK(client.configure_topic(name, wanted));
+  if (partitions > current.partitions) SLUICE_CHECK(client.add_partitions(name, partitions));
+  return {};
+}
+
+RecordDigest stored_digest(const ImportPartition& partition, const client::LogRecord& stored) {
+  const bool log_time = partition.topic->options.timestamp_type == metadata::TimestampType::kLogAppendTime;
+  const std::int64_t millis = kafka_api::to_millis(log_time ? stored.timestamp : stored.record.origin_timestamp);
+  RecordDigest digest = RecordDigest::of(static_cast<std::int64_t>(stored.offset.value()), millis, stored.record);
+  digest.is_imported = stored.record.id == partition.record_id(stored.offset, stored.record.origin_timestamp);
+  return digest;
+}
+
+// Reads backwards in growing steps, because gaps can follow the last record. Null if the partition has none.
+Result<json::value> last_digest(client::Client& client, const ImportPartition& partition, const client::PartitionInfo& info) {
+  json::value last;
+  Offset to = info.next_offset;
+  for (std::uint64_t step = 1; last.is_null() && to > info.first_offset; step = std::min<std::uint64_t>(4 * step, INT64_MAX / 4)) {
+    const Offset from = to - std::min(step, to - info.first_offset);
+    for (Offset at = from; at < to;) {
+      SLUICE_TRY(const client::ReadResult read, client.read(info.ref, {.from = at, .records_max = kDigestsPerPage}));
+      const auto after = std::ranges::lower_bound(read.records, to, {}, &client::LogRecord::offset);
+      if (after != read.records.begin()) last = to_json(stored_digest(partition, *std::prev(after)));
+      if (read.next <= at) return fail(node::Errc::kReplicaBehind, "this replica has not reached the end of the partition");
+      at = read.next;
+    }
+    to = from;
+  }
+  return last;
+}
+
+Result<json::object> partition_bounds(node::Node& node, GroupId group) {
+  return client::Answer<json::object>::wait(client::kOperationDeadline, [&](auto done) {
+    node.inspect(group, [done = std::move(done)](const Result<node::PartitionView>& view) mutable {
+      if (!view) return done(fail(view.error()));
+      done(json::object{{"first_offset", view->first_offset.value()}, {"compacted_end", view->state->prefix().end.value()}});
+    });
+  });
+}
+
+}  // namespace
+
+Result<http::Response> import_topic(const ImportService& service, const http::Request& request) {
+  SLUICE_TRY(const auto body, http::body_object(request, {"name", "partitions", "configs", "inherited_configs"}));
+  SLUICE_TRY(const auto kafka_name, http::string_field(body, "name"));
+  SLUICE_TRY(const client::TopicName name, imported_name(kafka_name.value_or("")));
+  SLUICE_TRY(const auto partitions, http::number_field(body, "partitions", 1, client::kPartitionsMax));
+  SLUICE_TRY(const auto configs, configs_field(body, "configs"));
+  SLUICE_TRY(const auto inherited, configs_field(body, "inherited_configs"));
+  SLUICE_TRY(const auto topics, service.catalog());
+  const auto copied = metadata::options_from_kafka(narrow<std::uint32_t>(partitions.value_or(1)), configs, inherited);
+  if (const kafka_api::Topic* existing = topics->find(kafka_name.value_or(""))) {
+    SLUICE_CHECK(reconfigure_imported(service.client, name, existing->stored.options, copied.options));
+  } else {
+    SLUICE_CHECK(service.client.create_topic(name, copied.options));
+  }
+  return http::json_response(json::object{{"skipped_configs", json::array(copied.skipped.begin(), copied.skipped.end())}});
+}
+
+Result<http::Response> describe_imported_topic(const ImportService& service, const http::Request& request) {
+  const std::string& kafka_name = request.parameters.at("name");
+  SLUICE_TRY(const client::TopicName name, imported_name(kafka_name));
+  SLUICE_TRY(const auto topics, service.catalog());
+  json::object out{{"topic", client::to_string(name)}, {"incarnation", 0}, {"partitions", json::array()}};
+  const kafka_api::Topic* topic = topics->find(kafka_name);
+  if (topic == nullptr) return http::json_response(out);
+  SLUICE_TRY(const client::TopicInfo info, service.client.describe_topic(name));
+  if (info.incarnation != topic->stored.incarnation) return fail(node::Errc::kBusy, "the topic was recreated during the request");
+  out["incarnation"] = info.incarnation.value();
+  for (const client::PartitionInfo& partition : info.partitions) {
+    if (partition.refused) return fail(*partition.refused);
+    SLUICE_TRY(json::value last, last_digest(service.client, {&topic->stored, partition.index.value()}, partition));
+    out["partitions"].get_array().push_back(json::object{{"first_offset", partition.first_offset.value()},
+                                                         {"next_offset", partition.next_offset.value()},
+                                                         {"last_record", std::move(last)}});
+  }
+  return http::json_response(out);
+}
+
+Result<http::Response> read_import_digests(const ImportService& service, const http::Request& request) {
+  json::object fields{{"name", request.parameters.at("name")}};
+  for (const auto& [name, text] : request.query) {
+    if (const auto number = parse_number<std::uint64_t>(text); number && name != "name") fields[name] = *number;
+  }
+  SLUICE_TRY(const auto topics, service.catalog());
+  SLUICE_TRY(const ImportPartition partition, ImportPartition::find(*topics, fields));
+  SLUICE_TRY(const std::uint64_t wanted, import_number(fields, "offset"));
+  SLUICE_TRY(json::object before, partition_bounds(service.node, partition.group()));
+  const Offset from(std::max(wanted, before["first_offset"].to_number<std::uint64_t>()));
+  SLUICE_TRY(const client::ReadResult read, service.client.read({partition.group()}, {.from = from, .records_max = kDigestsPerPage}));
+  // The bounds after the read explain every record that it missed.
+  SLUICE_TRY(json::object out, partition_bounds(service.node, partition.group()));
+  json::array rows;
+  for (const client::LogRecord& record : read.records) rows.push_back(to_json(stored_digest(partition, record)));
+  out["records"] = std::move(rows);
+  out["next_offset"] = read.next.value();
+  out["at_end"] = read.next >= read.high_watermark;
+  return http::json_response(out);
+}
+
+}  // namespace sluice::app
