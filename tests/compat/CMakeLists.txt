@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 add_subdirectory(states)
 
-foreach(name backup_test cluster_test config_test data_test surface_test)
+foreach(name backup_test cluster_test config_test data_test surface_test topic_configs_test)
   sluice_python_test(Compat.${name} ${name}.py)
   set_tests_properties(Compat.${name} PROPERTIES LABELS "integration;compat" TIMEOUT 1200)
 endforeach()

@@ -179,10 +179,11 @@ class TopicChanges(unittest.TestCase):
         self.assertIn("add --yes", daemon.cli("topic", "configure", "s/t", "--cleanup", "compact", code=1))
         for words, change in ((["--cleanup", "compact", "--yes"], {"cleanup": "compact"}), (["--tombstone-age", "1h"], {"tombstone_age_ms": 3_600_000}),
                               (["--timestamp-type", "log_append_time"], {"timestamp_type": "log_append_time"}),
+                              (["--segment-bytes", "1MiB"], {"segment_bytes": 1 << 20}),
                               (["--compression", "zstd"], {"compression": "zstd"}), (["--batch-bytes-max", "unlimited"], {"batch_bytes_max": None})):
             options |= change
             self.assertEqual(daemon.run_json("topic", "configure", "s/t", *words)["options"], options)
-        self.assert_refused("segment_bytes", "topics/s/t/options", segment_bytes=1 << 20)
+        self.assert_refused("index_sync", "topics/s/t/options", index_sync=True)
         self.assert_refused("'compact'", "topics/s/t/options", cleanup="squash")
         daemon.kill()
         self.assertEqual(daemon.start().get("topics/s/t")["options"], options)

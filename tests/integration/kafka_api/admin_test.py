@@ -52,20 +52,19 @@ class Topics(unittest.TestCase):
         self.assertLessEqual(config.items(), self.configs("t").items())
         self.assertIsNone(result(self.admin.alter_configs([ConfigResource("topic", "t", {"max.message.bytes": "5000"})])))
         self.assertLessEqual({"max.message.bytes": "5000", "retention.ms": "-1", "cleanup.policy": "delete"}.items(), self.configs("t").items())
-        for name, value in ("retention.ms", "soon"), ("no.such", "1"), ("min.compaction.lag.ms", "1000"), ("cleanup.policy", "shred"):
+        for name, value in ("retention.ms", "soon"), ("no.such", "1"), ("remote.storage.enable", "true"), ("cleanup.policy", "shred"):
             error = result(self.admin.create_topics([NewTopic("u", 1, 1, config={name: value})]))
             self.assertEqual((error.code(), name in error.str()), (KafkaError.INVALID_CONFIG, True), name)
         self.assertIsNone(result(self.admin.create_topics([NewTopic("u", 1, 1)], validate_only=True)))
         self.assertEqual(set(self.admin.list_topics(timeout=60).topics), {"t"})
 
-    def test_compaction_is_refused_after_keys_moved(self):
+    def test_compaction_after_keys_moved_leaves_a_warning(self):
         self.daemon.post("topics", name="kafka/t")
         self.daemon.post("topics/kafka/t/records", key="k", payload="v")
         self.daemon.post("topics/kafka/t/partitions", total=2)
-        error = result(self.admin.alter_configs([ConfigResource("topic", "t", {"cleanup.policy": "compact"})]))
-        self.assertEqual(error.code(), KafkaError.INVALID_CONFIG)
-        self.assertIn("would keep its old value", error.str())
-        self.assertEqual(self.configs("t")["cleanup.policy"], "delete")
+        self.assertIsNone(result(self.admin.alter_configs([ConfigResource("topic", "t", {"cleanup.policy": "compact"})])))
+        self.assertIn("keeps its old value", self.daemon.get("topics/kafka/t")["warnings"][0])
+        self.assertEqual(self.configs("t")["cleanup.policy"], "compact")
 
     def test_described_configs_can_be_written_back(self):
         self.daemon.post("topics", name="kafka/t", hard_bytes=1 << 32, retention_age_ms=60000)

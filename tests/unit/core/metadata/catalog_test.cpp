@@ -86,7 +86,7 @@ TEST(Catalog, RefusesANewerSnapshotNamingBothVersions) {
   ASSERT_FALSE(refused.has_value());
   EXPECT_TRUE(refused.error().is(Errc::kTooNew));
   EXPECT_NE(refused.error().message().find("version 9"), std::string::npos);
-  EXPECT_NE(refused.error().message().find("up to 7"), std::string::npos);
+  EXPECT_NE(refused.error().message().find("up to 8"), std::string::npos);
 }
 
 TEST(Catalog, EveryTruncationOfASnapshotIsRefused) {

@@ -48,6 +48,12 @@ Catalog expected(std::uint16_t version) {
   if (version >= 5) history.emplace_back(StoreDefinition{"c", Op(0), "{}"});
   if (version >= 6) history.emplace_back(RaiseFeatureLevel{FeatureLevel::kNegotiated});
   if (version >= 7) history.emplace_back(AddPartitions{{"s", "b"}, 2, View(4)});
+  if (version >= 8) {
+    TopicOptions configured = quick;
+    configured.uses_record_time = true;
+    configured.kafka_configs = {{"segment.ms", "5"}};
+    history.insert(history.end(), {RaiseFeatureLevel{FeatureLevel::kStatePatches}, ConfigureTopic{{"s", "a"}, configured}});
+  }
   Catalog catalog;
   std::uint64_t op = 0;
   for (const Command& command : history) EXPECT_TRUE(catalog.apply(Op(++op), command).has_value());

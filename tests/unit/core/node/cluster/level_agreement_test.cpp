@@ -80,7 +80,7 @@ TEST(LevelAgreement, ChangesTheMemberFileVersionOnlyWithALevel) {
 // A member of the previous release must never receive a newer version. To raise one, see "Feature levels" in docs/internals/cluster.md.
 TEST(LevelAgreement, CoversEveryFormatVersion) {
   EXPECT_EQ(metadata::kNewestFeatureLevel, FeatureLevel::kStatePatches);
-  EXPECT_EQ(metadata::kFormatVersion, 7);
+  EXPECT_EQ(metadata::kFormatVersion, 8);  // version 8 needs level 3
   EXPECT_EQ(std::variant_size_v<metadata::Command>, 12U);
   EXPECT_EQ(partition::kOpVersion, 6);
   EXPECT_EQ(std::variant_size_v<partition::PartitionOp>, 9U);  // RegisterGroup goes only to added partitions, which need level 2
