@@ -175,9 +175,7 @@ std::optional<ClusterConfig> bind_cluster(const Reader& reader) {
                     .previous_secret = reader.text({"cluster", "previous_secret"}),
                     .listen = reader.text({"cluster", "listen"})};
   for (const Tree& item : *members) {
-    out.members.push_back({.name = Reader(item).text({"name"}),
-                           .address = Reader(item).text({"address"}),
-                           .kafka_address = Reader(item).text({"kafka_address"})});
+    out.members.push_back({.name = Reader(item).text({"name"}), .address = Reader(item).text({"address"})});
     if (out.listen.empty() && out.members.back().name == out.node) out.listen = out.members.back().address;
   }
   return out;

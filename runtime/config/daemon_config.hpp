@@ -43,8 +43,7 @@ struct PlacementConfig {
 
 struct ClusterMember {
   std::string name{};
-  std::string address{};        // host:port
-  std::string kafka_address{};  // host:port; empty for the default
+  std::string address{};  // host:port
 };
 
 struct ClusterConfig {
@@ -60,14 +59,22 @@ struct MessageBusConfig {
   std::uint64_t replica_read_buffer_size = 32U << 10;  // 0 = unbuffered
 };
 
-struct KafkaApiConfig {
+struct KafkaListenerConfig {
+  std::string name{};  // empty for the listener that [kafka_api] itself describes
   std::string address{};
   std::vector<std::string> advertised{};  // host:port of each cluster member, or of this node; empty where the client's own choice applies
   bool tls = false;
+  bool accepts_login = false;    // with TLS, on loopback, or with allow_plaintext_login
+  std::string anonymous_role{};  // empty: a login is required if there are API keys
+};
+
+struct KafkaApiConfig {
+  std::vector<KafkaListenerConfig> listeners{};  // at least one
   bool auto_create_topics = true;
   std::uint32_t default_partitions = 1;
   std::uint32_t connections_max = 0;
   std::chrono::milliseconds offsets_retention{};
+  std::optional<std::chrono::milliseconds> default_retention{};
 };
 
 struct DaemonConfig {

@@ -110,7 +110,7 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
   if (const Tree* table = tree.find("secrets")) read_key_file(*table, out.config, out.findings);
   if (!for_client) out.config.definitions = bind_definitions(*tree.find("definitions"), out.config, out.findings);
   if (!for_client) out.config.kafka = read_backend(tree, absolute, out.findings);
-  if (!for_client) out.config.kafka_api = read_kafka_api(out.config, *tree.find("kafka_api"), out.findings);
+  if (!for_client) out.config.kafka_api = read_kafka_api(out.config, tree, out.findings);
   Secrets secrets;
   collect_secrets(tree, daemon_schema(), "", secrets);
   const SecretMasker masker(secrets.values);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/api/kafka/connection.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <boost/asio/co_spawn.hpp>
 
@@ -13,6 +15,25 @@ namespace {
 constexpr std::chrono::milliseconds kMemoryPoll{2};
 constexpr std::size_t kWriteBuffersMax = 64;
 constexpr std::byte kTlsHandshakeRecord{0x16};
+
+// A web page can reach an anonymous port, but its request starts with an HTTP method or a TLS record. Neither is a valid size.
+static_assert(kFrameBytesMax < std::to_integer<std::size_t>(kTlsHandshakeRecord) << 24U);
+
+bool starts_like_http(Bytes start) {
+  return std::ranges::all_of(as_text(start), [](char c) { return c == ' ' || (c >= 'A' && c <= 'Z'); });
+}
+
+// The host that a TLS client used, so that it can verify the certificate on its next connection too.
+std::string host_used_by_client(const http::Certificate& certificate, std::string server_name, const std::string& local_address) {
+  if (certificate.covers(server_name)) return server_name;
+  if (!server_name.empty() || certificate.covers_address(local_address)) return local_address;
+  // Java sends no SNI for a name without a dot.
+  if (local_address == "127.0.0.1" || local_address == "::1") return certificate.covers("localhost") ? "localhost" : local_address;
+  for (const std::string& name : certificate.dns_names()) {
+    if (!name.contains('.') && name != "localhost") return name;
+  }
+  return local_address;
+}
 
 }  // namespace
 
@@ -84,21 +105,31 @@ Connection::Connection(std::shared_ptr<EventLoop> loop, std::shared_ptr<Connecti
 void Connection::start() {
   position_ = loop_->add(shared_from_this());
   ++context_->counters->connections;
+  if (!caller_->port->tls) return begin_requests();
   const auto credentials = context_->credentials();
-  if (!credentials->keys) caller_ = std::make_shared<const Caller>(Caller{{.role = http::Role::kAdmin}, caller_->peer, caller_->local});
-  if (!credentials->certificate) return read_size();
   auto done = [self = shared_from_this(), credentials](const std::exception_ptr& thrown, http::Transport::Handshake result) {
-    if (!thrown && result == http::Transport::Handshake::kDone) return self->read_size();
+    if (!thrown && result == http::Transport::Handshake::kDone) return self->begin_requests();
     self->close("its TLS handshake failed; check that it uses SSL or SASL_SSL and trusts the certificate");
   };
   boost::asio::co_spawn(loop_->io(), transport_.start_tls(*credentials->certificate), std::move(done));
+}
+
+void Connection::begin_requests() {
+  const auto credentials = context_->credentials();
+  Caller caller = *caller_;
+  caller.key.role = caller.port->role_without_login(credentials->keys.has_value());
+  if (caller.port->tls) caller.local.host = host_used_by_client(*credentials->certificate, transport_.server_name(), caller.local.host);
+  caller_ = std::make_shared<const Caller>(std::move(caller));
+  read_size();
 }
 
 void Connection::close(std::string_view reason) {
   if (!position_) return;
   if (!reason.empty()) {
     ++context_->counters->rejected_connections;
-    logging::Logger().warn("closed the connection of the Kafka client at {}: {}", caller_->peer.host, reason);
+    const std::string& listener = caller_->port->name;
+    logging::Logger().warn("closed the connection of the Kafka client at {}{}: {}", caller_->peer.host,
+                           listener.empty() ? "" : " on the listener " + listener, reason);
   }
   --context_->counters->connections;
   transport_.close();
@@ -118,6 +149,7 @@ void Connection::check_timeouts() {
 void Connection::check_key() {
   const auto credentials = context_->credentials();
   if (!credentials->keys || !is_logged_in()) return;
+  if (caller_->key.name.empty() && caller_->port->anonymous_role != http::Role::kAnonymous) return;
   const http::ApiKeys::Key* key = sasl_.find_again(*credentials->keys);
   if (key == nullptr || key->role != caller_->key.role || key->streams != caller_->key.streams) close("its API key was changed or revoked");
 }
@@ -142,6 +174,7 @@ void Connection::read_body() {
   const std::size_t limit = is_logged_in() ? kFrameBytesMax : kLoginFrameBytesMax;
   if (frame_size_ > limit) {
     if (size_bytes_.front() == kTlsHandshakeRecord) return close("it uses TLS, but the listener does not");
+    if (starts_like_http(size_bytes_)) return close("it sent an HTTP request");
     return close(fmt::format("its request has {} bytes; the limit is {}", frame_size_, limit));
   }
   active_at_ = std::chrono::steady_clock::now();
@@ -198,7 +231,7 @@ void Connection::dispatch(const std::shared_ptr<const std::byte[]>& frame, Bytes
   if (call.header.key == kApiVersionsKey) return serve_api_versions(context_->dispatcher, std::move(call));
   if (SaslSession::is_sasl_request(call.header.key)) {
     const auto credentials = context_->credentials();
-    return apply(sasl_.handle(std::move(call), credentials->keys ? &*credentials->keys : nullptr));
+    return apply(sasl_.handle(std::move(call), credentials->keys && caller_->port->accepts_login ? &*credentials->keys : nullptr));
   }
   if (!is_logged_in()) return close("it did not log in; configure SASL with the mechanism PLAIN and an API key");
   context_->dispatcher.dispatch(std::move(call));
@@ -206,7 +239,7 @@ void Connection::dispatch(const std::shared_ptr<const std::byte[]>& frame, Bytes
 
 void Connection::apply(const SaslSession::Step& step) {
   failure_ = step.failure;
-  if (step.key != nullptr) caller_ = std::make_shared<const Caller>(Caller{*step.key, caller_->peer, caller_->local});
+  if (step.key != nullptr) caller_ = std::make_shared<const Caller>(Caller{*step.key, caller_->peer, caller_->local, caller_->port});
 }
 
 Connection::Slot* Connection::find_slot(std::uint64_t number) {

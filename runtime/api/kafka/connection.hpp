@@ -20,7 +20,7 @@ inline constexpr std::chrono::seconds kLoginTimeout{30};
 inline constexpr std::chrono::seconds kTransferTimeout{60};  // without progress in the middle of a request or response
 inline constexpr std::chrono::minutes kIdleTimeout{10};
 
-// What the connections of a listener share. Thread-safe.
+// What the connections of all ports share. Thread-safe.
 class ConnectionContext {
  public:
   Dispatcher dispatcher;  // constant while connections are open
@@ -53,6 +53,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void check_timeouts();
   // Applies new API keys. Closes the connection if its key is gone or has other rights.
   void check_key();
+  // Also true for an anonymous client that has a role.
   [[nodiscard]] bool is_logged_in() const { return caller_->key.role != http::Role::kAnonymous; }
 
  private:
@@ -65,6 +66,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   };
   using Time = std::chrono::steady_clock::time_point;
 
+  void begin_requests();
   void read_size();
   void read_body();
   void read_into(MutableBytes buffer, void (Connection::*then)());

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/api/kafka/listener.hpp"
 
+#include <deque>
+
 #include <boost/asio/ip/tcp.hpp>
 
 #include "runtime/api/http/access/listen.hpp"
@@ -33,7 +35,7 @@ Endpoint to_endpoint(const boost::asio::generic::stream_protocol::endpoint& gene
 class Listener::Impl {
  public:
   Impl(Options options, client::Client& client, client::LeaderClient& log, GroupCoordinator& groups)
-      : uses_tls_(options.tls),
+      : needs_upgrade_(std::move(options.needs_upgrade)),
         connections_max_(options.connections_max),
         broker_{.client = client,
                 .log = log,
@@ -43,13 +45,11 @@ class Listener::Impl {
                 .stop = stop_.get_token()},
         admin_(std::move(options.router), stop_.get_token()),
         search_(client, stop_.get_token()) {
-    if (!uses_tls_) options.credentials.certificate.reset();
     context_->set_credentials(std::move(options.credentials));
     add_handlers(context_->dispatcher);
     add_group_handlers(context_->dispatcher, broker_, groups);
     for (std::size_t i = 0; i < options.threads; ++i) loops_.push_back(std::make_shared<EventLoop>(i));
-    acceptor_.emplace(loops_.front()->io());
-    retry_timer_.emplace(loops_.front()->io());
+    for (Port& port : options.ports) ports_.emplace_back(std::move(port), loops_.front()->io());
   }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
@@ -60,26 +60,34 @@ class Listener::Impl {
     stop_.request_stop();
     loops_.front()->post([this] {
       boost::system::error_code ignored;
-      std::ignore = acceptor_->close(ignored);
-      retry_timer_->cancel();
+      for (BoundPort& port : ports_) {
+        std::ignore = port.acceptor.close(ignored);
+        port.retry_timer.cancel();
+      }
     });
     for (const auto& loop : loops_) loop->stop();
     workers_.reset();
     context_->dispatcher = {};
   }
 
-  Result<void> listen(const std::string& address) {
-    const auto credentials = context_->credentials();
-    SLUICE_CHECK(http::bind_port(*acceptor_, "[kafka_api]", address, /*loopback_only=*/!credentials->certificate || !credentials->keys));
-    port_ = to_endpoint(acceptor_->local_endpoint()).port;
-    if (!has_feature_level()) logging::Logger().warn("{}", kNeedsUpgrade);
-    loops_.front()->post([this] { accept(); });
+  Result<void> listen() {
+    const bool has_keys = context_->credentials()->keys.has_value();
+    for (BoundPort& port : ports_) {
+      const Port& options = *port.options;
+      const bool may_be_remote = options.anonymous_role != http::Role::kAnonymous || (has_keys && options.accepts_login);
+      SLUICE_CHECK(http::bind_port(port.acceptor, "[kafka_api]", options.address, /*loopback_only=*/!may_be_remote));
+      port.number = to_endpoint(port.acceptor.local_endpoint()).port;
+    }
+    if (!has_feature_level() && needs_upgrade_()) logging::Logger().warn("{}", kNeedsUpgrade);
+    loops_.front()->post([this] {
+      for (BoundPort& port : ports_) accept(port);
+    });
     return {};
   }
 
   void replace_credentials(const http::Credentials& next) {
     http::Credentials merged = *context_->credentials();
-    if (next.certificate && uses_tls_) merged.certificate = next.certificate;
+    if (next.certificate) merged.certificate = next.certificate;
     if (next.keys) merged.keys = next.keys;
     context_->set_credentials(std::move(merged));
     for (const auto& loop : loops_) {
@@ -89,10 +97,21 @@ class Listener::Impl {
     }
   }
 
-  [[nodiscard]] std::uint16_t port() const { return port_; }
+  [[nodiscard]] std::uint16_t port_number(std::size_t index) const { return ports_.at(index).number; }
   [[nodiscard]] std::string metrics() const { return context_->counters->expose(); }
 
  private:
+  struct BoundPort {
+    BoundPort(Port port, boost::asio::io_context& io)
+        : options(std::make_shared<const Port>(std::move(port))), acceptor(io), retry_timer(io) {}
+
+    const std::shared_ptr<const Port> options;
+    std::uint16_t number = 0;
+    // The first loop's thread uses the next two.
+    http::Acceptor acceptor;
+    boost::asio::steady_timer retry_timer;
+  };
+
   void add_handlers(Dispatcher& dispatcher) {
     add_produce(dispatcher, broker_, context_->counters);
     add_init_producer_id(dispatcher);
@@ -106,6 +125,10 @@ class Listener::Impl {
     add_delete_records(dispatcher, broker_);
     add_describe_configs(dispatcher, broker_);
     add_alter_configs(dispatcher, broker_);
+    add_describe_cluster(dispatcher, broker_);
+    add_describe_topics(dispatcher, broker_);
+    add_describe_replicas(dispatcher, broker_);
+    add_absent_features(dispatcher);
   }
 
   void run_blocking(Task task) {
@@ -117,28 +140,32 @@ class Listener::Impl {
 
   [[nodiscard]] bool has_feature_level() const { return broker_.log.feature_level() >= metadata::FeatureLevel::kNegotiated; }
 
-  void accept() {
+  void accept(BoundPort& port) {
     if (stop_.stop_requested()) return;
     const std::shared_ptr<EventLoop>& loop = loops_[next_loop_++ % loops_.size()];
-    acceptor_->async_accept(boost::asio::any_io_executor(loop->io().get_executor()),
-                            [this, loop](boost::system::error_code error, Socket socket) {
-                              if (stop_.stop_requested()) return;
-                              if (!error) {
-                                loop->post([this, loop, socket = std::move(socket)]() mutable { open(loop, std::move(socket)); });
-                                return accept();
-                              }
-                              logging::Logger().warn("cannot accept a connection of a Kafka client: {}", error.message());
-                              retry_timer_->expires_after(kAcceptRetry);
-                              retry_timer_->async_wait([this](boost::system::error_code) { accept(); });
-                            });
+    const auto accepted = [this, loop, &port](boost::system::error_code error, Socket socket) {
+      if (stop_.stop_requested()) return;
+      if (!error) {
+        loop->post([this, loop, &port, socket = std::move(socket)]() mutable { open(loop, port.options, std::move(socket)); });
+        return accept(port);
+      }
+      logging::Logger().warn("cannot accept a connection of a Kafka client: {}", error.message());
+      port.retry_timer.expires_after(kAcceptRetry);
+      port.retry_timer.async_wait([this, &port](boost::system::error_code) { accept(port); });
+    };
+    port.acceptor.async_accept(boost::asio::any_io_executor(loop->io().get_executor()), accepted);
   }
 
-  void open(const std::shared_ptr<EventLoop>& loop, Socket socket) {
+  void open(const std::shared_ptr<EventLoop>& loop, const std::shared_ptr<const Port>& port, Socket socket) {
     boost::system::error_code peer_error;
     boost::system::error_code local_error;
-    Caller caller{.peer = to_endpoint(socket.remote_endpoint(peer_error)), .local = to_endpoint(socket.local_endpoint(local_error))};
+    Caller caller{
+        .peer = to_endpoint(socket.remote_endpoint(peer_error)), .local = to_endpoint(socket.local_endpoint(local_error)), .port = port};
     if (peer_error || local_error) return;
-    if (!has_feature_level()) return reject(kNeedsUpgrade);
+    if (!has_feature_level()) {
+      if (needs_upgrade_()) return reject(kNeedsUpgrade);
+      return logging::Logger().info("Kafka clients are refused until this node has the cluster's catalog");
+    }
     if (context_->counters->connections >= connections_max_ && !evict_anonymous(*loop))
       return reject("a Kafka client was refused because `kafka_api.max_connections` is reached");
     std::make_shared<Connection>(loop, context_, std::move(socket), std::move(caller))->start();
@@ -156,7 +183,7 @@ class Listener::Impl {
     return oldest != connections.end();
   }
 
-  const bool uses_tls_;
+  const std::function<bool()> needs_upgrade_;
   const std::size_t connections_max_;
   std::stop_source stop_;
   Broker broker_;
@@ -165,11 +192,8 @@ class Listener::Impl {
   std::optional<storage::IoThreads> workers_{std::in_place, kBlockingThreads};
   const std::shared_ptr<ConnectionContext> context_ = std::make_shared<ConnectionContext>();
   std::vector<std::shared_ptr<EventLoop>> loops_;
-  // The first loop's thread uses the next three.
-  std::optional<http::Acceptor> acceptor_;
-  std::optional<boost::asio::steady_timer> retry_timer_;
-  std::size_t next_loop_ = 0;
-  std::uint16_t port_ = 0;
+  std::deque<BoundPort> ports_;
+  std::size_t next_loop_ = 0;  // used on the first loop's thread
 };
 
 Listener::Listener(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -178,14 +202,13 @@ Listener::~Listener() = default;
 
 Result<std::unique_ptr<Listener>> Listener::start(Options options, client::Client& client, client::LeaderClient& log,
                                                   GroupCoordinator& groups) {
-  const std::string address = options.address;
   auto impl = std::make_unique<Impl>(std::move(options), client, log, groups);
-  SLUICE_CHECK(impl->listen(address));
+  SLUICE_CHECK(impl->listen());
   return std::unique_ptr<Listener>(new Listener(std::move(impl)));
 }
 
-std::uint16_t Listener::port() const {
-  return impl_->port();
+std::uint16_t Listener::port_number(std::size_t index) const {
+  return impl_->port_number(index);
 }
 
 void Listener::replace_credentials(const http::Credentials& credentials) {

@@ -12,26 +12,29 @@ namespace sluice::kafka_api {
 
 class GroupCoordinator;
 
-// Serves the Kafka protocol on one TCP port. Thread-safe. Destroy it before the log closes.
+// Serves the Kafka protocol on one or more TCP ports, which share their threads, limits and metrics.
+// Thread-safe. Destroy it before the log closes.
 class Listener {
  public:
   struct Options {
-    std::string address;  // "host:port"; port 0 takes any free one
-    bool tls = false;
+    std::vector<Port> ports{};
     std::size_t connections_max = 0;
     std::size_t threads = 1;
     BrokerOptions broker{};
-    http::Credentials credentials{};  // a certificate and keys are required unless the address is loopback
+    http::Credentials credentials{};  // a port with TLS requires the certificate
     http::Router router{};            // the HTTP API, for TopicAdmin
+    // Asked while the feature level is too low. False if the node may only be waiting for its catalog.
+    std::function<bool()> needs_upgrade{};
   };
 
-  // Binds the port and serves at once. The clients and the coordinator outlive the listener.
+  // Binds the ports and serves at once. The clients and the coordinator outlive the listener.
   [[nodiscard]] static Result<std::unique_ptr<Listener>> start(Options options, client::Client& client, client::LeaderClient& log,
                                                                GroupCoordinator& groups);
   // Closes all connections. Their clients retry the requests that were in progress.
   ~Listener();
 
-  [[nodiscard]] std::uint16_t port() const;
+  // `index` is a position in Options::ports.
+  [[nodiscard]] std::uint16_t port_number(std::size_t index) const;
   // Closes the connections whose key is no longer valid. An absent part keeps its current value.
   void replace_credentials(const http::Credentials& credentials);
   // In Prometheus' text format.

@@ -37,7 +37,9 @@ SaslSession::Step SaslSession::handshake(RawCall raw, bool has_keys) {
   if (!call) return {};
   if (!has_keys || state_ != State::kStart) {
     call->respond({.error_code = ErrorCode::kIllegalSaslState});
-    return {.failure = has_keys ? "it sent SaslHandshake twice" : "it uses SASL, but sluice.toml has no [[http.api_keys]]"};
+    if (has_keys) return {.failure = "it sent SaslHandshake twice"};
+    return {.failure = call->caller->port->accepts_login ? "it uses SASL, but sluice.toml has no [[http.api_keys]]"
+                                                         : "it uses SASL, but the listener has neither `tls` nor `allow_plaintext_login`"};
   }
   const bool is_plain = call->request.mechanism == "PLAIN";
   call->respond({.error_code = is_plain ? ErrorCode::kNone : ErrorCode::kUnsupportedSaslMechanism, .mechanisms = {"PLAIN"}});

@@ -18,7 +18,7 @@ class SaslSession {
   // After version 0 of the handshake, the next frame is a token without a request header.
   [[nodiscard]] bool expects_raw_token() const { return state_ == State::kRawToken; }
 
-  // `keys` is null if the listener has none.
+  // `keys` is null if the port accepts no login.
   [[nodiscard]] Step handle(RawCall call, const http::ApiKeys* keys);
   [[nodiscard]] Step handle_raw_token(Bytes token, const Caller& caller, Exchange& exchange, const http::ApiKeys& keys);
   // The key that the client logged in with, if `keys` still has it.

@@ -7,6 +7,7 @@
 
 #include "runtime/base/files.hpp"
 #include "runtime/base/logging.hpp"
+#include "runtime/config/keys/kafka_api_schema.hpp"
 #include "runtime/config/loader.hpp"
 
 namespace sluice::app {
@@ -28,7 +29,7 @@ std::size_t hash_contents(const config::HttpTlsConfig& tls) {
 }  // namespace
 
 CredentialReloader::CredentialReloader(config::DaemonConfig running) : running_(std::move(running)) {
-  if (running_.http.tcp || (running_.kafka_api && running_.kafka_api->tls)) tls_files_ = running_.http.tls;
+  if (config::serves_tls(running_)) tls_files_ = running_.http.tls;
 }
 
 Result<http::Credentials> CredentialReloader::load() {

@@ -141,7 +141,8 @@ class Daemon {
                                                                              .is_one_off = options_.until_drained,
                                                                              .sources_wait = options_.observer != nullptr,
                                                                              .input_has_ended = &input_has_ended_,
-                                                                             .secret_keys = config_.secret_keys});
+                                                                             .secret_keys = config_.secret_keys,
+                                                                             .serves_kafka = config_.kafka_api.has_value()});
     table_watch_.emplace(*supervisor_, *store_, options_.until_drained);
     placer_ = backend_->make_placer(*supervisor_);
     if (options_.until_drained || options_.observer != nullptr)
@@ -161,6 +162,7 @@ class Daemon {
     http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
     backend_->add_routes(router);
     table_watch_->add_routes(router);
+    kafka_.amend_routes(config_, router);
     forwarder_ = placer_->forward_api(router, *store_);
     table_watch_->start(*placer_, router);
     SLUICE_TRY(const std::uint16_t kafka_port, backend_->start_kafka_api(kafka_, router));

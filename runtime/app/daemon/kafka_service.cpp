@@ -1,25 +1,42 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/daemon/kafka_service.hpp"
 
+#include <boost/json.hpp>
+
+#include "runtime/api/http/api_json.hpp"
 #include "runtime/api/kafka/listener.hpp"
 #include "runtime/base/cpu_count.hpp"
 #include "runtime/base/host_port.hpp"
 #include "runtime/base/logging.hpp"
+#include "runtime/config/keys/kafka_api_schema.hpp"
 
 namespace sluice::app {
 namespace {
 
 constexpr std::size_t kKafkaThreadsMax = 8;
 
-kafka_api::BrokerOptions broker_options_of(const config::KafkaApiConfig& api) {
-  kafka_api::BrokerOptions out{
-      .advertised = {}, .auto_create_topics = api.auto_create_topics, .default_partitions = api.default_partitions};
-  for (const std::string& text : api.advertised) {
-    const HostPort address = split_host_port(text).value_or(HostPort{});
-    const std::string_view host = address.host.starts_with('[') ? address.host.substr(1, address.host.size() - 2) : address.host;
-    out.advertised.push_back({std::string(host), address.port.value_or(0)});
-  }
-  return out;
+kafka_api::Endpoint kafka_endpoint_of(std::string_view text) {
+  const HostPort address = split_host_port(text).value_or(HostPort{});
+  const std::string_view host = address.host.starts_with('[') ? address.host.substr(1, address.host.size() - 2) : address.host;
+  return {std::string(host), address.port.value_or(0)};
+}
+
+kafka_api::Port kafka_port_of(const config::KafkaListenerConfig& listener) {
+  kafka_api::Port port{.name = listener.name,
+                       .address = listener.address,
+                       .advertised = {},
+                       .tls = listener.tls,
+                       .accepts_login = listener.accepts_login,
+                       .anonymous_role = http::parse_role(listener.anonymous_role)};
+  for (const std::string& text : listener.advertised) port.advertised.push_back(kafka_endpoint_of(text));
+  return port;
+}
+
+void log_kafka_port(const config::KafkaListenerConfig& listener, std::uint16_t number, bool has_keys) {
+  logging::Logger().info("serving Kafka clients on port {}{}{}{}{}", number,
+                         listener.name.empty() ? "" : " as the listener " + listener.name, listener.tls ? " (TLS)" : "",
+                         has_keys && listener.accepts_login ? " (SASL)" : "",
+                         listener.anonymous_role.empty() ? "" : " (anonymous as " + listener.anonymous_role + ")");
 }
 
 }  // namespace
@@ -28,30 +45,64 @@ KafkaService::KafkaService() = default;
 
 KafkaService::~KafkaService() = default;
 
-Result<std::uint16_t> KafkaService::start(const config::DaemonConfig& config, client::Client& client, client::LeaderClient& log,
-                                          kafka_api::GroupCoordinator& groups, http::Router& router) {
-  if (!config.kafka_api) return 0;
-  const std::lock_guard lock(mutex_);
-  SLUICE_TRY(listener_, kafka_api::Listener::start({.address = config.kafka_api->address,
-                                                    .tls = config.kafka_api->tls,
-                                                    .connections_max = config.kafka_api->connections_max,
-                                                    .threads = std::min<std::size_t>(usable_cpus(), kKafkaThreadsMax),
-                                                    .broker = broker_options_of(*config.kafka_api),
-                                                    .credentials = credentials_,
-                                                    .router = router},
-                                                   client, log, groups));
-  router.for_each_route([this](http::Route& route) {
-    if (route.pattern != "/metrics") return;
-    route.handler = [this, inner = std::move(route.handler)](const http::Request& request) {
+void KafkaService::amend_routes(const config::DaemonConfig& config, http::Router& router) {
+  router.for_each_route([&](http::Route& route) {
+    const bool is_metrics = route.pattern == "/metrics";
+    if (!is_metrics && route.pattern != "/api/v1/nodes") return;
+    route.handler = [this, &config, is_metrics, inner = std::move(route.handler)](const http::Request& request) {
       http::Response response = inner(request);
-      const std::lock_guard metrics_lock(mutex_);
-      if (listener_ && response.status == 200) response.body += listener_->metrics();
+      if (response.status != 200) return response;
+      const std::lock_guard lock(mutex_);
+      if (!is_metrics) add_listeners(config, response);
+      if (is_metrics && listener_) response.body += listener_->metrics();
       return response;
     };
   });
-  logging::Logger().info("serving Kafka clients on port {}{}{}", listener_->port(), config.kafka_api->tls ? " (TLS)" : "",
-                         credentials_.keys ? " (SASL)" : "");
-  return listener_->port();
+}
+
+void KafkaService::add_listeners(const config::DaemonConfig& config, http::Response& nodes) const {
+  boost::json::array rows;
+  const bool has_keys = credentials_.keys.has_value();
+  for (std::size_t i = 0; listener_ && i < config.kafka_api->listeners.size(); ++i) {
+    const config::KafkaListenerConfig& listener = config.kafka_api->listeners[i];
+    const std::string& advertised = config::own_advertised_address(config, listener);
+    const http::Role role = kafka_port_of(listener).role_without_login(has_keys);
+    rows.push_back(boost::json::object{
+        {"name", listener.name.empty() ? "default" : listener.name},
+        {"address", fmt::format("{}:{}", listener.address.substr(0, listener.address.rfind(':')), listener_->port_number(i))},
+        {"advertised_address", advertised.empty() ? boost::json::value() : boost::json::value(advertised)},
+        {"tls", listener.tls},
+        {"sasl", has_keys && listener.accepts_login},
+        {"anonymous_role", role == http::Role::kAnonymous ? boost::json::value() : boost::json::value(to_string(role))}});
+  }
+  boost::json::value body = boost::json::parse(nodes.body);
+  body.at("nodes").at(0).as_object()["kafka_listeners"] = std::move(rows);
+  nodes = http::json_response(body);
+}
+
+Result<std::uint16_t> KafkaService::start(const config::DaemonConfig& config, client::Client& client, client::LeaderClient& log,
+                                          kafka_api::GroupCoordinator& groups, const http::Router& router,
+                                          std::function<bool()> needs_upgrade) {
+  if (!config.kafka_api) return 0;
+  const config::KafkaApiConfig& api = *config.kafka_api;
+  const std::lock_guard lock(mutex_);
+  kafka_api::Listener::Options options{.connections_max = api.connections_max,
+                                       .threads = std::min<std::size_t>(usable_cpus(), kKafkaThreadsMax),
+                                       .broker = {.auto_create_topics = api.auto_create_topics,
+                                                  .default_partitions = api.default_partitions,
+                                                  .default_retention = api.default_retention},
+                                       .credentials = credentials_,
+                                       .router = router,
+                                       .needs_upgrade = std::move(needs_upgrade)};
+  for (const config::KafkaListenerConfig& listener : api.listeners) options.ports.push_back(kafka_port_of(listener));
+  SLUICE_TRY(listener_, kafka_api::Listener::start(std::move(options), client, log, groups));
+  for (std::size_t i = 0; i < api.listeners.size(); ++i)
+    log_kafka_port(api.listeners[i], listener_->port_number(i), credentials_.keys.has_value());
+  if (credentials_.certificate) {
+    for (const std::string& warning : kafka_certificate_warnings(config, *credentials_.certificate)) logging::Logger().warn("{}", warning);
+  }
+  if (!api.listeners.front().name.empty()) return 0;
+  return listener_->port_number(0);
 }
 
 void KafkaService::stop() {
@@ -64,6 +115,19 @@ void KafkaService::set_credentials(const http::Credentials& credentials) {
   const std::lock_guard lock(mutex_);
   credentials_ = credentials;
   if (listener_) listener_->replace_credentials(credentials);
+}
+
+std::vector<std::string> kafka_certificate_warnings(const config::DaemonConfig& config, const http::Certificate& certificate) {
+  std::vector<std::string> warnings;
+  if (!config.kafka_api) return warnings;
+  for (const config::KafkaListenerConfig& listener : config.kafka_api->listeners) {
+    const std::string host = kafka_endpoint_of(config::own_advertised_address(config, listener)).host;
+    if (!listener.tls || host.empty() || certificate.covers(host) || certificate.covers_address(host)) continue;
+    warnings.push_back(
+        fmt::format("Kafka clients are sent to `{}`, which is not in the certificate, so they cannot verify it; add it there, or set {}",
+                    host, config::advertised_address_key(config, listener)));
+  }
+  return warnings;
 }
 
 }  // namespace sluice::app

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <mutex>
 
@@ -19,24 +20,32 @@ class Listener;
 
 namespace sluice::app {
 
-// Runs the Kafka listener as part of the daemon. Thread-safe.
+// Runs the Kafka listeners as part of the daemon. Thread-safe.
 class KafkaService {
  public:
   KafkaService();
   ~KafkaService();
 
-  // Does nothing unless the configuration has a listener. Adds its metrics to the router's. Returns the port, or 0.
+  // Adds the listeners to this node's entry in /api/v1/nodes, and their metrics to /metrics. `config` outlives the service.
+  void amend_routes(const config::DaemonConfig& config, http::Router& router);
+  // Does nothing unless the configuration has a listener. Returns the port of `kafka_api.address`, or 0.
   [[nodiscard]] Result<std::uint16_t> start(const config::DaemonConfig& config, client::Client& client, client::LeaderClient& log,
-                                            kafka_api::GroupCoordinator& groups, http::Router& router);
+                                            kafka_api::GroupCoordinator& groups, const http::Router& router,
+                                            std::function<bool()> needs_upgrade);
   // Call it before the log closes.
   void stop();
   // Call it before start() too.
   void set_credentials(const http::Credentials& credentials);
 
  private:
+  void add_listeners(const config::DaemonConfig& config, http::Response& nodes) const;
+
   std::mutex mutex_;
   http::Credentials credentials_;
   std::unique_ptr<kafka_api::Listener> listener_;
 };
+
+// A warning for each TLS listener that advertises a host which the certificate lacks.
+[[nodiscard]] std::vector<std::string> kafka_certificate_warnings(const config::DaemonConfig& config, const http::Certificate& certificate);
 
 }  // namespace sluice::app

@@ -102,7 +102,11 @@ Schema cluster_schema() {
            .description = "`host:port` at which other nodes reach it.",
            .is_required = true,
            .judge = validate_member_address},
-          {.name = "kafka_address", .description = "`host:port` at which Kafka clients reach it.", .judge = validate_advertised_address}}};
+          {.name = "kafka_address", .description = "`host:port` at which Kafka clients reach it.", .judge = validate_advertised_address},
+          {.name = "kafka_addresses",
+           .kind = Kind::kMap,
+           .description = "The same for each of `kafka_api.listeners`, by name.",
+           .members = {{.description = "`host:port`", .judge = validate_advertised_address}}}}};
   return {
       .name = "cluster",
       .kind = Kind::kTable,
@@ -126,7 +130,8 @@ Schema cluster_schema() {
            .kind = Kind::kArray,
            .description = "The 1, 3 or 5 nodes, each with a unique `name` and `address` (`host:port`). Use the same list on every node. An "
                           "optional `kafka_address` tells Kafka clients where to reach a node; "
-                          "the default is the host of its `address` with the port of `kafka_api.address`.",
+                          "the default is the host of its `address` with the port of `kafka_api.address`. "
+                          "The table `kafka_addresses` does the same for each of `kafka_api.listeners`.",
            .is_required = true,
            .minimum = 1,
            .maximum = 5,

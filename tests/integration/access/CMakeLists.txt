@@ -4,4 +4,6 @@ foreach(name routes credentials limits)
 endforeach()
 sluice_python_test(Access.remote remote_test.py WRAPPER unshare --map-root-user --net)
 sluice_python_test(Access.secrets secrets_test.py WRAPPER unshare --map-root-user --net)
-set_tests_properties(Access.routes Access.credentials Access.limits Access.secrets Access.remote PROPERTIES LABELS integration TIMEOUT 300)
+sluice_python_test(Access.kafka_network kafka_network_test.py PYTHON /usr/bin/python3 WRAPPER unshare --map-root-user --net)
+set_tests_properties(Access.routes Access.credentials Access.limits Access.secrets Access.remote Access.kafka_network
+  PROPERTIES LABELS integration TIMEOUT 300)

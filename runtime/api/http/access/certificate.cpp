@@ -52,6 +52,23 @@ bool Certificate::covers(std::string_view host) const {
   return X509_check_host(SSL_CTX_get0_certificate(context()), host.data(), host.size(), 0, nullptr) == 1;
 }
 
+bool Certificate::covers_address(const std::string& address) const {
+  return X509_check_ip_asc(SSL_CTX_get0_certificate(context()), address.c_str(), 0) == 1;
+}
+
+std::vector<std::string> Certificate::dns_names() const {
+  const std::unique_ptr<GENERAL_NAMES, decltype(&GENERAL_NAMES_free)> names(
+      static_cast<GENERAL_NAMES*>(X509_get_ext_d2i(SSL_CTX_get0_certificate(context()), NID_subject_alt_name, nullptr, nullptr)),
+      GENERAL_NAMES_free);
+  std::vector<std::string> out;
+  for (int i = 0; names && i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    int type = 0;
+    const auto* name = static_cast<const ASN1_STRING*>(GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names.get(), i), &type));
+    if (type == GEN_DNS) out.emplace_back(ASN1_STRING_get0_data(name), ASN1_STRING_get0_data(name) + ASN1_STRING_length(name));
+  }
+  return out;
+}
+
 bool Certificate::expired() const {
   return X509_cmp_current_time(X509_get0_notAfter(SSL_CTX_get0_certificate(context()))) < 0;
 }

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <openssl/types.h>
 
@@ -21,6 +22,10 @@ class Certificate {
   [[nodiscard]] SSL_CTX* context() const { return context_.get(); }
   // Whether the certificate is issued for this DNS name.
   [[nodiscard]] bool covers(std::string_view host) const;
+  // The same for an IP address, without brackets.
+  [[nodiscard]] bool covers_address(const std::string& address) const;
+  // The DNS names among the subject's alternative names.
+  [[nodiscard]] std::vector<std::string> dns_names() const;
   [[nodiscard]] bool expired() const;
   // The end of the validity period, in RFC 3339.
   [[nodiscard]] std::string expiry() const;

@@ -46,6 +46,11 @@ boost::asio::awaitable<void> Transport::shutdown_send() {
   ::shutdown(layers_->plain.socket().native_handle(), SHUT_WR);
 }
 
+std::string Transport::server_name() {
+  const char* name = layers_->tls ? SSL_get_servername(layers_->tls->native_handle(), TLSEXT_NAMETYPE_host_name) : nullptr;
+  return name != nullptr ? name : "";
+}
+
 void Transport::close() {
   layers_->plain.close();
 }

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -33,6 +34,8 @@ class Transport {
   [[nodiscard]] boost::asio::awaitable<Handshake> start_tls(const Certificate& certificate);
   // Tells the peer that no more data follows. Later reads return undecrypted bytes.
   [[nodiscard]] boost::asio::awaitable<void> shutdown_send();
+  // The host name that a TLS client asked for with SNI. Empty if there is none.
+  [[nodiscard]] std::string server_name();
   void close();
   void expires_after(std::chrono::seconds timeout);
   [[nodiscard]] executor_type get_executor();

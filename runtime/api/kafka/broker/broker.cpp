@@ -8,8 +8,8 @@
 
 namespace sluice::kafka_api {
 
-Endpoint Broker::address_of(std::uint8_t member, const Caller& caller) const {
-  const Endpoint& given = options.advertised.at(member);
+Endpoint Broker::address_of(std::uint8_t member, const Caller& caller) {
+  const Endpoint& given = caller.port->advertised.at(member);
   return {given.host.empty() ? caller.local.host : given.host, given.port == 0 ? caller.local.port : given.port};
 }
 
@@ -19,7 +19,8 @@ Outcome<const Topic*> find_topic(const TopicSet& topics, const Caller& caller, h
   if (!stored) return std::unexpected(stored.error());
   if (!caller.may(role, stored->stream)) {
     return refuse(ErrorCode::kTopicAuthorizationFailed,
-                  fmt::format("this needs an API key with the role {} for the stream `{}`", to_string(role), stored->stream));
+                  fmt::format("this needs an API key with the role {} for the stream `{}`{}", to_string(role), stored->stream,
+                              caller.key.name.empty() ? ", or that `anonymous_role` on the listener" : ""));
   }
   if (topic == nullptr) return refuse(ErrorCode::kUnknownTopicOrPartition, fmt::format("the topic `{}` does not exist", name));
   return topic;

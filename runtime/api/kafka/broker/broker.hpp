@@ -11,10 +11,9 @@
 namespace sluice::kafka_api {
 
 struct BrokerOptions {
-  // By member, which is also the broker id. An empty host or port 0 stands for that of the address which the client connected to.
-  std::vector<Endpoint> advertised{Endpoint()};
   bool auto_create_topics = true;
   std::uint32_t default_partitions = 1;
+  std::optional<std::chrono::milliseconds> default_retention{};  // absent: keep every record
 };
 
 // What the handlers share. Thread-safe. It outlives the listener's threads, but not the log's: a completion that runs on a shard
@@ -28,7 +27,8 @@ struct Broker {
   std::function<void(Task)> run_blocking;
   std::stop_token stop{};
 
-  [[nodiscard]] Endpoint address_of(std::uint8_t member, const Caller& caller) const;
+  // Where the caller reaches a member, on the kind of port that it used for this node.
+  [[nodiscard]] static Endpoint address_of(std::uint8_t member, const Caller& caller);
 };
 
 // A partition that this node leads.

@@ -18,11 +18,28 @@ struct Endpoint {
   std::uint16_t port = 0;
 };
 
+// One address that the node listens on. The manual and Kafka call it a listener.
+struct Port {
+  std::string name{};     // empty for the default one
+  std::string address{};  // "host:port"; port 0 takes any free one
+  // By member, which is also the broker id. An empty host or port 0 stands for that of the address which the client connected to.
+  std::vector<Endpoint> advertised{Endpoint()};
+  bool tls = false;
+  bool accepts_login = true;
+  http::Role anonymous_role = http::Role::kAnonymous;  // as configured
+
+  // The role of a client that has not logged in. Without API keys or a configured role, the port is bound to loopback.
+  [[nodiscard]] http::Role role_without_login(bool has_keys) const {
+    return anonymous_role == http::Role::kAnonymous && !has_keys ? http::Role::kAdmin : anonymous_role;
+  }
+};
+
 // The other end of a connection.
 struct Caller {
-  http::ApiKeys::Key key{};  // an admin without a name if the listener has no keys
+  http::ApiKeys::Key key{};  // has no name if the client did not log in
   Endpoint peer{};
-  Endpoint local{};  // the address that the client connected to
+  Endpoint local{};  // the address that the client connected to; with TLS, the host may be a name in the certificate
+  std::shared_ptr<const Port> port = std::make_shared<const Port>();
 
   [[nodiscard]] bool may(http::Role role, std::string_view stream) const { return key.role >= role && key.may_use(stream); }
 };

@@ -9,8 +9,10 @@
 #include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/online/existing_topics.hpp"
+#include "runtime/app/daemon/kafka_service.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/printable.hpp"
+#include "runtime/config/keys/kafka_api_schema.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/config/validate.hpp"
 #include "runtime/store/kafka/rdkafka/connection.hpp"
@@ -33,12 +35,13 @@ json::object finding_json(const config::Finding& finding) {
 }
 
 void check_certificate(const config::DaemonConfig& daemon, std::vector<config::Finding>& findings) {
-  if (!daemon.http.tcp || !daemon.http.tls) return;
+  if (!config::serves_tls(daemon)) return;
   const auto certificate = http::Certificate::load(daemon.http.tls->cert_file, daemon.http.tls->key_file);
-  if (certificate) return;
   config::Origin origin;
   origin.file = daemon.file.string();
-  findings.push_back({.severity = config::Severity::kError, .origin = origin, .message = certificate.error().message()});
+  if (!certificate) return findings.push_back(config::error_at(origin, certificate.error().message()));
+  for (std::string& warning : kafka_certificate_warnings(daemon, *certificate))
+    findings.push_back({.severity = config::Severity::kWarning, .origin = origin, .message = std::move(warning)});
 }
 
 }  // namespace

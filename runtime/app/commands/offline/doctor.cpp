@@ -21,11 +21,15 @@
 #include "runtime/app/commands/offline/doctor_findings.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/offline/sync_probe.hpp"
+#include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/app/commands/online/remote.hpp"
 #include "runtime/app/commands/table.hpp"
+#include "runtime/app/daemon/kafka_service.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/base/host_port.hpp"
 #include "runtime/base/printable.hpp"
+#include "runtime/config/keys/kafka_api_schema.hpp"
 
 namespace sluice::app {
 
@@ -128,24 +132,52 @@ bool check_lock(Findings& out, const fs::path& data_dir) {
   return held;
 }
 
+bool daemon_serves_kafka_on(const config::DaemonConfig& daemon, std::string_view port) {
+  const auto remote = Remote::find({.server = {}, .config = daemon.file});
+  if (!remote) return false;
+  const auto nodes = remote->get("/api/v1/nodes");
+  if (!nodes) return false;
+  for (const json::value& node : array_field(*nodes, "nodes")) {
+    if (daemon.cluster && text_field(node, "name") != daemon.cluster->node) continue;
+    for (const json::value& listener : array_field(node, "kafka_listeners")) {
+      if (text_field(listener, "address").ends_with(fmt::format(":{}", port))) return true;
+    }
+  }
+  return false;
+}
+
 void check_port(Findings& out, const config::DaemonConfig& daemon, bool running) {
-  const auto check_one = [&](const char* name, const std::string& address, const char* port_file) {
+  // A named Kafka listener has no port file.
+  const auto is_ours = [&](const std::string& address, const char* port_file) {
+    const std::string port = fmt::to_string(*split_host_port(address)->port);
+    return port_file != nullptr ? files::read(daemon.data_dir / port_file).value_or("") == port + "\n"
+                                : daemon_serves_kafka_on(daemon, port);
+  };
+  const auto check_one = [&](const std::string& name, const std::string& address, const char* port_file) {
     const auto free = http::check_port_is_free(address);
     if (free) return out.push_back({name, Verdict::kOk, fmt::format("{} is free", address)});
-    const bool ours = running && free.error().is(http::Errc::kAddressInUse) &&
-                      files::read(daemon.data_dir / port_file).value_or("") == fmt::format("{}\n", *split_host_port(address)->port);
-    if (ours) return out.push_back({name, Verdict::kOk, fmt::format("{} is in use by the running daemon", address)});
+    if (running && free.error().is(http::Errc::kAddressInUse) && is_ours(address, port_file))
+      return out.push_back({name, Verdict::kOk, fmt::format("{} is in use by the running daemon", address)});
     out.push_back({name, Verdict::kFailed, error_line(free.error())});
   };
   if (daemon.http.tcp) check_one("port", daemon.http.address, "http.port");
   if (!daemon.http.metrics_address.empty()) check_one("metrics port", daemon.http.metrics_address, "metrics.port");
-  if (daemon.kafka_api) check_one("Kafka port", daemon.kafka_api->address, "kafka.port");
-  if (!daemon.http.tcp || !daemon.http.tls) return;
+  if (!daemon.kafka_api) return;
+  for (const config::KafkaListenerConfig& listener : daemon.kafka_api->listeners) {
+    const bool is_named = !listener.name.empty();
+    check_one(is_named ? "Kafka port " + listener.name : "Kafka port", listener.address, is_named ? nullptr : "kafka.port");
+  }
+}
+
+void examine_certificate(Findings& out, const config::DaemonConfig& daemon) {
+  if (!config::serves_tls(daemon)) return;
   const auto certificate = http::Certificate::load(daemon.http.tls->cert_file, daemon.http.tls->key_file);
   if (!certificate) return out.push_back({"certificate", Verdict::kFailed, error_line(certificate.error())});
   const bool expired = certificate->expired();
   out.push_back(
       {"certificate", expired ? Verdict::kFailed : Verdict::kOk, (expired ? "expired at " : "expires at ") + certificate->expiry()});
+  for (std::string& warning : kafka_certificate_warnings(daemon, *certificate))
+    out.push_back({"certificate", Verdict::kWarning, std::move(warning)});
 }
 
 void check_plugins(Findings& out, plugin::PluginCatalog& plugins) {
@@ -211,6 +243,7 @@ Result<ExitCode> doctor(const Console& console, const fs::path& config) {
     check_clock(findings, daemon->data_dir);
     const bool running = check_lock(findings, daemon->data_dir);
     check_port(findings, *daemon, running);
+    examine_certificate(findings, *daemon);
     const auto plugins = make_plugin_catalog(*daemon, {});
     check_plugins(findings, *plugins);
     check_secrets(findings, *daemon, plugins);

@@ -42,7 +42,8 @@ json::object node_status(const json::value& name, const json::value& state, cons
   return {{"name", name},
           {"state", state},
           {"version", value_field(reported, "version")},
-          {"disk", disk_with_watermarks(value_field(reported, "disk"))}};
+          {"disk", disk_with_watermarks(value_field(reported, "disk"))},
+          {"kafka_listeners", value_field(reported, "kafka_listeners")}};
 }
 
 json::array nodes_status(const StatusResponses& responses, json::array& problems) {

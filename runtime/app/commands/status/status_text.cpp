@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <map>
 #include <span>
 #include <vector>
 
@@ -56,6 +57,29 @@ std::string status_counts_text(const json::value& counts, const std::vector<std:
   return text_field(counts, "total") + (parts.empty() ? "" : " (" + parts + ")");
 }
 
+std::string status_listener_text(const json::value& listener) {
+  std::string out = text_field(listener, "address") + (value_field(listener, "tls") == true ? ", TLS" : ", plaintext");
+  if (value_field(listener, "sasl") == true) out += ", SASL";
+  if (value_field(listener, "anonymous_role").is_string()) out += ", anonymous as " + text_field(listener, "anonymous_role");
+  return out;
+}
+
+// Nodes with the same listener share a line, which names them unless it is true of every node that responded.
+void add_status_listeners(const json::array& nodes, std::vector<std::pair<std::string, std::string>>& fields) {
+  std::map<std::pair<std::string, std::string>, std::vector<std::string>> nodes_of;
+  std::size_t responded = 0;
+  for (const json::value& node : nodes) {
+    responded += value_field(node, "kafka_listeners").is_array() ? 1U : 0U;
+    for (const json::value& listener : array_field(node, "kafka_listeners")) {
+      const std::string name = text_field(listener, "name");
+      nodes_of[{name == "default" ? "kafka" : "kafka " + name, status_listener_text(listener)}].push_back(text_field(node, "name"));
+    }
+  }
+  for (const auto& [field, names] : nodes_of)
+    fields.emplace_back(field.first,
+                        names.size() == responded ? field.second : fmt::format("{} (on {})", field.second, fmt::join(names, ", ")));
+}
+
 std::string status_entry_text(const std::string& label, const std::string& text, const std::string& hint) {
   return fmt::format("\n{}: {}\n", label, text) + (hint.empty() ? "" : "  " + hint + "\n");
 }
@@ -110,9 +134,11 @@ std::string status_text(const json::value& report) {
   const json::value& connectors = value_field(report, "connectors");
   std::vector<std::string_view> healths(pipeline::kHealths.size());
   std::ranges::transform(pipeline::kHealths, healths.begin(), [](pipeline::Health health) { return to_string(health); });
-  return status_headline(report) + "\n" + status_nodes_text(report) + "\n" +
-         describe({{"partitions", status_counts_text(value_field(report, "partitions"), {"offline", "under_replicated"})},
-                   {"connectors", status_counts_text(connectors, healths)}}) +
+  std::vector<std::pair<std::string, std::string>> fields{
+      {"partitions", status_counts_text(value_field(report, "partitions"), {"offline", "under_replicated"})},
+      {"connectors", status_counts_text(connectors, healths)}};
+  add_status_listeners(array_field(report, "nodes"), fields);
+  return status_headline(report) + "\n" + status_nodes_text(report) + "\n" + describe(fields) +
          status_problems_text(array_field(report, "problems")) + status_connectors_text(array_field(connectors, "need_attention"));
 }
 

@@ -19,7 +19,7 @@ FindCoordinatorResponse locate_coordinator(const Broker& broker, const Caller& c
   if (!leadership->member || !members.has_quorum || !members.reachable.at(*leadership->member)) {
     return no_coordinator(ErrorCode::kCoordinatorNotAvailable, "the group coordinator is being elected, or this node has no quorum");
   }
-  Endpoint address = broker.address_of(*leadership->member, caller);
+  Endpoint address = Broker::address_of(*leadership->member, caller);
   return {.node_id = *leadership->member, .host = std::move(address.host), .port = address.port};
 }
 
