@@ -60,6 +60,7 @@ USER 10001:10001
 # Commands look for sluice.toml in the working directory.
 WORKDIR /etc/sluice
 VOLUME /var/lib/sluice
-EXPOSE 9464
+# 9092 serves Kafka clients once [kafka_api] is configured; see deploy/compose.
+EXPOSE 9092 9464
 ENTRYPOINT ["sluice"]
 CMD ["run"]

@@ -15,7 +15,8 @@ data:
     tls = { cert_file = "/etc/sluice-tls/tls.crt", key_file = "/etc/sluice-tls/tls.key" }
     api_keys = [{ name = "admin", role = "admin", key = "${file:/etc/sluice-api-keys/admin}" }]
 
-    # Kafka clients use the same certificate and keys.
+    # Kafka clients use the same certificate and keys. For plaintext clients without a login, add tls = false and
+    # anonymous_role = "admin", and limit port 9092 with a NetworkPolicy.
     [kafka_api]
     address = "0.0.0.0:9092"
     # A topic that a client creates has no size limit.
