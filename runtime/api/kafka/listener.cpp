@@ -128,6 +128,7 @@ class Listener::Impl {
     add_describe_cluster(dispatcher, broker_);
     add_describe_topics(dispatcher, broker_);
     add_describe_replicas(dispatcher, broker_);
+    add_describe_quorum(dispatcher, broker_, admin_);
     add_absent_features(dispatcher);
   }
 
