@@ -72,9 +72,10 @@ void CompactionPass::mark(const entry::PositionedRecord& found) {
     is_removed_.push_back(false);
     record_bytes_ += record.bytes;
   }
+  if (const auto previous = std::exchange(expired_tombstone_, std::nullopt)) remove(*previous);
   if (!found.record.key) return;
   if (const auto older = keys_.replace(*found.record.key, record)) remove(*older);
-  if (!found.record.payload && found.offset < plan_.tombstones_end) remove(record);
+  if (!found.record.payload && found.offset < plan_.tombstones_end) expired_tombstone_ = record;
 }
 
 void CompactionPass::remove(KeyTable::Record record) {
@@ -94,7 +95,8 @@ Result<void> CompactionPass::copy(const entry::PositionedRecord& found) {
   building_.end = found.offset.next();
   ++building_.records_through;
   building_.last_timestamp = found.timestamp;
-  if (found.record.key && !found.record.payload) first_tombstone_ = std::min(first_tombstone_, found.offset);
+  const bool is_last = index_ + 1 == is_removed_.size();
+  if (found.record.key && !found.record.payload && !is_last) first_tombstone_ = std::min(first_tombstone_, found.offset);
   return builder_.add(found);
 }
 
@@ -116,6 +118,7 @@ Result<void> CompactionPass::finish_scan() {
   }
   if (!keys_.next_range()) phase_ = Phase::kCopying;
   first_scan_ = false;
+  expired_tombstone_.reset();
   position_ = plan_.from;
   index_ = 0;
   return {};

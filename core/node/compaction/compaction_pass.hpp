@@ -27,6 +27,7 @@ struct PassPlan {
 
 // Computes which records of [from, end) survive, and encodes them as blocks. It first reads the range once per hash range of its KeyTable
 // to mark the records that go, and then once more to copy the rest. Besides the table it needs one bit per record.
+// The last record always survives, as in Kafka's active segment, because some readers wait for the offset before the end.
 // It does no I/O: the caller reads at position() and feeds the result. One thread at a time.
 class CompactionPass {
  public:
@@ -47,6 +48,7 @@ class CompactionPass {
   // An estimate of the blocks' stored size, valid once marking has ended.
   [[nodiscard]] std::uint64_t bytes_to_copy() const;
   [[nodiscard]] std::uint64_t removed() const { return removed_; }
+  // Leaves out the last record, which no pass can remove until another follows it.
   [[nodiscard]] Offset first_tombstone() const { return first_tombstone_; }
 
  private:
@@ -65,7 +67,8 @@ class CompactionPass {
   std::uint64_t index_ = 0;  // of the next record, counted from plan_.from
   bool first_scan_ = true;
   KeyTable keys_;
-  std::vector<bool> is_removed_;  // by index
+  std::vector<bool> is_removed_;                       // by index
+  std::optional<KeyTable::Record> expired_tombstone_;  // removed once a record follows it
   std::uint64_t removed_ = 0;
   std::uint64_t stored_bytes_ = 0;
   std::uint64_t record_bytes_ = 0;

@@ -39,7 +39,7 @@ class KeyedProducer(KafkaClient):
             for number in itertools.count():
                 if self.done.wait(0.05):
                     return
-                pairs = [(f"once {number}", "kept"), (f"key {number % 10}", f"{number:0100}"), (f"key {(number + 3) % 10}", None)]
+                pairs = [(f"key {number % 10}", f"{number:0100}"), (f"key {(number + 3) % 10}", None), (f"once {number}", "kept")]
                 pipe.write("".join(f"{key}:{payload or ''}\n" for key, payload in pairs).encode())
                 self.sent += pairs
 

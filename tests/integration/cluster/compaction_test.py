@@ -113,16 +113,16 @@ class CompactedTopic(unittest.TestCase):
         node.cli("topic", "create", "s/t", "--cleanup", "compact", "--tombstone-age", "1s", *options)
         return node
 
-    def test_readers_pass_removed_offsets_and_a_removed_tail(self):
+    def test_readers_pass_removed_offsets_and_the_last_tombstone_stays(self):
         node = self.start()
-        produce(node, [("a", "1"), (None, "x"), ("a", "2"), (None, "y"), ("b", "1"), ("b", None)])
+        produce(node, [("a", "1"), (None, "x"), ("a", "2"), (None, "y"), ("b", "1"), ("b", None), ("c", None)])
         before = consume(node)
-        await_records(node, 3)
-        self.assertEqual(consume(node), before[1:4])
-        for offset in range(7):
-            self.assertEqual(consume(node, "--offset", str(offset)), before[max(offset, 1):4])
+        await_records(node, 4)
+        self.assertEqual(consume(node), before[1:4] + before[6:])
+        for offset in range(8):
+            self.assertEqual(consume(node, "--offset", str(offset)), before[max(offset, 1):4] + before[max(offset, 6):])
         self.assertEqual(json.loads(node.request("GET", "/api/v1/topics/s/t/records?limit=1&time=2001-01-01T00:00:00Z")), before[1])
-        self.assertRegex(node.cli("topic", "describe", "s/t"), r"COMPACTED TO.*\n +0 +6 +\d+ +3 +idle")
+        self.assertRegex(node.cli("topic", "describe", "s/t"), r"COMPACTED TO.*\n +0 +7 +\d+ +3 +idle")
         metrics = node.request("GET", "/metrics")
         parse_metrics(metrics)
         self.assertRegex(metrics, r"sluice_compaction_removed_records_total\{.*\} 3\n")
@@ -135,7 +135,7 @@ class CompactedTopic(unittest.TestCase):
         eventually(lambda: node.delivered("drain") == 3, "the first records")
         node.cli("connector", "pause", "drain")
         eventually(lambda: node.status("drain")["state"] == "paused", "the pause")
-        produce(node, [("a", str(i)) for i in range(100)] + [("gone", None)])
+        produce(node, [("gone", None)] + [("a", str(i)) for i in range(100)])
         await_records(node, 3)
         self.assertEqual(node.status("drain")["partitions"][0]["lag_records"], 2)
         node.kill()

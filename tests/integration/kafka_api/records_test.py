@@ -4,7 +4,7 @@ import random
 import unittest
 
 from confluent_kafka import TIMESTAMP_LOG_APPEND_TIME, Consumer, KafkaError, Producer, TopicPartition
-from confluent_kafka.admin import AdminClient, ConfigResource, NewTopic
+from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector
@@ -77,6 +77,7 @@ class Records(unittest.TestCase):
         records = [{"key": None, "value": b"", "timestamp": 1700000000123, "headers": [("a", None), ("a", b""), ("\u00fc", b"\0\xff")]},
                    {"key": b"", "value": None, "timestamp": 1, "headers": [("b", b"1")]},
                    {"key": b"\0\xfe", "value": b"\xff" * 70000, "timestamp": 253402300799999, "headers": [("c", b"2")]}]
+        self.create("exact", message_timestamp_after_max_ms=str(2**63 - 1))
         self.produce("exact", records)
         found = [{"key": it.key(), "value": it.value(), "timestamp": it.timestamp()[1], "headers": it.headers()} for it in self.consume("exact", 3)]
         self.assertEqual(found, records)
@@ -110,16 +111,13 @@ class Records(unittest.TestCase):
     def test_a_fetch_in_a_gap_gives_an_older_client_no_empty_batch(self):
         """On an empty batch, kafka-go restarts at offset 1 and kafka-python 2.0 throws."""
         self.create("gap", cleanup_policy="compact", delete_retention_ms="0")
-        self.produce("gap", [{"key": b"a", "value": b"before"}, {"key": b"b", "value": None}])
-        wait_for(lambda: self.daemon.get("topics/kafka/gap")["partitions"][0]["records"] == 1, "the removal of the tombstone")
-        topic = ConfigResource("topic", "gap", {"cleanup.policy": "delete"})  # another pass would move the gap into a block
-        self.admin.alter_configs([topic])[topic].result()
+        self.produce("gap", [{"key": b"a", "value": b"before"}, {"key": b"b", "value": None}, {"key": b"c", "value": b"after"}])
+        wait_for(lambda: self.daemon.get("topics/kafka/gap")["partitions"][0]["records"] == 2, "the removal of the tombstone")
         wire = self.enterContext(Wire(self.daemon.port("kafka")))
         wire.send_fetch("gap", 1)
-        self.assertEqual(wire.receive_fetch(), (0, 2, b""))
-        self.produce("gap", [{"key": b"c", "value": b"after"}])
-        wire.send_fetch("gap", 1)
-        self.assertIn(b"after", wire.receive_fetch()[2])
+        error, end, batches = wire.receive_fetch()
+        self.assertEqual((error, end, int.from_bytes(batches[:8]), int.from_bytes(batches[8:12])), (0, 3, 2, len(batches) - 12))
+        self.assertIn(b"after", batches)
 
     def test_refusals_reach_the_producer_and_the_metrics(self):
         self.create("strict", cleanup_policy="compact", max_message_bytes="2000")

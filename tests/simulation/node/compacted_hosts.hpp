@@ -163,7 +163,8 @@ class CompactedHosts : public SeveralHosts<node::PartitionHost> {
   [[nodiscard]] std::vector<std::uint64_t> survivors() const {
     std::vector<std::uint64_t> left;
     for (std::uint64_t offset = 0; offset < history_.size(); ++offset) {
-      if (!is_superseded(offset) && (history_[offset].value || !history_[offset].key)) left.push_back(offset);
+      const bool is_last = offset + 1 == history_.size();
+      if (!is_superseded(offset) && (history_[offset].value || !history_[offset].key || is_last)) left.push_back(offset);
     }
     return left;
   }
@@ -184,6 +185,7 @@ class CompactedHosts : public SeveralHosts<node::PartitionHost> {
   void expect_removable(Offset offset) const {
     const Written& written = history_.at(offset.value());
     const bool expired = written.key && !written.value && Ms((clock_.wall() - written.origin) / 1000) >= topic_.tombstone_age;
+    EXPECT_LT(offset.next(), Offset(history_.size())) << "the last record is lost";
     EXPECT_TRUE(expired || is_superseded(offset.value())) << "offset " << offset.value() << " is lost";
   }
 

@@ -114,7 +114,9 @@ TEST_F(CompactedHosts, CompactWhileAReplicaIsDown) {
 TEST_F(CompactedHosts, RecognizeARetryOfARemovedBatch) {
   start_all();
   write({{"a", {}}});
+  put("last");
   settle();
+  ASSERT_THAT(offsets(primary()), ElementsAre(1));
   entry::BatchBuilder builder;
   RecordView record;
   record.key = as_bytes("a");
@@ -185,13 +187,26 @@ TEST_F(CompactedHosts, CountATombstonesAgeFromItsFirstPass) {
 TEST_F(CompactedHosts, KeepATombstoneUntilEverySinkHasCommittedIt) {
   start_all();
   propose(partition::BeginAssignment{"sink", Offset(0)});
-  write({{"a", "1"}, {"a", {}}});
+  write({{"a", "1"}, {"a", {}}, {"b", "1"}});
   commit(Offset(1));
   run(Ms(5000));
-  EXPECT_THAT(offsets(primary()), ElementsAre(1));
+  EXPECT_THAT(offsets(primary()), ElementsAre(1, 2));
   commit(Offset(2));
   settle();
-  EXPECT_THAT(offsets(primary()), IsEmpty());
+  EXPECT_THAT(offsets(primary()), ElementsAre(2));
+}
+
+TEST_F(CompactedHosts, KeepTheLastTombstoneAndRestUntilARecordFollowsIt) {
+  start_all();
+  write({{"a", "1"}, {"a", {}}, {"b", "1"}, {"b", {}}});
+  settle();
+  const Op last = view().state->last_op();
+  run(Ms(5000));
+  EXPECT_EQ(view().state->last_op(), last);
+  EXPECT_THAT(offsets(primary()), ElementsAre(3));
+  put("c");
+  settle();
+  EXPECT_THAT(offsets(primary()), ElementsAre(4));
 }
 
 TEST_F(CompactedHosts, RemoveNothingThatAnAwaitedConsumerHasNotCommitted) {
