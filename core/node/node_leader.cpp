@@ -20,7 +20,10 @@ void Node::append_as_leader(GroupId group, std::optional<View> view, AppendReque
     (*host)->append(std::move(request), [host = *host, then = std::move(then)](Result<Proposed> stored) mutable {
       if (!stored) return then(fail(std::move(stored).error()));
       LeaderAppend out{stored->base_offset, stored->next_offset};
-      if (const auto now = host->inspect(); now && now->state->last_op() == stored->op) out.timestamp = now->state->last_timestamp();
+      if (const auto now = host->inspect()) {
+        out.first_offset = now->first_offset;
+        if (now->state->last_op() == stored->op) out.timestamp = now->state->last_timestamp();
+      }
       then(out);
     });
   };

@@ -129,4 +129,7 @@ class Wire:
 
     def list_offset(self, topic: str, timestamp: int) -> tuple[Any, ...]:
         """Returns the error code, the record's timestamp and its offset."""
+        if timestamp == -3:  # the highest timestamp needs version 7, which has compact lengths and tagged fields
+            body = struct.pack(">xibbb", -1, 0, 2, len(topic) + 1) + topic.encode() + struct.pack(">biiq3x", 2, 0, -1, timestamp)
+            return struct.unpack(">hqq7x", self.call(2, 7, body).rest[-25:])
         return self.call(2, 1, struct.pack(">ii", -1, 1) + string(topic) + struct.pack(">iiq", 1, 0, timestamp)).only_partition("hqq")

@@ -49,6 +49,7 @@ struct LeaderAppend {
   Offset base_offset{};
   Offset next_offset{};
   std::optional<TimestampUs> timestamp{};  // of the entry; absent for a duplicate
+  std::optional<Offset> first_offset{};    // of the partition
 };
 
 // Runs on the partition's shard, which it must not block. Destroying it cancels the watch.

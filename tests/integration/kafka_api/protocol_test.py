@@ -82,7 +82,7 @@ class Protocol(unittest.TestCase):
     def test_a_newer_api_versions_request_gets_the_oldest_layout(self):
         response = self.wire.call(18, 99, b"")
         self.assertEqual(response.take("h"), (35,))
-        self.assertIn((18, 0, 3), [response.take("hhh") for _ in range(response.take("i")[0])])
+        self.assertIn((18, 0, 4), [response.take("hhh") for _ in range(response.take("i")[0])])
 
     def test_acks_0_is_stored_if_the_client_leaves_at_once_and_a_failure_closes(self):
         with self.connect() as leaving:
@@ -157,9 +157,9 @@ class Protocol(unittest.TestCase):
             if witness.is_file():
                 witness.unlink()
         self.daemon.start()
-        end = self.connect().list_offset("fast", -1)[2]
-        self.assertGreater(end, 1)
-        for start in "0", "1":
+        wait_for(lambda: self.daemon.get("topics/kafka/fast")["partitions"][0]["next_offset"] > 9, "the gap")
+        self.assertEqual(self.connect().list_offset("fast", -1)[2], 1)
+        for start in "0", "1", "9":
             self.assertEqual(kcat(bootstrap(self.daemon), "-C", "-t", "fast", "-e", "-o", start).split(), ["v"][int(start):])
 
     def test_a_thousand_idle_connections_cost_little_memory(self):

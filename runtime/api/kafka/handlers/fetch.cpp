@@ -3,6 +3,7 @@
 
 #include "core/base/random.hpp"
 #include "core/entry/message.hpp"
+#include "runtime/api/kafka/broker/existing_topic.hpp"
 #include "runtime/api/kafka/handlers/handlers.hpp"
 #include "runtime/api/kafka/protocol/messages/fetch.hpp"
 #include "runtime/api/kafka/protocol/record_batch.hpp"
@@ -11,6 +12,7 @@ namespace sluice::kafka_api {
 namespace {
 
 constexpr std::size_t kFetchBytesMax = 8U << 20;  // of one response, unless its only record is larger
+constexpr std::int8_t kReadCommitted = 1;
 constexpr std::chrono::milliseconds kFetchWaitMax = std::chrono::minutes(1);
 // On a batch without records, kafka-python 2.0 (version 4) throws, and kafka-go (version 10) restarts at offset 1.
 constexpr std::int16_t kEmptyBatchVersionMin = 11;
@@ -72,7 +74,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   }
 
   void add_topic(const TopicSet& topics, const FetchRequest::FetchTopic& wanted) {
-    const auto topic = find_topic(topics, *call_.caller, http::Role::kReadOnly, wanted.topic);
+    const auto topic = find_existing_topic(topics, *call_.caller, http::Role::kReadOnly, wanted.topic);
     auto& results = response_.responses.emplace_back(wanted.topic).partitions;
     results.reserve(wanted.partitions.size());
     for (const auto& partition : wanted.partitions) {
@@ -82,6 +84,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
         set_error(results.back(), led.error().code);
         continue;
       }
+      if (call_.request.isolation_level == kReadCommitted) results.back().aborted_transactions.emplace();
       // A negative offset becomes a huge one, which is out of range too.
       parts_.push_back({.out = &results.back(),
                         .ref = led->ref,
@@ -96,6 +99,11 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     // The Java consumer throws on these two.
     const bool is_for_producers = code == ErrorCode::kRequestTimedOut || code == ErrorCode::kNotEnoughReplicas;
     out.error_code = is_for_producers ? ErrorCode::kNotLeaderOrFollower : code;
+    if (code == ErrorCode::kUnknownTopicOrPartition) {
+      out.aborted_transactions.emplace();
+    } else if (code != ErrorCode::kNone) {
+      out.aborted_transactions.reset();
+    }
     is_due_ = true;
   }
 
@@ -223,6 +231,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
         set_error(*part.out, part.records.empty() ? to_refusal(part.bounds.error()).code : ErrorCode::kNone);
         continue;
       }
+      if (part.out->error_code != ErrorCode::kNone) continue;
       // For a consumer inside the last gap, the log ends at its position: librdkafka reports the end only if the two are equal.
       const Offset end = part.bounds->is_at_end(part.from) ? part.from : part.bounds->end;
       part.out->high_watermark = part.out->last_stable_offset = static_cast<std::int64_t>(end.value());

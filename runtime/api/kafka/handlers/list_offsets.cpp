@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/api/kafka/protocol/messages/list_offsets.hpp"
+#include "runtime/api/kafka/broker/existing_topic.hpp"
 #include "runtime/api/kafka/broker/pending_response.hpp"
 #include "runtime/api/kafka/handlers/handlers.hpp"
 #include "runtime/api/kafka/handlers/time_search.hpp"
@@ -11,6 +12,8 @@ using OffsetResult = ListOffsetsResponse::ListOffsetsTopicResponse::ListOffsetsP
 
 constexpr std::int64_t kLatestOffset = -1;
 constexpr std::int64_t kEarliestOffset = -2;
+constexpr std::int64_t kEarliestLocalOffset = -4;
+constexpr std::int64_t kLatestTieredOffset = -5;
 constexpr std::chrono::seconds kSearchTimeout{15};  // below the clients' request timeouts
 
 struct OffsetSearch {
@@ -18,6 +21,13 @@ struct OffsetSearch {
   TimeSearch::Query query;
   bool has_bounds = false;
 };
+
+// The lowest special timestamp that is accepted in a version of the request.
+std::int64_t lowest_timestamp(std::int16_t version) {
+  if (version >= 9) return kLatestTieredOffset;
+  if (version == 8) return kEarliestLocalOffset;
+  return version == 7 ? TimeSearch::kHighest : kEarliestOffset;
+}
 
 void run_searches(TimeSearch& search, const std::vector<OffsetSearch>& searches) {
   for (const auto& [result, query, has_bounds] : searches) {
@@ -27,7 +37,10 @@ void run_searches(TimeSearch& search, const std::vector<OffsetSearch>& searches)
     result->error_code = found                              ? ErrorCode::kNone
                          : found.error().is(Errc::kTimeout) ? ErrorCode::kLeaderNotAvailable
                                                             : to_refusal(found.error()).code;
-    if (!found || !*found) continue;
+    if (!found || !*found) {
+      result->leader_epoch = -1;
+      continue;
+    }
     result->offset = static_cast<std::int64_t>((*found)->offset.value());
     result->timestamp = (*found)->millis;
   }
@@ -69,17 +82,27 @@ void list_offsets(Broker& broker, TimeSearch& search, Call<ListOffsetsRequest> c
   const auto deadline = std::chrono::steady_clock::now() + kSearchTimeout;
   pending->response.topics.reserve(pending->call.request.topics.size());
   for (const auto& wanted : pending->call.request.topics) {
-    const auto topic = find_topic(topics, *pending->call.caller, http::Role::kReadOnly, wanted.name);
+    const auto topic = find_existing_topic(topics, *pending->call.caller, http::Role::kReadOnly, wanted.name);
     auto& results = pending->response.topics.emplace_back(wanted.name).partitions;
     results.reserve(wanted.partitions.size());
+    std::map<std::int32_t, int> mentions;
+    for (const auto& partition : wanted.partitions) ++mentions[partition.partition_index];
     for (const auto& [index, epoch, timestamp] : wanted.partitions) {
+      if (const int count = std::exchange(mentions[index], 0); count != 1) {
+        if (count > 1) results.emplace_back(index, ErrorCode::kInvalidRequest);
+        continue;
+      }
       auto led = find_led_partition(broker, topic, index, epoch);
-      if (timestamp < TimeSearch::kHighest) led = refuse(ErrorCode::kUnsupportedVersion);
+      if (timestamp < lowest_timestamp(pending->call.version)) led = refuse(ErrorCode::kUnsupportedVersion);
       OffsetResult& result = results.emplace_back(index, led ? ErrorCode::kNotLeaderOrFollower : led.error().code);
       if (!led) continue;
+      if (timestamp == kLatestTieredOffset) {  // there is no tiered storage
+        result.error_code = ErrorCode::kNone;
+        continue;
+      }
       result.leader_epoch = leader_epoch(led->view);
       OffsetSearch* by_time = nullptr;
-      if (timestamp != kLatestOffset && timestamp != kEarliestOffset) {
+      if (timestamp >= 0 || timestamp == TimeSearch::kHighest) {
         const bool log_time = led->topic->stored.options.timestamp_type == metadata::TimestampType::kLogAppendTime;
         by_time = &searches->emplace_back(&result, TimeSearch::Query{led->ref, log_time, {}, {}, timestamp, deadline});
       }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/api/kafka/protocol/messages/offset_for_leader_epoch.hpp"
+#include "runtime/api/kafka/broker/existing_topic.hpp"
 #include "runtime/api/kafka/broker/pending_response.hpp"
 #include "runtime/api/kafka/handlers/handlers.hpp"
 
@@ -11,7 +12,7 @@ void find_epoch_ends(Broker& broker, Call<OffsetForLeaderEpochRequest> call, con
   const auto pending = std::make_shared<PendingResponse<OffsetForLeaderEpochRequest>>(std::move(call));
   pending->response.topics.reserve(pending->call.request.topics.size());
   for (const auto& wanted : pending->call.request.topics) {
-    const auto topic = find_topic(topics, *pending->call.caller, http::Role::kReadOnly, wanted.topic);
+    const auto topic = find_existing_topic(topics, *pending->call.caller, http::Role::kReadOnly, wanted.topic);
     auto& results = pending->response.topics.emplace_back(wanted.topic).partitions;
     results.reserve(wanted.partitions.size());
     for (const auto& partition : wanted.partitions) {
