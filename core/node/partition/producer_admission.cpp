@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "core/node/errc.hpp"
+#include "core/partition/errc.hpp"
 
 namespace sluice::node {
 namespace {
@@ -26,7 +27,7 @@ bool may_follow_lost_batches(const partition::PartitionState& state, const parti
 }  // namespace
 
 bool ProducerAdmission::is_next(const partition::PartitionState& state, const entry::EntryHeader& header, TimestampUs now,
-                                ProposeDone& done) {
+                                ProposeDone& done, bool awaits_gap) {
   const entry::ProducerSequence batch = header.producer();
   if (InFlight* first = find_in_flight(batch, header.message_count)) {
     first->retries.push_back(std::move(done));
@@ -37,7 +38,9 @@ bool ProducerAdmission::is_next(const partition::PartitionState& state, const en
     done(Proposed{Op(0), **duplicate, **duplicate + header.message_count});
     return false;
   }
-  const Result<void> admitted = duplicate ? check_next(state, batch, now) : fail(duplicate.error());
+  Result<void> admitted = duplicate ? check_next(state, batch, now) : fail(duplicate.error());
+  if (awaits_gap && !admitted && admitted.error().is(partition::Errc::kOutOfSequence))
+    admitted = fail(Errc::kBusy, "the partition is still recovering from a power loss; retry");
   if (!admitted) done(fail(admitted.error()));
   return admitted.has_value();
 }

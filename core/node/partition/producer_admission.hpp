@@ -17,8 +17,10 @@ namespace sluice::node {
 class ProducerAdmission {
  public:
   // Returns true if the batch is its producer's next one. Otherwise calls `done`, with the first attempt's result or with an error:
-  // partition.fenced, partition.out_of_sequence, partition.duplicate_no_result or node.busy.
-  [[nodiscard]] bool is_next(const partition::PartitionState& state, const entry::EntryHeader& batch, TimestampUs now, ProposeDone& done);
+  // partition.fenced, partition.out_of_sequence, partition.duplicate_no_result or node.busy. `awaits_gap`: the gap of a power loss is not
+  // applied yet.
+  [[nodiscard]] bool is_next(const partition::PartitionState& state, const entry::EntryHeader& batch, TimestampUs now, ProposeDone& done,
+                             bool awaits_gap = false);
   // Returns the completion with which to propose an admitted batch.
   [[nodiscard]] ProposeDone begin(const entry::EntryHeader& batch, ProposeDone done);
 

@@ -26,6 +26,27 @@ class PartitionRetention : public PartitionFixture {
   Offset first() { return host_->inspect()->first_offset; }
 };
 
+TEST_F(PartitionRetention, AReaderAndAProducerInsideAGapThatIsNotSyncedYetGetNoFinalError) {
+  std::vector<Result<Proposed>> appended;
+  const auto produce = [&](std::int32_t sequence) {
+    entry::EntryDraft draft = batch_of("x");
+    draft.set_producer({.id = 7, .epoch = 0, .first = sequence});
+    host_->append({std::move(draft)}, [&](Result<Proposed> outcome) { appended.push_back(std::move(outcome)); });
+  };
+  produce(0);
+  queue_.run_all();
+  start_host();
+  const Offset end = host_->inspect()->state->next_offset();
+  bool was_read = false;
+  host_->read({.from = end + 5}, [&](const Result<ReadOutcome>& outcome) { was_read = outcome.has_value(); });
+  EXPECT_TRUE(was_read);
+  produce(5);
+  ASSERT_EQ(appended.size(), 2U);
+  EXPECT_TRUE(!appended[1] && appended[1].error().is(Errc::kBusy));
+  queue_.run_all();
+  EXPECT_GT(host_->inspect()->state->next_offset(), end + 5);
+}
+
 TEST_F(PartitionRetention, AQuietPartitionExpires) {
   append();
   clock_.advance(hours(4) - std::chrono::milliseconds(1));

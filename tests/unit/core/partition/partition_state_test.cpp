@@ -80,7 +80,7 @@ TEST(PartitionState, APatchAppliesOnlyToItsBaseAndIsCheckpointedWhole) {
   EXPECT_EQ(PartitionState::decode_checkpoint(history.state.encode_checkpoint()).value(), history.state);
 }
 
-TEST(PartitionState, GapsAreCheckpointedUntilTheyAreTrimmed) {
+TEST(PartitionState, GapsAreCheckpointedAndOnlyTheNewestOutliveATrim) {
   PartitionHistory history;
   ASSERT_TRUE(history.messages(10));
   ASSERT_TRUE(history.apply(entry::EntryDraft::gap(Offset(100))));
@@ -89,8 +89,23 @@ TEST(PartitionState, GapsAreCheckpointedUntilTheyAreTrimmed) {
   const ByteVector bytes = history.state.encode_checkpoint();
   EXPECT_EQ(PartitionState::decode_checkpoint(bytes).value(), history.state);
   for (std::size_t size = 0; size < bytes.size(); ++size) EXPECT_FALSE(PartitionState::decode_checkpoint(Bytes(bytes).first(size))) << size;
-  ASSERT_TRUE(history.op(Trim{Offset(100)}));
-  EXPECT_TRUE(history.state.gaps().empty());
+  for (std::uint64_t to = 101; to <= 200; ++to) ASSERT_TRUE(history.apply(entry::EntryDraft::gap(Offset(to))));
+  ASSERT_TRUE(history.op(Trim{Offset(190)}));
+  EXPECT_EQ(history.state.gaps().front().from, Offset(190 - 64));
+  EXPECT_EQ(PartitionState::decode_checkpoint(history.state.encode_checkpoint()).value(), history.state);
+}
+
+TEST(PartitionState, TheRecordsEndBeforeAnyNumberOfGaps) {
+  PartitionHistory history;
+  ASSERT_TRUE(history.apply(entry::EntryDraft::gap(Offset(5))));
+  EXPECT_EQ(history.state.records_end(), Offset(0));
+  ASSERT_TRUE(history.messages(5));
+  for (std::uint64_t i = 1; i <= 2 * kGapsMax; ++i) ASSERT_TRUE(history.apply(entry::EntryDraft::gap(Offset(100 * i))));
+  EXPECT_EQ(history.state.records_end(), Offset(10));
+  ASSERT_TRUE(history.op(Trim{Offset(150)}));
+  EXPECT_EQ(history.state.records_end(), Offset(150));
+  ASSERT_TRUE(history.messages(1));
+  EXPECT_EQ(history.state.records_end(), history.state.next_offset());
 }
 
 TEST(PartitionState, ASeekBeginsAnewAndFencesWhoeverServedTheGroup) {

@@ -52,8 +52,17 @@ class PrefixInState : public ::testing::Test {
 TEST_F(PrefixInState, SurvivesACheckpoint) {
   ASSERT_TRUE(apply(encode(publish_)).has_value());
   EXPECT_EQ(state_.prefix().records_from(Offset(0)), 3U);
-  EXPECT_TRUE(state_.gaps().empty());
   EXPECT_EQ(PartitionState::decode_checkpoint(state_.encode_checkpoint()).value(), state_);
+}
+
+// An earlier release removed a tombstone even if it was the last record.
+TEST_F(PrefixInState, EndsTheRecordsAfterItsLastBlock) {
+  ASSERT_TRUE(apply(encode(publish_)).has_value());
+  EXPECT_EQ(state_.records_end(), Offset(50));
+  ASSERT_TRUE(apply(entry::EntryDraft::gap(Offset(200))).has_value());
+  EXPECT_EQ(state_.records_end(), Offset(50));
+  ASSERT_TRUE(apply(encode(PartitionOp(Trim{Offset(60)}))).has_value());
+  EXPECT_EQ(state_.records_end(), Offset(60));
 }
 
 TEST_F(PrefixInState, KeepsTheFloorOfATrimDuringThePass) {
