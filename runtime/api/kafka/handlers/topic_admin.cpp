@@ -27,12 +27,23 @@ Outcome<void> TopicAdmin::add_partitions(const client::TopicName& name, std::int
   return call("POST", name, "partitions", fmt::format(R"({{"total":{},"allow_moved_keys":true,"dry_run":{}}})", total, dry_run));
 }
 
+Outcome<std::string> TopicAdmin::cluster_report() const {
+  return send("GET", {"api", "v1", "cluster"}, "");
+}
+
 Outcome<void> TopicAdmin::call(std::string method, const client::TopicName& name, std::string_view action, std::string body) const {
+  std::vector<std::string> segments{"api", "v1", "topics", name.stream, name.topic};
+  if (!action.empty()) segments.emplace_back(action);
+  const auto sent = send(std::move(method), std::move(segments), std::move(body));
+  if (!sent) return std::unexpected(sent.error());
+  return {};
+}
+
+Outcome<std::string> TopicAdmin::send(std::string method, std::vector<std::string> segments, std::string body) const {
   if (stop_.stop_requested()) return refuse(ErrorCode::kRequestTimedOut, "the node is stopping");
   http::Request request;
   request.method = method;
-  request.segments = {"api", "v1", "topics", name.stream, name.topic};
-  if (!action.empty()) request.segments.emplace_back(action);
+  request.segments = std::move(segments);
   request.body = std::move(body);
   request.role = http::Role::kAdmin;
   request.stop = stop_;
@@ -40,7 +51,7 @@ Outcome<void> TopicAdmin::call(std::string method, const client::TopicName& name
   const auto route = router_.admit(head, request);
   if (!route) return refuse(ErrorCode::kInvalidRequest, route.error().message());
   const http::Response response = (*route)->handler(request);
-  if (response.status < 300) return {};
+  if (response.status < 300) return response.body;
   const ErrorCode code = response.status == 404   ? ErrorCode::kUnknownTopicOrPartition
                          : response.status >= 500 ? ErrorCode::kRequestTimedOut
                                                   : ErrorCode::kPolicyViolation;

@@ -15,9 +15,12 @@ class TopicAdmin {
 
   [[nodiscard]] Outcome<void> delete_topic(const client::TopicName& name) const;
   [[nodiscard]] Outcome<void> add_partitions(const client::TopicName& name, std::int32_t total, bool dry_run) const;
+  // The body of GET /api/v1/cluster, which asks every node.
+  [[nodiscard]] Outcome<std::string> cluster_report() const;
 
  private:
   [[nodiscard]] Outcome<void> call(std::string method, const client::TopicName& name, std::string_view action, std::string body) const;
+  [[nodiscard]] Outcome<std::string> send(std::string method, std::vector<std::string> segments, std::string body) const;
 
   http::Router router_;
   std::stop_token stop_;
