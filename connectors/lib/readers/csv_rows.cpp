@@ -32,11 +32,6 @@ bool has_filled(std::span<const CsvCell> cells) {
   return std::ranges::any_of(cells, [](const CsvCell& cell) { return !trim_cell(cell.text).empty(); });
 }
 
-std::string folded_name(std::string name) {
-  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return name;
-}
-
 bool is_number_or_date(std::string_view cell) {
   return cell.find_first_of("0123456789") != std::string_view::npos &&
          cell.find_first_not_of("0123456789.,+-/: ") == std::string_view::npos;
@@ -52,6 +47,7 @@ CsvRows::CsvRows(const CsvOptions& options, CsvTable* table)
   if (table != nullptr) null_values_.emplace_back();
   if (options.columns.empty() || options.header_line > 0) return;
   names_ = options.columns;
+  if (table != nullptr) table->set_header(names_);
   prepare_members();
   delimiter_ = delimiters_.front();
   parser_.emplace(dialect(delimiter_));
@@ -220,7 +216,10 @@ void CsvRows::set_header(const std::vector<std::string>& cells) {
                       lines_, name));
     }
   }
-  if (table_ != nullptr) rename_duplicates();
+  if (table_ != nullptr) {
+    rename_duplicates();
+    table_->set_header(names_);
+  }
   prepare_members();
 }
 
@@ -270,7 +269,7 @@ CsvRows::Step CsvRows::convert() {
   if (row_.find(padded_delimiter_) == std::string::npos && has_filled(std::span(cells_).subspan(1))) {
     return reject(fmt::format("has no spaces after its delimiters, unlike line {}, which may be a title; set csv.header_line", lines_));
   }
-  if (table_ != nullptr) table_->add_row(std::span(cells_).first(names_.size()));
+  if (table_ != nullptr) table_->add_row(names_, std::span(cells_).first(names_.size()));
   if (!is_surveying()) write_json();
   return Step::kRow;
 }

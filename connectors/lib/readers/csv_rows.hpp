@@ -9,7 +9,7 @@
 
 #include <sluice/csv_parser.hpp>
 
-#include "connectors/lib/readers/csv_types.hpp"
+#include "connectors/lib/readers/csv_table.hpp"
 #include "connectors/lib/readers/reader.hpp"
 
 namespace sluice::readers {

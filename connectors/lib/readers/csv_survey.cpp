@@ -13,10 +13,17 @@ struct RefuseRecords final : Consumer {
 
 }  // namespace
 
-CsvSurvey::CsvSurvey(const Options& options, std::string_view name) : options_(options), finished_(!options.csv.infer_types) {
+CsvSurvey::CsvSurvey(const Options& options, std::string_view name, CsvColumns& columns)
+    : options_(options), finished_(!options.csv.infer_types) {
   if (finished_) return;
   name_ = name;
-  table_ = std::make_unique<CsvTable>();
+  table_ = std::make_unique<CsvTable>(columns);
+}
+
+void CsvSurvey::rewind() {
+  reader_.reset();
+  head_.clear();
+  offset_ = 0;
 }
 
 bool CsvSurvey::read(std::string_view chunk) {

@@ -6,12 +6,13 @@
 #include <string>
 #include <string_view>
 
-#include "connectors/lib/readers/csv_types.hpp"
+#include "connectors/lib/readers/csv_table.hpp"
 #include "connectors/lib/readers/reader.hpp"
 
 namespace sluice::readers {
 
-// The first pass over an input with `csv.infer_types`. It finds each column's type, so that the first record already has the final one.
+// The first pass over an input with `csv.infer_types`. It widens the CsvColumns, so that the first record has the final types.
+// A source surveys all inputs that it knows before it reads any.
 //
 //   while (!survey.finished()) survey.feed(the bytes at survey.offset(), or none at the end);
 //   Reader reader(options, name, start, survey.table());
@@ -19,12 +20,14 @@ namespace sluice::readers {
 // It finishes early if the input is not CSV or cannot be read further. The Reader reports that error when it gets there.
 class CsvSurvey {
  public:
-  // `options` must outlive the survey.
-  CsvSurvey(const Options& options, std::string_view name);
+  // `options` and `columns` must outlive the survey.
+  CsvSurvey(const Options& options, std::string_view name, CsvColumns& columns);
 
   [[nodiscard]] bool finished() const { return finished_; }
   [[nodiscard]] std::uint64_t offset() const { return offset_; }
   void feed(std::string_view chunk);
+  // Returns an unfinished survey to offset 0.
+  void rewind();
   // Null without `csv.infer_types`. It lives as long as the survey.
   [[nodiscard]] CsvTable* table() const { return table_.get(); }
 

@@ -2,11 +2,11 @@
 #include "connectors/lib/readers/csv_types.hpp"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <optional>
 #include <utility>
 
-#include <sluice/change/table.hpp>
 #include <sluice/json_document.hpp>
 
 namespace sluice::readers {
@@ -17,6 +17,9 @@ constexpr std::size_t kCsvDigitsMax = 38;
 constexpr std::size_t kCsvScaleMax = 30;
 constexpr int kCsvSecondDigits = 6;
 constexpr unsigned kCsvOffsetHoursMax = 14;
+// Source states hold the index.
+constexpr std::array kStoredCsvKinds = {TypeKind::kUnknown, TypeKind::kString, TypeKind::kInt64,     TypeKind::kDecimal,
+                                        TypeKind::kBool,    TypeKind::kDate,   TypeKind::kTimestamp, TypeKind::kTimestampTz};
 
 struct PlainNumber {
   std::size_t whole_digits = 0;
@@ -145,30 +148,20 @@ Type CsvColumn::type() const {
   return {.kind = kind_, .scale = kind_ == TypeKind::kTimestamp || kind_ == TypeKind::kTimestampTz ? kCsvSecondDigits : 0};
 }
 
-void CsvTable::add_row(std::span<const CsvCell> cells) {
-  if (columns_.size() != cells.size()) {
-    columns_.assign(cells.size(), {});
-    description_.clear();
-  }
-  for (std::size_t i = 0; i < cells.size(); ++i) {
-    if (columns_[i].add(cells[i])) description_.clear();
-  }
+std::uint16_t CsvColumn::pack() const {
+  const auto kind = static_cast<std::size_t>(std::ranges::find(kStoredCsvKinds, kind_) - kStoredCsvKinds.begin());
+  if (kind_ == TypeKind::kString) return static_cast<std::uint16_t>(kind);
+  return static_cast<std::uint16_t>(kind | (has_null_ ? 8U : 0U) | (has_empty_ ? 16U : 0U) | scale_ << 5U | whole_digits_ << 10U);
 }
 
-bool CsvTable::has_typed_column() const {
-  return std::ranges::any_of(columns_, [](const CsvColumn& column) {
-    const TypeKind kind = column.type().kind;
-    return kind != TypeKind::kUnknown && kind != TypeKind::kString;
-  });
-}
-
-std::string_view CsvTable::description(std::span<const std::string> names) {
-  if (description_.empty()) {
-    TableSchema table;
-    for (std::size_t i = 0; i < names.size(); ++i) table.columns.push_back({.name = names[i], .type = columns_[i].type()});
-    description_ = format_table_schema(table);
-  }
-  return description_;
+CsvColumn CsvColumn::unpack(std::uint16_t packed) {
+  CsvColumn column;
+  column.kind_ = kStoredCsvKinds[packed & 7U];
+  column.has_null_ = (packed & 8U) != 0;
+  column.has_empty_ = (packed & 16U) != 0;
+  column.scale_ = std::min<std::size_t>((packed >> 5U) & 31U, kCsvScaleMax);
+  column.whole_digits_ = packed >> 10U;
+  return column;
 }
 
 }  // namespace sluice::readers

@@ -57,6 +57,13 @@ class Files(CopyCase):
                   "encoding=windows-1252")
         self.assertEqual(self.sql('SELECT string_agg(name, $$$$ ORDER BY id) FROM my."Odd ""one"""'), "ab\xe9")
 
+    def test_the_last_file_decides_the_type_of_the_first(self):
+        for number in range(1, 40):
+            self.write(f"flags/{number}.csv", f"id,flag,at\n{number},TRUE,2024-01-01T10:00:00+01:00\n")
+        self.write("flags/40.csv.gz", gzip.compress(b"id,flag,at\n40,maybe,soon\n"))
+        self.assertEqual(self.copy("flags/", SHOP)["warnings"], [])
+        self.assertEqual(self.sql("SELECT flag, at, count(*) FROM flags WHERE id < 40 GROUP BY 1, 2"), "TRUE|2024-01-01T10:00:00+01:00|39")
+
     def test_a_malformed_file_names_the_line_and_the_corrected_file_is_not_added_to_the_first_part(self):
         self.write("orders.csv", ORDERS + "3,x,1,extra\n4,y,2\n")
         self.assertRegex(self.refusal("orders.csv", SHOP, "--append"), r"orders\.csv.*line 4")

@@ -88,11 +88,12 @@ TEST_F(S3SourceTest, EachCsvObjectKeepsItsHeaderOverRestarts) {
   EXPECT_THAT(take(), ElementsAre());
 }
 
-TEST_F(S3SourceTest, CsvTypesComeFromTheWholeObjectAlsoAfterARestart) {
-  bucket.client().put("a.csv", "x,y\n1,2\n3,007");
-  bucket.client().put("b.csv.gz", gzip_compress("x;y\nn/a;4\n5;6.5\n"));
+TEST_F(S3SourceTest, CsvTypesComeFromAllObjectsAlsoAfterARestart) {
+  bucket.client().put("a.csv", "x,y,z\n1,2,3\n3,007,4");
+  bucket.client().put("b.csv.gz", gzip_compress("x;y;z\nn/a;4;5\n5;6.5;7.5\n"));
   bucket.client().put("c.log", "x,y\n");
-  for (const char* wanted : {R"({"x":1,"y":"2"})", R"({"x":3,"y":"007"})", R"({"x":"n/a","y":4})", R"({"x":"5","y":6.5})", "x,y"}) {
+  for (const char* wanted : {R"({"x":"1","y":"2","z":3})", R"({"x":"3","y":"007","z":4})", R"({"x":"n/a","y":"4","z":5})",
+                             R"({"x":"5","y":"6.5","z":7.5})", "x,y"}) {
     restart(R"("format":"auto","csv":{"infer_types":true})");
     EXPECT_THAT(take(1), ElementsAre(wanted));
   }

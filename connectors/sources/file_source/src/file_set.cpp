@@ -40,6 +40,7 @@ FileSet::FileSet(FileSetOptions options, const SourceState& state, const Context
     : options_(std::move(options)),
       patterns_(options_.paths, options_.exclude, options_.tail.scan),
       context_(context),
+      csv_columns_(state.csv_columns),
       open_(options_.max_open_files),
       watermarks_(state.watermarks),
       next_serial_(state.next_serial) {
@@ -438,7 +439,7 @@ void FileSet::track(FoundFile& file, FilePosition position) {
   position.id = file.status.id;
   next_serial_ = std::max(next_serial_, position.serial + 1);
   if (::access((file.content.path() + ".position").c_str(), F_OK) == 0) sink_outputs_.insert(position.id);
-  const auto tracked = std::make_shared<TrackedFile>(std::move(file), position, options_.tail, scan_.now);
+  const auto tracked = std::make_shared<TrackedFile>(std::move(file), position, options_.tail, csv_columns_, scan_.now);
   files_.emplace(position.id, tracked);
   families_[position.family].emplace(position.id, tracked);
   if (position.was_active) active_families_.insert(position.family);
@@ -490,7 +491,8 @@ void FileSet::collect_conditions() {
 }
 
 SourceState FileSet::state() const {
-  SourceState state{.next_serial = next_serial_, .files = history_.positions(), .watermarks = watermarks_.times()};
+  SourceState state{
+      .next_serial = next_serial_, .files = history_.positions(), .watermarks = watermarks_.times(), .csv_columns = csv_columns_.stored()};
   for (const auto& [id, file] : files_) {
     if (file->position().point.offset > 0) state.files.push_back(file->position());
   }

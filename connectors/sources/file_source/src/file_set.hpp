@@ -49,6 +49,7 @@ class FileSet {
 
   [[nodiscard]] const Files& files() const { return files_; }
   [[nodiscard]] OpenFiles& open_files() { return open_; }
+  [[nodiscard]] readers::CsvColumns& csv_columns() { return csv_columns_; }
   [[nodiscard]] const FileSetOptions& options() const { return options_; }
   [[nodiscard]] SourceState state() const;
   // As of the last rescan.
@@ -104,6 +105,7 @@ class FileSet {
   FileSetOptions options_;
   PathPatterns patterns_;
   const Context& context_;
+  readers::CsvColumns csv_columns_;
   Files files_;
   std::map<std::uint32_t, Files> families_;
   std::set<std::uint32_t> active_families_;  // those with a file that had no rotation suffix

@@ -13,6 +13,7 @@ namespace {
 constexpr std::uint64_t kWasActiveFlag = 1;
 constexpr std::uint64_t kNewDeviceFlag = 2;
 constexpr int kStateFlagBits = 2;
+constexpr std::uint64_t kHasCsvColumns = 1U << 31U;  // in the number of files
 constexpr std::size_t kHostStateLimitBytes = std::size_t{1} << 20;
 constexpr std::size_t kLongestWatermarkBytes = 14;
 
@@ -95,7 +96,9 @@ FamilyTimes take_watermarks(std::string_view& in) {
 std::string encode_state(const SourceState& state) {
   std::string out;
   put_state_integer(out, state.next_serial, 8);
-  put_state_integer(out, state.files.size(), 4);
+  put_state_integer(out, state.files.size() | (state.csv_columns.empty() ? 0 : kHasCsvColumns), 4);
+  if (!state.csv_columns.empty()) put_varint(out, state.csv_columns.size());
+  for (const std::uint64_t column : state.csv_columns) put_state_integer(out, column, 8);
   FileId previous;
   for (const FilePosition& file : state.files) {
     const bool new_device = file.id.device != previous.device;
@@ -121,7 +124,10 @@ SourceState decode_state(std::string_view bytes, std::uint32_t version) {
   }
   std::set<FileId> seen;
   FileId previous;
-  for (std::uint64_t count = take_state_integer(bytes, 4); count > 0; --count) {
+  const std::uint64_t files = take_state_integer(bytes, 4);
+  for (std::uint64_t count = (files & kHasCsvColumns) != 0 ? take_varint(bytes) : 0; count > 0; --count)
+    state.csv_columns.push_back(take_state_integer(bytes, 8));
+  for (std::uint64_t count = files & ~kHasCsvColumns; count > 0; --count) {
     const FilePosition& file =
         state.files.emplace_back(version == 1 ? take_version_1_position(bytes) : take_position(bytes, previous, version));
     if (file.serial == 0 || file.serial >= state.next_serial) {

@@ -33,6 +33,7 @@ struct SourceState {
   std::uint64_t next_serial = 1;
   std::vector<FilePosition> files;
   FamilyTimes watermarks = {};
+  std::vector<std::uint64_t> csv_columns = {};  // see readers::CsvColumns
 
   friend bool operator==(const SourceState&, const SourceState&) = default;
 };

@@ -23,9 +23,11 @@ const char* format_clause(readers::ReadError::Cause cause) {
 
 }  // namespace
 
-TrackedFile::TrackedFile(FoundFile found, const FilePosition& position, const TailOptions& options, const Now& now)
+TrackedFile::TrackedFile(FoundFile found, const FilePosition& position, const TailOptions& options, readers::CsvColumns& csv_columns,
+                         const Now& now)
     : options_(options),
       content_(std::move(found.content)),
+      survey_(options.scan, content_.path(), csv_columns),
       position_(position),
       compressed_end_(found.compressed_end),
       path_(std::move(found.path)),
@@ -93,8 +95,14 @@ bool TrackedFile::has_work(const Now& now) const {
 }
 
 ScanResult TrackedFile::read(const Now& now, readers::Consumer& consumer) {
+  ScanResult result = ScanResult::kEnd;
+  access([&] { result = scan(now, consumer); });
+  return result;
+}
+
+void TrackedFile::access(const std::function<void()>& action) {
   try {
-    if (content_.open()) return scan(now, consumer);
+    if (content_.open()) return action();
     state_ = State::kMoved;
   } catch (const std::system_error& e) {
     fail(e.what());
@@ -109,7 +117,6 @@ ScanResult TrackedFile::read(const Now& now, readers::Consumer& consumer) {
     // The file was empty when it was found, and has to be classified again.
     if (e.cause() == TextError::Cause::kCompressed && !content_.is_compressed()) state_ = State::kReplaced;
   }
-  return ScanResult::kEnd;
 }
 
 ScanResult TrackedFile::scan(const Now& now, readers::Consumer& consumer) {
@@ -118,10 +125,8 @@ ScanResult TrackedFile::scan(const Now& now, readers::Consumer& consumer) {
     if (!scanner_)
       scanner_ = std::make_unique<RecordScanner>(content_, options_.scan, position_.point, survey_.table(),
                                                  options_.partition_types->columns_of(path_));
-    if (!survey()) {
-      unread_ = true;
-      return ScanResult::kMore;
-    }
+    // The file has grown since the others were surveyed.
+    if (needs_survey()) return ScanResult::kMore;
     const TrackedFilePtr next = successor_.lock();
     const bool has_next = next && next->state_ != State::kRetired && !next->scanner_;
     Flush flush = due_flush(now);
@@ -148,12 +153,17 @@ ScanResult TrackedFile::scan(const Now& now, readers::Consumer& consumer) {
   return result;
 }
 
-bool TrackedFile::survey() {
-  constexpr int kChunksPerCall = 512;
+bool TrackedFile::needs_survey() const {
+  if (survey_.finished() || state_ != State::kReadable || stopped_) return false;
   // A restart does not read finished files again.
-  if (!content_.is_compressed() && position_.point.offset >= status_.size) return true;
-  for (int i = 0; i < kChunksPerCall && !survey_.finished(); ++i) survey_.feed(content_.read(survey_.offset(), kChunkBytes));
-  return survey_.finished();
+  return content_.is_compressed() ? position_.point != compressed_end_ : position_.point.offset < status_.size;
+}
+
+void TrackedFile::survey(int& chunks_left) {
+  access([&] {
+    for (; chunks_left > 0 && !survey_.finished(); --chunks_left) survey_.feed(content_.read(survey_.offset(), kChunkBytes));
+  });
+  if (!needs_survey()) content_.release_buffers();
 }
 
 void TrackedFile::verify() {

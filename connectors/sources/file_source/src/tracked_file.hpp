@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -49,7 +50,7 @@ class TrackedFile {
     kRetired,   // removed from the FileSet
   };
 
-  TrackedFile(FoundFile found, const FilePosition& position, const TailOptions& options, const Now& now);
+  TrackedFile(FoundFile found, const FilePosition& position, const TailOptions& options, readers::CsvColumns& csv_columns, const Now& now);
   TrackedFile(const TrackedFile&) = delete;
   TrackedFile& operator=(const TrackedFile&) = delete;
 
@@ -57,6 +58,10 @@ class TrackedFile {
   // Calls observe if the file is open.
   void refresh(const Now& now);
   [[nodiscard]] bool has_work(const Now& now) const;
+  // Whether the first pass of `csv.infer_types` must come before the next read().
+  [[nodiscard]] bool needs_survey() const;
+  // Continues that pass, and subtracts the chunks that it reads. It opens the file and fails like read().
+  void survey(int& chunks_left);
   // Opens the file if necessary. A failure changes state() and does not throw.
   [[nodiscard]] ScanResult read(const Now& now, readers::Consumer& consumer);
   // Returns to an earlier position().point.
@@ -111,13 +116,13 @@ class TrackedFile {
   [[nodiscard]] bool has_stopped_growing(const Now& now) const;
   [[nodiscard]] Flush due_flush(const Now& now) const;
   [[nodiscard]] ScanResult scan(const Now& now, readers::Consumer& consumer);
-  // Returns false if it has paused.
-  [[nodiscard]] bool survey();
+  // Calls `action` with the file open, and turns its failure into state().
+  void access(const std::function<void()>& action);
   void fail(std::string error);
 
   const TailOptions& options_;
   FileContent content_;
-  readers::CsvSurvey survey_{options_.scan, content_.path()};
+  readers::CsvSurvey survey_;
   FilePosition position_;
   Point compressed_end_;  // the position of a finished compressed file, which a restart can verify without decompressing it
   std::string path_;

@@ -11,7 +11,8 @@ namespace {
 struct TypedCsv final : readers::Consumer {
   explicit TypedCsv(std::string_view content, std::size_t chunk_bytes = 3) {
     const readers::Options options{.format = readers::FileFormat::kCsv, .csv = {.infer_types = true}};
-    readers::CsvSurvey survey(options, "data");
+    readers::CsvColumns columns;
+    readers::CsvSurvey survey(options, "data", columns);
     while (!survey.finished()) survey.feed(content.substr(survey.offset(), chunk_bytes));
     readers::Reader reader(options, "data", {}, survey.table());
     try {
@@ -100,6 +101,54 @@ TEST_F(FileSourceCsvTypes, AppendedRowsWidenTheTypes) {
   EXPECT_EQ(drain(), Lines{R"({"a":1,"b":2})"});
   folder_.append("t.csv", "007,2.5\n3,4\n");
   EXPECT_EQ(drain(), (Lines{R"({"a":"007","b":2.5})", R"({"a":"3","b":4})"}));
+}
+
+TEST_F(FileSourceCsvTypes, AllFilesDecideAColumnsTypeAlsoAfterARestart) {
+  folder_.write("a.csv", "flag,at,n\nTRUE,2024-01-01T10:00:00+01:00,1\n");
+  folder_.write("b.csv", "n,AT,flag\n2.5,soon,maybe\n");
+  start_on("*.csv", R"(, "format": "auto", "csv": {"infer_types": true})");
+  Lines rows = drain();
+  std::ranges::sort(rows);
+  EXPECT_EQ(rows, (Lines{R"({"flag":"TRUE","at":"2024-01-01T10:00:00+01:00","n":1})", R"({"n":2.5,"AT":"soon","flag":"maybe"})"}));
+  folder_.write("c.csv", "flag,n\nFALSE,3\n");
+  restart();
+  EXPECT_EQ(drain(), Lines{R"({"flag":"FALSE","n":3})"});
+  EXPECT_TRUE(host().conditions().empty());
+}
+
+TEST_F(FileSourceCsvTypes, ALateFileThatChangesTheSpellingOfDeliveredValuesWarns) {
+  folder_.write("a.csv", "flag,n\nTRUE,1\n");
+  start_on("*.csv", R"(, "format": "auto", "csv": {"infer_types": true})");
+  EXPECT_EQ(drain(), Lines{R"({"flag":true,"n":1})"});
+  folder_.write("b.csv", "flag,n\nmaybe,n/a\n");
+  restart();
+  EXPECT_EQ(drain(), Lines{R"({"flag":"maybe","n":"n/a"})"});
+  const std::vector<Condition> conditions = host().conditions();
+  ASSERT_EQ(conditions.size(), 1U);
+  EXPECT_EQ(conditions.front().code + " " + conditions.front().subject, "file.column_retyped flag");
+}
+
+TEST(CsvTypes, AStoredColumnWidensLikeTheOriginal) {
+  const Lines cells = {"",
+                       "7",
+                       "-0.125",
+                       std::string(36, '9'),
+                       "0." + std::string(30, '1'),
+                       "TRUE",
+                       "2024-01-01",
+                       "2024-01-01 10:00:00",
+                       "2024-01-01 10:00:00Z",
+                       "x"};
+  for (const std::string& first : cells) {
+    for (const std::string& second : cells) {
+      readers::CsvColumn column;
+      column.add({.text = first, .is_null = first.empty()});
+      readers::CsvColumn stored = readers::CsvColumn::unpack(column.pack());
+      column.add({.text = second});
+      stored.add({.text = second});
+      EXPECT_EQ(format_type(stored.type()), format_type(column.type())) << first << " and " << second;
+    }
+  }
 }
 
 TEST_F(FileSourceCsvTypes, OtherFormatsAreUnchanged) {

@@ -42,8 +42,10 @@ std::vector<Ledger::Doubt> Ledger::rebuild() {
     }
     // Each differing ID is either a late object, which must be read, or a deleted one.
     if (const auto difference = period->ids.members()) {
-      for (const ObjectId id : *difference) entries_.erase(id);
-    } else if (count > 0) {
+      for (const ObjectId id : *difference) has_missed_object_ |= entries_.erase(id) == 0;
+    } else if (count == 0) {
+      has_missed_object_ = true;
+    } else {
       const bool older = period == &summary_.older;
       doubts.push_back({older ? 0 : summary_.split_us, older ? summary_.split_us : summary_.cursor_us, count - period->count});
     }
@@ -55,6 +57,7 @@ std::vector<Ledger::Doubt> Ledger::rebuild() {
 
 bool Ledger::forget_unlisted() {
   const bool any = std::erase_if(entries_, [](const auto& entry) { return !entry.second.listed; }) > 0;
+  has_missed_object_ |= any;
   if (any || stale_) summarize();
   return any;
 }

@@ -25,6 +25,8 @@ class Ledger {
 
   // False until the first listing after a restart has ended. Nothing may be read before.
   [[nodiscard]] bool is_rebuilt() const { return rebuilt_ || summary_.cursor_key.empty(); }
+  // Whether a listing has lacked an object of the ledger.
+  [[nodiscard]] bool has_missed_object() const { return has_missed_object_; }
   void begin_listing();
   // Call it for each selected object of a listing. Returns true if the object is to be read.
   [[nodiscard]] bool note_listed(ObjectId id, const ObjectInfo& object);
@@ -58,6 +60,7 @@ class Ledger {
   std::unordered_map<ObjectId, Entry> entries_;
   std::vector<ObjectId> uncommitted_;
   bool stale_ = false;  // after a rollback, the summary may contain forgotten objects
+  bool has_missed_object_ = false;
   bool rebuilt_ = false;
   bool rebuild_uncommitted_ = false;
 };

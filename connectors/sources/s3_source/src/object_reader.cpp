@@ -12,8 +12,9 @@ constexpr std::size_t kOutputBytes = 256 << 10;
 }  // namespace
 
 ObjectReader::ObjectReader(Client& client, ObjectInfo object, readers::Position start, const readers::Options& options,
-                           std::vector<parquet::PartitionColumn> partitions)
-    : client_(client), object_(std::move(object)), options_(options), partitions_(std::move(partitions)) {
+                           readers::CsvSurvey& survey, std::vector<parquet::PartitionColumn> partitions)
+    : client_(client), object_(std::move(object)), options_(options), partitions_(std::move(partitions)), survey_(survey) {
+  survey_.rewind();
   restart(start);
   detect_parquet();
 }

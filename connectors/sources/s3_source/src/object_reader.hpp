@@ -19,10 +19,13 @@ class ObjectReader {
  public:
   enum class Step : std::uint8_t { kMore, kFull, kEnd };
 
-  // `start` is empty or an earlier position(). `options` must outlive the reader.
-  ObjectReader(Client& client, ObjectInfo object, readers::Position start, const readers::Options& options,
+  // `start` is empty or an earlier position(). `options` and `survey` must outlive the reader.
+  ObjectReader(Client& client, ObjectInfo object, readers::Position start, const readers::Options& options, readers::CsvSurvey& survey,
                std::vector<parquet::PartitionColumn> partitions);
 
+  [[nodiscard]] bool needs_survey() const { return !parquet_ && !survey_.finished(); }
+  // Feeds the survey one more chunk, with at most one request.
+  void survey();
   // Decodes one more chunk, with at most one request unless the object is Parquet.
   [[nodiscard]] Step read(readers::Consumer& consumer);
   // Also valid after an exception.
@@ -30,7 +33,6 @@ class ObjectReader {
 
  private:
   void restart(readers::Position start);
-  void survey();
   void fill();
   void detect_parquet();
   void read_range(std::uint64_t offset, char* out, std::size_t size);
@@ -41,7 +43,7 @@ class ObjectReader {
   ObjectInfo object_;
   const readers::Options& options_;
   std::vector<parquet::PartitionColumn> partitions_;  // for a Parquet object
-  readers::CsvSurvey survey_{options_, object_.key};
+  readers::CsvSurvey& survey_;
   std::optional<readers::Reader> reader_;
   std::optional<readers::ParquetReader> parquet_;  // replaces reader_
   std::uint64_t resume_ = 0;

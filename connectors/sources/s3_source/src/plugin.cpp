@@ -5,9 +5,13 @@
 #include "connectors/lib/s3/codes.hpp"
 
 constexpr sluice::Code kS3SourceCodes[] = {
+    {"s3.column_retyped", sluice::CodeKind::kConflict,
+     "A new CSV row has turned a column into text, so a table spells its earlier values differently. Run `sluice connector acknowledge`."},
     {"s3.gap", sluice::CodeKind::kConflict,
      "s3_source could not read data that was deleted, replaced or added too late. Run `sluice connector acknowledge`."},
     {"s3.no_objects", sluice::CodeKind::kRetry, "No object matches the `prefix`, `include` and `exclude` of s3_source."},
+    {"s3.object_changed", sluice::CodeKind::kConflict,
+     "A one-off job found that an object was deleted or replaced after it was read. Its records stay at the destination."},
     {"s3.too_many_objects", sluice::CodeKind::kRetry, "s3_source tracks `max_objects` objects and reads no more until some are removed."},
     {"s3.unreadable", sluice::CodeKind::kRetry, "An S3 object is binary, corrupt, archived or not accessible."},
     {"s3.unverified", sluice::CodeKind::kRetry,

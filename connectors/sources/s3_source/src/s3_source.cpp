@@ -41,6 +41,7 @@ std::uint64_t due_after(const Context& context, Duration pause) {
 void S3Source::open(std::optional<std::string_view> state) {
   context_.set_finished(false);
   if (state) state_ = SourceState::decode(*state);
+  csv_columns_ = readers::CsvColumns(state_.csv_columns);
   const std::string location = fmt::format("s3://{}/{}", settings_.bucket, settings_.prefix);
   const bool moved = state_.location != location;
   const Discovery discovery = settings_.discovery;
@@ -93,7 +94,9 @@ void S3Source::poll(const PollRequest& /*request*/, SourceWriter& writer) {
     if (writer.handed_out() == 0) throw;
   }
   context_.set_finished(has_read_listing_ && scan_.queue.empty() && !is_audit_due());
+  csv_columns_.report_retyped(context_, "s3.column_retyped");
   if (!std::exchange(state_changed_, false)) return;
+  state_.csv_columns = csv_columns_.stored();
   pending_state_ = state_.encode();
   writer.set_state(pending_state_);
   if (!writer.expects_result()) on_result(0, BatchResult::kAcked);
@@ -127,6 +130,7 @@ bool S3Source::step(SourceWriter& writer) {
     }
     return true;
   }
+  if (reader_options_.csv.infer_types && scan_.surveyed < scan_.queue.size()) return survey_object();
   try {
     const bool more = read_object(writer);
     scan_.failures = 0;
@@ -136,6 +140,35 @@ bool S3Source::step(SourceWriter& writer) {
   } catch (const std::runtime_error& error) {
     skip_unreadable(error.what(), false);
   }
+  return true;
+}
+
+std::unique_ptr<ObjectReader> S3Source::open_object(const ListedObject& listed) {
+  const auto& [id, object] = listed;
+  const readers::Position start = state_.partial.contains(id) ? state_.partial.at(id) : readers::Position{};
+  readers::CsvSurvey& survey = scan_.surveys.try_emplace(id, reader_options_, object.key, csv_columns_).first->second;
+  return std::make_unique<ObjectReader>(client_, object, start, reader_options_, survey, partition_types_.columns_of(object.key));
+}
+
+// An object that cannot be surveyed is passed over. Its turn in read_object repeats the survey, and reports the error.
+bool S3Source::survey_object() {
+  const ListedObject& listed = scan_.queue[scan_.surveyed];
+  try {
+    if (!scan_.surveyor && !counts_as_read(listed.second)) scan_.surveyor = open_object(listed);
+    if (scan_.surveyor && scan_.surveyor->needs_survey()) {
+      scan_.surveyor->survey();
+      scan_.failures = 0;
+      return true;
+    }
+  } catch (const S3Error& error) {
+    const int status = error.outcome().http_status;
+    if ((status / 100 != 4 || status == 429) && ++scan_.failures < kObjectAttemptsMax) throw;
+  } catch (const std::runtime_error& error) {
+    context_.log(LogLevel::kDebug, fmt::format("cannot find the column types of {}: {}", listed.second.key, error.what()));
+  }
+  scan_.surveyor.reset();
+  scan_.failures = 0;
+  ++scan_.surveyed;
   return true;
 }
 
@@ -314,6 +347,10 @@ void S3Source::finish_scan() {
         .severity = Severity::kInfo,
         .text = "no object matches under " + state_.location,
         .hint = "check prefix, include, exclude and start_time"});
+  show(context_.is_one_off() && ledger_.has_missed_object(),
+       {.code = "s3.object_changed",
+        .severity = Severity::kInfo,
+        .text = fmt::format("an object under {} was deleted or replaced after it was read", state_.location)});
   // A deferred object may be older than a one-off job, by less than the server's clock shows.
   const bool rescans = !scan_.truncated && scan_.deferred && context_.is_one_off() && !std::exchange(has_rescanned_, true);
   has_read_listing_ = !scan_.truncated && !rescans;
@@ -334,13 +371,13 @@ bool S3Source::read_object(SourceWriter& writer) {
   if (is_full()) {
     scan_.over_limit = true;
     scan_.queue.clear();
+    scan_.surveyed = 0;
     return true;
   }
   const auto& [id, object] = scan_.queue.front();
   if (!scan_.reader) {
-    const readers::Position start = state_.partial.contains(id) ? state_.partial.at(id) : readers::Position{};
     refuse_logged_table(object.key);
-    scan_.reader = std::make_unique<ObjectReader>(client_, object, start, reader_options_, partition_types_.columns_of(object.key));
+    scan_.reader = open_object(scan_.queue.front());
   }
   const auto save_position = [this, key = id, before = scan_.reader->position()] {
     if (scan_.reader->position() == before) return;
@@ -403,7 +440,9 @@ void S3Source::finish_object() {
 void S3Source::next_object() {
   scan_.reader.reset();
   scan_.failures = 0;
+  scan_.surveys.erase(scan_.queue.front().first);
   scan_.queue.pop_front();
+  if (scan_.surveyed > 0) --scan_.surveyed;
 }
 
 void S3Source::report_gap(const std::string& text) const {

@@ -2,6 +2,7 @@
 #include "source_state.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <charconv>
 
@@ -111,6 +112,7 @@ std::string SourceState::encode() const {
   for (const auto& [id, at] : partial) out += fmt::format(R"({}"{}":{})", out.back() == '{' ? "" : ",", id, at.detail);
   out += '}';
   encode_discovery(*this, out);
+  if (!csv_columns.empty()) out += fmt::format(R"(,"csv_columns":["{}"])", fmt::join(csv_columns, R"(",")"));
   out += "}\n";
   for (const ObjectId id : done) append_integer(id, sizeof id, out);
   if (ledger.cursor_key.empty()) return out;
@@ -134,6 +136,7 @@ SourceState SourceState::decode(std::string_view bytes) {
   SourceState state{.location = std::string(header["location"].text()), .after = std::string(header["after"].text())};
   for (const JsonValue entry : header["partial"]) state.partial[state_number(entry.key())].offset = state_number(entry.text());
   for (const JsonValue entry : header["detail"]) state.partial[state_number(entry.key())].detail = state_number(entry.text());
+  for (const JsonValue column : header["csv_columns"]) state.csv_columns.push_back(state_number(column.text()));
   bytes.remove_prefix(newline + 1);
   state.done = take_ids(bytes, state_number(header["done"].text()));
   decode_discovery(header, bytes, state);

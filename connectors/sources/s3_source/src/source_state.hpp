@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "connectors/lib/readers/reader.hpp"
 #include "set_sketch.hpp"
@@ -73,8 +74,9 @@ struct SourceState {
   std::set<std::string> skipped{};                  // ascending discovery: unreadable keys up to `after`
   KeyCounts counts{};
   LedgerSummary ledger{};
-  std::int64_t skip_until_us = 0;  // start_from = "latest": until the first scan ends, older objects count as read
-  OldGaps old_gaps{};              // these two are decoded, but not encoded
+  std::int64_t skip_until_us = 0;            // start_from = "latest": until the first scan ends, older objects count as read
+  std::vector<std::uint64_t> csv_columns{};  // see readers::CsvColumns
+  OldGaps old_gaps{};                        // these two are decoded, but not encoded
   OldGaps old_unverified{};
 
   [[nodiscard]] std::string encode() const;

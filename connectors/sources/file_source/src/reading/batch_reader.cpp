@@ -12,6 +12,8 @@
 namespace sluice::file_source {
 namespace {
 
+constexpr int kSurveyChunksPerCall = 512;
+
 // The same choice that the host makes for a keyed record.
 std::int32_t partition_of(const std::string& key, std::uint32_t partitions) {
   if (partitions == 0) return SLUICE_ANY_PARTITION;
@@ -39,7 +41,9 @@ BatchReader::Result BatchReader::fill(const PollRequest& request, SourceWriter& 
   writer_ = &writer;
   Undo undo;
   try {
+    if (!survey_files(now)) return {.more = true};
     Result result = read_round(request, now, undo);
+    files_.csv_columns().report_retyped(context_, "file.column_retyped");
     if (writer.handed_out() == 0) return result;
     const std::string state = encode_state(files_.state());
     writer.set_state(state);
@@ -51,6 +55,20 @@ BatchReader::Result BatchReader::fill(const PollRequest& request, SourceWriter& 
     if (writer.handed_out() > 0) rewind(undo);
     throw;
   }
+}
+
+bool BatchReader::survey_files(const Now& now) {
+  if (!files_.options().tail.scan.csv.infer_types) return true;
+  int chunks_left = kSurveyChunksPerCall;
+  for (const auto& [id, file] : files_.files()) {
+    if (!file->needs_survey()) continue;
+    context_.throw_if_cancelled();
+    const bool was_open = file->content().is_open();
+    file->survey(chunks_left);
+    if (!was_open) files_.open_files().add(file, now);
+    if (chunks_left == 0) return false;
+  }
+  return true;
 }
 
 BatchReader::Result BatchReader::read_round(const PollRequest& request, const Now& now, Undo& undo) {
