@@ -76,6 +76,15 @@ class Commands(CopyCase):
         self.assertIn("error: source: ", self.refusal("s3://lake/in/people.csv", SHOP, "--replace"))
         self.assertEqual(self.sql("TABLE people"), "1|007")
 
+        self.sql("CREATE TABLE checked (id int CONSTRAINT small CHECK (id < 3), n int)")
+        minio.s3.put_object(Bucket="lake", Key="checked.csv", Body=b"id,n\n1,1\n2,1\n3,1\n")
+        self.assertIn("row 3 of the input", self.refusal("s3://lake/checked.csv", SHOP))
+        self.sql("ALTER TABLE checked DROP CONSTRAINT small")
+        minio.s3.put_object(Bucket="lake", Key="checked.csv", Body=b"id,n\n1,2\n2,2\n")
+        self.assertIn("replaced after it was read", self.refusal("s3://lake/checked.csv", SHOP))
+        self.copy("s3://lake/checked.csv", SHOP, "--replace")
+        self.assertEqual(self.sql("TABLE checked ORDER BY id"), "1|2\n2|2")
+
 
 if __name__ == "__main__":
     main()

@@ -38,6 +38,16 @@ std::string random_copy_name(std::string_view prefix) {
   return fmt::format("{}{:08x}{:08x}", prefix, random(), random());
 }
 
+// The sink's own files are in `_sluice`.
+bool has_copied_files(const std::filesystem::path& directory) {
+  std::error_code error;
+  for (std::filesystem::recursive_directory_iterator it(directory, error), end; !error && it != end; it.increment(error)) {
+    if (it->path().filename() == "_sluice") it.disable_recursion_pending();
+    if (it->is_regular_file(error)) return true;
+  }
+  return error && error != std::errc::no_such_file_or_directory;
+}
+
 // Threads that `work` starts inherit its signal mask, so they cannot take the daemon's signals. A signal meanwhile ends the process.
 Result<void> run_with_signals_blocked(const std::function<Result<void>()>& work) {
   const auto run = [&] {
@@ -109,7 +119,11 @@ class CopyRun {
   }
 
   [[noreturn]] void run(bool shows_log) {
-    if (resumes_ && !console_.json()) console_.warn(fmt::format("Resuming the copy that began at {}Z.", attempt_.began.substr(0, 19)));
+    if (resumes_ && !console_.json()) {
+      console_.warn(
+          fmt::format("Resuming the copy that began at {}Z.{}", attempt_.began.substr(0, 19),
+                      job_.destination.is_database() ? "" : " If you have deleted any of its files, run it with --fresh instead."));
+    }
     CopyWatch watch(console_, job_, [this](CopyOutcome outcome) { return finish(std::move(outcome)); });
     if (must_truncate_) watch.hold_sink(attempt_.run, [this] { return truncate(); });
     logging::divert([&watch, shows_log](logging::Level level, std::string_view connector, std::string_view message) {
@@ -149,10 +163,9 @@ class CopyRun {
 
   Result<bool> can_resume(const std::string& input, const std::vector<CopiedTable>& tables) {
     if (job_.options.fresh || (job_.options.replace && !attempt_.replaces)) return false;
-    std::error_code ignored;
-    const bool is_empty = job_.destination.is_database() ? std::ranges::none_of(tables, has_rows)
-                                                         : job_.destination.kind == CopyAddress::Kind::kLocal &&
-                                                               !std::filesystem::exists(job_.destination.path, ignored);
+    const bool is_local = job_.destination.kind == CopyAddress::Kind::kLocal;
+    const bool is_empty =
+        job_.destination.is_database() ? std::ranges::none_of(tables, has_rows) : is_local && !has_copied_files(job_.destination.path);
     // The user may have removed what the attempt had copied. A change stream keeps its position, because its tables may really be empty.
     if (is_empty && !(job_.options.follow && job_.source.is_database())) return false;
     if (input == attempt_.input) return loads_table() ? owns_table() : Result<bool>(true);

@@ -30,6 +30,10 @@ constexpr std::size_t kCopyMessagesMax = 10;
 constexpr auto kHarmlessCopyWarnings = std::to_array<std::string_view>(
     {"file.polling", "mysql.collation", "mysql.durability", "mysql.replica", "mysql.triggers", "postgres.triggers"});
 
+// These can be mere notices, because a daemon expects its input to change.
+constexpr auto kFatalCopyNotices =
+    std::to_array<std::string_view>({"file.compressed", "file.no_match", "s3.no_objects", "s3.object_changed"});
+
 struct CopyProblem {
   std::string_view side;
   std::string code;
@@ -45,8 +49,7 @@ bool fails_copy(const plugin::Condition& condition, bool follows) {
   if (condition.code == pipeline::kSinkBehindCode) return false;
   if (condition.severity == plugin::Severity::kError) return true;
   if (follows) return false;
-  // These can be mere notices, because a daemon waits for input.
-  if (condition.code == "file.no_match" || condition.code == "s3.no_objects" || condition.code == "file.compressed") return true;
+  if (std::ranges::count(kFatalCopyNotices, condition.code) > 0) return true;
   return condition.severity == plugin::Severity::kWarning && std::ranges::count(kHarmlessCopyWarnings, condition.code) == 0;
 }
 
@@ -65,6 +68,8 @@ std::string copy_hint(const CopyProblem& problem) {
   if (problem.code == "s3.directory_not_empty") return std::string(error_info(CopyErrc::kNotEmpty).explanation);
   if (problem.code.ends_with(".unreadable") && !problem.hint.contains("query engine"))
     return "Correct the file, or describe it with --format or --source-option KEY=VALUE.";
+  if (problem.code == "s3.object_changed") return "Copy it again with --replace.";
+  if (problem.code.ends_with(".column_retyped")) return "Copy it again with --replace --source-option csv.infer_types=false.";
   if (problem.code == "record.invalid_json") return "If the file is a table, pass --format csv.";
   if (problem.hint.contains("failure.record") || problem.hint.contains("sluice connector")) return "";
   return problem.hint;
@@ -233,7 +238,8 @@ bool CopyWatch::conclude(const EndedJob& job) {
   if (!outcome_.failure && (job.skipped > 0 || has_timed_out_))
     outcome_.failure = Error(CopyErrc::kFailed, "not all records were delivered");
   for (const ConnectorStatus& status : job.statuses) {
-    for (const plugin::Condition& condition : status.conditions) outcome_.has_bad_input |= condition.code.ends_with(".unreadable");
+    for (const plugin::Condition& condition : status.conditions)
+      outcome_.has_bad_input |= condition.code.ends_with(".unreadable") || condition.code == "s3.object_changed";
   }
   return !outcome_.failure;
 }
