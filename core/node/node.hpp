@@ -99,6 +99,7 @@ class Node {
   [[nodiscard]] Result<void> close(std::chrono::nanoseconds deadline);
 
   [[nodiscard]] U128 cluster_id() const;
+  [[nodiscard]] const std::string& data_dir() const;
   // Null on a standalone node. In a cluster, the calls below reach the primary by themselves; see Forwarder for the errors.
   [[nodiscard]] Cluster* cluster() const;
   [[nodiscard]] const NodeRecovery& recovery() const;
@@ -117,6 +118,8 @@ class Node {
   void read(GroupId group, const ReadRequest& request, Completion<ReadOutcome> done);
   void offset_for_time(GroupId group, TimestampUs at, Completion<Offset> done);
   void inspect(GroupId group, Completion<PartitionView> done);
+  // As inspect(), but of this node's replica as it is, which may be behind.
+  void inspect_local(GroupId group, Completion<PartitionView> done);
   // These three are not forwarded. They fail with node.not_primary or node.no_quorum unless this node leads, in `view` if that is given.
   void append_as_leader(GroupId group, std::optional<View> view, AppendRequest request, Completion<LeaderAppend> done);
   void read_as_leader(GroupId group, std::optional<View> view, const ReadRequest& request, Completion<ReadOutcome> done);

@@ -7,13 +7,24 @@
 #include "core/entry/batch.hpp"
 #include "runtime/api/kafka/protocol/messages/alter_configs.hpp"
 #include "runtime/api/kafka/protocol/messages/api_versions.hpp"
+#include "runtime/api/kafka/protocol/messages/consumer_group_heartbeat.hpp"
 #include "runtime/api/kafka/protocol/messages/create_partitions.hpp"
 #include "runtime/api/kafka/protocol/messages/create_topics.hpp"
 #include "runtime/api/kafka/protocol/messages/delete_groups.hpp"
 #include "runtime/api/kafka/protocol/messages/delete_records.hpp"
 #include "runtime/api/kafka/protocol/messages/delete_topics.hpp"
+#include "runtime/api/kafka/protocol/messages/describe_acls.hpp"
+#include "runtime/api/kafka/protocol/messages/describe_client_quotas.hpp"
+#include "runtime/api/kafka/protocol/messages/describe_cluster.hpp"
 #include "runtime/api/kafka/protocol/messages/describe_configs.hpp"
+#include "runtime/api/kafka/protocol/messages/describe_delegation_token.hpp"
 #include "runtime/api/kafka/protocol/messages/describe_groups.hpp"
+#include "runtime/api/kafka/protocol/messages/describe_log_dirs.hpp"
+#include "runtime/api/kafka/protocol/messages/describe_producers.hpp"
+#include "runtime/api/kafka/protocol/messages/describe_quorum.hpp"
+#include "runtime/api/kafka/protocol/messages/describe_topic_partitions.hpp"
+#include "runtime/api/kafka/protocol/messages/describe_transactions.hpp"
+#include "runtime/api/kafka/protocol/messages/describe_user_scram_credentials.hpp"
 #include "runtime/api/kafka/protocol/messages/fetch.hpp"
 #include "runtime/api/kafka/protocol/messages/find_coordinator.hpp"
 #include "runtime/api/kafka/protocol/messages/heartbeat.hpp"
@@ -21,8 +32,11 @@
 #include "runtime/api/kafka/protocol/messages/init_producer_id.hpp"
 #include "runtime/api/kafka/protocol/messages/join_group.hpp"
 #include "runtime/api/kafka/protocol/messages/leave_group.hpp"
+#include "runtime/api/kafka/protocol/messages/list_config_resources.hpp"
 #include "runtime/api/kafka/protocol/messages/list_groups.hpp"
 #include "runtime/api/kafka/protocol/messages/list_offsets.hpp"
+#include "runtime/api/kafka/protocol/messages/list_partition_reassignments.hpp"
+#include "runtime/api/kafka/protocol/messages/list_transactions.hpp"
 #include "runtime/api/kafka/protocol/messages/metadata.hpp"
 #include "runtime/api/kafka/protocol/messages/offset_commit.hpp"
 #include "runtime/api/kafka/protocol/messages/offset_delete.hpp"
@@ -100,12 +114,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace sluice::kafka_api;
   const sluice::Bytes input(reinterpret_cast<const std::byte*>(data), size);
   if (const auto header = decode_request_header(input))
-    check_requests<AlterConfigsRequest, ApiVersionsRequest, CreatePartitionsRequest, CreateTopicsRequest, DeleteGroupsRequest,
-                   DeleteRecordsRequest, DeleteTopicsRequest, DescribeConfigsRequest, DescribeGroupsRequest, FetchRequest,
-                   FindCoordinatorRequest, HeartbeatRequest, IncrementalAlterConfigsRequest, InitProducerIdRequest, JoinGroupRequest,
-                   LeaveGroupRequest, ListGroupsRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest, OffsetDeleteRequest,
-                   OffsetFetchRequest, OffsetForLeaderEpochRequest, ProduceRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
-                   SyncGroupRequest>(*header);
+    check_requests<AlterConfigsRequest, ApiVersionsRequest, ConsumerGroupHeartbeatRequest, CreatePartitionsRequest, CreateTopicsRequest,
+                   DeleteGroupsRequest, DeleteRecordsRequest, DeleteTopicsRequest, DescribeAclsRequest, DescribeClientQuotasRequest,
+                   DescribeClusterRequest, DescribeConfigsRequest, DescribeDelegationTokenRequest, DescribeGroupsRequest,
+                   DescribeLogDirsRequest, DescribeProducersRequest, DescribeQuorumRequest, DescribeTopicPartitionsRequest,
+                   DescribeTransactionsRequest, DescribeUserScramCredentialsRequest, FetchRequest, FindCoordinatorRequest, HeartbeatRequest,
+                   IncrementalAlterConfigsRequest, InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest, ListConfigResourcesRequest,
+                   ListGroupsRequest, ListOffsetsRequest, ListPartitionReassignmentsRequest, ListTransactionsRequest, MetadataRequest,
+                   OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, OffsetForLeaderEpochRequest, ProduceRequest,
+                   SaslAuthenticateRequest, SaslHandshakeRequest, SyncGroupRequest>(*header);
   check_batch(input);
   [[maybe_unused]] const auto unchecked = decode_batch(input, {});
   return 0;

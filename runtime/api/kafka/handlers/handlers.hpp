@@ -24,6 +24,11 @@ void add_create_partitions(Dispatcher& dispatcher, Broker& broker, const TopicAd
 void add_delete_records(Dispatcher& dispatcher, Broker& broker);
 void add_describe_configs(Dispatcher& dispatcher, Broker& broker);
 void add_alter_configs(Dispatcher& dispatcher, Broker& broker);
+void add_describe_cluster(Dispatcher& dispatcher, Broker& broker);
+void add_describe_quorum(Dispatcher& dispatcher, Broker& broker, const TopicAdmin& admin);
+void add_describe_topics(Dispatcher& dispatcher, Broker& broker);
+void add_describe_replicas(Dispatcher& dispatcher, Broker& broker);
+void add_absent_features(Dispatcher& dispatcher);
 
 // Responds with the dispatcher's requests and those of SASL. It serves every version, so it is not part of the dispatcher.
 void serve_api_versions(const Dispatcher& dispatcher, RawCall call);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <set>
-#include <sluice/base64.hpp>
 
+#include "runtime/api/kafka/broker/operations.hpp"
+#include "runtime/api/kafka/handlers/cluster_view.hpp"
 #include "runtime/api/kafka/handlers/handlers.hpp"
 #include "runtime/api/kafka/handlers/topic_admin.hpp"
 #include "runtime/api/kafka/handlers/topic_configs.hpp"
@@ -14,65 +15,40 @@ using TopicMetadata = MetadataResponse::MetadataResponseTopic;
 
 constexpr std::size_t kAutoCreatedMax = 64;  // per request
 
-// Kafka's form: 22 characters of URL-safe base64.
-std::string cluster_id_text(U128 id) {
-  ByteVector bytes;
-  ByteWriter(bytes).put(id);
-  std::string text = base64_encode(as_text(bytes));
-  std::erase(text, '=');
-  std::ranges::replace(text, '+', '-');
-  std::ranges::replace(text, '/', '_');
-  return text;
-}
-
 class MetadataBuilder {
  public:
-  MetadataBuilder(const Broker& broker, const Caller& caller) : broker_(broker), caller_(caller), members_(broker.log.members()) {}
+  MetadataBuilder(const Broker& broker, const Call<MetadataRequest>& call) : call_(call), view_(broker, *call.caller) {}
 
   void add(const std::string& name, const Topic& topic) {
-    TopicMetadata& out = response_.topics.emplace_back(ErrorCode::kNone, name, topic.id);
-    for (const GroupId group : topic.stored.groups) out.partitions.push_back(describe(group, narrow<std::int32_t>(out.partitions.size())));
+    TopicMetadata& out = add_topic(name, topic.id, ErrorCode::kNone);
+    for (std::size_t index = 0; index < topic.stored.groups.size(); ++index) {
+      auto& partition = out.partitions.emplace_back();
+      view_.describe(topic, index, partition);
+      if (partition.leader_id < 0) partition.error_code = ErrorCode::kLeaderNotAvailable;
+    }
   }
-  void add_error(std::optional<std::string> name, const Uuid& id, ErrorCode code) {
-    response_.topics.emplace_back(code, std::move(name), id);
-  }
+  void add_error(std::optional<std::string> name, const Uuid& id, ErrorCode code) { add_topic(std::move(name), id, code); }
 
   [[nodiscard]] MetadataResponse finish() && {
-    for (std::size_t member = 0; member < members_.reachable.size(); ++member) {
-      if (!members_.reachable[member] && !leaders_.contains(member)) continue;
-      Endpoint address = broker_.address_of(narrow<std::uint8_t>(member), caller_);
-      response_.brokers.push_back({narrow<std::int32_t>(member), std::move(address.host), address.port});
+    for (const auto& [id, address, is_up] : view_.members()) {
+      if (is_up) response_.brokers.push_back({id, address.host, address.port});
     }
-    response_.cluster_id = cluster_id_text(broker_.log.cluster_id());
-    response_.controller_id = members_.self;  // every node serves administration
+    response_.cluster_id = view_.cluster_id();
+    response_.controller_id = view_.controller();
+    if (call_.request.include_cluster_authorized_operations) response_.cluster_authorized_operations = cluster_operations(*call_.caller);
     return std::move(response_);
   }
 
  private:
-  TopicMetadata::MetadataResponsePartition describe(GroupId group, std::int32_t index) {
-    const auto leader = broker_.log.leadership({group});
-    TopicMetadata::MetadataResponsePartition out{.error_code = ErrorCode::kLeaderNotAvailable, .partition_index = index, .leader_id = -1};
-    if (leader) out.leader_epoch = leader_epoch(leader->view);
-    if (leader && leader->member) {
-      out.error_code = ErrorCode::kNone;
-      out.leader_id = *leader->member;
-      leaders_.insert(*leader->member);
-    }
-    // The preferred leader comes first.
-    const std::size_t count = members_.reachable.size();
-    for (std::size_t i = 0; i < count; ++i) {
-      const std::size_t member = (group.value() + i) % count;
-      const auto id = narrow<std::int32_t>(member);
-      out.replica_nodes.push_back(id);
-      (members_.reachable[member] || id == out.leader_id ? out.isr_nodes : out.offline_replicas).push_back(id);
-    }
+  TopicMetadata& add_topic(std::optional<std::string> name, const Uuid& id, ErrorCode code) {
+    TopicMetadata& out = response_.topics.emplace_back(code, std::move(name), id);
+    const bool is_visible = code != ErrorCode::kTopicAuthorizationFailed && code != ErrorCode::kUnknownTopicId;
+    if (is_visible && call_.request.include_topic_authorized_operations) out.topic_authorized_operations = topic_operations(*call_.caller);
     return out;
   }
 
-  const Broker& broker_;
-  const Caller& caller_;
-  const client::Members members_;
-  std::set<std::size_t> leaders_;  // listed even if this node cannot reach them, because the client may
+  const Call<MetadataRequest>& call_;
+  ClusterView view_;
   MetadataResponse response_;
 };
 
@@ -83,7 +59,7 @@ bool wants_all_topics(const Call<MetadataRequest>& call) {
 // `failed` has the topics that could not be created.
 void respond_with_metadata(const Broker& broker, const Call<MetadataRequest>& call, const TopicSet& topics,
                            const std::map<std::string, ErrorCode>& failed = {}) {
-  MetadataBuilder builder(broker, *call.caller);
+  MetadataBuilder builder(broker, call);
   std::set<std::string> names;
   std::set<Uuid> ids;
   if (!wants_all_topics(call)) {
@@ -148,9 +124,7 @@ void add_metadata(Dispatcher& dispatcher, Broker& broker) {
     });
   };
   dispatcher.add<MetadataRequest>([&broker, describe](Call<MetadataRequest> call) {
-    // Stale metadata would keep the client on this node.
-    if (!broker.log.members().has_quorum) return call.exchange->close("this node has no quorum");
-    with_current_topics(broker, std::move(call), describe);
+    if (check_quorum(broker, *call.exchange)) with_current_topics(broker, std::move(call), describe);
   });
 }
 

@@ -16,6 +16,12 @@ namespace sluice::kafka_api {
 
 using Uuid = std::array<std::byte, 16>;
 
+// The type of a response field that the listener always leaves empty or null.
+struct Nothing {
+  template <typename Visit, typename Self>
+  static void fields(Visit& /*visit*/, Self& /*self*/, std::int16_t /*version*/) {}
+};
+
 // A request type and the versions of it that the listener serves.
 struct Api {
   std::string_view name;
@@ -68,8 +74,11 @@ enum class ErrorCode : std::int16_t {
   kDuplicateSequenceNumber = 46,
   kInvalidProducerEpoch = 47,
   kTransactionalIdAuthorizationFailed = 53,
+  kSecurityDisabled = 54,
   kKafkaStorageError = 56,
   kSaslAuthenticationFailed = 58,
+  kDelegationTokenAuthDisabled = 61,
+  kDelegationTokenRequestNotAllowed = 64,
   kNonEmptyGroup = 68,
   kGroupIdNotFound = 69,
   kFetchSessionIdNotFound = 70,
@@ -81,7 +90,12 @@ enum class ErrorCode : std::int16_t {
   kFencedInstanceId = 82,
   kGroupSubscribedToTopic = 86,
   kInvalidRecord = 87,
+  kResourceNotFound = 91,
+  kDuplicateResource = 92,
   kUnknownTopicId = 100,
+  kTransactionalIdNotFound = 105,
+  kMismatchedEndpointType = 114,
+  kUnsupportedEndpointType = 115,
 };
 
 // An error for a Kafka client. Not every response has a field for the message.

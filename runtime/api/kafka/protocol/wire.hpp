@@ -12,6 +12,10 @@ namespace sluice::kafka_api {
 inline constexpr std::size_t kFrameBytesMax = 32U << 20;
 inline constexpr std::size_t kElementsMax = 250'000;  // of all arrays in one message; bounds the memory of the decoded form
 
+// A generated structure. If it is nullable, one byte precedes it: -1 for null, or 1.
+template <typename T>
+concept WireStructure = !std::ranges::range<T>;
+
 template <std::integral T>
 [[nodiscard]] T load_be(const std::byte* from) {
   return std::byteswap(load_le<T>(from));
@@ -87,7 +91,11 @@ class Reader {
   }
   template <typename T>
   void operator()(std::optional<T>& out) {
-    if (const auto size = length(std::same_as<T, std::string>)) contents(out.emplace(), *size);
+    if constexpr (WireStructure<T>) {
+      if (get<std::int8_t>() >= 0) (*this)(out.emplace(T()));
+    } else if (const auto size = length(std::same_as<T, std::string>)) {
+      contents(out.emplace(), *size);
+    }
   }
   template <typename Message>
   void operator()(Message& out) {
@@ -146,7 +154,12 @@ class Writer {
   }
   template <typename T>
   void operator()(const std::optional<T>& value) {
-    value ? (*this)(*value) : length(-1, std::same_as<T, std::string>);
+    if constexpr (WireStructure<T>) {
+      (*this)(static_cast<std::int8_t>(value ? 1 : -1));
+    } else if (!value) {
+      length(-1, std::same_as<T, std::string>);
+    }
+    if (value) (*this)(*value);
   }
   template <typename Message>
     requires(!std::integral<Message>)

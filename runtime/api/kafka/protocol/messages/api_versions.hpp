@@ -33,7 +33,7 @@ struct ApiVersionsResponse {
 };
 
 struct ApiVersionsRequest {
-  static constexpr Api kApi{"ApiVersions", 18, 0, 3, 3};
+  static constexpr Api kApi{"ApiVersions", 18, 0, 4, 3};
   using Response = ApiVersionsResponse;
   std::string client_software_name{};
   std::string client_software_version{};

@@ -28,6 +28,7 @@ struct DescribeGroupsResponse {
       }
     };
     ErrorCode error_code{};
+    std::optional<std::string> error_message{};
     std::string group_id{};
     std::string group_state{};
     std::string protocol_type{};
@@ -38,6 +39,7 @@ struct DescribeGroupsResponse {
     template <typename Visit, typename Self>
     static void fields(Visit& visit, Self& self, std::int16_t version) {
       visit(self.error_code);
+      if (version >= 6) visit(self.error_message);
       visit(self.group_id);
       visit(self.group_state);
       visit(self.protocol_type);
@@ -57,7 +59,7 @@ struct DescribeGroupsResponse {
 };
 
 struct DescribeGroupsRequest {
-  static constexpr Api kApi{"DescribeGroups", 15, 0, 5, 5};
+  static constexpr Api kApi{"DescribeGroups", 15, 0, 6, 5};
   using Response = DescribeGroupsResponse;
   std::vector<std::string> groups{};
   bool include_authorized_operations{};

@@ -12,12 +12,14 @@ struct ListGroupsResponse {
     std::string group_id{};
     std::string protocol_type{};
     std::string group_state{};
+    std::string group_type{};
 
     template <typename Visit, typename Self>
     static void fields(Visit& visit, Self& self, std::int16_t version) {
       visit(self.group_id);
       visit(self.protocol_type);
       if (version >= 4) visit(self.group_state);
+      if (version >= 5) visit(self.group_type);
     }
   };
   std::int32_t throttle_time_ms{};
@@ -33,13 +35,15 @@ struct ListGroupsResponse {
 };
 
 struct ListGroupsRequest {
-  static constexpr Api kApi{"ListGroups", 16, 0, 4, 3};
+  static constexpr Api kApi{"ListGroups", 16, 0, 5, 3};
   using Response = ListGroupsResponse;
   std::vector<std::string> states_filter{};
+  std::vector<std::string> types_filter{};
 
   template <typename Visit, typename Self>
   static void fields(Visit& visit, Self& self, std::int16_t version) {
     if (version >= 4) visit(self.states_filter);
+    if (version >= 5) visit(self.types_filter);
   }
 };
 

@@ -45,7 +45,7 @@ struct ListOffsetsResponse {
 };
 
 struct ListOffsetsRequest {
-  static constexpr Api kApi{"ListOffsets", 2, 1, 7, 6};
+  static constexpr Api kApi{"ListOffsets", 2, 1, 10, 6};
   using Response = ListOffsetsResponse;
   struct ListOffsetsTopic {
     struct ListOffsetsPartition {
@@ -72,12 +72,14 @@ struct ListOffsetsRequest {
   std::int32_t replica_id{};
   std::int8_t isolation_level{};
   std::vector<ListOffsetsTopic> topics{};
+  std::int32_t timeout_ms{};
 
   template <typename Visit, typename Self>
   static void fields(Visit& visit, Self& self, std::int16_t version) {
     visit(self.replica_id);
     if (version >= 2) visit(self.isolation_level);
     visit(self.topics);
+    if (version >= 10) visit(self.timeout_ms);
   }
 };
 
