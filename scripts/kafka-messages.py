@@ -61,12 +61,15 @@ APIS = {
     "SaslHandshake": (0, 1),
     "SyncGroup": (0, 5),
 }
-# Response fields that the listener always leaves empty or null. Their structures are not generated.
-ALWAYS_EMPTY = {
+# Requests about features that Sluice lacks, which go to messages/absent/. A value names the response field that is always empty or null.
+# Its structure is not generated.
+ABSENT = {
     "ConsumerGroupHeartbeat": "Assignment",
     "DescribeAcls": "Resources",
     "DescribeClientQuotas": "Entries",
     "DescribeDelegationToken": "Tokens",
+    "DescribeTransactions": None,
+    "DescribeUserScramCredentials": None,
     "ListPartitionReassignments": "Topics",
     "ListTransactions": "TransactionStates",
 }
@@ -164,7 +167,7 @@ def header(jar: zipfile.ZipFile, api: str) -> str:
 
     request, response = load("Request"), load("Response")
     for field in response["fields"]:
-        if field["name"] == ALWAYS_EMPTY.get(api):
+        if field["name"] == ABSENT.get(api):
             field["type"] = re.sub(r"\w+", "Nothing", field["type"])
             del field["fields"]
     versions = Versions(*APIS[api])
@@ -196,7 +199,7 @@ def main() -> int:
     parser.add_argument("jar", type=Path)
     arguments = parser.parse_args()
     with zipfile.ZipFile(arguments.jar) as jar:
-        files = {OUTPUT / f"{snake_case(api)}.hpp": header(jar, api) for api in APIS}
+        files = {OUTPUT / ("absent" if api in ABSENT else "") / f"{snake_case(api)}.hpp": header(jar, api) for api in APIS}
     stale = [path for path, text in files.items() if not path.exists() or path.read_text() != text]
     for path in stale:
         print(f"{path} {'is out of date' if arguments.check else 'written'}")

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 // Requests about features that Sluice lacks. Each gets the response of a Kafka broker on which the feature is off or unused.
 #include "runtime/api/kafka/handlers/handlers.hpp"
-#include "runtime/api/kafka/protocol/messages/consumer_group_heartbeat.hpp"
-#include "runtime/api/kafka/protocol/messages/describe_acls.hpp"
-#include "runtime/api/kafka/protocol/messages/describe_client_quotas.hpp"
-#include "runtime/api/kafka/protocol/messages/describe_delegation_token.hpp"
-#include "runtime/api/kafka/protocol/messages/describe_transactions.hpp"
-#include "runtime/api/kafka/protocol/messages/describe_user_scram_credentials.hpp"
-#include "runtime/api/kafka/protocol/messages/list_partition_reassignments.hpp"
-#include "runtime/api/kafka/protocol/messages/list_transactions.hpp"
+#include "runtime/api/kafka/protocol/messages/absent/consumer_group_heartbeat.hpp"
+#include "runtime/api/kafka/protocol/messages/absent/describe_acls.hpp"
+#include "runtime/api/kafka/protocol/messages/absent/describe_client_quotas.hpp"
+#include "runtime/api/kafka/protocol/messages/absent/describe_delegation_token.hpp"
+#include "runtime/api/kafka/protocol/messages/absent/describe_transactions.hpp"
+#include "runtime/api/kafka/protocol/messages/absent/describe_user_scram_credentials.hpp"
+#include "runtime/api/kafka/protocol/messages/absent/list_partition_reassignments.hpp"
+#include "runtime/api/kafka/protocol/messages/absent/list_transactions.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/base/text.hpp"
 
