@@ -148,6 +148,7 @@ std::span<const ErrorInfo> outcome_codes() {
       {"source.state_too_large", kGiveUp, "The source's state exceeds the size limit. Divide the input among several connectors."},
       {"source.state_version", kGiveUp,
        "The source cannot read the state that another version of it has stored. Install that version again."},
+      {"source.topic_copy", kGiveUp, "The daemon cannot create or extend the copy of one of the source's topics. The text says why."},
   });
   return kTable;
 }

@@ -79,8 +79,12 @@ Result<std::vector<client::TopicName>> source_topics(const store::Store& store, 
   std::vector<client::TopicName> names = named_topics(config);
   SLUICE_TRY(const auto topics, store.topics.list_topics());
   for (const client::TopicInfo& topic : topics) {
-    const auto same_stream = [&](const config::StreamConfig& stream) { return stream.name.stream == topic.name.stream; };
-    if (names_topic(config, topic.name) || std::ranges::none_of(config.streams, same_stream)) continue;
+    // The copy of a Kafka topic with a dot in its name is in another stream.
+    const auto reaches = [&](const config::StreamConfig& stream) {
+      return stream.name.stream == topic.name.stream ||
+             (stream.name.stream == metadata::kKafkaStream && topic.name.stream != kDeadLetterStream);
+    };
+    if (names_topic(config, topic.name) || std::ranges::none_of(config.streams, reaches)) continue;
     for (const client::PartitionInfo& partition : topic.partitions) {
       if (partition.refused) continue;
       SLUICE_TRY(const auto sources, store.states.sources(partition.ref, config.key));

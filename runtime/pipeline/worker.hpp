@@ -80,6 +80,7 @@ struct WorkerContext {
   bool sources_wait = false;                              // for slow sinks, even without `can_wait`
   const std::atomic<bool>* input_has_ended = nullptr;     // of a one-off job: sinks flush without waiting for more records
   config::SecretKeys secret_keys{};
+  bool serves_kafka = false;  // the daemon has a Kafka listener
 };
 
 // All instances together keep to the limit, but each may do something.

@@ -48,6 +48,21 @@ std::expected<SecretRequest, std::string> read_secret_request(const sluice_secre
   return SecretRequest{request->operation, std::string(*name), std::string(*expected), std::string(*value)};
 }
 
+std::optional<TopicCopyRequest> read_topic_copy_request(const sluice_topic_copy_request* request) {
+  if (request == nullptr || request->struct_size < sizeof *request || request->partitions == 0) return std::nullopt;
+  const auto topic = read_text(request->topic);
+  const auto kafka_name = read_text(request->kafka_name);
+  const auto configs = read_text(request->configs);
+  const auto inherited = read_text(request->inherited_configs);
+  if (!topic || !kafka_name || !configs || !inherited || topic->size() > SLUICE_TOPIC_NAME_MAX_BYTES ||
+      kafka_name->size() > SLUICE_TOPIC_COPY_NAME_MAX_BYTES ||
+      std::max(configs->size(), inherited->size()) > SLUICE_TOPIC_COPY_CONFIGS_MAX_BYTES) {
+    return std::nullopt;
+  }
+  return TopicCopyRequest{request->partitions, std::string(*topic), std::string(*kafka_name), std::string(*configs),
+                          std::string(*inherited)};
+}
+
 }  // namespace
 
 // Every function is noexcept: nothing may unwind through the plugin's frames.
@@ -122,6 +137,21 @@ struct HostTable::Callbacks {
     response->len = static_cast<std::uint32_t>((result ? *result : result.error()).copy(response->text, sizeof response->text));
     return result ? SLUICE_OK : SLUICE_FAILED;
   }
+  static sluice_status topic_copy(void* host_data, const sluice_topic_copy_request* request,
+                                  sluice_topic_copy_response* response) noexcept {
+    if (response == nullptr || response->struct_size < sizeof *response) return SLUICE_FAILED;
+    const HostTable& host = of(host_data);
+    TopicCopyResponse result{.text = "the daemon has closed the connector"};
+    if (!host.silent_) {
+      const auto valid = read_topic_copy_request(request);
+      result = valid ? host.options_.job.topic_copy(*valid)
+                     : TopicCopyResponse{.text = "the description has no partitions, or a text that is null or too long"};
+    }
+    response->partitions = result.partitions;
+    response->retry = result.retry ? 1 : 0;
+    response->len = static_cast<std::uint32_t>(result.text.copy(response->text, sizeof response->text));
+    return result.partitions > 0 ? SLUICE_OK : SLUICE_FAILED;
+  }
   static void set_finished(void* host_data, std::int32_t finished) noexcept {
     if (!of(host_data).silent_) of(host_data).options_.job.set_finished(finished != 0);
   }
@@ -160,6 +190,8 @@ HostTable::HostTable(Options options) : options_(std::move(options)), metrics_(s
   if (options_.job.set_finished) offer(SLUICE_EXTENSION_ONE_OFF, &one_off_table_);
   secret_state_table_ = {.struct_size = sizeof secret_state_table_, .reserved = 0, .host_data = this, .request = &Callbacks::secret_state};
   if (options_.job.secret_state) offer(SLUICE_EXTENSION_SECRET_STATE, &secret_state_table_);
+  topic_copy_table_ = {.struct_size = sizeof topic_copy_table_, .reserved = 0, .host_data = this, .prepare = &Callbacks::topic_copy};
+  if (options_.job.topic_copy) offer(SLUICE_EXTENSION_TOPIC_COPY, &topic_copy_table_);
 }
 
 std::uint32_t HostTable::register_metric(std::int32_t kind, std::string_view name) {
@@ -206,7 +238,7 @@ bool host_has_extension(std::string_view id) {
   return id == SLUICE_EXTENSION_ASYNC_COMPLETE || id == SLUICE_EXTENSION_SPLITS || id == SLUICE_EXTENSION_CONDITIONS ||
          id == SLUICE_EXTENSION_POLL_OPTIONS || id == SLUICE_EXTENSION_TABLES || id == SLUICE_EXTENSION_RECORD_LIMIT ||
          id == SLUICE_EXTENSION_ACTIONS || id == SLUICE_EXTENSION_LASTING_CONDITIONS || id == SLUICE_EXTENSION_ONE_OFF ||
-         id == SLUICE_EXTENSION_SECRET_STATE;
+         id == SLUICE_EXTENSION_SECRET_STATE || id == SLUICE_EXTENSION_TOPIC_COPY;
 }
 
 }  // namespace sluice::plugin

@@ -18,6 +18,7 @@
 #include <sluice/abi/host.h>
 #include <sluice/abi/one_off.h>
 #include <sluice/abi/secret_state.h>
+#include <sluice/abi/topic_copy.h>
 #include <sluice/connector/lasting_set.hpp>
 
 #include "core/base/clock.hpp"
@@ -54,6 +55,21 @@ struct SecretRequest {
 // The value that is stored after the request, or the reason for its failure.
 using SecretResponse = std::expected<std::string, std::string>;
 
+// A valid sluice_topic_copy_request.
+struct TopicCopyRequest {
+  std::uint32_t partitions = 1;
+  std::string topic{};
+  std::string kafka_name{};
+  std::string configs{};
+  std::string inherited_configs{};
+};
+// As sluice_topic_copy_response.
+struct TopicCopyResponse {
+  std::uint32_t partitions = 0;  // 0 if the request failed
+  bool retry = false;
+  std::string text{};
+};
+
 // The extensions that only a running connector has. An empty function is not offered. All may be called from any thread.
 struct JobServices {
   // Serves sluice.lasting-conditions/1. The entry's texts are clean, cut and masked. Returns whether the operation succeeded.
@@ -62,6 +78,8 @@ struct JobServices {
   std::function<void(bool finished)> set_finished{};
   // Serves sluice.secret-state/1.
   std::function<SecretResponse(const SecretRequest& request)> secret_state{};
+  // Serves sluice.topic-copy/1.
+  std::function<TopicCopyResponse(const TopicCopyRequest& request)> topic_copy{};
 };
 
 // What a plugin counts or measures of itself.
@@ -135,6 +153,7 @@ class HostTable {
   sluice_host_lasting_conditions lasting_table_{};
   sluice_host_one_off one_off_table_{};
   sluice_host_secret_state secret_state_table_{};
+  sluice_host_topic_copy topic_copy_table_{};
   std::vector<std::pair<std::string_view, const void*>> extensions_;
   std::atomic<bool> silent_{false};
   std::mutex metrics_mutex_;           // registration

@@ -8,7 +8,9 @@
 
 #include <sluice/abi/poll_options.h>
 #include <sluice/abi/record_limit.h>
+#include <sluice/abi/topic_copy.h>
 #include <sluice/abi/traits.h>
+#include <sluice/connector/topic_copy.hpp>
 #include <sluice/plugin.hpp>
 #include <sluice/topic_name.hpp>
 
@@ -24,7 +26,45 @@ const sluice_host_poll_options& poll_options_of(const sluice_host& host) {
                    "the source needs the extension " SLUICE_EXTENSION_POLL_OPTIONS ", which this host lacks", {.hint = "upgrade Sluice"});
 }
 
+const sluice_host_topic_copy* topic_copy_table(const Context& context) {
+  return detail::host_extension<sluice_host_topic_copy>(context.host(), SLUICE_EXTENSION_TOPIC_COPY);
+}
+
+std::string config_lines(const std::map<std::string, std::string>& configs) {
+  std::string lines;
+  for (const auto& [name, value] : configs) {
+    if (name.find_first_of("=\n") != std::string::npos || value.find('\n') != std::string::npos) continue;  // no config of Kafka has these
+    lines.append(name).append("=").append(value).append("\n");
+  }
+  return lines;
+}
+
 }  // namespace
+
+bool can_copy_topics(const Context& context) {
+  return topic_copy_table(context) != nullptr;
+}
+
+TopicCopy prepare_topic_copy(const Context& context, const TopicDescription& description) {
+  const std::string failure = "cannot prepare the copy of topic " + description.kafka_name + ": ";
+  const sluice_host_topic_copy* const table = topic_copy_table(context);
+  if (table == nullptr) throw FatalError("source.topic_copy", failure + "the host copies topics only into the stream `kafka`");
+  const std::string configs = config_lines(description.configs);
+  const std::string inherited = config_lines(description.inherited_configs);
+  const sluice_topic_copy_request request{.struct_size = sizeof(sluice_topic_copy_request),
+                                          .partitions = description.partitions,
+                                          .topic = abi_text(description.topic),
+                                          .kafka_name = abi_text(description.kafka_name),
+                                          .configs = abi_text(configs),
+                                          .inherited_configs = abi_text(inherited)};
+  sluice_topic_copy_response response{};
+  response.struct_size = sizeof response;
+  const bool succeeded = table->prepare(table->host_data, &request, &response) == SLUICE_OK;
+  std::string text(response.text, response.len);
+  if (succeeded) return {response.partitions, response.retry != 0, std::move(text)};
+  if (response.retry != 0) throw ConnectorError("source.topic_copy", failure + text);
+  throw FatalError("source.topic_copy", failure + text);
+}
 
 void SourceWriter::select_topic(std::string_view topic) {
   const sluice_host_poll_options& options = poll_options_of(host_);

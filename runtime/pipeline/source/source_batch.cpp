@@ -48,7 +48,8 @@ Result<std::uint32_t> SourceBatch::open_route(std::uint32_t output, std::string_
   auto& routes = outputs_[output].routes;
   if (const auto known = routes.find(topic); known != routes.end()) return known->second;
 
-  const client::TopicName name{outputs_[output].topic.stream, std::string(topic)};
+  const auto copy = output == 0 && options_.find_copy ? options_.find_copy(topic) : std::nullopt;
+  const client::TopicName name = copy.value_or(client::TopicName{outputs_[output].topic.stream, std::string(topic)});
   const auto index = static_cast<std::uint32_t>(std::ranges::find(outputs_, name, &Output::topic) - outputs_.begin());
   if (index == outputs_.size()) {
     SLUICE_CHECK(metadata::validate(name));
@@ -59,6 +60,7 @@ Result<std::uint32_t> SourceBatch::open_route(std::uint32_t output, std::string_
     std::vector<client::PartitionRef> partitions(opened.partitions.size());
     std::ranges::transform(opened.partitions, partitions.begin(), &client::PartitionInfo::ref);
     push_output(name, partitions, opened.options.partitioner);
+    outputs_.back().name = topic;
   }
   routes.emplace(topic, index);
   return index;
@@ -69,6 +71,7 @@ void SourceBatch::push_output(const client::TopicName& topic, std::span<const cl
   SLUICE_ASSERT(!partitions.empty(), "output {} without a partition", client::to_string(topic));
   Output& output = outputs_.emplace_back();
   output.topic = topic;
+  output.name = topic.topic;
   output.layout = {narrow<std::uint32_t>(partitions.size()), partitioner};
   for (const client::PartitionRef& ref : partitions) output.partitions.push_back({ref, partitions_++, {}, 0});
 }

@@ -47,6 +47,8 @@ class SourceBatch final : public plugin::RecordSink {
     std::uint64_t seed = 0;                                          // of record ids
     // Finds or creates a routed topic, with the options of the configured output.
     std::function<Result<client::TopicInfo>(const client::TopicName& topic, std::uint32_t output)> open_topic{};
+    // Returns the topic that a routed name of output 0 stands for, if that is not the topic of this name in the output's stream.
+    std::function<std::optional<client::TopicName>(std::string_view topic)> find_copy{};
   };
 
   explicit SourceBatch(Options options) : options_(std::move(options)), last_id_(SeededRandom(options_.seed).next_u128()) {}
@@ -67,7 +69,7 @@ class SourceBatch final : public plugin::RecordSink {
   [[nodiscard]] bool has_partition(std::uint32_t output, PartitionIndex partition) const {
     return output < outputs_.size() && partition.value() < outputs_[output].partitions.size();
   }
-  [[nodiscard]] const std::string& topic_of(std::uint32_t output) const { return outputs_[output].topic.topic; }
+  [[nodiscard]] const std::string& topic_of(std::uint32_t output) const { return outputs_[output].name; }
 
   // Everything since the last call. Keyless records go to the next partition from now on.
   [[nodiscard]] PolledRecords take();
@@ -89,6 +91,7 @@ class SourceBatch final : public plugin::RecordSink {
   };
   struct Output {
     client::TopicName topic;
+    std::string name;  // as the source and its transforms call the topic
     std::vector<Partition> partitions;
     client::KeyLayout layout;
     std::size_t sticky = 0;                                    // of keyless records

@@ -54,10 +54,13 @@ std::optional<Ending> SourceWorker::prepare_outputs() {
 std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
   const bool waits = descriptor_.can_wait || context_.sources_wait;
   if (waits && context_.known_sinks && context_.store->topics.has_retention_holds()) backlog_.emplace(context_);
+  if (TopicCopies::serves(context_)) copies_ = std::make_shared<TopicCopies>(context_);
+  const auto find_copy = [this](std::string_view topic) { return copies_ ? copies_->find(topic) : std::nullopt; };
   const auto open_topic = [this](const client::TopicName& name, std::uint32_t output) -> Result<client::TopicInfo> {
     const config::StreamConfig& stream = config().streams[output];
     SLUICE_TRY(auto topic, name == stream.name ? ensure_stream(stream) : ensure_topic(name, stream.topic));
     layouts_.watch(topic);
+    if (copies_) copies_->opened(topic);
     if (backlog_) SLUICE_CHECK(backlog_->watch(topic));
     return topic;
   };
@@ -66,7 +69,8 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
                                                               .cluster_id = context_.cluster_id,
                                                               .refused = config().failure.record,
                                                               .seed = system_random().next(),
-                                                              .open_topic = open_topic});
+                                                              .open_topic = open_topic,
+                                                              .find_copy = find_copy});
   if (transformer_) {
     const std::uint32_t usual_max = context_.store->writer.has_transactions() ? records_max_ : config().batching.records_max;
     transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, std::min(usual_max, records_max_), records_max_);
@@ -93,7 +97,9 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
 }
 
 std::optional<Ending> SourceWorker::create_instance(const std::shared_ptr<plugin::LoadedPlugin>& plugin) {
-  auto created = plugin::SourceInstance::create(plugin, descriptor_.id, instance_options());
+  plugin::InstanceOptions options = instance_options();
+  if (copies_) options.job.topic_copy = std::bind_front(&TopicCopies::prepare, copies_);
+  auto created = plugin::SourceInstance::create(plugin, descriptor_.id, std::move(options));
   if (!created) return failed(std::move(created).error());
   instance_ = *std::move(created);
   watch(instance_);

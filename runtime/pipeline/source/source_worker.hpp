@@ -16,6 +16,7 @@
 #include "runtime/pipeline/source/source_transforms.hpp"
 #include "runtime/pipeline/source/split_roster.hpp"
 #include "runtime/pipeline/source/state_patcher.hpp"
+#include "runtime/pipeline/source/topic_copies.hpp"
 #include "runtime/pipeline/worker.hpp"
 
 namespace sluice::pipeline {
@@ -163,6 +164,7 @@ class SourceWorker final : public Worker {
 
   std::shared_ptr<plugin::SourceInstance> instance_;
   plugin::ConnectorDescriptor descriptor_;
+  std::shared_ptr<TopicCopies> copies_;  // null unless the source writes to the stream `kafka`
   std::unique_ptr<SourceBatch> batch_;
   std::unique_ptr<SourceTransforms> transforms_;  // null without transforms
   std::optional<Instant> idle_since_;             // every poll since then was empty

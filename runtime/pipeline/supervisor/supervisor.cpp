@@ -217,6 +217,7 @@ void Supervisor::Impl::launch(const DesiredConnector& connector, bool paused) {
   context.sources_wait = options.sources_wait;
   context.input_has_ended = options.input_has_ended;
   context.secret_keys = options.secret_keys;
+  context.serves_kafka = options.serves_kafka;
   context.known_sinks = [this] { return known_sinks(); };
   const auto quarantine = held_back(config);
   if (quarantine) log.error("connector {} is not started: {}", config.key, quarantine->text);

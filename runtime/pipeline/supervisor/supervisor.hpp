@@ -100,6 +100,7 @@ class Supervisor {
     bool sources_wait = false;                             // for slow sinks, even without `can_wait`
     const std::atomic<bool>* input_has_ended = nullptr;    // of a one-off job; outlives the Supervisor
     config::SecretKeys secret_keys{};
+    bool serves_kafka = false;  // the daemon has a Kafka listener
   };
 
   explicit Supervisor(Options options);

@@ -111,6 +111,12 @@ struct CheckedInstance::HostCalls {
     if (!instance.may_call("secret state request", /*worker_only=*/false)) return SLUICE_FAILED;
     return instance.host_secret_state_->request(instance.host_secret_state_->host_data, request, response);
   }
+  static sluice_status topic_copy(void* host_data, const sluice_topic_copy_request* request,
+                                  sluice_topic_copy_response* response) noexcept {
+    auto& instance = *static_cast<CheckedInstance*>(host_data);
+    if (!instance.may_call("topic copy request", /*worker_only=*/true)) return SLUICE_FAILED;
+    return instance.host_topic_copy_->prepare(instance.host_topic_copy_->host_data, request, response);
+  }
   static void set_finished(void* host_data, std::int32_t finished) noexcept {
     auto& instance = *static_cast<CheckedInstance*>(host_data);
     if (!instance.may_call("set_finished", /*worker_only=*/false)) return;
@@ -128,6 +134,7 @@ struct CheckedInstance::HostCalls {
     if (wanted == SLUICE_EXTENSION_LASTING_CONDITIONS && instance.host_lasting_ != nullptr) return &instance.lasting_table_;
     if (wanted == SLUICE_EXTENSION_ONE_OFF && instance.host_one_off_ != nullptr) return &instance.one_off_table_;
     if (wanted == SLUICE_EXTENSION_SECRET_STATE && instance.host_secret_state_ != nullptr) return &instance.secret_state_table_;
+    if (wanted == SLUICE_EXTENSION_TOPIC_COPY && instance.host_topic_copy_ != nullptr) return &instance.topic_copy_table_;
     return nullptr;
   }
 };
@@ -189,6 +196,8 @@ CheckedInstance::CheckedInstance(const sluice_host& host)
   one_off_table_ = {.struct_size = sizeof one_off_table_, .reserved = 0, .host_data = this, .set_finished = &HostCalls::set_finished};
   host_secret_state_ = static_cast<const sluice_host_secret_state*>(host.get_extension(host.host_data, SLUICE_EXTENSION_SECRET_STATE));
   secret_state_table_ = {.struct_size = sizeof secret_state_table_, .reserved = 0, .host_data = this, .request = &HostCalls::secret_state};
+  host_topic_copy_ = static_cast<const sluice_host_topic_copy*>(host.get_extension(host.host_data, SLUICE_EXTENSION_TOPIC_COPY));
+  topic_copy_table_ = {.struct_size = sizeof topic_copy_table_, .reserved = 0, .host_data = this, .prepare = &HostCalls::topic_copy};
 }
 
 bool CheckedInstance::may_call(const char* function, bool worker_only) noexcept {

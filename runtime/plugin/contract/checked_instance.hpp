@@ -18,6 +18,7 @@
 #include <sluice/abi/secret_state.h>
 #include <sluice/abi/splits.h>
 #include <sluice/abi/tables.h>
+#include <sluice/abi/topic_copy.h>
 
 #include "runtime/plugin/contract/breach.hpp"
 #include "runtime/plugin/contract/loans.hpp"
@@ -136,6 +137,8 @@ class CheckedInstance {
   sluice_host_one_off one_off_table_{};
   const sluice_host_secret_state* host_secret_state_ = nullptr;
   sluice_host_secret_state secret_state_table_{};
+  const sluice_host_topic_copy* host_topic_copy_ = nullptr;
+  sluice_host_topic_copy topic_copy_table_{};
   Breach breach_;
   Loans loans_{breach_};
   std::atomic<bool> closed_{false};

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include <sluice/abi/secret_state.h>
+#include <sluice/abi/topic_copy.h>
 
 namespace sluice::isolation {
 namespace {
@@ -68,6 +69,27 @@ std::optional<ByteVector> respond_to_secret_request(ByteReader& in, const sluice
   return response;
 }
 
+std::optional<ByteVector> respond_to_topic_copy_request(ByteReader& in, const sluice_host& host) {
+  sluice_topic_copy_request request{};
+  request.struct_size = sizeof request;
+  if (!get(in, request.partitions) || !get(in, request.topic) || !get(in, request.kafka_name) || !get(in, request.configs) ||
+      !get(in, request.inherited_configs)) {
+    return std::nullopt;
+  }
+  const auto* to = static_cast<const sluice_host_topic_copy*>(host.get_extension(host.host_data, SLUICE_EXTENSION_TOPIC_COPY));
+  sluice_topic_copy_response result{};
+  result.struct_size = sizeof result;
+  if (to != nullptr) (void)to->prepare(to->host_data, &request, &result);  // a failure has no partitions
+
+  ByteVector response;
+  ByteWriter out(response);
+  out.put(static_cast<std::uint8_t>(HostEvent::kResponse));
+  out.put(result.partitions);
+  out.put(result.retry);
+  put_text(out, {result.text, result.len});
+  return response;
+}
+
 bool HostRequests::lasting(std::int32_t operation, const LastingEntry& entry, sluice_lasting_status& status) {
   ByteVector event;
   ByteWriter out(event);
@@ -108,6 +130,22 @@ plugin::SecretResponse HostRequests::secret(const plugin::SecretRequest& request
   if (!get(in, id) || !get(in, succeeded) || !get(in, text)) return std::unexpected("the daemon has closed the connector");
   if (succeeded == 0) return std::unexpected(std::string(text.ptr, text.len));
   return std::string(text.ptr, text.len);
+}
+
+plugin::TopicCopyResponse HostRequests::topic_copy(const plugin::TopicCopyRequest& request) {
+  ByteVector event;
+  ByteWriter out(event);
+  out.put(static_cast<std::uint8_t>(ChildEvent::kTopicCopyRequest));
+  out.put(request.partitions);
+  for (const std::string* text : {&request.topic, &request.kafka_name, &request.configs, &request.inherited_configs}) out.put_sized(*text);
+
+  const ByteVector response = exchange(event);
+  ByteReader in(response);
+  std::uint32_t partitions = 0;
+  std::uint32_t retry = 0;
+  sluice_text text{};
+  if (!get(in, partitions) || !get(in, retry) || !get(in, text)) return {.retry = true, .text = "the daemon has closed the connector"};
+  return {partitions, retry != 0, std::string(text.ptr, text.len)};
 }
 
 ByteVector HostRequests::exchange(const ByteVector& event) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Carries requests about lasting conditions and secret state from a plugin's process to the daemon, and the responses back.
+// Carries requests about lasting conditions, secret state and topic copies from a plugin's process to the daemon, and the responses back.
 #pragma once
 
 #include <condition_variable>
@@ -15,9 +15,10 @@
 
 namespace sluice::isolation {
 
-// The daemon's side. `in` is the event after its tag. Both return the response, or nothing if the event cannot be read.
+// The daemon's side. `in` is the event after its tag. Each returns the response, or nothing if the event cannot be read.
 [[nodiscard]] std::optional<ByteVector> respond_to_lasting_request(ByteReader& in, const sluice_host& host);
 [[nodiscard]] std::optional<ByteVector> respond_to_secret_request(ByteReader& in, const sluice_host& host);
+[[nodiscard]] std::optional<ByteVector> respond_to_topic_copy_request(ByteReader& in, const sluice_host& host);
 
 // The child's side. Thread-safe. A request blocks until the daemon has responded or the client is closed.
 class HostRequests {
@@ -25,6 +26,7 @@ class HostRequests {
   // Returns false if the request failed.
   [[nodiscard]] bool lasting(std::int32_t operation, const LastingEntry& entry, sluice_lasting_status& status);
   [[nodiscard]] plugin::SecretResponse secret(const plugin::SecretRequest& request);
+  [[nodiscard]] plugin::TopicCopyResponse topic_copy(const plugin::TopicCopyRequest& request);
   // `response` is the event after its tag.
   void take_response(Bytes response);
   // Fails the waiting request and all later ones.

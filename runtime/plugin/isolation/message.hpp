@@ -78,7 +78,8 @@ enum class ChildEvent : std::uint8_t {
   kLastingRequest = 6,
   kFinished = 7,
   kSecretRequest = 8,
-  kProgress = 9
+  kProgress = 9,
+  kTopicCopyRequest = 10
 };
 enum class HostEvent : std::uint8_t { kCancel = 1, kResponse = 2 };
 
@@ -90,6 +91,7 @@ inline constexpr std::uint8_t kTableNeedsSnapshot = 2;
 inline constexpr std::uint8_t kOffersLasting = 1;
 inline constexpr std::uint8_t kOffersOneOff = 2;
 inline constexpr std::uint8_t kOffersSecretState = 4;
+inline constexpr std::uint8_t kOffersTopicCopy = 8;
 
 void put_text(ByteWriter& out, sluice_text text);
 void put_bytes(ByteWriter& out, sluice_bytes bytes);

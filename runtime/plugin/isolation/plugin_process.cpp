@@ -323,6 +323,9 @@ void PluginProcess::handle(Bytes event) {
       may_refresh_until_ = std::chrono::steady_clock::now() + kRefreshTime;
       respond(respond_to_secret_request(in, host_));
       return;
+    case ChildEvent::kTopicCopyRequest:
+      respond(respond_to_topic_copy_request(in, host_));
+      return;
     case ChildEvent::kFinished:
       forward_finished(in, host_);
       return;

@@ -157,6 +157,7 @@ class Server {
     plugin::JobServices job;
     if ((offers & kOffersLasting) != 0) job.lasting = std::bind_front(&HostRequests::lasting, &requests_);
     if ((offers & kOffersSecretState) != 0) job.secret_state = std::bind_front(&HostRequests::secret, &requests_);
+    if ((offers & kOffersTopicCopy) != 0) job.topic_copy = std::bind_front(&HostRequests::topic_copy, &requests_);
     if ((offers & kOffersOneOff) != 0) {
       job.set_finished = [](bool finished) {
         send_event({static_cast<std::byte>(ChildEvent::kFinished), static_cast<std::byte>(finished)}, 0);

@@ -5,6 +5,7 @@
 #include <sluice/abi/config_validator.h>
 #include <sluice/abi/poll_options.h>
 #include <sluice/abi/record_limit.h>
+#include <sluice/abi/topic_copy.h>
 #include <sluice/abi/traits.h>
 
 #include "runtime/plugin/contract/checked_plugin.hpp"
@@ -38,6 +39,12 @@ static_assert(offsetof(sluice_table_status, name) == 8 && offsetof(sluice_table_
               offsetof(sluice_table_status, hint) == 80);
 static_assert(offsetof(sluice_host_tables, set) == 16 && offsetof(sluice_host_tables, remove) == 24);
 static_assert(offsetof(sluice_host_record_limit, max_record_bytes) == 16);
+static_assert(offsetof(sluice_topic_copy_request, partitions) == 4 && offsetof(sluice_topic_copy_request, topic) == 8 &&
+              offsetof(sluice_topic_copy_request, kafka_name) == 24 && offsetof(sluice_topic_copy_request, configs) == 40 &&
+              offsetof(sluice_topic_copy_request, inherited_configs) == 56);
+static_assert(offsetof(sluice_topic_copy_response, partitions) == 4 && offsetof(sluice_topic_copy_response, retry) == 8 &&
+              offsetof(sluice_topic_copy_response, len) == 12 && offsetof(sluice_topic_copy_response, text) == 16);
+static_assert(offsetof(sluice_host_topic_copy, prepare) == 16);
 
 struct RoutedRecords final : RecordSink {
   AppendAnswer append(const RecordView&, std::uint32_t output, std::optional<PartitionIndex>) override {

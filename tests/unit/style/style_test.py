@@ -36,7 +36,7 @@ HTTP_SDK = ["sluice/http_client.hpp", "sluice/http/url.hpp"]
 CLIENT = ["core/client", "core/base", "core/entry/record.hpp", "core/entry/limits.hpp", "runtime/base"] + PURE_SDK
 # Code behind the store interfaces sees the client's value types, but neither the client nor its adapter.
 STORE_USER = [prefix for prefix in CLIENT if prefix != "core/client"] + [
-    "core/client/types.hpp", "core/client/topic.hpp", "core/client/append_batch.hpp", "runtime/store/store.hpp",
+    "core/client/types.hpp", "core/client/topic.hpp", "core/client/append_batch.hpp", "core/metadata/kafka_configs.hpp", "runtime/store/store.hpp",
     "runtime/config", "runtime/plugin", "runtime/plugin/isolation", "runtime/plugin/contract"]
 TRANSFORM = ["core/base", "core/entry", "runtime/base", "runtime/changes", "runtime/transform"] + PURE_SDK
 ABOVE_API = CLIENT + ["runtime/plugin", "runtime/changes", "runtime/transform", "runtime/config", "runtime/store", "runtime/store/native", "runtime/store/kafka",
@@ -73,21 +73,21 @@ INCLUDES.update({
     "runtime/config": CLIENT + ["runtime/transform", "runtime/transform/format"],
     "runtime/store": ["core/base", "core/client/types.hpp", "core/client/answer.hpp"],
     "runtime/store/native": CLIENT + ["runtime/store"],
-    "runtime/store/kafka": CLIENT + ["runtime/store", "runtime/config", "core/partition", "core/metadata/errc.hpp"],
-    "runtime/pipeline": STORE_USER + ["runtime/changes", "runtime/transform"],
+    "runtime/store/kafka": CLIENT + ["runtime/store", "runtime/config", "core/partition", "core/metadata/errc.hpp", "core/metadata/kafka_configs.hpp"],
+    "runtime/pipeline": STORE_USER + ["runtime/changes", "runtime/transform", "core/metadata/errc.hpp", "runtime/store/kafka/names.hpp"],
     "runtime/definitions": STORE_USER + HTTP_SDK + ["runtime/pipeline", "runtime/store/definition_store.hpp"],
     "runtime/api/console": ["runtime/base"],
     "runtime/api/metrics": STORE_USER + ["runtime/pipeline"],
     "runtime/api/http": STORE_USER + HTTP_SDK + ["runtime/api/console", "runtime/pipeline", "runtime/api/metrics", "runtime/definitions",
                                                  "runtime/transform/chain.hpp", "runtime/changes/records.hpp"],
-    "runtime/api/kafka": CLIENT + ["core/entry", "core/metadata", "core/node/errc.hpp", "core/storage/io_queue.hpp", "runtime/api/http",
-                                   "runtime/api/metrics", "runtime/store/kafka/names.hpp"],
+    "runtime/api/kafka": CLIENT + ["core/entry", "core/metadata", "core/node/errc.hpp", "core/partition/gaps.hpp", "core/storage/io_queue.hpp",
+                                   "runtime/api/http", "runtime/api/metrics", "runtime/store/kafka/names.hpp"],
     "runtime/placement": STORE_USER + ["runtime/pipeline", "runtime/api/http", "runtime/api/metrics", "core/storage/posix_storage.hpp"],
     "runtime/placement/cluster": ABOVE_API + ["runtime/placement", "core/metadata", "core/bus"],
     "runtime/placement/kafka": ABOVE_API + ["runtime/placement"],
     # The error catalog lists the codes of every library.
     "runtime/app": ABOVE_API + ["runtime/placement", "runtime/placement/cluster", "runtime/placement/kafka", "runtime/app/bench", "core/backup",
-                                "runtime/api/kafka", "core/partition/compacted_block.hpp", "core/partition/compacted_prefix.hpp",
+                                "runtime/api/kafka", "core/metadata/kafka_configs.hpp", "core/partition/compacted_block.hpp", "core/partition/compacted_prefix.hpp",
                                 "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp", "core/bus/errc.hpp"],
     "runtime/app/bench": ABOVE_API + HTTP_SDK + ["core/entry"],
 })

@@ -51,6 +51,26 @@ rd_kafka_resp_err_t any_error(rd_kafka_resp_err_t overall, const rd_kafka_topic_
   return overall;
 }
 
+rd_kafka_resp_err_t describe_configs(rd_kafka_t* client, int timeout_ms, TopicDescription& topic) {
+  const Handle<rd_kafka_queue_t> results(rd_kafka_queue_new(client));
+  rd_kafka_ConfigResource_t* resource = rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, topic.kafka_name.c_str());
+  rd_kafka_DescribeConfigs(client, &resource, 1, nullptr, results.get());
+  rd_kafka_ConfigResource_destroy(resource);
+  const Handle<rd_kafka_event_t> result(rd_kafka_queue_poll(results.get(), timeout_ms));
+  if (!result) return RD_KAFKA_RESP_ERR__TIMED_OUT;
+  if (const rd_kafka_resp_err_t error = rd_kafka_event_error(result.get()); error != RD_KAFKA_RESP_ERR_NO_ERROR) return error;
+  std::size_t count = 0;
+  const auto** described = rd_kafka_DescribeConfigs_result_resources(result.get(), &count);
+  if (count != 1) return RD_KAFKA_RESP_ERR__BAD_MSG;
+  const auto** configs = rd_kafka_ConfigResource_configs(*described, &count);
+  for (const rd_kafka_ConfigEntry_t* entry : std::span(configs, count)) {
+    const char* const value = rd_kafka_ConfigEntry_value(entry);
+    const bool is_set = rd_kafka_ConfigEntry_source(entry) == RD_KAFKA_CONFIG_SOURCE_DYNAMIC_TOPIC_CONFIG;
+    if (value != nullptr) (is_set ? topic.configs : topic.inherited_configs).emplace(rd_kafka_ConfigEntry_name(entry), value);
+  }
+  return rd_kafka_ConfigResource_error(*described);
+}
+
 }  // namespace
 
 Consumer::Consumer(const SourceSettings& settings, Positions& positions, Gaps& gaps, const Context& context)
@@ -88,6 +108,7 @@ Handle<PartitionList> Consumer::discover() {
   Handle<PartitionList> found(rd_kafka_topic_partition_list_new(0));
   bool matched = false;
   listed_.clear();
+  has_new_listing_ = true;
   for (const auto& topic : std::span(metadata->topics, static_cast<std::size_t>(metadata->topic_cnt))) {
     const std::string name = topic.topic;
     if (!selects_(name)) continue;
@@ -121,6 +142,25 @@ Handle<PartitionList> Consumer::discover() {
                             .hint = "the pattern must match the whole name, and the user needs the Describe permission"});
   }
   return found;
+}
+
+void Consumer::visit_new_listing(const std::function<void(const Position&)>& visit) {
+  if (!std::exchange(has_new_listing_, false)) return;
+  for (const auto& [position, has_leader] : listed_) visit(*position);
+}
+
+void Consumer::read_configs(TopicDescription& topic) {
+  const bool is_listed = std::ranges::any_of(listed_, [&](const auto& entry) { return entry.first->topic == topic.kafka_name; });
+  if (!is_listed) return;
+  client_.request("read the configs of Kafka topic " + topic.kafka_name, [&](int timeout_ms) {
+    const rd_kafka_resp_err_t error = describe_configs(client_.get(), timeout_ms, topic);
+    const bool is_hidden = error == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED || error == RD_KAFKA_RESP_ERR__UNSUPPORTED_FEATURE ||
+                           error == RD_KAFKA_RESP_ERR_UNSUPPORTED_VERSION;
+    // A broker may learn of a new topic later than the one that listed it.
+    if (error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART && client_.refresh_topic(topic.kafka_name) == RD_KAFKA_RESP_ERR_NO_ERROR)
+      return RD_KAFKA_RESP_ERR__TIMED_OUT;
+    return is_hidden || error == RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART ? RD_KAFKA_RESP_ERR_NO_ERROR : error;
+  });
 }
 
 void Consumer::check_access() {

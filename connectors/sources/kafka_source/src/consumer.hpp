@@ -4,12 +4,14 @@
 #include <chrono>
 #include <deque>
 #include <exception>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include <sluice/connector/topic_copy.hpp>
 #include <sluice/source.hpp>
 
 #include "connectors/lib/kafka/client.hpp"
@@ -38,6 +40,10 @@ class Consumer {
   void choose_first_offsets();
   // Appends up to one batch. Messages appended before an exception are valid.
   void fetch(const PollRequest& request, std::deque<Message>& out);
+  // Visits the selected partitions if the consumer has listed them since the last call.
+  void visit_new_listing(const std::function<void(const Position&)>& visit);
+  // Fills in the configs of `topic.kafka_name`, unless the broker does not show them or the topic was deleted.
+  void read_configs(TopicDescription& topic);
   // Calls Gaps::skip with current sizes of the gaps.
   void skip_gaps(const std::deque<Message>& unacked);
   // True if only a new consumer can read all partitions.
@@ -101,6 +107,7 @@ class Consumer {
   std::exception_ptr rebalance_error_;
   Block block_;
   bool closing_ = false;
+  bool has_new_listing_ = false;
   bool is_assigned_ = false;        // the last rebalance event was an assignment
   Clock::time_point next_refresh_;  // the epoch if a refresh must precede the next message
   Clock::time_point next_commit_;

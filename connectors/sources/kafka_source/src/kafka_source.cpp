@@ -7,6 +7,11 @@ void KafkaSource::open(std::optional<std::string_view> state) {
   context_.set_finished(false);
   has_stored_state_ = state.has_value();
   gaps_.open(state ? positions_.load(*state) : OldWarnings{});
+  // A source that began without copies keeps its topics and their partitions, because its sinks depend on them.
+  if (settings_.route_by_topic && can_copy_topics(context_) && (!state || positions_.copies_topics())) {
+    positions_.set_copies_topics();
+    copier_.emplace(context_);
+  }
   check_connectivity(context_, settings_.connect.policy(), [this] {
     consumer_.reset();
     connected().check_access();
@@ -16,6 +21,7 @@ void KafkaSource::open(std::optional<std::string_view> state) {
 
 void KafkaSource::poll(const PollRequest& request, SourceWriter& writer) {
   if (emitted_ == unacked_.size()) fetch(request);
+  if (copier_) prepare_copies();
   if (is_one_off_) context_.set_finished(has_read_everything());
   std::size_t end = emitted_;
   for (; end < unacked_.size(); ++end) {
@@ -56,6 +62,7 @@ void KafkaSource::on_result(std::uint64_t batch_id, BatchResult result) {
 }
 
 bool KafkaSource::has_read_everything() const {
+  if (copier_ && !copier_->is_idle()) return false;
   return unacked_.empty() && consumer_ && consumer_->has_reached_ends() && !gaps_.can_skip(unacked_);
 }
 
@@ -77,11 +84,23 @@ void KafkaSource::fetch(const PollRequest& request) {
   }
 }
 
+void KafkaSource::prepare_copies() {
+  if (consumer_) consumer_->visit_new_listing([this](const Position& position) { copier_->note(position); });
+  if (copier_->is_idle()) return;
+  copier_->prepare_some(connected());
+  if (!copier_->is_idle()) context_.wake();
+}
+
 AppendResult KafkaSource::append(const Message& message, std::uint32_t partitions, SourceWriter& writer) {
   headers_.clear();
   for (const auto& [name, value] : message.headers) headers_.emplace_back(name, value);
   Route route;
-  if (settings_.partitioning == Partitioning::kPreserve && partitions > 0) {
+  if (copier_) {
+    copier_->note(*message.position);
+    const std::optional<std::int32_t> partition = copier_->partition_for(*message.position);
+    if (!partition) return AppendResult::kFull;
+    if (settings_.partitioning == Partitioning::kPreserve) route.partition = *partition;
+  } else if (settings_.partitioning == Partitioning::kPreserve && partitions > 0) {
     route.partition = message.position->partition % static_cast<std::int32_t>(partitions);
   }
   return writer.append({.key = message.key,

@@ -3,12 +3,14 @@
 
 #include <deque>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include <sluice/plugin.hpp>
 
 #include "consumer.hpp"
+#include "topic_copier.hpp"
 
 namespace sluice::kafka {
 
@@ -37,6 +39,7 @@ class KafkaSource final : public Source {
   [[nodiscard]] bool has_read_everything() const;
   Consumer& connected();
   void fetch(const PollRequest& request);
+  void prepare_copies();
   AppendResult append(const Message& message, std::uint32_t partitions, SourceWriter& writer);
 
   Config settings_;
@@ -45,6 +48,7 @@ class KafkaSource final : public Source {
   Positions positions_;
   Gaps gaps_{settings_, positions_, context_};
   std::unique_ptr<Consumer> consumer_;
+  std::optional<TopicCopier> copier_;  // if the routed topics are copies of the Kafka topics
   std::deque<Message> unacked_;
   std::size_t emitted_ = 0;  // length of the prefix of unacked_ that is in flight
   std::deque<InFlight> in_flight_;

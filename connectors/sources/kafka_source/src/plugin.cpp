@@ -5,6 +5,8 @@
 #include "connectors/lib/kafka/codes.hpp"
 
 constexpr sluice::Code kKafkaSourceCodes[] = {
+    {"kafka.copy_differs", sluice::CodeKind::kRetry,
+     "The copy of a topic lacks the original's Kafka name, partitions or configs. The text says why."},
     {"kafka.offset_out_of_range", sluice::CodeKind::kRetry,
      "Kafka deleted or replaced unread records, so that partition is held. Run `sluice connector acknowledge`."},
     {"kafka.records_skipped", sluice::CodeKind::kRetry,

@@ -123,6 +123,7 @@ std::string Positions::encode() {
   changed_ = false;
   std::string state = R"({"cluster_id":)";
   append_json_string(cluster_id_, state);
+  if (copies_topics_) state += R"(,"copies":true)";
   const auto offset = [](const Position& position, std::string& out) {
     if (position.emitted != kNoOffset) out += std::to_string(position.emitted);
   };
@@ -173,6 +174,7 @@ OldWarnings Positions::load(std::string_view state) {
   }
   if (root["cluster_id"].kind() != JsonKind::kString || root["offsets"].kind() != JsonKind::kObject) fail_corrupt_state();
   cluster_id_ = root["cluster_id"].text();
+  copies_topics_ = root["copies"].exists();
   const auto load_member = [&](std::string_view name, const auto& load_value) {
     if (root[name].exists() && root[name].kind() != JsonKind::kObject) fail_corrupt_state();
     for (const JsonValue topic : root[name]) {

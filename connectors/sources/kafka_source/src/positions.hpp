@@ -60,7 +60,8 @@ struct OldWarnings {
 };
 
 // The source's state: {"cluster_id":"…","offsets":{"TOPIC":{"PARTITION":OFFSET}}}. The optional members "topic_ids", "fingerprints",
-// "holds" and "stale_commits" have the shape of "offsets", with arrays of numbers as values.
+// "holds" and "stale_commits" have the shape of "offsets", with arrays of numbers as values. "copies":true marks a source
+// that has described its topics to the daemon from its first run on.
 class Positions {
  public:
   // Creates the position on first use. The reference stays valid.
@@ -69,6 +70,8 @@ class Positions {
   // Remembers the Kafka cluster. Throws FatalError if the offsets belong to another one.
   void bind_cluster(const std::string& cluster_id);
   void rewind_to_acked();
+  void set_copies_topics() { copies_topics_ = true; }
+  [[nodiscard]] bool copies_topics() const { return copies_topics_; }
 
   // Requests that the state is stored even if no record follows.
   void mark_changed() { changed_ = true; }
@@ -85,6 +88,7 @@ class Positions {
   std::string cluster_id_;
   std::map<std::string, std::map<std::int32_t, Position>, std::less<>> topics_;
   bool changed_ = false;
+  bool copies_topics_ = false;
 };
 
 }  // namespace sluice::kafka
