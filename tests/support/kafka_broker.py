@@ -17,9 +17,9 @@ PARTITIONS = 3  # of automatically created topics
 QUICK_START = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC")
 
 
-def tool_command(name: str, jvm_options: tuple[str, ...] = QUICK_START) -> list[str]:
-    """The command that runs a class, or a Java source file, with Kafka's clients and tools."""
-    jars = {jar.name: str(jar) for folder in (JARS, Path(f"{JARS}-tools")) for jar in folder.iterdir()}
+def tool_command(name: str, jvm_options: tuple[str, ...] = QUICK_START, more_jars: tuple[Path, ...] = ()) -> list[str]:
+    """The command that runs a class, or a Java source file, with Kafka's clients and tools and the jars in these folders."""
+    jars = {jar.name: str(jar) for folder in (JARS, Path(f"{JARS}-tools"), *more_jars) for jar in folder.iterdir()}
     return ["java", *jvm_options, "-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", ":".join(jars.values()), name]
 
 

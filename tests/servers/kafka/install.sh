@@ -11,7 +11,6 @@ command -v java >/dev/null || missing+=(default-jre-headless)
 command -v kcat >/dev/null || missing+=(kcat)
 /usr/bin/python3 -c 'import boto3, pip' 2>/dev/null || missing+=(python3-boto3 python3-pip)
 command -v openssl >/dev/null || missing+=(openssl)
-[[ -d $target && -d $target-tools ]] || command -v mvn >/dev/null || missing+=(maven)
 if ((${#missing[@]})); then
   as_root=()
   ((EUID == 0)) || as_root=(sudo)
@@ -19,19 +18,8 @@ if ((${#missing[@]})); then
   "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "${missing[@]}"
 fi
 
-# fetch_jars POM DIRECTORY
-fetch_jars() (
-  [[ ! -d $2 ]] || exit 0
-  mkdir -p "$(dirname "$target")"
-  staging=$(mktemp -d "$target.XXXXXX")
-  trap 'rm -rf "$staging"' EXIT
-  cp "$here/$1" "$staging/pom.xml"
-  MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" mvn --batch-mode --quiet --strict-checksums --file "$staging/pom.xml" \
-    org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies -DoutputDirectory="$staging/libs"
-  mv -T "$staging/libs" "$2"
-)
-fetch_jars pom.xml "$target"
-fetch_jars tools-pom.xml "$target-tools" # the command-line tools and Kafka Connect
+"$here/fetch-jars.sh" "$here/pom.xml" "$target"
+"$here/fetch-jars.sh" "$here/tools-pom.xml" "$target-tools" # the command-line tools and Kafka Connect
 
 # Also named in kafka_case.py.
 "$here/../../../packaging/sluice-librdkafka.sh" install "$target-librdkafka" >/dev/null

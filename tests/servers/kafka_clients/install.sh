@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs Kafka's Java clients and tools, a Java compiler, and kafka-python from PyPI. Safe to run again.
+# Installs Kafka's Java clients and tools, Kafka Streams, MirrorMaker, a Java compiler, and kafka-python from PyPI. Safe to run again.
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
 target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/kafka-python # also named in clients_test.py
 
 "$here/../kafka/install.sh"
+"$here/../kafka/fetch-jars.sh" "$here/move-pom.xml" "$(dirname "$target")/kafka-4.1.1-move" # also named in move_test.py
 if ! command -v javac >/dev/null; then
   as_root=()
   ((EUID == 0)) || as_root=(sudo)
