@@ -37,6 +37,12 @@ Offset before_trailing_gaps(Offset floor, const std::vector<partition::OffsetRan
   return floor;
 }
 
+// How often a replica checks whether it has become the primary of a partition that nothing is written to.
+std::chrono::microseconds takeover_look(const metadata::RetentionOptions& options) {
+  if (!options.age) return kRetentionLookMax;
+  return std::clamp<std::chrono::microseconds>(*options.age / kSegmentsPerAge, kRetentionLookMin, kRetentionLookMax);
+}
+
 }  // namespace
 
 void PartitionHost::resume_retention() {
@@ -53,8 +59,8 @@ void PartitionHost::resume_retention() {
 }
 
 void PartitionHost::set_options(const metadata::TopicOptions& options) {
+  if (options.segment_bytes != options_.topic.segment_bytes) group_.log().set_segment_bytes(options.segment_bytes);
   options_.topic = options;
-  group_.log().set_segment_bytes(options.segment_bytes);
   compactor_->cancel();  // the pass was planned with the old options
   set_retention(options.retention);
   compactor_->look();
@@ -117,7 +123,7 @@ void PartitionHost::apply_retention(bool confirmed) {
   if (!retention_due_ || trimming_ || compactor_->is_running() || group_.closing() || group_.fenced()) return;
   // The primary decides. This replica may be the next one, and nothing may be written by then.
   if (!group_.leads()) {
-    if (!retention_timer_) look_again(kRetentionLookMax);
+    if (!retention_timer_) look_again(takeover_look(options_.topic.retention));
     return;
   }
   retention_due_ = false;
@@ -162,7 +168,7 @@ void PartitionHost::trim(const RetentionVerdict& verdict) {
     if (group_.closing() || group_.fenced() || outcome.error().is(partition::Errc::kTrimBackwards)) return;
     // With the next commit, or without one.
     retention_due_ = true;
-    look_again(kRetentionLookMax);
+    look_again(takeover_look(options_.topic.retention));
     // Else the next primary sees to it.
     if (group_.leads()) on_warning(Error(outcome.error()).with("while", "trimming"));
   };

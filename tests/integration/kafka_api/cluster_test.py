@@ -6,6 +6,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 
 from tests.support.cluster import eventually
 from tests.support.command_line import BUILD, main
+from tests.support.kafka_configs import create, overrides
 from tests.support.kafka_listener import KafkaCluster, kafka_address
 from tests.support.kafka_wire import Wire, batch, records
 
@@ -32,6 +33,20 @@ class Failover(unittest.TestCase):
         primary.kill()
         eventually(lambda: (0, 0) in [self.produce_on(node, data) for node in others], "a new primary")
         self.assertEqual(others[0].payloads("kafka/t"), ["v"])
+
+    def test_configs_are_replicated_and_a_new_primary_applies_them(self):
+        def ask(node, call, *arguments):
+            with Wire(*kafka_address(node)[::-1]) as wire:
+                return call(wire, *arguments)
+        first, configs = self.cluster.nodes[0], {"retention.ms": "1000", "min.insync.replicas": "2"}
+        eventually(lambda: "at most 2" in ask(first, create, "t", {"min.insync.replicas": "3"})[1], "the refusal")
+        eventually(lambda: ask(first, create, "t", configs)[0] in (0, 36), "the topic")  # TOPIC_ALREADY_EXISTS after an election
+        data = batch(records([b"v"]), 1, (5, 0, 0))
+        primary = eventually(lambda: [node for node in self.cluster.nodes if self.produce_on(node, data) == (0, 0)], "a primary")[0]
+        primary.kill()
+        for node in self.cluster.others(primary):
+            eventually(lambda node=node: ask(node, overrides, "t") == configs, "the configs")
+            eventually(lambda node=node: node.get("topics/kafka/t")["partitions"][0]["first_offset"] == 1, "retention")
 
     def test_acknowledged_records_are_read_once_through_kills(self):
         self.cluster.nodes[0].create_topic("kafka/t", partitions=3)

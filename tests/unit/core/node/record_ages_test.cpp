@@ -11,7 +11,7 @@ class RetentionByRecordTime : public PartitionFixture {
  protected:
   void SetUp() override { open(); }
   void open() {
-    start_host(topic_);
+    start_host();
     host_->set_options(topic_);  // the fixture opens the log with small segments
     queue_.run_all();
   }
@@ -38,7 +38,8 @@ class RetentionByRecordTime : public PartitionFixture {
     return host_->inspect()->first_offset;
   }
 
-  metadata::TopicOptions topic_{.retention = {.wait_for_consumers = true, .age = hours(8)}, .uses_record_time = true};
+  metadata::TopicOptions topic_{
+      .segment_bytes = 64U << 20, .retention = {.wait_for_consumers = true, .age = hours(8)}, .uses_record_time = true};
 };
 
 TEST_F(RetentionByRecordTime, ExpiredRecordsStayLongEnoughForARunningConsumer) {
