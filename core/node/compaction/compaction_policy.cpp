@@ -105,7 +105,7 @@ CompactionVerdict judge_compaction(const metadata::TopicOptions& options, const 
   const bool is_overdue = deadline && verdict.end >= old_end && has_elapsed(*deadline, waits_since, now);
   const bool has_work = verdict.end > released.offset || has_expired_tombstone;
   const bool active_has_records = partition.next > (partition.whole.empty() ? released.offset : partition.whole.back().next_offset);
-  const bool must_age = old_end < partition.next && active_has_records &&
+  const bool must_age = limits.min_compaction_lag && old_end < partition.next && active_has_records &&
                         has_elapsed(lagged_segment_span(*limits.min_compaction_lag), candidate.active_since, now);
   if (freed_bytes >= due_bytes || (has_work && (is_overdue || (has_waited && pays)))) {
     verdict.action = CompactionVerdict::Action::kCompact;

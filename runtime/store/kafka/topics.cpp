@@ -8,6 +8,7 @@
 
 #include "core/base/random.hpp"
 #include "core/metadata/errc.hpp"
+#include "core/metadata/kafka_configs.hpp"
 #include "runtime/base/parse_number.hpp"
 #include "runtime/store/kafka/names.hpp"
 
@@ -109,7 +110,10 @@ Result<client::TopicInfo> Topics::create_topic(const client::TopicName& name, co
   settings.insert({{"cleanup.policy", "delete"},
                    {"max.message.bytes", std::to_string(kMessageBytesMax)},
                    {"segment.bytes", std::to_string(std::max<std::uint64_t>(options.segment_bytes, kMessageBytesMax))}});
-  settings.insert(options.kafka_configs.begin(), options.kafka_configs.end());
+  for (const auto& setting : options.kafka_configs) {
+    const metadata::KafkaConfig* known = metadata::find_kafka_config(setting.first);
+    if (known != nullptr && !known->is_removed()) settings.insert(setting);
+  }
   SLUICE_CHECK(internal_.meta().sync());
   const Properties stale = tombstones(topic);  // left over if another tool deleted the topic
   SLUICE_CHECK(internal_.admin().create(topic, narrow<int>(options.partitions), settings));

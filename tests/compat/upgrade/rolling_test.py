@@ -12,13 +12,14 @@ import threading
 from pathlib import Path
 
 from tests.compat.upgrade.kafka_load import GroupConsumer, KeyedProducer
-from tests.support import large_state
+from tests.support import kafka_configs, large_state
 from tests.support.cluster import ClusterTest, eventually
 from tests.support.command_line import main
 from tests.support.connector_files import connector
 from tests.support.daemon import ApiError
 from tests.support.history import PARTITIONS, Writer, append_numbered, await_progress, check_history, is_final_refusal
-from tests.support.kafka_listener import KafkaCluster
+from tests.support.kafka_listener import KafkaCluster, kafka_address
+from tests.support.kafka_wire import Wire
 
 NEW = Path(sys.argv[1]).resolve()
 RELEASE = sys.argv.pop(2) if sys.argv[2:3] in (["aeaeaf7"], ["3522de02"]) else sys.exit("usage: rolling_test.py BUILD aeaeaf7|3522de02 [-k NAME]")
@@ -282,6 +283,21 @@ class From3522de02(RollingUpgrade):
         self.check_load()
         self.assertEqual(n3.get("connectors/stored")["state"], "paused")
         self.assertEqual([n3.get(f"topics/s/by_{name}")["options"]["compression"] for name in ("n1", "n2")], ["zstd", "zstd"])
+
+    def test_kafka_clients_configure_topics_whichever_release_leads_the_catalog(self):
+        def succeeds(node, call, *arguments):
+            with Wire(*kafka_address(node)[::-1]) as wire:
+                return call(wire, *arguments)[0] in (0, 36)  # TOPIC_ALREADY_EXISTS after an election
+        self.form(OLD)
+        for upgraded in self.nodes[::-1]:
+            upgraded.stop()
+            self.install(upgraded, NEW)
+            self.cluster.start()
+            topic = upgraded.name
+            eventually(lambda: succeeds(upgraded, kafka_configs.create, topic, {"retention.ms": "5000", "segment.ms": "1000"}), "the topic")
+            eventually(lambda: succeeds(upgraded, kafka_configs.alter, topic, ("retention.ms", kafka_configs.SET, "9000")), "the change")
+            for node in self.nodes:
+                eventually(lambda: node.get(f"topics/kafka/{topic}")["options"]["retention"]["age_ms"] == 9000, "the new limit")
 
     def test_rollback_under_load_before_the_level_is_raised(self):
         """A wiped node copies the compacted topic and the groups from the other release."""

@@ -105,6 +105,16 @@ class Configs(unittest.TestCase):
         self.assertEqual(alter(self.wire, "held", ("min.compaction.lag.ms", DELETE, None)), OK)
         wait_for(lambda: self.offsets("held") == [2], "a pass without the lag", interval=0.5)
 
+    def test_compacted_records_expire_by_their_own_time(self):
+        self.assertEqual(create(self.wire, "windows", {"cleanup.policy": "compact", "max.compaction.lag.ms": "1000"}), OK)
+        producer = Producer({"bootstrap.servers": bootstrap(self.daemon)})
+        for key, distance in ("a", 3_000_000), ("a", -DAY), ("b", -DAY):
+            producer.produce("windows", "v", key, timestamp=int(time.time() * 1000) + distance)
+        self.assertEqual(producer.flush(60), 0)
+        wait_for(lambda: self.offsets("windows") == [1, 2], "a pass", interval=0.5)
+        self.assertEqual(alter(self.wire, "windows", ("cleanup.policy", APPEND, "delete"), ("retention.ms", SET, "1000")), OK)
+        wait_for(lambda: self.wire.list_offset("windows", -2)[2] == 3, "retention")
+
     def test_a_compacted_topic_gets_partitions_and_a_lasting_warning(self):
         self.daemon.post("topics", name="kafka/prices", cleanup="compact")
         self.assertEqual(add_partitions(self.wire, "prices", 2), OK)

@@ -7,7 +7,6 @@
 #include <fmt/ranges.h>
 
 #include "runtime/api/http/topics/topic_changes.hpp"
-#include "runtime/api/kafka/broker/existing_topic.hpp"
 #include "runtime/api/kafka/handlers/handlers.hpp"
 #include "runtime/api/kafka/handlers/topic_admin.hpp"
 #include "runtime/api/kafka/handlers/topic_configs.hpp"
@@ -84,7 +83,7 @@ Outcome<void> alter_resource(const Broker& broker, const Call<Request>& call, co
   if (!std::ranges::all_of(resource.configs, [&](const auto& config) { return names.insert(config.name).second; }))
     return refuse(ErrorCode::kInvalidRequest, "the request names a config twice");
   if (resource.resource_name.empty()) return refuse(ErrorCode::kInvalidRequest, "the request names no topic");
-  const auto topic = find_existing_topic(topics, *call.caller, http::Role::kAdmin, resource.resource_name);
+  const auto topic = find_topic(topics, *call.caller, http::Role::kAdmin, resource.resource_name);
   if (!topic) return std::unexpected(topic.error());
   if (broker.stop.stop_requested()) return refuse(ErrorCode::kRequestTimedOut, "the node is stopping");
   const auto current = broker.client.describe_topic((*topic)->stored.name);
