@@ -90,6 +90,10 @@ struct sluice_parquet_api {
 
 const struct sluice_parquet_api* sluice_parquet_v1(void);
 
+// Copies the rows whose byte in `keep` is not 0 to a new file. `rows` is the number of rows in the input. Version 0.2 lacks this function.
+const char* sluice_parquet_filter(struct sluice_parquet_input input, const uint8_t* keep, int64_t rows, const char* codec,
+                                  struct sluice_parquet_output output);
+
 #ifdef __cplusplus
 }
 #endif

@@ -124,6 +124,14 @@ void FileReader::describe_rows() {
   table_schema_ = format_table_schema(table);
 }
 
+std::optional<std::string_view> FileReader::field_json(std::string_view name) {
+  const JsonView* const column = view_->member(name);
+  if (column == nullptr) return std::nullopt;
+  json_.clear();
+  column->append(cursor_.rows.offset + cursor_.rows.length - static_cast<std::int64_t>(loaded_rows_ - row_), scratch_, json_);
+  return json_;
+}
+
 std::string_view FileReader::json() {
   json_.clear();
   view_->append(cursor_.rows.length - static_cast<std::int64_t>(loaded_rows_ - row_), scratch_, json_);

@@ -28,6 +28,8 @@ class FileReader {
   [[nodiscard]] bool has_row() const { return row_ < loaded_rows_; }
   // Valid until the next call.
   [[nodiscard]] std::string_view json();
+  // One column of the row, or nothing if the file lacks it. Valid until the next call of this function or json().
+  [[nodiscard]] std::optional<std::string_view> field_json(std::string_view name);
   // The value of cdc::kTableSchemaHeader for the rows. Valid once there is a row.
   [[nodiscard]] std::string_view table_schema() const { return table_schema_; }
   void advance() { ++row_; }

@@ -51,11 +51,8 @@ std::size_t FileWriter::memory_bytes() const {
 }
 
 void FileWriter::write_group() {
-  static constexpr std::array kCodecNames{"uncompressed", "snappy", "gzip", "zstd"};
   ExportedRows rows(group_, layout_);
-  if (writer_ == nullptr) {
-    check(library().writer_open(rows.schema(), kCodecNames[static_cast<std::size_t>(settings_.codec)], {this, append_to_body}, &writer_));
-  }
+  if (writer_ == nullptr) check(library().writer_open(rows.schema(), settings_.codec_name(), {this, append_to_body}, &writer_));
   if (group_.rows() > 0) check(library().writer_write(writer_, rows.array()));
   encoded_input_bytes_ += group_.bytes();
   group_.clear();

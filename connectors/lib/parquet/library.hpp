@@ -14,8 +14,10 @@ struct LibraryError : std::runtime_error {
 
 // Loads the optional library on first use. Throws LibraryError, which names the package. [any thread]
 [[nodiscard]] const sluice_parquet_api& library();
+// The same for a function that an older library lacks.
+[[nodiscard]] decltype(&sluice_parquet_filter) filter_function();
 // Throws ConfigError at /format if the library cannot be loaded.
-void require_library();
+void require_library(bool needs_filter = false);
 // Throws LibraryError unless a function of the library returned null.
 void check_call(const char* error);
 

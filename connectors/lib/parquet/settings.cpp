@@ -18,6 +18,11 @@ void WriterSettings::bind(Binding<WriterSettings>& b) {
   b.optional("skip_tombstones", &WriterSettings::skip_tombstones, false, "Skip tombstones instead of dead-lettering them.");
 }
 
+const char* WriterSettings::codec_name() const {
+  static constexpr std::array kNames{"uncompressed", "snappy", "gzip", "zstd"};
+  return kNames.at(static_cast<std::size_t>(codec));
+}
+
 void WriterSettings::check() const {
   for (const auto& [name, type] : columns) {
     try {

@@ -26,6 +26,8 @@ struct WriterSettings {
   static void bind(Binding<WriterSettings>& b);
   // Throws ConfigError.
   void check() const;
+  // As the library names it.
+  [[nodiscard]] const char* codec_name() const;
 };
 
 }  // namespace sluice::parquet

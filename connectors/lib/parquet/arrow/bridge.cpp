@@ -2,11 +2,15 @@
 #include "../bridge.h"
 
 #include <arrow/array.h>
+#include <arrow/array/builder_primitive.h>
 #include <arrow/buffer.h>
 #include <arrow/c/bridge.h>
+#include <arrow/compute/api_vector.h>
+#include <arrow/compute/exec.h>
 #include <arrow/io/interfaces.h>
 #include <arrow/memory_pool.h>
 #include <arrow/record_batch.h>
+#include <arrow/table.h>
 #include <arrow/util/byte_size.h>
 #include <arrow/util/compression.h>
 #include <arrow/util/thread_pool.h>
@@ -162,18 +166,54 @@ Status open_file(sluice_parquet_writer& writer) {
       .Value(&writer.file);
 }
 
+Status configure(sluice_parquet_writer& writer, const char* codec, sluice_parquet_output output) {
+  ARROW_ASSIGN_OR_RAISE(const auto compression, arrow::util::Codec::GetCompressionType(codec));
+  writer.output = output;
+  parquet::WriterProperties::Builder& properties = writer.properties;
+  properties.memory_pool(pool())->compression(compression)->enable_page_checksum();
+  properties.max_row_group_length(std::numeric_limits<std::int32_t>::max());
+  if (compression == arrow::Compression::GZIP) properties.compression_level(6);  // zlib's default; Arrow's is 9
+  // A column of many distinct values gives up its dictionary at this size.
+  properties.dictionary_pagesize_limit(256 << 10);
+  return Status::OK();
+}
+
+Status write_row_group(sluice_parquet_writer& writer, const arrow::RecordBatch& batch) {
+  if (!writer.file) {
+    for (int i = 0; i < batch.num_columns(); ++i) skip_dictionaries(batch.column_name(i), *batch.column(i), writer.properties);
+    ARROW_RETURN_NOT_OK(open_file(writer));
+  }
+  const std::int64_t bytes = arrow::util::TotalBufferSize(batch);
+  if (bytes >= kParallelBytesMin && bytes <= kParallelBytesMax && count_leaves(writer.schema->fields()) <= kParallelColumnsMax) {
+    ARROW_RETURN_NOT_OK(writer.file->NewBufferedRowGroup());
+    return writer.file->WriteRecordBatch(batch);
+  }
+  // Unlike WriteRecordBatch, this holds the encoder of only one column at a time.
+  ARROW_RETURN_NOT_OK(writer.file->NewRowGroup());
+  for (const auto& column : batch.columns()) ARROW_RETURN_NOT_OK(writer.file->WriteColumnChunk(*column));
+  return Status::OK();
+}
+
+Status copy_kept_rows(parquet::arrow::FileReader& file, const std::uint8_t* keep, sluice_parquet_writer& writer) {
+  arrow::compute::ExecContext context(pool());
+  for (int i = 0; i < file.num_row_groups(); ++i) {
+    ARROW_ASSIGN_OR_RAISE(const auto group, file.ReadRowGroup(i));
+    arrow::BooleanBuilder builder(pool());
+    ARROW_RETURN_NOT_OK(builder.AppendValues(keep, group->num_rows()));
+    keep += group->num_rows();
+    ARROW_ASSIGN_OR_RAISE(const auto mask, builder.Finish());
+    ARROW_ASSIGN_OR_RAISE(const auto rows, group->CombineChunksToBatch(pool()));
+    ARROW_ASSIGN_OR_RAISE(const auto kept, arrow::compute::Filter(rows, mask, arrow::compute::FilterOptions::Defaults(), &context));
+    if (kept.length() > 0) ARROW_RETURN_NOT_OK(write_row_group(writer, *kept.record_batch()));
+  }
+  return Status::OK();
+}
+
 const char* writer_open(ArrowSchema* schema, const char* codec, sluice_parquet_output output, sluice_parquet_writer** result) {
   return guarded([&]() -> Status {
     auto writer = std::make_unique<sluice_parquet_writer>();
     ARROW_ASSIGN_OR_RAISE(writer->schema, arrow::ImportSchema(schema));
-    ARROW_ASSIGN_OR_RAISE(const auto compression, arrow::util::Codec::GetCompressionType(codec));
-    writer->output = output;
-    parquet::WriterProperties::Builder& properties = writer->properties;
-    properties.memory_pool(pool())->compression(compression)->enable_page_checksum();
-    properties.max_row_group_length(std::numeric_limits<std::int32_t>::max());
-    if (compression == arrow::Compression::GZIP) properties.compression_level(6);  // zlib's default; Arrow's is 9
-    // A column of many distinct values gives up its dictionary at this size.
-    properties.dictionary_pagesize_limit(256 << 10);
+    ARROW_RETURN_NOT_OK(configure(*writer, codec, output));
     *result = writer.release();
     return Status::OK();
   });
@@ -183,19 +223,7 @@ const char* writer_write(sluice_parquet_writer* writer, ArrowArray* rows) {
   return guarded([&]() -> Status {
     ARROW_ASSIGN_OR_RAISE(const auto batch, arrow::ImportRecordBatch(rows, writer->schema));
     ARROW_RETURN_NOT_OK(batch->Validate());
-    if (!writer->file) {
-      for (int i = 0; i < batch->num_columns(); ++i) skip_dictionaries(batch->column_name(i), *batch->column(i), writer->properties);
-      ARROW_RETURN_NOT_OK(open_file(*writer));
-    }
-    const std::int64_t bytes = arrow::util::TotalBufferSize(*batch);
-    if (bytes >= kParallelBytesMin && bytes <= kParallelBytesMax && count_leaves(writer->schema->fields()) <= kParallelColumnsMax) {
-      ARROW_RETURN_NOT_OK(writer->file->NewBufferedRowGroup());
-      return writer->file->WriteRecordBatch(*batch);
-    }
-    // Unlike WriteRecordBatch, this holds the encoder of only one column at a time.
-    ARROW_RETURN_NOT_OK(writer->file->NewRowGroup());
-    for (const auto& column : batch->columns()) ARROW_RETURN_NOT_OK(writer->file->WriteColumnChunk(*column));
-    return Status::OK();
+    return write_row_group(*writer, *batch);
   });
 }
 
@@ -284,4 +312,24 @@ __attribute__((visibility("default"))) const sluice_parquet_api* sluice_parquet_
   static constexpr sluice_parquet_api kApi{writer_open,     writer_write, writer_finish, writer_free, reader_open,
                                            reader_describe, reader_start, reader_next,   reader_free};
   return &kApi;
+}
+
+__attribute__((visibility("default"))) const char* sluice_parquet_filter(sluice_parquet_input input, const std::uint8_t* keep,
+                                                                         std::int64_t rows, const char* codec,
+                                                                         sluice_parquet_output output) {
+  sluice_parquet_file file{};
+  sluice_parquet_reader* opened = nullptr;
+  if (const char* error = reader_open(input, 0, &file, &opened)) return error;
+  const std::unique_ptr<sluice_parquet_reader> reader(opened);
+  sluice_parquet_writer writer;
+  const char* error = guarded([&]() -> Status {
+    const auto metadata = reader->file->parquet_reader()->metadata();
+    std::int64_t total = 0;
+    for (int i = 0; i < file.row_groups; ++i) total += metadata->RowGroup(i)->num_rows();
+    if (total != rows) return Status::Invalid("the file has another number of rows than the filter");
+    ARROW_RETURN_NOT_OK(reader->file->GetSchema(&writer.schema));
+    ARROW_RETURN_NOT_OK(configure(writer, codec, output));
+    return copy_kept_rows(*reader->file, keep, writer);
+  });
+  return error != nullptr ? error : writer_finish(&writer);
 }

@@ -46,6 +46,18 @@ class BucketStore final : public ObjectStore {
   }
   void remove(const std::string& key) override { client_.remove(key); }
 
+  std::optional<std::string> read(const std::string& key) override {
+    const ListPage page = client_.list({.prefix = key, .max_keys = 1});
+    if (page.objects.empty() || page.objects.front().key != key) return std::nullopt;
+    std::string body;
+    while (body.size() < page.objects.front().size) body += client_.read(page.objects.front(), body.size());
+    return body;
+  }
+  void move(const std::string& from, const std::string& to) override {
+    if (const std::optional<std::string> body = read(from)) complete_upload(create_upload(to), *body);
+    remove(from);
+  }
+
  private:
   const SinkSettings& settings_;
   Client client_;

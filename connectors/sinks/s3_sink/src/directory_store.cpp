@@ -132,7 +132,22 @@ class DirectoryStore final : public ObjectStore {
     context_.throw_if_cancelled();
     const path file = root_ / key;
     if (::unlink(file.c_str()) != 0 && errno != ENOENT) throw_file_error("remove", file);
-    sync_directory(file.parent_path());
+    if (::access(file.parent_path().c_str(), F_OK) == 0) sync_directory(file.parent_path());
+  }
+
+  std::optional<std::string> read(const std::string& key) override { return get(key); }
+
+  void move(const std::string& from, const std::string& to) override {
+    context_.throw_if_cancelled();
+    const path source = root_ / from;
+    const path target = root_ / to;
+    {
+      const std::lock_guard lock(synced_mutex_);
+      create_directory(target.parent_path());
+    }
+    if (::rename(source.c_str(), target.c_str()) != 0) throw_file_error("rename a file to", target);
+    sync_directory(target.parent_path());
+    sync_directory(source.parent_path());
   }
 
  private:

@@ -29,6 +29,10 @@ class ObjectStore {
   // The keys of the files in a directory and in the `name=value` directories below it.
   [[nodiscard]] virtual std::vector<std::string> list_table(const std::string& directory) = 0;
   virtual void remove(const std::string& key) = 0;
+  // Returns nothing if the object does not exist.
+  [[nodiscard]] virtual std::optional<std::string> read(const std::string& key) = 0;
+  // After a failure, the object may be at both keys.
+  virtual void move(const std::string& from, const std::string& to) = 0;
   // How many threads may call complete_upload at once.
   [[nodiscard]] virtual std::size_t concurrent_uploads() const { return 1; }
 };

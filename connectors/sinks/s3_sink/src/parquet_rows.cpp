@@ -32,6 +32,21 @@ JsonValue snapshot_row(const Record& record, const cdc::TableInfo* table, JsonVa
 
 }  // namespace
 
+void require_tap_table(const cdc::TableInfo* table) {
+  if (table != nullptr && table->origin.starts_with("tap-")) return;
+  throw FatalError("s3.cannot_upsert", "mode = \"upsert\" applies only the change events of a tap, in their envelope",
+                   {.hint = "set mode = \"append\" with a new directory for a log of changes, or use iceberg_sink for a mirror"});
+}
+
+JsonValue ParquetRows::upserted_row(Slot& slot, const Record& record) {
+  const cdc::TableInfo* table = source_tables_.read(record);
+  const bool is_event = parquet::is_change_envelope(slot.payload);
+  if (table == nullptr && !is_event) return slot.payload;
+  require_tap_table(is_event ? table : nullptr);
+  slot.is_delete = slot.payload["op"].text() == "d";
+  return slot.payload[slot.is_delete ? "before" : "after"];
+}
+
 parquet::Tables& ParquetRows::tables(const Batch::Location& topic) {
   return topics_.try_emplace({std::string(topic.stream), std::string(topic.topic)}, settings_).first->second;
 }
@@ -43,12 +58,14 @@ void ParquetRows::begin() {
 
 JsonValue ParquetRows::parse(std::size_t index, const Record& record) {
   while (slots_.size() <= index) slots_.emplace_back();
+  slots_[index].is_delete = false;
   const bool is_marker = !header_or_empty(record, cdc::kMarkerHeader).empty();
   // Only a log of changes has a row for the truncate event that begins a snapshot.
-  if (is_marker && (unwraps_snapshots_ || record.is_tombstone() || !has_change_header(record))) return {};
+  if (is_marker && (mode_ != SinkMode::kAppend || record.is_tombstone() || !has_change_header(record))) return {};
   if (!record.is_tombstone()) {
     const JsonValue payload = slots_[index].payload = slots_[index].document.parse(record.payload_or_empty());
-    if (unwraps_snapshots_) return slots_[index].payload = snapshot_row(record, source_tables_.read(record), payload);
+    if (mode_ == SinkMode::kUpsert) return slots_[index].payload = upserted_row(slots_[index], record);
+    if (mode_ == SinkMode::kSnapshot) return slots_[index].payload = snapshot_row(record, source_tables_.read(record), payload);
     gets_delete_events_ = gets_delete_events_ || (has_change_header(record) && payload["op"].text() == "d" && payload["before"].exists());
     return payload;
   }

@@ -8,16 +8,20 @@
 
 #include "connectors/lib/parquet/row_converter.hpp"
 #include "connectors/lib/parquet/tables.hpp"
+#include "sink_settings.hpp"
 
 namespace sluice::s3 {
+
+// Throws FatalError unless mode = "upsert" can apply the table's events. Those of a database may hold partial rows or bulk changes.
+void require_tap_table(const cdc::TableInfo* table);
 
 // Converts the records that share an offset to Parquet rows, before any of them is written. It keeps the column types of each topic, so
 // that a worker's partitions agree on them. Call begin, then parse and select for each record, then convert. All throw RecordError.
 class ParquetRows {
  public:
-  // With `unwraps_snapshots`, a change event gives only its row, and one that updates or deletes throws FatalError.
-  ParquetRows(const parquet::WriterSettings& settings, bool unwraps_snapshots)
-      : settings_(settings), unwraps_snapshots_(unwraps_snapshots), converter_(settings.max_columns) {}
+  // Unless `mode` appends, a change event gives only its row, and one that the mode cannot apply throws FatalError.
+  ParquetRows(const parquet::WriterSettings& settings, SinkMode mode)
+      : settings_(settings), mode_(mode), converter_(settings.max_columns) {}
 
   [[nodiscard]] parquet::Tables& tables(const Batch::Location& topic);
 
@@ -31,16 +35,21 @@ class ParquetRows {
   void convert(bool completes_envelopes);
   // Valid until the next begin().
   [[nodiscard]] const parquet::Row& row(std::size_t index) const { return slots_[index].row; }
+  // Whether the row is the key of one to delete.
+  [[nodiscard]] bool is_delete(std::size_t index) const { return slots_[index].is_delete; }
 
  private:
   struct Slot {
     JsonDocument document{};
     JsonValue payload{};
     parquet::Row row{};
+    bool is_delete = false;
   };
 
+  [[nodiscard]] JsonValue upserted_row(Slot& slot, const Record& record);
+
   const parquet::WriterSettings& settings_;
-  bool unwraps_snapshots_;
+  SinkMode mode_;
   parquet::RowConverter converter_;
   std::map<std::pair<std::string, std::string>, parquet::Tables> topics_;
   cdc::TableInfoReader source_tables_;

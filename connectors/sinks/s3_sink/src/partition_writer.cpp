@@ -8,10 +8,12 @@
 #include <future>
 #include <iterator>
 #include <thread>
+#include <utility>
 
 #include <sluice/record_json.hpp>
 
 #include "compression.hpp"
+#include "connectors/lib/parquet/envelope.hpp"
 
 namespace sluice::s3 {
 namespace {
@@ -56,6 +58,7 @@ PartitionWriter::PartitionWriter(const SinkSettings& settings, ObjectStore& stor
     shared_types_.emplace(settings, store, context, part, stem_);
   }
   if (settings.manages_tables()) table_directory_.emplace(settings, store, context, part, file_stem_);
+  if (settings.mode == SinkMode::kUpsert) upserter_.emplace(settings, store, context, *table_directory_);
   recover();
 }
 
@@ -70,9 +73,10 @@ void PartitionWriter::recover() {
   bool complete = true;
   for (const AnnouncedObject& object : state->objects) {
     const bool known = object.upload.id.empty() || durable_next_ >= state->next;
-    if (known || abort_or_confirm(object.upload)) {
+    if (known || (abort_or_confirm(object.upload) && !upserter_)) {
       written_.push_back({{object.upload.key}, object.offsets});
     } else {
+      if (upserter_) store_.remove(object.upload.key);
       complete = false;
     }
   }
@@ -106,20 +110,24 @@ void PartitionWriter::claim_directory(const NameTemplate::Input& input, JsonValu
 
 bool PartitionWriter::apply_marker(const Batch& batch, const Record& record) {
   has_ended_table_ = false;
-  if (settings_.mode != SinkMode::kSnapshot || record.is_redriven()) return false;
+  if (settings_.mode == SinkMode::kAppend || record.is_redriven()) return false;
   const cdc::Marker::Kind kind = cdc::Marker::of(record).kind;
   if (kind != cdc::Marker::Kind::kBegin && kind != cdc::Marker::Kind::kEnd) return false;
   const NameTemplate::Input input = input_of(batch, record);
+  if (upserter_) require_tap_table(source_tables_.read(record));
   claim_directory(input, {});
   upload();
   if (kind == cdc::Marker::Kind::kBegin) {
-    if (table_directory_->restart(input)) shared_types_->reset(input, {});
+    if (upserter_ ? upserter_->begin_reload(input) : table_directory_->restart(input)) shared_types_->reset(input, {});
     return false;
   }
+  if (upserter_) upserter_->end_reload(input);
   has_ended_table_ = true;
   const bool has_columns =
       !header_or_empty(record, cdc::kColumnsHeader).empty() || !header_or_empty(record, cdc::kTableSchemaHeader).empty();
-  return has_columns && !table_directory_->has_own_files(input);
+  if (!has_columns) return false;
+  return upserter_ ? table_directory_->files_of_job(table_directory_->own_directory(input, {})).own.empty()
+                   : !table_directory_->has_own_files(input);
 }
 
 void PartitionWriter::set_directory(const Batch& batch, const Record& record, JsonValue payload, std::string& directory) {
@@ -158,13 +166,29 @@ void PartitionWriter::select_table(const Batch& batch, const Record& record, std
   const parquet::Tables::Rules rules{
       .follows_schema = !header_or_empty(record, cdc::kTableSchemaHeader).empty() && shared_types_->follows_schemas(input, payload, tables),
       .corrects_schema = !dataset->has_first_layout,
-      .has_whole_rows = settings_.mode == SinkMode::kSnapshot};
+      .has_whole_rows = settings_.mode != SinkMode::kAppend};
   entry.target.table = entry.has_row ? rows_.select(index, tables, record, rules) : tables.find(record, payload, rules);
+}
+
+void PartitionWriter::set_scope(const NameTemplate::Input& input, JsonValue payload, bool is_first) {
+  const Upserter::Scope& scope = upserter_->scope_of(input, payload);
+  if (scope == entry_scope_) return;
+  if (!is_first) throw RecordError("parquet.invalid_fields", "the parts of a split record describe different keys");
+  entry_scope_ = scope;
+}
+
+void PartitionWriter::note_change_log() {
+  is_change_log_ = true;
+  context_.set_condition({.code = "parquet.change_log",
+                          .severity = Severity::kInfo,
+                          .text = "the files are a log of change events, with a row for each insert, update and delete",
+                          .hint = "For the current rows, take the last event of each key after the last truncate."});
 }
 
 void PartitionWriter::prepare(const Batch& batch, std::uint32_t first, bool ends_empty_table) {
   const bool is_parquet = settings_.format == SinkFormat::kParquet;
   bool completes_envelopes = false;
+  bool is_first = true;
   if (is_parquet) rows_.begin();
   for (std::uint32_t i = 0; i < entries_.size(); ++i) {
     const Record record = batch[first + i];
@@ -183,7 +207,9 @@ void PartitionWriter::prepare(const Batch& batch, std::uint32_t first, bool ends
       claim_directory(input_of(batch, record), payload);
       claimed_directory_ = entry.target.directory;
     }
+    if (upserter_) set_scope(input_of(batch, record), payload, std::exchange(is_first, false));
     if (is_parquet) {
+      if (!is_change_log_ && settings_.mode == SinkMode::kAppend && parquet::is_change_envelope(payload)) note_change_log();
       select_table(batch, record, i, payload);
       completes_envelopes = !entry.dataset->has_first_layout;
     }
@@ -237,7 +263,8 @@ std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
   const bool ends_empty_table = apply_marker(batch, batch[first]);
   entries_.resize(end - first);
   prepare(batch, first, ends_empty_table);
-  if (closed_ || !has_space_for_entries()) upload();
+  if (closed_ || !has_space_for_entries() || scope_ != entry_scope_) upload();
+  if (scope_ != entry_scope_) scope_ = entry_scope_;
   for (std::uint32_t i = 0; i < entries_.size(); ++i) {
     Entry& entry = entries_[i];
     if (entry.skipped) continue;
@@ -246,6 +273,7 @@ std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
     if (object.offsets.bytes().empty()) object.first = offset;
     const std::size_t size = encode(batch, batch[first + i], i, object);
     object.last = offset;
+    if (upserter_ && entry.has_row) object.rows.push_back({.number = ++rows_added_, .is_delete = rows_.is_delete(i)});
     const std::size_t before = object.offsets.bytes().size();
     object.offsets.add(offset);
     offset_bytes_ += object.offsets.bytes().size() - before;
@@ -314,7 +342,7 @@ void PartitionWriter::announce() {
       // With both offsets in the key, a stale writer can never replace an object with a shorter one.
       const std::string key =
           fmt::format("{}{}-{:020}-{}{}", target.directory, file_stem_, object.first, object.last, settings_.extension());
-      object.attempt = store_.create_upload(key);
+      object.attempt = store_.create_upload(upserter_ ? upserter_->upload_key(scope_, key) : key);
     }
     state.objects.push_back({*object.attempt, object.offsets});
   }
@@ -336,15 +364,44 @@ void PartitionWriter::send(OpenObject& object) {
   object.complete = true;
 }
 
+void PartitionWriter::send_all() {
+  announce();
+  for_each_object(store_.concurrent_uploads(), [&](const Target& /*target*/, OpenObject& object) { send(object); });
+}
+
+void PartitionWriter::upload_upserts(const std::vector<SharedTypes::File>& files) {
+  if (!has_last_rows_) {
+    std::vector<Upserter::NewFile> added;
+    added.reserve(objects_.size());
+    for (auto& [target, object] : objects_) added.push_back({target.directory, &object.body, &object.rows});
+    upserter_->keep_last_rows(scope_, added);
+    has_last_rows_ = true;
+  }
+  send_all();
+  // Recovery keeps the objects that are announced without an upload ID.
+  Announcement done{.from = durable_next_, .next = accepted_next_, .columns = tables_->inferred(), .origin = origin_};
+  std::map<std::string, bool> uploaded;
+  for (const auto& [target, object] : objects_) {
+    uploaded[object.attempt->key] = !object.rows.empty();
+    done.objects.push_back({{object.attempt->key}, object.offsets});
+  }
+  if (upserter_->remove_earlier_rows(scope_, uploaded)) shared_types_->reset(files.front().dataset->name);
+  if (shared_types_->exchange(files)) (void)shared_types_->exchange(files);
+  store_.put(state_key_, done.encode());
+}
+
 void PartitionWriter::upload() {
   if (!objects_.empty()) {
     closed_ = true;
     const std::vector<SharedTypes::File> files = seal_all();
-    const bool has_new_types = shared_types_ && shared_types_->exchange(files);
-    announce();
-    for_each_object(store_.concurrent_uploads(), [&](const Target& /*target*/, OpenObject& object) { send(object); });
-    // Another worker may have replaced the object at the same time.
-    if (has_new_types) (void)shared_types_->exchange(files);
+    if (upserter_) {
+      upload_upserts(files);
+    } else {
+      const bool has_new_types = shared_types_ && shared_types_->exchange(files);
+      send_all();
+      // Another worker may have replaced the object at the same time.
+      if (has_new_types) (void)shared_types_->exchange(files);
+    }
     store_.wrote_data();
   }
   durable_next_ = std::max(durable_next_, accepted_next_);
@@ -352,7 +409,7 @@ void PartitionWriter::upload() {
   object_index_.clear();
   objects_.clear();
   offset_bytes_ = 0;
-  closed_ = false;
+  closed_ = has_last_rows_ = false;
   std::erase_if(written_, [&](const AnnouncedObject& object) { return object.offsets.next() <= durable_next_; });
   if (written_.empty()) written_offsets_.clear();
 }

@@ -18,6 +18,7 @@
 #include "parquet_rows.hpp"
 #include "shared_types.hpp"
 #include "table_directory.hpp"
+#include "upserter.hpp"
 
 namespace sluice::s3 {
 
@@ -26,7 +27,7 @@ namespace sluice::s3 {
 //
 // Every object is a multipart upload, announced in the partition's state object before any data is sent. Recovery aborts these uploads, so
 // a delayed request cannot complete one later. If an object is then missing, the offsets are read again, and the records that the other
-// objects hold are dropped.
+// objects hold are dropped. In upsert mode, recovery deletes those objects instead, unless the earlier rows of their keys were removed.
 class PartitionWriter {
  public:
   // Recovers the partition's position from the bucket.
@@ -38,7 +39,7 @@ class PartitionWriter {
   // Uploads the open objects, if any. After a failure, they take no more records and the call can be repeated.
   void upload();
 
-  // True after an `end` marker in snapshot mode, when no more rows are worth waiting for.
+  // True after an `end` marker outside append mode, when no more rows are worth waiting for.
   [[nodiscard]] bool has_ended_table() const { return has_ended_table_; }
   [[nodiscard]] std::uint64_t durable_next() const { return durable_next_; }
   [[nodiscard]] std::size_t buffered_bytes() const;
@@ -62,7 +63,8 @@ class PartitionWriter {
     SharedTypes::File columns{};                  // has the schema once the object is sealed
     std::unique_ptr<parquet::FileWriter> file{};  // becomes the body when it is sealed
     OffsetList offsets{};
-    bool sealed = false;  // the body is final and compressed
+    std::vector<Upserter::RowOrigin> rows{};  // in upsert mode
+    bool sealed = false;                      // the body is final and compressed
     std::optional<Upload> attempt{};
     bool in_doubt = false;  // the attempt has failed, or may have
     bool complete = false;
@@ -76,6 +78,8 @@ class PartitionWriter {
   };
 
   void recover();
+  void set_scope(const NameTemplate::Input& input, JsonValue payload, bool is_first);
+  void note_change_log();
   [[nodiscard]] bool abort_or_confirm(const Upload& attempt);
   [[nodiscard]] bool is_written(const std::string& directory, std::uint64_t offset) const;
   [[nodiscard]] NameTemplate::Input input_of(const Batch& batch, const Record& record) const;
@@ -93,6 +97,8 @@ class PartitionWriter {
   void for_each_object(std::size_t threads, const std::function<void(const Target&, OpenObject&)>& work);
   [[nodiscard]] std::vector<SharedTypes::File> seal_all();
   void announce();
+  void upload_upserts(const std::vector<SharedTypes::File>& files);
+  void send_all();
   void send(OpenObject& object);
 
   const SinkSettings& settings_;
@@ -104,8 +110,14 @@ class PartitionWriter {
   parquet::Tables* tables_ = nullptr;  // of the partition's topic
   std::optional<SharedTypes> shared_types_;
   std::optional<TableDirectory> table_directory_;  // if the settings manage tables
-  std::string stem_;                               // identifies the partition
-  std::string file_stem_;                          // the start of its file names
+  std::optional<Upserter> upserter_;
+  Upserter::Scope scope_;        // of the open objects
+  Upserter::Scope entry_scope_;  // of entries_
+  std::uint64_t rows_added_ = 0;
+  bool has_last_rows_ = false;  // the open objects have one row for each key
+  bool is_change_log_ = false;
+  std::string stem_;       // identifies the partition
+  std::string file_stem_;  // the start of its file names
   std::string state_key_;
   std::string origin_;
   std::uint64_t durable_next_;
@@ -114,6 +126,7 @@ class PartitionWriter {
   std::unordered_map<Target, OpenObject*, TargetHash> object_index_;
   bool closed_ = false;  // an object is full, or the upload has begun
   bool has_ended_table_ = false;
+  cdc::TableInfoReader source_tables_;
   std::size_t offset_bytes_ = 0;
   std::vector<AnnouncedObject> written_;                               // before a crash, with offsets from durable_next_ on
   std::map<std::string, std::vector<std::uint64_t>> written_offsets_;  // the same, by directory

@@ -6,13 +6,19 @@
 #include "connectors/lib/s3/codes.hpp"
 
 constexpr sluice::Code kS3SinkCodes[] = {
+    {"parquet.change_log", sluice::CodeKind::kRetry,
+     "A directory holds change events, so it has several rows for a key. Take the last event of each key for the current rows."},
     {"parquet.columns_differ", sluice::CodeKind::kConflict,
      "Files of one directory have different columns. Read them with `union_by_name`, then run `sluice connector acknowledge`."},
     {"parquet.type_conflict", sluice::CodeKind::kConflict,
      "Files of one directory have conflicting types. Declare the columns in `parquet.columns`."},
+    {"s3.cannot_upsert", sluice::CodeKind::kGiveUp,
+     "s3_sink in `upsert` mode got a database's change events, or two tables for one directory. Use `append` for a log of changes."},
+    {"s3.corrupt_file", sluice::CodeKind::kCorrupt, "s3_sink in `upsert` mode cannot read one of its Parquet files. Restore or delete it."},
     {"s3.directory_not_empty", sluice::CodeKind::kConflict,
      "A table's directory has files of another job. Choose another directory, or change `existing_files`."},
     {"s3.local_io", sluice::CodeKind::kRetry, "s3_sink cannot write to its local `directory`. Check the permissions and the free space."},
+    {"s3.no_key", sluice::CodeKind::kGiveUp, "s3_sink in `upsert` mode got a row without a description of its key, or without its value."},
     {"s3.not_a_snapshot", sluice::CodeKind::kGiveUp,
      "s3_sink in `snapshot` mode got a change, unmarked rows, or two tables for one directory. Use `append` for a log of changes."},
     {"s3.tombstone", sluice::CodeKind::kGiveUp, "s3_sink cannot write a tombstone in the raw or parquet format."},

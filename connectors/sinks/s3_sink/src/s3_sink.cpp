@@ -9,7 +9,7 @@ S3Sink::S3Sink(Config settings, Context& context)
     : settings_(std::move(settings)),
       context_(context),
       store_(settings_.directory.empty() ? make_bucket_store(settings_, context) : make_directory_store(settings_, context)),
-      rows_(settings_.parquet, settings_.mode == SinkMode::kSnapshot) {}
+      rows_(settings_.parquet, settings_.mode) {}
 
 void S3Sink::open() {
   store_->open();

@@ -192,8 +192,7 @@ const DatasetPtr& SharedTypes::find(const NameTemplate::Input& input, JsonValue 
   return last_dataset_ = found;
 }
 
-void SharedTypes::reset(const NameTemplate::Input& input, JsonValue payload) {
-  const std::string dataset = dataset_of(input, payload);
+void SharedTypes::reset(const std::string& dataset) {
   for (const std::string& name : {dataset, topic_dataset_}) {
     if (name.empty() || load(name).empty()) continue;
     store_.put(types_key(name), "{}\n");

@@ -43,7 +43,8 @@ class SharedTypes {
   // `directory` is the record's.
   [[nodiscard]] const DatasetPtr& find(const NameTemplate::Input& input, JsonValue payload, const std::string& directory);
   // Forgets the types of the record's dataset, whose files are gone.
-  void reset(const NameTemplate::Input& input, JsonValue payload);
+  void reset(const NameTemplate::Input& input, JsonValue payload) { reset(dataset_of(input, payload)); }
+  void reset(const std::string& dataset);
   // Adds the files to the state objects, and reports each dataset whose files differ. Returns true if it added something.
   [[nodiscard]] bool exchange(const std::vector<File>& files);
 

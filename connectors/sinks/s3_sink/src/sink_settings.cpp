@@ -19,7 +19,8 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
   b.optional("format", &SinkSettings::format, SinkFormat::kNdjson,
              "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload; `parquet` writes its fields as columns.");
   b.optional("mode", &SinkSettings::mode, SinkMode::kAppend,
-             "`snapshot` writes each table of a change source as plain Parquet rows, and deletes the files of its earlier snapshots.");
+             "`snapshot` writes each table of a change source as plain Parquet rows, and deletes the files of its earlier snapshots. "
+             "`upsert` keeps one Parquet row for each key.");
   b.optional("existing_files", &SinkSettings::existing_files, ExistingFiles::kKeep,
              "Whether to keep, refuse or delete the files of other jobs in a table's directory, before the first write there.");
   b.section("parquet", &SinkSettings::parquet, "How to write Parquet files.");
@@ -75,6 +76,7 @@ void SinkSettings::validate() const {
   if (manages_tables()) (void)table_pattern(path_template);
   if (format != SinkFormat::kParquet) {
     if (mode == SinkMode::kSnapshot) throw ConfigError("/mode", R"(mode = "snapshot" needs format = "parquet")");
+    if (mode == SinkMode::kUpsert) throw ConfigError("/mode", R"(mode = "upsert" needs format = "parquet")");
     if (path_template.find("{table}") != std::string::npos)
       throw ConfigError("/path_template", "unknown placeholder {table} for this format", R"(use {topic}, or set format = "parquet")");
     if (!parquet.columns.empty()) throw ConfigError("/parquet/columns", "columns need format = \"parquet\"");
@@ -84,7 +86,7 @@ void SinkSettings::validate() const {
     throw ConfigError("/compression", "Parquet files are compressed inside, page by page", "remove `compression` and set `parquet.codec`");
   }
   parquet.check();
-  parquet::require_library();
+  parquet::require_library(/*needs_filter=*/mode == SinkMode::kUpsert);
 }
 
 std::string SinkSettings::state_directory() const {

@@ -15,10 +15,11 @@ constexpr auto enum_names(SinkFormat) {
       {{"ndjson", SinkFormat::kNdjson}, {"raw", SinkFormat::kRaw}, {"parquet", SinkFormat::kParquet}});
 }
 
-enum class SinkMode : std::uint8_t { kAppend, kSnapshot };
+enum class SinkMode : std::uint8_t { kAppend, kSnapshot, kUpsert };
 
 constexpr auto enum_names(SinkMode /*unused*/) {
-  return std::to_array<EnumName<SinkMode>>({{"append", SinkMode::kAppend}, {"snapshot", SinkMode::kSnapshot}});
+  return std::to_array<EnumName<SinkMode>>(
+      {{"append", SinkMode::kAppend}, {"snapshot", SinkMode::kSnapshot}, {"upsert", SinkMode::kUpsert}});
 }
 
 enum class ExistingFiles : std::uint8_t { kKeep, kFail, kReplace };
@@ -66,7 +67,7 @@ struct SinkSettings : ClientSettings {
   static void bind(Binding<SinkSettings>& b);
   void validate() const;
   // True if the sink looks at, or deletes, the files in a table's directory.
-  [[nodiscard]] bool manages_tables() const { return mode == SinkMode::kSnapshot || existing_files != ExistingFiles::kKeep; }
+  [[nodiscard]] bool manages_tables() const { return mode != SinkMode::kAppend || existing_files != ExistingFiles::kKeep; }
   [[nodiscard]] std::string state_directory() const;
   [[nodiscard]] std::string extension() const;
   [[nodiscard]] std::string content_type() const;

@@ -40,10 +40,9 @@ std::string table_pattern(std::string_view path_template) {
     if (!is_below) {
       pattern.append(level).push_back('/');
     } else if (names > 0 || level.substr(0, level.find('{')).find('=') == std::string_view::npos) {
-      throw ConfigError(
-          "/path_template",
-          fmt::format("mode = \"snapshot\" and existing_files need one directory per table, but the level {} divides it", level),
-          "use a template such as \"{topic}\" or \"{topic}/dt={date}\"");
+      throw ConfigError("/path_template",
+                        fmt::format("`mode` and existing_files need one directory per table, but the level {} divides it", level),
+                        "use a template such as \"{topic}\" or \"{topic}/dt={date}\"");
     }
   }
   return pattern;
@@ -157,6 +156,28 @@ bool TableDirectory::restart(const NameTemplate::Input& input) {
     }
   }
   return is_empty;
+}
+
+const std::string& TableDirectory::own_directory(const NameTemplate::Input& input, JsonValue payload) {
+  path_.render(input, payload, rendered_);
+  const cdc::TableInfo* table = tables_.read(*input.record);
+  const std::string name = table != nullptr ? table->label() : std::string(input.location.topic);
+  auto owner = owners_.find(rendered_);
+  if (owner == owners_.end()) {
+    const std::string key = state_key(rendered_, "owner");
+    const std::optional<std::string> earlier = store_.get(key);
+    if (!earlier) store_.put(key, name);
+    owner = owners_.emplace(rendered_, earlier.value_or(name)).first;
+  }
+  if (owner->second == name) return rendered_;
+  throw FatalError("s3.cannot_upsert", fmt::format("the tables {} and {} share the directory {}", owner->second, name, rendered_),
+                   {.hint = "put {topic} into path_template"});
+}
+
+TableDirectory::Files TableDirectory::files_of_job(const std::string& directory) {
+  Files files{.own = data_files(directory)};
+  files.has_others = std::erase_if(files.own, [&](const std::string& file) { return !is_of_this_job(file); }) > 0;
+  return files;
 }
 
 bool TableDirectory::has_own_files(const NameTemplate::Input& input) {

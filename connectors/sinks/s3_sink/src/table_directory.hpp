@@ -18,6 +18,11 @@ namespace sluice::s3 {
 // Every function can be repeated after a failure or a crash.
 class TableDirectory {
  public:
+  struct Files {
+    std::vector<std::string> own{};
+    bool has_others = false;
+  };
+
   // The names of the partition's files begin with `file_stem`, which ends with a hash of the topic's identity.
   TableDirectory(const SinkSettings& settings, ObjectStore& store, Context& context, const Assignment& part, std::string file_stem);
 
@@ -27,6 +32,12 @@ class TableDirectory {
   // Deletes the partition's files before this `begin` marker. Returns true if the directory has no files afterwards.
   [[nodiscard]] bool restart(const NameTemplate::Input& input);
   [[nodiscard]] bool has_own_files(const NameTemplate::Input& input);
+
+  // The directory of the record's table. Throws FatalError if the connector has written another table to it.
+  [[nodiscard]] const std::string& own_directory(const NameTemplate::Input& input, JsonValue payload);
+  // The files that this job wrote, for any partition.
+  [[nodiscard]] Files files_of_job(const std::string& directory);
+  [[nodiscard]] std::string state_key(std::string_view subject, std::string_view extension) const;
 
  private:
   [[nodiscard]] std::string directory_of(const NameTemplate::Input& input, JsonValue payload);
@@ -39,7 +50,6 @@ class TableDirectory {
   [[nodiscard]] bool is_of_this_job(std::string_view key);
   // Whether this partition wrote the file before a restore, or before its topic was created again.
   [[nodiscard]] bool is_of_predecessor(std::string_view key);
-  [[nodiscard]] std::string state_key(std::string_view subject, std::string_view extension) const;
   void check_single_table(const std::string& directory, const Record& record);
 
   const SinkSettings& settings_;
@@ -51,6 +61,8 @@ class TableDirectory {
   std::string origin_;
   std::map<std::string, std::optional<std::string>> origins_;  // by file stem; valid for one listing
   std::set<std::string> claimed_;
+  std::string rendered_;
+  std::map<std::string, std::string> owners_;  // the table of each directory
   cdc::TableInfoReader tables_;
 };
 

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/parquet/times.hpp"
+#include "connectors/lib/exact/times.hpp"
 
 #include <fmt/format.h>
 
 #include <chrono>
 #include <iterator>
 
-namespace sluice::parquet {
+namespace sluice::exact {
 namespace {
 
 constexpr std::int64_t kDaySeconds = 86'400;
@@ -155,4 +155,4 @@ void append_timestamp(Int128 count, int digits, bool zoned, std::string& out) {
   if (zoned) out += 'Z';
 }
 
-}  // namespace sluice::parquet
+}  // namespace sluice::exact

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/parquet/numbers.hpp"
+#include "connectors/lib/exact/numbers.hpp"
 
 #include <algorithm>
 #include <array>
@@ -8,7 +8,7 @@
 #include <cstring>
 #include <limits>
 
-namespace sluice::parquet {
+namespace sluice::exact {
 namespace {
 
 // A number as digits times 10^exponent. The digits have no zero at either end, and may enclose the decimal point.
@@ -157,4 +157,4 @@ void append_decimal(std::string_view bytes, int scale, std::string& out) {
   if (!is_plain) out.append("e").append(std::to_string(-std::int64_t{scale}));
 }
 
-}  // namespace sluice::parquet
+}  // namespace sluice::exact

@@ -8,9 +8,9 @@
 #include <string>
 #include <string_view>
 
-#include "connectors/lib/parquet/numbers.hpp"
+#include "connectors/lib/exact/numbers.hpp"
 
-namespace sluice::parquet {
+namespace sluice::exact {
 
 // The parsers also accept PostgreSQL's text. They return nothing if the count cannot hold the value.
 [[nodiscard]] std::optional<std::int32_t> parse_date(std::string_view text);
@@ -22,4 +22,4 @@ void append_date(std::int64_t days, std::string& out);
 void append_time(std::int64_t count, int digits, std::string& out);
 void append_timestamp(Int128 count, int digits, bool zoned, std::string& out);
 
-}  // namespace sluice::parquet
+}  // namespace sluice::exact

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace sluice::parquet {
+namespace sluice::exact {
 
 __extension__ using Int128 = __int128;
 
@@ -22,4 +22,4 @@ __extension__ using Int128 = __int128;
 // `bytes` is a little-endian integer in two's complement, of 4 to 32 bytes.
 void append_decimal(std::string_view bytes, int scale, std::string& out);
 
-}  // namespace sluice::parquet
+}  // namespace sluice::exact
