@@ -418,5 +418,30 @@ class Setup(SinkCase):
         self.assertEqual((self.table.values("n"), self.conditions()), ([0], {}))
 
 
+class Upserts(SinkCase):
+    def test_a_row_replaces_the_one_with_its_key(self):
+        def start(key, **settings):
+            described = f'transforms = [{{ type = "add_fields", fields = {{ "$headers.sluice.schema" = "{key} struct<id: auto, part: auto>" }} }}]'
+            self.start(f"{QUICK}\n{described}", mode="upsert", **settings)
+
+        def rows():
+            found = sorted((row["id"], row["part"], row.get("n")) for row in self.table.rows())
+            self.assertEqual(len(json.loads(self.table.engine("read"))), len(found))
+            return found
+
+        start("key(id, part)")
+        self.write(*({"id": n, "part": "a"} for n in range(10)), {"id": 0, "part": "b"}, {"id": 0, "part": "b", "n": 1}, {"id": None, "part": "a"}, {"id": 1})
+        self.write({"id": 3, "part": "a", "n": 2})
+        expected = [(0, "a", None), (0, "b", 1), *((n, "a", 2 if n == 3 else None) for n in range(1, 10))]
+        self.assertEqual((rows(), self.dead_letters()), (expected, 2))
+        self.daemon.kill()
+        start("key(id, part)", columns__id="decimal(20, 1)")
+        self.write({"id": 3.0, "part": "a"}, {"id": 9, "part": "a", "n": 3})
+        self.assertEqual([row[1:] for row in rows()], [("a", None), ("b", 1), *[("a", None)] * 8, ("a", 3)])
+        start("", columns__id="decimal(20, 1)")
+        self.write({"id": 9, "part": "a", "n": 3})
+        self.assertEqual((len(rows()), self.conditions()), (12, {}))
+
+
 if __name__ == "__main__":
     main()

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # mypy: disable-error-code="import-not-found, import-untyped"
-"""A table that gets one row per record."""
+"""Tables that get one row per record."""
 import itertools
 from collections.abc import Callable, Iterable
 from typing import Any
@@ -16,6 +16,7 @@ from .arrays import to_columns, to_table
 from .checkpoint import Checkpoint
 from .column_types import CHOSEN, can_widen, check_new_names, described_types, infer_type, new_field, parse_type, replacement, source_types, widened
 from .data_files import FileWriter
+from .merge import ChangeBuffer
 from .message import Log, Message
 from .retype import converted, obstacle, retype
 from .snapshot import FileChanges
@@ -25,6 +26,7 @@ from .values import Column, Row
 
 _OPEN_BYTES_MAX = 2 << 20
 _VALUE_OVERHEAD = 100  # of a Python object in a dict
+_KEY_OVERHEAD = 200  # of a tuple in a dict, during the commit
 
 Later = Callable[[], Iterable[dict[str, Any]]]
 
@@ -232,3 +234,65 @@ class Appender(Target):
             self._columns = {field.name: Column(field) for field in self._schema.fields}
             self._required = [column for column in self._columns.values() if column.field.required]
         self._layout = (self.table.metadata.current_schema_id, header, source)
+
+
+def _key_of(message: Message, fields: dict[str, Any]) -> tuple[str, ...]:
+    if is_envelope(fields):
+        raise RecordError("iceberg.event", 'a change event cannot be applied with mode = "upsert"', hint='Set mode = "cdc".')
+    if not (table := read_table_schema(message.headers)):
+        raise RecordError("iceberg.no_key", 'mode = "upsert" needs a description of the record\'s table, which names its key',
+                          hint='End the transforms with add_fields, and set "$headers.sluice.schema" = "key(id) struct<id: auto>".')
+    for name in table.key:
+        if fields.get(name) is None or isinstance(fields[name], dict | list):
+            raise RecordError("iceberg.no_key", f"the row has no plain value in its key field {name[:200]}",
+                              hint="Choose another key at the source, or in the header sluice.schema.")
+    return table.key
+
+
+class Upserter(Appender):
+    """A record replaces the row with its key. The rows of a table that is described without a key are appended."""
+
+    def __init__(self, session: Session, name: str) -> None:
+        super().__init__(session, name)
+        self._key: tuple[str, ...] = ()  # of the buffered rows
+
+    def clear_buffer(self) -> None:
+        super().clear_buffer()
+        self._key_bytes = 0
+
+    def buffered_bytes(self) -> int:
+        return super().buffered_bytes() + self._key_bytes
+
+    def prepare(self, message: Message, fields: dict[str, Any], later: Later) -> Callable[[], None] | None:
+        if (key := _key_of(message, fields)) != self._key:
+            self.commit()
+            self._key = key
+        action = super().prepare(message, fields, later)
+        for name in key if action else ():
+            column = self._columns[name]
+            if not column.field.field_type.is_primitive or (fields[name] == "NaN" and str(column.field.field_type) in ("float", "double")):
+                raise RecordError("iceberg.no_key", f"the value in column {name} ({column.field.field_type}) cannot identify a row")
+        return action
+
+    def _add(self, message: Message, row: Row) -> None:
+        super()._add(message, row)
+        self._key_bytes += _KEY_OVERHEAD if self._key else 0
+
+    def _check_restore(self, message: Message) -> None:
+        if not self._key:
+            super()._check_restore(message)
+
+    def write_files(self) -> FileChanges:
+        if not self._key:
+            return super().write_files()
+        self._seal()
+        ids = {field.name: field.field_id for field in self.table.schema().fields}
+        pieces = [columns | self._for_successors(columns, schema) for columns, _, schema in self._sealed]
+        if not all(ids.get(name) in columns for name in self._key for columns in pieces):
+            raise FatalError("iceberg.migration", f"another writer has dropped or renamed a key column of table {self.label}",
+                             hint="Restore the column, and restart the connector.")
+        changes = ChangeBuffer(lambda _reason: None)  # only a partial update can miss its row
+        changes.use_key(tuple(ids[name] for name in self._key), has_key=True)
+        for columns in pieces:
+            changes.put_all(columns)
+        return changes.write(self.table)

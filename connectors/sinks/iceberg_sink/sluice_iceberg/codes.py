@@ -13,6 +13,7 @@ CODES = [
     Code("iceberg.late_start", CodeKind.CONFLICT, "The connector started in the middle of a topic, and its namespace lacks the earlier records."),
     Code("iceberg.maintenance", CodeKind.RETRY, "The compaction or snapshot expiry of a table keeps failing. Its rows are not affected."),
     Code("iceberg.migration", CodeKind.CONFLICT, "The table cannot follow a change of its source's columns. The hint says how to alter it."),
+    Code("iceberg.no_key", CodeKind.INVALID_INPUT, "In `upsert` mode, a record lacks the description of its key, or a value that can identify its row."),
     Code("iceberg.no_table", CodeKind.RETRY, "The table does not exist. Create it, or set `create_tables`."),
     Code("iceberg.repeated_rows", CodeKind.CONFLICT, "Sluice was restored from a backup, so the table may have some records twice."),
     Code("iceberg.seek_ignored", CodeKind.CONFLICT, "A seek went back to records that a table already has. They are not written again."),

@@ -8,8 +8,12 @@ plugin_config = { url = "http://127.0.0.1:8181", namespace = "shop", s3.region =
 [accepts.objects]
 wants = ["columns"]
 
+[accepts.rows]
+wants = ["columns"]
+plugin_config = { mode = "upsert" }
+
 # It cannot apply bulk changes.
 [accepts.changes]
-wants = ["mirror"]
+wants = ["mirror", "doubles"]
 plugin_config = { mode = "cdc", follow_migrations = true }
 """

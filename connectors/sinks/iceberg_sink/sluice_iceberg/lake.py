@@ -147,7 +147,7 @@ class Lake:
         doc = None if self._settings.mirrors or not is_data else CHOSEN
         schema = Schema(*(NestedField(number, column, parse_type(kind), doc=None if column in settings.columns else doc)
                           for number, (column, kind) in enumerate(columns.items(), 1)))
-        defaults = new_table_properties(self._settings.mirrors) if is_data else {}
+        defaults = new_table_properties(self._settings.mode != "append") if is_data else {}
         spec = new_spec(schema, resolve(schema, settings.partitions())[0])  # table_settings.py reports the fields that are left out
         properties = _TABLE_PROPERTIES | defaults | settings.table_properties | {"format-version": "2"}
         for depth in range(1, len(self._namespace) + 1):

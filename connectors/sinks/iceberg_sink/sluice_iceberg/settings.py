@@ -77,7 +77,7 @@ class Settings(sluice.Settings):
     warehouse: str = setting("Warehouse to ask the catalog for.", default="")
     namespace: str = setting("Namespace of the tables, with dots between its levels. The sink creates it if it is missing.")
     table: str = setting("Name template of the table. Empty means `{topic}`, or `{field.source.table}` in `cdc` mode.", default="")
-    mode: Literal["append", "cdc"] = setting("Append each record as a row, or apply it as a change event.", default="append")
+    mode: Literal["append", "upsert", "cdc"] = setting("Append each record as a row, replace the row with its key, or apply it as a change event.", default="append")
     create_tables: bool = setting("Create tables and alter their columns.", default=True)
     follow_migrations: bool = setting("In `cdc` mode, rename a table when the source renames it. Otherwise the old copy stays beside a new one.", default=False)
     columns: dict[str, str] = setting("Iceberg types of columns, such as `timestamptz` or `decimal(12, 2)`.", default={})

@@ -9,7 +9,7 @@ from typing import Any, Generic, TypeVar
 from sluice import Assignment, Batch, Context, RecordError, WriteResult
 from sluice.headers import GENERATION_HEADER, MARKER_HEADER
 
-from .appender import Appender, is_envelope
+from .appender import Appender, Upserter, is_envelope
 from .json_value import parse_object
 from .message import Log, Message
 from .settings import Settings
@@ -90,7 +90,7 @@ class AppendWriter(Writer[Appender]):
     """The caller holds `lock` for every method but `close`."""
 
     def __init__(self, settings: Settings, context: Context) -> None:
-        super().__init__(settings, context, Appender)
+        super().__init__(settings, context, Upserter if settings.mode == "upsert" else Appender)
         self.session.settled = self._settled
         self._accepted: dict[str, int] = {}  # the next offset, by Log.id
         self._envelope_logs: set[str] = set()
