@@ -150,6 +150,7 @@ ChangeEvents::Table& ChangeEvents::enter(const Feed& feed) {
   const auto [entry, is_new] = tables_.try_emplace(feed.id);
   Table& table = entry->second;
   if (std::exchange(table.run.entered, true)) return table;
+  table.run.had_events = !table.name.empty();
   // A stream that the catalog lacks may have a position from before the first event.
   if ((is_new && !has_catalog_) || (feed.extent == Extent::kAll && feed.from_start)) table.due = std::max(table.due, Due::kForDeletes);
   return table;
@@ -185,13 +186,18 @@ void ChangeEvents::follow_schema(Table& table, const Feed& feed, bool begins) {
   for (std::size_t i = 0; i < table.columns.size(); ++i) table.run.positions[table.columns[i].name] = i;
   for (const TableColumn& described : feed.columns) {
     Column& column = table.columns[column_position(table, described.name)];
-    const ValueType declared = value_type_of(described.type);
+    const ValueType declared = first_type(table, described.name, value_type_of(described.type));
     if (declared != column.declared && (begins || column.type == kUntyped)) column.type = column.declared = declared;
   }
   table.run.key_positions.clear();
   for (const std::vector<std::string>& path : table.key) table.run.key_positions.push_back(column_position(table, key_column_name(path)));
   table.run.feed_revision = feed.revision;
   changed(table);
+}
+
+ValueType ChangeEvents::first_type(const Table& table, const std::string& column, ValueType type) const {
+  const bool is_key = std::ranges::count(table.key, column, key_column_name) > 0;
+  return settings_.number_type == NumberType::kDouble && !is_key ? prefer_double(type) : type;
 }
 
 std::size_t ChangeEvents::column_position(Table& table, std::string_view name) {
@@ -220,7 +226,7 @@ bool ChangeEvents::encode(Table& table, const Feed& feed, JsonValue data, bool k
     if (!values_[i].exists() || values_[i].is_null()) continue;
     Column& column = table.columns[i];
     const ValueType old = column.type;
-    if (old == kUntyped) column.type = value_type_of(values_[i]);
+    if (old == kUntyped) column.type = first_type(table, column.name, value_type_of(values_[i]));
     std::optional<std::string> cell;
     while (!(cell = column_json(column.type, values_[i]))) column.type = wider_type(column.type);
     cells_[i] = *std::move(cell);

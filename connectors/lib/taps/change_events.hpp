@@ -34,6 +34,8 @@ class ChangeEvents {
   [[nodiscard]] std::vector<std::string> restarts() const;
   // Whether this run has replaced the stream's table, or is doing so.
   [[nodiscard]] bool is_replaced(const std::string& stream) const;
+  // Whether an earlier run has sent events of the stream, which this run has read too.
+  [[nodiscard]] bool had_events(const std::string& stream) const { return tables_.at(stream).run.had_events; }
 
   void row(const Feed& feed, JsonValue data, TapRecord record, std::string_view version);
   void activated(const Feed& feed, std::string_view version);
@@ -56,6 +58,7 @@ class ChangeEvents {
     std::optional<std::uint64_t> feed_revision;
     bool entered = false;
     bool is_left_out = false;  // another run reads all its rows
+    bool had_events = false;   // before this run
     bool replaced = false;
     bool has_unversioned_rows = false;
     std::map<std::string, std::size_t, std::less<>> positions;  // in Table::columns
@@ -87,6 +90,7 @@ class ChangeEvents {
   // Returns whether a reload must begin.
   bool prepare(Table& table, const Feed& feed);
   void follow_schema(Table& table, const Feed& feed, bool begins);
+  [[nodiscard]] ValueType first_type(const Table& table, const std::string& column, ValueType type) const;
   std::size_t column_position(Table& table, std::string_view name);
   // Fills cells_. Returns false if the rows that were sent do not suit the columns any more.
   bool encode(Table& table, const Feed& feed, JsonValue data, bool key_only);

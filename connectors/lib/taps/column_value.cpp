@@ -4,12 +4,12 @@
 #include <algorithm>
 #include <cctype>
 #include <charconv>
-#include <chrono>
 #include <utility>
 
 #include <fmt/format.h>
 #include <sluice/base64.hpp>
 
+#include "connectors/lib/exact/times.hpp"
 #include "connectors/lib/taps/json_text.hpp"
 
 namespace sluice::taps {
@@ -17,8 +17,8 @@ namespace {
 
 constexpr int kDecimalDigitsMax = 38;
 constexpr int kExponentMax = 1000;
-constexpr std::size_t kSecondDigits = 6;
-constexpr int kYearMax = 9999;
+constexpr int kSecondDigits = 6;  // only text keeps nanoseconds in every sink
+constexpr std::int64_t kDayMicroseconds = 86'400'000'000;
 
 bool take_one_of(std::string_view& text, std::string_view characters) {
   if (text.empty() || characters.find(text.front()) == std::string_view::npos) return false;
@@ -26,18 +26,10 @@ bool take_one_of(std::string_view& text, std::string_view characters) {
   return true;
 }
 
-std::string_view take_digits(std::string_view& text, std::size_t count_max = std::string_view::npos) {
-  const std::string_view digits = text.substr(0, std::min(count_max, text.find_first_not_of("0123456789")));
+std::string_view take_digits(std::string_view& text) {
+  const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789"));
   text.remove_prefix(digits.size());
   return digits;
-}
-
-// Returns -1 unless `text` begins with `count` digits whose value is at most `most`.
-int take_field(std::string_view& text, std::size_t count, int most) {
-  const std::string_view digits = take_digits(text, count);
-  int value = -1;
-  std::from_chars(digits.data(), digits.data() + digits.size(), value);
-  return digits.size() == count && value <= most ? value : -1;
 }
 
 // A number without an exponent.
@@ -78,22 +70,28 @@ std::optional<PlainDecimal> parse_plain_decimal(std::string_view text) {
 }
 
 std::optional<std::string> bigint_json(JsonValue value) {
-  if (const auto exact = value.as_int64()) return std::to_string(*exact);
-  std::optional<PlainDecimal> number = parse_plain_decimal(value.text());
-  if (!number || number->needed_scale() > 0) return std::nullopt;
-  number->fraction.clear();
-  const std::string text = number->text();
-  std::int64_t whole = 0;
-  if (std::from_chars(text.data(), text.data() + text.size(), whole).ec != std::errc()) return std::nullopt;
-  return std::to_string(whole);
+  if (const auto plain = value.as_int64()) return std::to_string(*plain);
+  const auto whole = parse_plain_decimal(value.text()) ? exact::parse_integer(value.text()) : std::nullopt;
+  return whole ? std::optional(std::to_string(*whole)) : std::nullopt;
+}
+
+std::optional<std::string> non_finite_json(JsonValue value) {
+  const std::string word = as_strict(std::string(value.text()));
+  return word == "NaN" || word == "Infinity" || word == "-Infinity" ? std::optional(json_string(word)) : std::nullopt;
+}
+
+std::optional<std::string> double_json(JsonValue value) {
+  if (!parse_plain_decimal(value.text())) return non_finite_json(value);
+  const std::optional<double> real = exact::parse_double(value.text());
+  if (!real) return std::nullopt;
+  // With a fraction, a target that infers its types does not take the column for integers.
+  const std::string text = fmt::format("{}", *real);
+  return text.find_first_of(".e") == std::string::npos ? text + ".0" : text;
 }
 
 std::optional<std::string> numeric_json(std::int64_t modifier, JsonValue value) {
   std::optional<PlainDecimal> number = parse_plain_decimal(value.text());
-  if (!number) {
-    const std::string word = as_strict(std::string(value.text()));
-    return modifier < 0 && (word == "NaN" || word == "Infinity" || word == "-Infinity") ? std::optional(json_string(word)) : std::nullopt;
-  }
+  if (!number) return modifier < 0 ? non_finite_json(value) : std::nullopt;
   if (modifier >= 0) {
     const int scale = std::clamp(oid::numeric_scale(modifier), 0, kDecimalDigitsMax);
     if (std::cmp_greater(number->needed_scale(), scale) || std::ssize(number->whole) + scale > kDecimalDigitsMax) return std::nullopt;
@@ -102,62 +100,37 @@ std::optional<std::string> numeric_json(std::int64_t modifier, JsonValue value) 
   return json_string(number->text());
 }
 
-struct TimeOfDay {
-  std::chrono::seconds seconds{};
-  std::string_view fraction = {};  // without trailing zeros
-
-  [[nodiscard]] std::string text() const {
-    const std::chrono::hh_mm_ss parts(seconds);
-    return fmt::format("{:02}:{:02}:{:02}{}{}", parts.hours().count(), parts.minutes().count(), parts.seconds().count(),
-                       fraction.empty() ? "" : ".", fraction);
-  }
-};
-
-std::optional<TimeOfDay> take_time_of_day(std::string_view& text) {
-  const int hour = take_field(text, 2, 23);
-  const int minute = take_one_of(text, ":") ? take_field(text, 2, 59) : -1;
-  const int second = take_one_of(text, ":") ? take_field(text, 2, 59) : 0;
-  if (hour < 0 || minute < 0 || second < 0) return std::nullopt;
-  const std::string_view fraction = take_one_of(text, ".") ? take_digits(text).substr(0, kSecondDigits) : "";
-  return TimeOfDay{.seconds = std::chrono::hours(hour) + std::chrono::minutes(minute) + std::chrono::seconds(second),
-                   .fraction = fraction.substr(0, fraction.find_last_not_of('0') + 1)};
+// `time` ends with a fraction of a second.
+std::string without_trailing_zeros(std::string time) {
+  time.erase(time.find_last_not_of('0') + 1);
+  if (time.ends_with('.')) time.pop_back();
+  return time;
 }
 
-std::optional<std::chrono::minutes> parse_utc_offset(std::string_view text) {
-  if (text.empty() || text == "Z" || text == "z") return std::chrono::minutes(0);
-  const int sign = text.front() == '-' ? -1 : 1;
-  const int hours = take_one_of(text, "+-") ? take_field(text, 2, 23) : -1;
-  take_one_of(text, ":");
-  const int minutes = text.empty() ? 0 : take_field(text, 2, 59);
-  if (hours < 0 || minutes < 0 || !text.empty()) return std::nullopt;
-  return sign * (std::chrono::hours(hours) + std::chrono::minutes(minutes));
-}
-
-// A time without an offset is in UTC, as Singer and Airbyte define it.
-std::optional<std::string> moment_json(std::uint32_t type, std::string_view text) {
-  using namespace std::chrono;
-  const int years = take_field(text, 4, kYearMax);
-  const int months = take_one_of(text, "-") ? take_field(text, 2, 12) : -1;
-  const int day_of_month = take_one_of(text, "-") ? take_field(text, 2, 31) : -1;
-  if (years < 1 || months < 1 || day_of_month < 1) return std::nullopt;
-  year_month_day date{year(years), month(static_cast<unsigned>(months)), day(static_cast<unsigned>(day_of_month))};
-  std::optional<TimeOfDay> time = TimeOfDay();
-  if (!text.empty()) time = take_one_of(text, "Tt ") ? take_time_of_day(text) : std::nullopt;
-  const auto offset = parse_utc_offset(text);
-  if (!date.ok() || !time || !offset || (type != oid::kTimestampTz && offset->count() != 0)) return std::nullopt;
-  const sys_seconds utc = sys_days(date) + time->seconds - *offset;
-  date = floor<days>(utc);
-  time->seconds = utc - floor<days>(utc);
-  if (date.year() < year(1) || date.year() > year(kYearMax)) return std::nullopt;
-  const std::string date_text = fmt::format("{:04}-{:02}-{:02}", static_cast<int>(date.year()), static_cast<unsigned>(date.month()),
-                                            static_cast<unsigned>(date.day()));
-  if (type != oid::kDate) return fmt::format(R"("{}T{}{}")", date_text, time->text(), type == oid::kTimestampTz ? "Z" : "");
-  return time->seconds.count() == 0 && time->fraction.empty() ? std::optional(json_string(date_text)) : std::nullopt;
+// A time without an offset is in UTC, as Singer and Airbyte define it. Every sink holds the years 1 to 9999.
+std::optional<std::string> moment_json(std::uint32_t type, std::string_view given) {
+  constexpr std::size_t kDateSize = 10;
+  constexpr std::size_t kClockStart = kDateSize + 1;
+  constexpr std::size_t kClockSize = 5;
+  const std::string text = std::string(given) + (given.size() == kDateSize ? "T00:00" : "");
+  std::optional<std::int64_t> count = exact::parse_timestamp(text, kSecondDigits, /*zoned=*/true);
+  if (!count) count = exact::parse_timestamp(text, kSecondDigits, /*zoned=*/false);
+  if (!count) return std::nullopt;
+  std::string utc;
+  exact::append_timestamp(*count, kSecondDigits, /*zoned=*/false, utc);
+  if (utc.find('T') != kDateSize || utc.starts_with("0000")) return std::nullopt;
+  if (type == oid::kTimestampTz) return json_string(without_trailing_zeros(utc) + 'Z');
+  const bool has_offset = utc.compare(kClockStart, kClockSize, text, kClockStart, kClockSize) != 0;
+  if (has_offset || (type == oid::kDate && *count % kDayMicroseconds != 0)) return std::nullopt;
+  return json_string(type == oid::kDate ? utc.substr(0, kDateSize) : without_trailing_zeros(utc));
 }
 
 std::optional<std::string> time_of_day_json(std::string_view text) {
-  const auto time = take_time_of_day(text);
-  return time && text.empty() ? std::optional(json_string(time->text())) : std::nullopt;
+  const std::optional<std::int64_t> count = exact::parse_time(text, kSecondDigits);
+  if (!count || *count == kDayMicroseconds) return std::nullopt;
+  std::string time;
+  exact::append_time(*count, kSecondDigits, time);
+  return json_string(without_trailing_zeros(time));
 }
 
 std::optional<std::string> uuid_json(std::string_view text) {
@@ -187,8 +160,13 @@ ValueType value_type_of(JsonValue value) {
   return {.type = oid::kJsonb};
 }
 
+ValueType prefer_double(ValueType type) {
+  return type.type == oid::kNumeric && type.modifier < 0 ? ValueType{.type = oid::kFloat8} : type;
+}
+
 ValueType wider_type(ValueType type) {
-  if (type.type == oid::kInt8 || (type.type == oid::kNumeric && type.modifier >= 0)) return {.type = oid::kNumeric};
+  if (type.type == oid::kInt8 || type.type == oid::kFloat8 || (type.type == oid::kNumeric && type.modifier >= 0))
+    return {.type = oid::kNumeric};
   return {.type = type.type == oid::kDate ? oid::kTimestampTz : oid::kText};
 }
 
@@ -203,6 +181,8 @@ std::optional<std::string> column_json(ValueType type, JsonValue value) {
       return value.kind() == JsonKind::kBool ? std::optional(std::string(value.text())) : std::nullopt;
     case oid::kInt8:
       return bigint_json(value);
+    case oid::kFloat8:
+      return double_json(value);
     case oid::kNumeric:
       return numeric_json(type.modifier, value);
     case oid::kDate:

@@ -18,6 +18,8 @@ inline constexpr ValueType kUntyped{.type = 0};
 [[nodiscard]] ValueType value_type_of(const Type& type);
 // `value` is not null.
 [[nodiscard]] ValueType value_type_of(JsonValue value);
+// A double instead of a decimal of any precision.
+[[nodiscard]] ValueType prefer_double(ValueType type);
 // The next type that holds more values. The last one is text, which holds all.
 [[nodiscard]] ValueType wider_type(ValueType type);
 // Returns JSON, or nothing if the type cannot hold the value. `value` is not null.

@@ -217,7 +217,7 @@ void Program::activated(const Feed& feed, std::string_view version) {
 // A reload deletes the vanished rows of a stream that is certainly whole.
 bool Program::takes_census(const Feed& feed) const {
   const bool may_keep_vanished_rows = feed.extent == Extent::kPerhapsAll || (feed.extent == Extent::kAll && !changes_);
-  return may_keep_vanished_rows && feed.from_start && !settings_.ignore_deletes;
+  return may_keep_vanished_rows && (feed.from_start || feed.seems_whole) && !settings_.ignore_deletes;
 }
 
 void Program::completed(const Feed& feed) {
@@ -225,7 +225,7 @@ void Program::completed(const Feed& feed) {
   completed_.insert(feed.id);
   if (changes_) changes_->completed(feed);
   if (!takes_census(feed)) return;
-  const bool repeats_rows = changes_ && feed.key.empty() && census_.has_rows(feed);
+  const bool repeats_rows = changes_ && feed.key.empty() && census_.has_rows(feed) && changes_->had_events(feed.id);
   const bool is_handled = versioned_.contains(feed.id) || (changes_ && changes_->is_replaced(feed.id));
   if ((census_.finish(feed) || repeats_rows) && !is_handled) warn_of_vanished_rows(feed);
   state_changed();
@@ -237,7 +237,8 @@ void Program::warn_of_vanished_rows(const Feed& feed) {
                     R"(set records = "changes" and the sink's mode = "cdc" to delete such rows, or ignore_deletes = true to keep them)"};
   if (changes_) {
     warning.text = fmt::format(
-        "the rows of earlier runs stay in {}, because the tap may read it only for the changed rows of a parent stream", feed.id);
+        "{} keeps rows that the origin may have deleted, because the tap may read only the rows of changed parents or after a bookmark",
+        feed.id);
     warning.hint = "set its entry in sync_modes to FULL_TABLE if each run reads all its rows, or ignore_deletes = true to keep them";
   }
   warn_of_records(std::move(warning));

@@ -38,6 +38,7 @@ struct Feed {
   FieldNames excluded = {};
   Extent extent = Extent::kChanges;
   bool from_start = false;       // the program got no position for the stream
+  bool seems_whole = false;      // it got one, but nothing shows that this limits the rows
   bool omits_unchanged = false;  // a row of a database's log may lack large values that did not change
 
   // Set by describe_feed.

@@ -24,6 +24,11 @@ constexpr auto enum_names(Records /*unused*/) {
   return std::to_array<EnumName<Records>>({{"rows", Records::kRows}, {"changes", Records::kChanges}});
 }
 
+enum class NumberType : std::uint8_t { kDecimal, kDouble };
+constexpr auto enum_names(NumberType /*unused*/) {
+  return std::to_array<EnumName<NumberType>>({{"decimal", NumberType::kDecimal}, {"double", NumberType::kDouble}});
+}
+
 struct TapSettings {
   using PerStream = std::map<std::string, std::string>;
 
@@ -38,6 +43,7 @@ struct TapSettings {
   PerStream sync_modes;
   PerStream exclude_fields;
   Records records = Records::kRows;
+  NumberType number_type = NumberType::kDecimal;
   bool ignore_deletes = false;
   Duration interval{};
   Duration idle_timeout{};
@@ -78,6 +84,9 @@ void bind_tap(Binding<S>& b, std::initializer_list<Mode> modes) {
                                  "For each stream, the fields to leave out, separated by commas.");
   b.template optional<Records>("records", &S::records, Records::kRows,
                                "Store each row as the program wrote it, or as a change event for a sink in `cdc` mode.");
+  b.template optional<NumberType>(
+      "number_type", &S::number_type, NumberType::kDecimal,
+      "In change events, the first type of a number without a scale. Use double if the sink has no decimal of any precision.");
   b.template optional<bool>("ignore_deletes", &S::ignore_deletes, false,
                             "Keep rows that the origin has deleted, and do not warn about them.");
   b.template optional<Duration>("interval", &S::interval, 1h, {1s, 8760h}, "Time from the end of a successful run to the next run.");

@@ -27,8 +27,8 @@ class CheckingListener final : public taps::Listener {
     require_object(taps::record_key(feed.id, feed.key, data, *this).value_or("{}"));
     JsonDocument document;
     for (const JsonValue value : data) {
-      for (const std::uint32_t type : {oid::kBool, oid::kInt8, oid::kNumeric, oid::kDate, oid::kTime, oid::kTimestamp, oid::kTimestampTz,
-                                       oid::kUuid, oid::kBytea, oid::kJsonb, oid::kText}) {
+      for (const std::uint32_t type : {oid::kBool, oid::kInt8, oid::kFloat8, oid::kNumeric, oid::kDate, oid::kTime, oid::kTimestamp,
+                                       oid::kTimestampTz, oid::kUuid, oid::kBytea, oid::kJsonb, oid::kText}) {
         try {
           if (!value.is_null()) (void)document.parse(taps::column_json({.type = type}, value).value_or("null"));
         } catch (const RecordError&) {

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Scripted taps with records = "changes" load PostgreSQL. Each tap has a sink and a schema of its own."""
+import json
+
 from tests.integration.taps import airbyte_test as airbyte
 from tests.integration.taps import singer_test as singer
 from tests.integration.taps.tap_fixture import Tap, TapTest, mirror_file
@@ -125,22 +127,39 @@ class Warehouse(TapTest):
         self.assertEqual([calls["keyless"], calls["whole"], calls["resumed"]], [None, None, [page["state"]]])
 
     def test_a_stream_that_may_be_a_child_keeps_its_rows(self):
-        def tap(key, child, has_versions=False, **settings):
+        def tap(key, child, has_versions=False, bookmark=None, later=(2,), **settings):
             def children(version, *ids):
                 if not has_versions:
-                    return rows(*ids, stream="b")
+                    return [schema("b"), *rows(*ids, stream="b")]
                 return [singer.activate(version) | {"stream": "b"}, *rows(*ids, stream="b", version=version)]
 
-            marks = singer.state({"bookmarks": {"a": 1}})
-            return self.singer(key, [*rows(1), *children(1, 1, 2), marks], [*rows(2), *children(2, 2)], entries=[singer.entry("a"), child],
+            marks = singer.state({"bookmarks": {"a": 1, "b": bookmark}})
+            return self.singer(key, [*rows(1), *children(1, 1, 2), marks], [*rows(2), *children(2, *later)], entries=[singer.entry("a"), *filter(None, [child])],
                                cursor_fields={"a": "id"}, **settings)
 
         taps = [tap("named", singer.entry("b", metadata=[{"breadcrumb": [], "metadata": {"parent-tap-stream-id": "db-a"}}])),
                 tap("unnamed", singer.entry("b")), tap("declared", singer.entry("b"), sync_modes={"b": "FULL_TABLE"}),
                 tap("versioned", singer.entry("b"), has_versions=True)]
-        self.assertEqual(self.run_once(*taps), {})
-        self.assertEqual(self.run_once(*taps), {"unnamed": ["tap.deletes_not_copied"], "versioned": ["tap.deletes_not_copied"]})
+        parents = {"partitions": [{"context": {"a_id": 1}}]}
+        kept = [tap("marked", singer.entry("b"), bookmark=parents), tap("positioned", singer.entry("b"), bookmark={"page": 3}),
+                tap("complete", singer.entry("b"), bookmark=parents, later=(1, 2)), tap("unlisted", None, bookmark={"version": 7}),
+                tap("incremental", None, bookmark={"updated": 5})]
+        self.assertEqual(self.run_once(*taps, *kept), {})
+        self.assertEqual(self.run_once(*taps, *kept), {key: ["tap.deletes_not_copied"] for key in ("unnamed", "versioned", "marked", "positioned", "unlisted")})
+        self.assertEqual({self.ids(f"{tap.key}.b") for tap in kept}, {"1 2"})
         self.assertEqual([(self.ids(f"{tap.key}.a"), self.ids(f"{tap.key}.b")) for tap in taps], [("1 2", "1 2"), ("1 2", "1 2"), ("1 2", "2"), ("1 2", "1 2")])
+
+    def test_nanoseconds_and_long_numbers_keep_their_digits(self):
+        clock = TEXT | {"airbyte_type": "time_without_timezone"}
+        number = {"type": ["number", "null"]}
+        described = schema(at=MOMENT, padded=MOMENT, clock=clock, short=number, printed=number, long=number, tiny=number)
+        first = '{"id": 1, "at": "2024-01-01T00:00:00.123456789Z", "padded": "2024-01-01T00:00:00.123456000Z", "clock": "01:02:03.0000001", ' \
+                '"short": "19.990", "printed": "0.10000000000000001", "long": 9007199254740993, "tiny": "1e-400"}'
+        tap = self.singer("exact", [described, row(**json.loads(first)), row(id=2, short=float("inf"), printed=1e300)], number_type="double")
+        self.assertEqual(self.run_once(tap), {})
+        self.assertEqual(self.types("exact.a"), ["bigint", "text", "timestamp with time zone", "text", "double precision", "double precision", "numeric", "numeric"])
+        self.assertEqual(self.sql("SET timezone = UTC; SELECT at, padded, clock, short, printed, long, tiny = 1e-400 FROM exact.a ORDER BY id"),
+                         ["2024-01-01T00:00:00.123456789Z|2024-01-01 00:00:00.123456+00|01:02:03.0000001|19.99|0.1|9007199254740993|t", "|||Infinity|1e+300||"])
 
     def test_a_stream_that_never_settles_fails_the_run(self):
         tap = self.singer("flapping", [schema(), *rows(1), schema(key=["n"]), row(n=1)])

@@ -33,6 +33,14 @@ bool has_position(JsonValue value) {
   return found;
 }
 
+// Taps also keep a table's version, and Meltano's SDK the parents of a child stream, in a bookmark that limits nothing.
+bool has_cursor(JsonValue value) {
+  if (value.key() == "version" || value.key() == "initial_full_table_complete" || value.key() == "context") return false;
+  bool found = !value.text().empty();
+  for (const JsonValue member : value) found = found || has_cursor(member);
+  return found;
+}
+
 bool has_usual_layout(JsonValue state) {
   return state["bookmarks"].kind() == JsonKind::kObject || !has_position(state);
 }
@@ -103,6 +111,17 @@ bool SingerProtocol::follows_parent(const taps::Stream& stream) const {
     if (ancestor == nullptr || ancestor->mode != "FULL_TABLE") return true;
   }
   return false;
+}
+
+// Whether the run's state certainly lacks a cursor for the stream. A bookmark with an unknown name could belong to any stream.
+bool SingerProtocol::is_without_cursor(const std::string& name, const std::string& short_name) const {
+  bool is_without = has_usual_layout(given_state_);
+  for (const JsonValue bookmark : given_state_["bookmarks"]) {
+    const std::string owner(bookmark.key());
+    const bool is_of_another = owner != name && owner != short_name && (history_.contains(owner) || find_stream(owner) != nullptr);
+    is_without = is_without && (is_of_another || !has_cursor(bookmark));
+  }
+  return is_without;
 }
 
 // A child stream is FULL_TABLE too, and most catalogs do not name its parent.
@@ -243,7 +262,8 @@ SingerProtocol::Route& SingerProtocol::route_of(const std::string& name, taps::L
                        .topic = to_topic_name(name),
                        .excluded = taps::excluded_fields(settings_, name),
                        .extent = taps::Extent::kPerhapsAll,
-                       .from_start = !has_position(given_state_)}};
+                       .from_start = !has_position(given_state_),
+                       .seems_whole = is_without_cursor(name, name)}};
   if (const taps::Stream* stream = find_stream(name)) {
     route.feed.id = stream->name;
     route.feed.key = stream->key;
@@ -251,6 +271,8 @@ SingerProtocol::Route& SingerProtocol::route_of(const std::string& name, taps::L
     // A tap can describe a stream that it was not asked to read.
     route.feed.extent = running_.contains(stream->name) ? stream->extent : taps::Extent::kChanges;
     route.feed.from_start = starts_over(given_state_, *stream);
+    // The catalog calls such a stream FULL_TABLE, so its user expects deletes whatever its bookmark holds.
+    route.feed.seems_whole = stream->extent == taps::Extent::kPerhapsAll || is_without_cursor(stream->name, stream->short_name);
     route.feed.omits_unchanged = stream->mode == "LOG_BASED";
     route.has_own_key = stream->has_own_key;
     const auto sharing = std::ranges::count_if(configured_, [&](const auto& other) { return other.selected && other.short_name == name; });

@@ -48,6 +48,7 @@ class SingerProtocol final : public taps::Protocol {
   [[nodiscard]] const taps::Stream* find_stream(const std::string& name) const;
   [[nodiscard]] taps::Extent extent_of(const taps::Stream& stream, JsonValue state) const;
   [[nodiscard]] bool follows_parent(const taps::Stream& stream) const;
+  [[nodiscard]] bool is_without_cursor(const std::string& name, const std::string& short_name) const;
   bool erase_bookmark(const taps::Stream& stream);
   void read_state(JsonValue value);
   [[nodiscard]] std::string_view applied_version(const Route& route, std::string_view version) const;
