@@ -52,9 +52,9 @@ class Clickhouse(Postgres):
 
 
 class Parquet(Destination):
-    """Change events are stored as a log, which `rows` replays."""
+    """A database's change events are stored as a log, which `rows` replays."""
 
-    plugin, has_columns, appends = "parquet", True, True
+    plugin, has_columns = "parquet", True
 
     def rows(self):
         rows = json.loads(with_arrow("import json, sys, duckdb, pyarrow.parquet\n"

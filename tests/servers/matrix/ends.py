@@ -26,7 +26,6 @@ class Origin(End):
     finishes = True  # under `run --until-drained`; otherwise the test sends rows to a running daemon
     routes = False  # writes a topic for each table
     can_edit = False  # has `edit`
-    repeats = False  # sends every row in each run
     is_typed = True  # `id` arrives as a number
 
     def add(self, rows):
@@ -43,7 +42,6 @@ class Origin(End):
 
 class Destination(End):
     has_columns = False
-    appends = False  # keeps every record of a source that repeats rows
 
     def rows(self):
         raise NotImplementedError

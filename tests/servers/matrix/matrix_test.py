@@ -31,8 +31,8 @@ GROUPS = {
     "clickhouse": into(to.Clickhouse, *POLLING),
     "mongodb": into(to.Mongodb, *POLLING),
     "opensearch": into(to.Elasticsearch, *POLLING),
-    "iceberg": into(to.Iceberg),
-    "parquet": into(to.Parquet),
+    "iceberg": into(to.Iceberg, *POLLING, of.Http),
+    "parquet": into(to.Parquet, *POLLING, of.Http, of.Airbyte),
     "s3": [(of.S3, to.Postgres), (of.Csv, to.S3)],
     "kafka": [(of.Kafka, to.Postgres), (of.Csv, to.Kafka)],
     "http": [(of.Http, to.Postgres), (of.Webhook, to.Postgres), (of.Csv, to.Http), (of.Csv, to.Influxdb)],
@@ -68,6 +68,8 @@ class Cell(unittest.TestCase):
         rows = [self.origin.row(row) for row in self.destination.rows()]
         if self.destination.has_columns and self.origin.is_typed:
             self.assertEqual([row for row in rows if isinstance(row["id"], str)], [], "a number is stored as text")
+        if isinstance(self.origin, of.Singer) and self.destination.plugin not in ("postgres", "mysql"):  # their clients give a decimal as text
+            self.assertEqual({(isinstance(row["price"], str), float(row["price"])) for row in rows}, {(False, 19.99)})
         return sorted((int(row["id"]), row["text"]) for row in rows)
 
     def drain(self, rows):
@@ -101,7 +103,7 @@ class Cell(unittest.TestCase):
         if origin.can_edit:
             updated = first[0] | {"text": "changed"}
             expected = [updated, *(self.origin.edit(updated, first[1]) or []), *expected[2:]]
-        self.run_and_compare(second, expected + first if origin.repeats and destination.appends else expected)
+        self.run_and_compare(second, expected)
 
 
 class Coverage(unittest.TestCase):

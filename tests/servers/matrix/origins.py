@@ -17,7 +17,7 @@ from tests.support.command_line import SOURCE
 from tests.support.ports import reserve_port
 from tests.support.quiet_server import QuietHandler, QuietServer
 
-SCHEMA = {"type": "object", "properties": {"id": {"type": "integer"}, "text": {"type": ["string", "null"]}}}
+SCHEMA = {"type": "object", "properties": {"id": {"type": "integer"}, "text": {"type": ["string", "null"]}, "price": {"type": "number"}}}
 
 
 def csv_text(rows):
@@ -57,7 +57,7 @@ class S3(Origin):
 class Singer(Origin):
     """Reads its stream in full in each run."""
 
-    plugin, routes, can_edit, repeats = "singer", True, True, True
+    plugin, routes, can_edit = "singer", True, True
 
     def addresses(self):
         self.table = {}
@@ -70,7 +70,7 @@ class Singer(Origin):
                 "runs": [[{"type": "SCHEMA", **entry}, *({"type": "RECORD", "stream": TABLE, "record": row} for row in rows)]]}
 
     def add(self, rows):
-        self.table |= {row["id"]: row for row in rows}
+        self.table |= {row["id"]: row | {"price": 19.99} for row in rows}
         self.daemon.write("script.json", json.dumps(self.script(self.table.values())))
 
     def edit(self, updated, deleted):
@@ -146,7 +146,7 @@ class KeylessPolling(PostgresPolling):
 class Http(Origin):
     """An API that returns all its items to each request."""
 
-    plugin, repeats = "http", True
+    plugin, can_edit = "http", True
 
     def addresses(self):
         items = self.items = []
@@ -165,6 +165,10 @@ class Http(Origin):
 
     def add(self, rows):
         self.items += rows
+
+    def edit(self, updated, deleted):
+        self.items[:] = [updated if item["id"] == updated["id"] else item for item in self.items if item != deleted]
+        return [deleted]
 
 
 class Webhook(Origin):

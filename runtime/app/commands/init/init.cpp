@@ -15,11 +15,11 @@ namespace sluice::app {
 namespace fs = std::filesystem;
 namespace {
 
-void print_job_summary(const Console& console, const std::vector<JobFile>& job, const fs::path& root, const config::CheckReport& report) {
+void print_job_summary(const Console& console, const JobPlan& plan, const fs::path& root, const config::CheckReport& report) {
   boost::json::array paths;
   boost::json::array findings;
   std::string text;
-  for (const JobFile& file : job) {
+  for (const JobFile& file : plan.files) {
     paths.emplace_back((root / file.path).string());
     text += fmt::format("Created {}\n", printable((root / file.path).string()));
   }
@@ -27,8 +27,9 @@ void print_job_summary(const Console& console, const std::vector<JobFile>& job, 
     findings.emplace_back(config::to_string(finding));
     text += config::to_string(finding) + "\n";
   }
+  if (!plan.note.empty()) text += fmt::format("Note: {}\n", printable(plan.note));
   if (console.json()) {
-    console.print_json(boost::json::object{{"files", paths}, {"ok", report.ok()}, {"findings", findings}});
+    console.print_json(boost::json::object{{"files", paths}, {"ok", report.ok()}, {"findings", findings}, {"note", plan.note}});
     return;
   }
   const std::string directory = root.string();
@@ -56,7 +57,7 @@ Result<ExitCode> init_job(const Console& console, const InitOptions& options) {
   const config::CheckReport report = config::check(
       root / plan.files.front().path, config::process_environment(), [&](const config::DaemonConfig&) { return schemas_of(catalog); },
       [&](const config::ConnectorConfig& connector) { return check_connector(connector, *catalog); });
-  print_job_summary(console, plan.files, root, report);
+  print_job_summary(console, plan, root, report);
   return report.ok() ? ExitCode::kOk : ExitCode::kConfigInvalid;
 }
 

@@ -19,6 +19,8 @@ namespace fs = std::filesystem;
 namespace json = boost::json;
 namespace {
 
+constexpr std::string_view kLogOfRows = "writes a log, not a table: a row that the source sends again is added again, and none is deleted";
+
 struct JobConnector {
   std::string key{};
   std::string plugin{};  // an id or an absolute path
@@ -119,7 +121,7 @@ Result<JobTerms> agree_job_terms(const JobConnector& source, const JobConnector&
   SLUICE_TRY(const RecordKind kind, choose_accepted_kind(source, sink));
   JobTerms terms{.acceptance = sink.declaration.accepts.at(kind),
                  .topics = source.declaration.topics,
-                 .ignores_keys = source.declaration.produces == RecordKind::kRows && kind == RecordKind::kObjects};
+                 .ignores_keys = source.declaration.produces == RecordKind::kRows && kind < RecordKind::kRows};
   if (kind == RecordKind::kObjects || kind == RecordKind::kBytes) terms.acceptance.wants.emplace_back(kAppendOnlyOffer);
   for (const std::string& name : terms.acceptance.wants) {
     const auto offer = source.declaration.offers.find(name);
@@ -179,7 +181,7 @@ JobFile plan_sink_file(const JobConnector& sink, const JobTerms& terms, const cl
   }
   merge_job_patch(file, terms.acceptance.file);
   std::string comment = "The records that this sink reads.";
-  if (terms.ignores_keys) comment += " It only appends, so a row that the source sends again is stored again.";
+  if (terms.ignores_keys) comment += fmt::format(" It {}.", kLogOfRows);
   return finish_job_file(sink, std::move(file), request.sink, comment, request.full);
 }
 
@@ -194,6 +196,7 @@ Result<JobPlan> plan_job(plugin::PluginCatalog& catalog, const JobRequest& reque
   if (named.unique_name.empty()) named.unique_name = fmt::format("sluice_{:08x}", std::random_device()());
 
   JobPlan plan{.source_key = source.key, .sink_key = sink.key};
+  if (terms.ignores_keys) plan.note = fmt::format("{} {}.", sink.descriptor.id, kLogOfRows);
   plan.files.push_back({.path = "sluice.toml", .text = daemon_file_text(request.plugin_path)});
   plan.files.push_back(plan_source_file(source, terms, topic, named));
   plan.files.push_back(plan_sink_file(sink, terms, topic, named));

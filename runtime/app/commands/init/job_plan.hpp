@@ -43,6 +43,7 @@ struct JobPlan {
   std::vector<std::filesystem::path> directories{};
   std::string source_key{};
   std::string sink_key{};
+  std::string note{};  // a limit of the pair that the user should know before running it
 };
 
 // Fails with the reason if a plugin is missing or the pair cannot work. Writes nothing.
