@@ -24,11 +24,14 @@ bool starts_like_http(Bytes start) {
 }
 
 // The host that a TLS client used, so that it can verify the certificate on its next connection too.
-std::string host_used_by_client(const http::Certificate& certificate, std::string server_name, const std::string& local_address) {
+std::string host_used_by_client(const http::Certificate& certificate, std::string server_name, const std::string& local_address,
+                                bool is_named_listener) {
   if (certificate.covers(server_name)) return server_name;
   if (!server_name.empty() || certificate.covers_address(local_address)) return local_address;
   // Java sends no SNI for a name without a dot.
   if (local_address == "127.0.0.1" || local_address == "::1") return certificate.covers("localhost") ? "localhost" : local_address;
+  // A client of the default listener may rely on the IP address, which earlier releases always sent.
+  if (!is_named_listener) return local_address;
   for (const std::string& name : certificate.dns_names()) {
     if (!name.contains('.') && name != "localhost") return name;
   }
@@ -118,7 +121,10 @@ void Connection::begin_requests() {
   const auto credentials = context_->credentials();
   Caller caller = *caller_;
   caller.key.role = caller.port->role_without_login(credentials->keys.has_value());
-  if (caller.port->tls) caller.local.host = host_used_by_client(*credentials->certificate, transport_.server_name(), caller.local.host);
+  if (caller.port->tls) {
+    caller.local.host =
+        host_used_by_client(*credentials->certificate, transport_.server_name(), caller.local.host, !caller.port->name.empty());
+  }
   caller_ = std::make_shared<const Caller>(std::move(caller));
   read_size();
 }
