@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/api/kafka/protocol/messages/delete_records.hpp"
 #include "core/client/answer.hpp"
+#include "runtime/api/kafka/broker/existing_topic.hpp"
 #include "runtime/api/kafka/handlers/handlers.hpp"
 #include "runtime/api/kafka/handlers/topic_admin.hpp"
 
@@ -16,7 +17,7 @@ Outcome<Offset> delete_records(const Broker& broker, const LedPartition& led, st
   if (broker.stop.stop_requested()) return refuse(ErrorCode::kRequestTimedOut);
   auto bounds = Wait::wait(client::kOperationDeadline, [&](auto done) { broker.log.current_bounds(led.ref, std::move(done)); });
   if (!bounds) return std::unexpected(to_refusal(bounds.error()));
-  const Offset floor = offset == kUpToHighWatermark ? bounds->next : Offset(static_cast<std::uint64_t>(offset));
+  const Offset floor = offset == kUpToHighWatermark ? bounds->end : Offset(static_cast<std::uint64_t>(offset));
   if (floor > bounds->next) return refuse(ErrorCode::kOffsetOutOfRange);
   if (floor <= bounds->first) return bounds->first;
   bounds = Wait::wait(client::kOperationDeadline, [&](auto done) { broker.log.trim(led.ref, floor, std::move(done)); });
@@ -30,7 +31,7 @@ void add_delete_records(Dispatcher& dispatcher, Broker& broker) {
   add_blocking<DeleteRecordsRequest>(dispatcher, broker, [&broker](const Call<DeleteRecordsRequest>& call, const TopicSet& topics) {
     DeleteRecordsResponse response;
     for (const auto& wanted : call.request.topics) {
-      const auto topic = find_topic(topics, *call.caller, http::Role::kAdmin, wanted.name);
+      const auto topic = find_existing_topic(topics, *call.caller, http::Role::kAdmin, wanted.name);
       auto& results = response.topics.emplace_back(wanted.name).partitions;
       Outcome<void> outcome;
       for (const auto& partition : wanted.partitions) {

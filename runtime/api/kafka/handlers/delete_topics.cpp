@@ -1,16 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/api/kafka/protocol/messages/delete_topics.hpp"
+#include "runtime/api/kafka/broker/existing_topic.hpp"
 #include "runtime/api/kafka/handlers/handlers.hpp"
 #include "runtime/api/kafka/handlers/topic_admin.hpp"
 
 namespace sluice::kafka_api {
 namespace {
 
-Outcome<std::string> name_to_delete(const DeleteTopicsRequest::DeleteTopicState& wanted, const Caller& caller, const TopicSet& topics) {
-  if (wanted.name && wanted.topic_id != Uuid()) return refuse(ErrorCode::kInvalidRequest, "give the topic's name or its id, not both");
-  if (wanted.name) return *wanted.name;
+using TopicToDelete = std::pair<std::optional<std::string>, Uuid>;
+
+Outcome<std::string> name_to_delete(const TopicToDelete& wanted, int mentions, const Caller& caller, const TopicSet& topics) {
+  const auto& [given_name, id] = wanted;
+  if (given_name.has_value() == (id != Uuid())) return refuse(ErrorCode::kInvalidRequest, "give either the topic's name or its id");
+  if (mentions > 1) return refuse(ErrorCode::kInvalidRequest, "the request names the topic twice");
+  if (given_name) return *given_name;
   for (const auto& [name, topic] : topics.by_name) {
-    if (topic.id == wanted.topic_id && caller.key.may_use(topic.stored.name.stream)) return name;
+    if (topic.id == id && caller.key.may_use(topic.stored.name.stream)) return name;
   }
   return refuse(ErrorCode::kUnknownTopicId, "no topic has this id");
 }
@@ -20,17 +25,22 @@ Outcome<std::string> name_to_delete(const DeleteTopicsRequest::DeleteTopicState&
 void add_delete_topics(Dispatcher& dispatcher, Broker& broker, const TopicAdmin& admin) {
   add_blocking<DeleteTopicsRequest>(dispatcher, broker, [&admin](const Call<DeleteTopicsRequest>& call, const TopicSet& topics) {
     DeleteTopicsResponse response;
-    auto wanted_topics = call.request.topics;  // from version 6
-    for (const std::string& name : call.request.topic_names) wanted_topics.push_back({.name = name});
-    for (const auto& wanted : wanted_topics) {
-      const auto name = name_to_delete(wanted, *call.caller, topics);
+    std::map<TopicToDelete, int> wanted_topics;
+    for (const auto& topic : call.request.topics) ++wanted_topics[{topic.name, topic.topic_id}];  // from version 6
+    for (const std::string& name : call.request.topic_names) ++wanted_topics[{name, Uuid()}];
+    for (const auto& [wanted, mentions] : wanted_topics) {
+      auto& result = response.responses.emplace_back(wanted.first, wanted.second);
+      const auto name = name_to_delete(wanted, mentions, *call.caller, topics);
       if (!name) {
-        set_outcome(response.responses.emplace_back(wanted.name, wanted.topic_id), std::unexpected(name.error()));
+        set_outcome(result, std::unexpected(name.error()));
         continue;
       }
-      const auto outcome = and_then(find_topic(topics, *call.caller, http::Role::kAdmin, *name),
-                                    [&](const Topic* topic) { return admin.delete_topic(topic->stored.name); });
-      set_outcome(response.responses.emplace_back(*name, wanted.topic_id), outcome);
+      result.name = *name;
+      const auto outcome = and_then(find_existing_topic(topics, *call.caller, http::Role::kAdmin, *name), [&](const Topic* topic) {
+        result.topic_id = topic->id;
+        return admin.delete_topic(topic->stored.name);
+      });
+      set_outcome(result, outcome);
       audit(*call.caller, "DeleteTopics", *name, outcome);
     }
     return response;

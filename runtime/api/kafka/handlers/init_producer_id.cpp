@@ -7,8 +7,13 @@ namespace sluice::kafka_api {
 
 void add_init_producer_id(Dispatcher& dispatcher) {
   dispatcher.add<InitProducerIdRequest>([](const Call<InitProducerIdRequest>& call) {
-    if (call.request.transactional_id) return call.respond({.error_code = ErrorCode::kTransactionalIdAuthorizationFailed});
-    if (call.caller->key.role < http::Role::kReadWrite) return call.respond({.error_code = ErrorCode::kClusterAuthorizationFailed});
+    const InitProducerIdRequest& request = call.request;
+    const auto deny = [&call](ErrorCode code) { call.respond({.error_code = code, .producer_epoch = -1}); };
+    if (request.transactional_id) {
+      return deny(request.transactional_id->empty() ? ErrorCode::kInvalidRequest : ErrorCode::kTransactionalIdAuthorizationFailed);
+    }
+    if (call.caller->key.role < http::Role::kReadWrite) return deny(ErrorCode::kClusterAuthorizationFailed);
+    if ((request.producer_id == -1) != (request.producer_epoch == -1)) return deny(ErrorCode::kInvalidRequest);
     call.respond({.producer_id = static_cast<std::int64_t>(system_random().next() >> 1)});
   });
 }

@@ -271,7 +271,41 @@ TEST_F(Groups, AStaleCatalogDeletesNoOffsets) {
   table->drop_deleted_topics({{orders().topic, Incarnation(5)}, {{"shop", "newer"}, Incarnation(6)}});
   EXPECT_EQ(offsets().size(), 1U);
   table->drop_deleted_topics({{orders().topic, Incarnation(6)}});
+  EXPECT_TRUE(offsets().empty());
+}
+
+TEST_F(Groups, AGroupWithoutMembersAndOffsetsStaysEmptyUntilItExpires) {
+  commit(1);
+  run(&GroupTable::delete_offsets, {{"g"}, {orders()}});
+  pass(limits.unused_retention - 1ms);
+  table->expire_groups(now.wall);
+  EXPECT_EQ(membership().state, GroupState::kEmpty);
+  pass(1ms);
+  table->expire_groups(now.wall);
   EXPECT_EQ(membership().state, GroupState::kDead);
+  EXPECT_TRUE(log.empty());
+}
+
+TEST_F(Groups, TheLimitOfAnOffsetsMetadataCountsCharacters) {
+  std::string text;
+  for (int i = 0; i < 4096; ++i) text += "é";
+  const CommitCall call{{{"g"}}, {{orders(), {.metadata = text}}, {orders(1), {.metadata = text + "x"}}}};
+  EXPECT_THAT(run(&GroupTable::commit, call).items, testing::ElementsAre(kNone, kOffsetMetadataTooLarge));
+}
+
+TEST_F(Groups, TheFirstMemberLeadsAndKeepsItsAssignmentUntilTheNextOne) {
+  const auto members = form({join_call("", "b"), join_call("", "a")});
+  EXPECT_THAT(members[0].member_id, testing::StartsWith("b-"));
+  join(join_call(members[0].member_id, "b"));
+  join(join_call(members[1].member_id, "a"));
+  EXPECT_EQ(membership().state, GroupState::kCompletingRebalance);
+  EXPECT_EQ(membership().members.at(members[0].member_id).assignment, members[0].member_id);
+}
+
+TEST_F(Groups, AnOnlyMemberCannotChangeToUnrelatedProtocols) {
+  JoinCall again = join_call(form({join_call()}).at(0).member_id);
+  again.member.protocols[0].name = "sticky";
+  EXPECT_EQ(join(again)->value().error, kInconsistentProtocol);
 }
 
 TEST_F(Groups, RecordsThatExpiredStayCountedAfterTheGroupMovesOn) {

@@ -140,8 +140,10 @@ class GroupRoutes {
         const bool selected = target.topic ? name == *target.topic : lags.contains(key);
         if (!selected || target.partition.value_or(partition.index) != partition.index) continue;
         SLUICE_TRY(const Offset offset, resolve(target, name, partition));
-        commit.items.push_back(
-            {key, {.incarnation = topic.incarnation, .offset = narrow<std::int64_t>(offset.value())}, partition.first_offset});
+        commit.items.push_back({key,
+                                {.incarnation = topic.incarnation, .offset = narrow<std::int64_t>(offset.value())},
+                                partition.first_offset,
+                                partition.gaps});
       }
     }
     if (!commit.items.empty()) return commit;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "runtime/api/kafka/broker/operations.hpp"
 #include "runtime/api/kafka/groups/handlers/group_service.hpp"
 
 namespace sluice::kafka_api {
@@ -6,22 +7,19 @@ namespace {
 
 using DescribedGroup = DescribeGroupsResponse::DescribedGroup;
 
-// Bits of Kafka's AclOperation.
-constexpr std::int32_t kReadAndDescribeOperations = 1 << 3 | 1 << 8;
-constexpr std::int32_t kDeleteOperation = 1 << 6;
+constexpr std::int16_t kGroupNotFoundVersion = 6;  // of DescribeGroups; before it, an unknown group is just dead
 
 void describe_membership(const GroupMembership& group, DescribedGroup& out) {
   out.group_state = to_string(group.state);
   out.protocol_type = group.protocol_type;
-  // Subscriptions and assignments have no fixed meaning during a rebalance.
+  // During a rebalance the protocol is undecided, and the assignments are those of the last stable generation.
   const bool stable = group.state == GroupState::kStable;
   if (stable) out.protocol_data = group.protocol;
   for (const auto& [id, member] : group.members) {
     out.members.push_back({id, member.instance_id, member.client_id, "/" + member.client_host});
-    const std::string* metadata = member.metadata(group.protocol);
-    if (!stable || metadata == nullptr) continue;
-    out.members.back().member_metadata = to_byte_vector(*metadata);
     out.members.back().member_assignment = to_byte_vector(member.assignment);
+    const std::string* metadata = member.metadata(group.protocol);
+    if (stable && metadata != nullptr) out.members.back().member_metadata = to_byte_vector(*metadata);
   }
 }
 
@@ -35,12 +33,16 @@ void handle_describe_groups(GroupService service, Call<DescribeGroupsRequest> ca
     if (seen.insert(id).second) joint->response.groups.push_back({.group_id = id});
   }
   for (DescribedGroup& out : joint->response.groups) {
-    if (joint->call.request.include_authorized_operations) {
-      out.authorized_operations = kReadAndDescribeOperations | (caller.key.role == http::Role::kAdmin ? kDeleteOperation : 0);
-    }
     service.coordinator.call(&GroupTable::describe, {out.group_id, scope_of(caller)}, [joint, &out](const DescribeResult& result) {
       out.error_code = to_code(result.error);
-      if (result.error == GroupError::kNone) describe_membership(result.group.membership, out);
+      if (result.error != GroupError::kNone) return;
+      describe_membership(result.group.membership, out);
+      if (result.group.membership.state == GroupState::kDead && joint->call.version >= kGroupNotFoundVersion) {
+        out.error_code = ErrorCode::kGroupIdNotFound;
+        out.error_message = "Group " + out.group_id + " not found.";
+      } else if (joint->call.request.include_authorized_operations) {
+        out.authorized_operations = group_operations(*joint->call.caller);
+      }
     });
   }
 }

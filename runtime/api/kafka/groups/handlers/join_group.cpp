@@ -39,7 +39,7 @@ void handle_join_group(GroupService service, Call<JoinGroupRequest> call) {
   for (const auto& protocol : request.protocols) join.member.protocols.push_back({protocol.name, std::string(as_text(protocol.metadata))});
   service.coordinator.call(&GroupTable::join, std::move(join), [call = std::move(call)](JoinResult result) {
     // Some clients adopt the member id even from an error.
-    if (result.member_id.empty() && result.error != GroupError::kUnknownMemberId) result.member_id = call.request.member_id;
+    if (result.member_id.empty() && !result.was_removed) result.member_id = call.request.member_id;
     call.respond(join_response(std::move(result), call.version));
   });
 }

@@ -6,10 +6,12 @@
 namespace sluice::kafka_api {
 namespace {
 
-bool passes_state_filter(const std::vector<std::string>& filter, std::string_view state) {
+constexpr std::string_view kClassicGroupType = "classic";
+
+bool passes_group_filter(const std::vector<std::string>& filter, std::string_view value) {
   const auto lower = [](unsigned char c) { return std::tolower(c); };
   return filter.empty() ||
-         std::ranges::any_of(filter, [&](const std::string& wanted) { return std::ranges::equal(wanted, state, {}, lower, lower); });
+         std::ranges::any_of(filter, [&](const std::string& wanted) { return std::ranges::equal(wanted, value, {}, lower, lower); });
 }
 
 void list_local_groups(GroupCoordinator& coordinator, Call<ListGroupsRequest> call) {
@@ -20,8 +22,9 @@ void list_local_groups(GroupCoordinator& coordinator, Call<ListGroupsRequest> ca
     ListGroupsResponse response{.error_code = retriable ? to_code(result.error) : ErrorCode::kCoordinatorNotAvailable};
     for (const auto& [id, group] : result.groups) {
       const std::string_view state = to_string(group.membership.state);
-      if (!passes_state_filter(call.request.states_filter, state)) continue;
-      response.groups.push_back({id, group.membership.protocol_type, std::string(state)});
+      if (!passes_group_filter(call.request.states_filter, state) || !passes_group_filter(call.request.types_filter, kClassicGroupType))
+        continue;
+      response.groups.push_back({id, group.membership.protocol_type, std::string(state), std::string(kClassicGroupType)});
     }
     call.respond(response);
   });

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "runtime/api/kafka/broker/existing_topic.hpp"
 #include "runtime/api/kafka/groups/handlers/group_service.hpp"
 
 namespace sluice::kafka_api {
@@ -33,7 +34,7 @@ void resolve_commit(PendingCommit& pending, const TopicSet& topics) {
   pending.commit.from = {group_caller(pending.call), {request.member_id, request.group_instance_id}, request.generation_id_or_member_epoch};
   pending.response.topics.reserve(request.topics.size());
   for (const auto& named : request.topics) {
-    const auto topic = find_topic(topics, *pending.call.caller, http::Role::kReadOnly, named.name);
+    const auto topic = find_existing_topic(topics, *pending.call.caller, http::Role::kReadOnly, named.name);
     auto& results = pending.response.topics.emplace_back().partitions;
     pending.response.topics.back().name = named.name;
     results.reserve(named.partitions.size());
@@ -62,16 +63,17 @@ void submit_commit(const std::shared_ptr<PendingCommit>& pending) {
 
 void await_first_offsets(const Broker& broker, const std::shared_ptr<PendingCommit>& pending) {
   pending->awaited = pending->partitions.size();
-  if (pending->awaited == 0) return submit_commit(pending);
+  if (pending->awaited == 0) return pending->call.respond(pending->response);  // without creating the group
   // The timer belongs to the exchange, which `pending` owns.
   pending->call.exchange->after(kFirstOffsetWait, [weak = std::weak_ptr(pending)] {
     if (const auto alive = weak.lock()) submit_commit(alive);
   });
   for (std::size_t i = 0; i < pending->partitions.size(); ++i) {
     broker.log.current_bounds(pending->partitions[i], [pending, i](const Result<client::OffsetBounds>& bounds) {
-      pending->call.exchange->post([pending, i, first = bounds ? bounds->first : Offset(0)] {
+      pending->call.exchange->post([pending, i, found = bounds.value_or(client::OffsetBounds{})] {
         if (pending->submitted) return;
-        pending->commit.items[i].first_offset = first;
+        pending->commit.items[i].first_offset = found.first;
+        pending->commit.items[i].gaps = found.gaps;
         if (--pending->awaited == 0) submit_commit(pending);
       });
     });

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "runtime/api/kafka/broker/existing_topic.hpp"
 #include "runtime/api/kafka/groups/handlers/group_service.hpp"
 
 namespace sluice::kafka_api {
@@ -11,7 +12,7 @@ void handle_offset_delete(GroupService service, Call<OffsetDeleteRequest> call) 
     PendingErrors errors;
     response.topics.reserve(ready.request.topics.size());
     for (const auto& named : ready.request.topics) {
-      const auto topic = find_topic(*topics, *ready.caller, http::Role::kAdmin, named.name);
+      const auto topic = find_existing_topic(*topics, *ready.caller, http::Role::kAdmin, named.name);
       response.topics.push_back({.name = named.name});
       auto& results = response.topics.back().partitions;
       results.reserve(named.partitions.size());

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "runtime/api/kafka/groups/handlers/committed_in_gaps.hpp"
 #include "runtime/api/kafka/groups/handlers/group_service.hpp"
 
 namespace sluice::kafka_api {
@@ -59,12 +60,13 @@ std::vector<FetchedTopic> named_offsets(const Call<OffsetFetchRequest>& call, co
 void handle_offset_fetch(GroupService service, Call<OffsetFetchRequest> call) {
   with_current_topics(service.broker, std::move(call), [service](Call<OffsetFetchRequest> ready, const TopicSetPtr& topics) {
     GroupCaller caller = group_caller(ready);
-    service.coordinator.call(
-        &GroupTable::fetch_offsets, std::move(caller), [topics, ready = std::move(ready)](const DescribeResult& result) {
-          ready.respond(
-              {.topics = ready.request.topics ? named_offsets(ready, result, *topics) : all_offsets(result.group.offsets, *topics),
-               .error_code = to_code(result.error)});
-        });
+    service.coordinator.call(&GroupTable::fetch_offsets, std::move(caller),
+                             [&broker = service.broker, topics, ready = std::move(ready)](const DescribeResult& result) {
+                               respond_without_gaps(broker, topics, ready,
+                                                    {.topics = ready.request.topics ? named_offsets(ready, result, *topics)
+                                                                                    : all_offsets(result.group.offsets, *topics),
+                                                     .error_code = to_code(result.error)});
+                             });
   });
 }
 

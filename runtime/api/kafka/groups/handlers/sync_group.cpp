@@ -5,6 +5,9 @@ namespace sluice::kafka_api {
 
 void handle_sync_group(GroupService service, Call<SyncGroupRequest> call) {
   const SyncGroupRequest& request = call.request;
+  if (call.version >= 5 && (!request.protocol_type || !request.protocol_name)) {
+    return call.respond({.error_code = ErrorCode::kInconsistentGroupProtocol});
+  }
   SyncCall sync{.from = {group_caller(call), {request.member_id, request.group_instance_id}, request.generation_id},
                 .protocol_type = request.protocol_type,
                 .protocol = request.protocol_name};

@@ -23,13 +23,12 @@ std::size_t member_bytes(const GroupMember& member) {
   return bytes;
 }
 
-// The member's most preferred protocol that all members but `except` support, or null.
-const GroupProtocol* first_common_protocol(const GroupMember& member, const GroupMembership& group, const std::string& except) {
-  const auto found = std::ranges::find_if(member.protocols, [&](const GroupProtocol& protocol) {
-    return std::ranges::all_of(group.members,
-                               [&](const auto& other) { return other.first == except || other.second.metadata(protocol.name) != nullptr; });
+// As in Kafka, a member that joins again must also have a protocol in common with its former self.
+bool supports_protocols(const GroupMembership& group, const JoinCall& call) {
+  if (call.protocol_type.empty() || (!group.members.empty() && call.protocol_type != group.protocol_type)) return false;
+  return std::ranges::any_of(call.member.protocols, [&](const GroupProtocol& protocol) {
+    return std::ranges::all_of(group.members, [&](const auto& other) { return other.second.metadata(protocol.name) != nullptr; });
   });
-  return found == member.protocols.end() ? nullptr : &*found;
 }
 
 template <typename T>
@@ -50,8 +49,9 @@ void Group::join(JoinCall call, GroupReply<JoinResult> reply) {
   const bool offered = !call.member.instance_id && offered_ids_.contains(call.member_id);
   const bool known = !call.member_id.empty() && !offered;
   const std::string replaces = known ? call.member_id : static_member(call.member.instance_id);
-  GroupError error = known ? check_identity({call.member_id, call.member.instance_id}) : GroupError::kNone;
-  if (error == GroupError::kNone) error = check_join(call, replaces);
+  GroupError error = supports_protocols(stored_, call) ? GroupError::kNone : GroupError::kInconsistentProtocol;
+  if (error == GroupError::kNone && known) error = check_identity({call.member_id, call.member.instance_id});
+  if (error == GroupError::kNone) error = check_size(call, replaces);
   if (error != GroupError::kNone) return context_.outbox.refuse(std::move(reply), error);
 
   if (known) return rejoin(std::move(call), std::move(reply));
@@ -67,11 +67,11 @@ void Group::join(JoinCall call, GroupReply<JoinResult> reply) {
 
 void Group::sync(SyncCall call, GroupReply<SyncResult> reply) {
   GroupError error = check_generation(call.from);
-  if (error == GroupError::kNone && stored_.state == GroupState::kPreparingRebalance) error = GroupError::kRebalanceInProgress;
   if (error == GroupError::kNone && (call.protocol_type.value_or(stored_.protocol_type) != stored_.protocol_type ||
                                      call.protocol.value_or(stored_.protocol) != stored_.protocol)) {
     error = GroupError::kInconsistentProtocol;
   }
+  if (error == GroupError::kNone && stored_.state == GroupState::kPreparingRebalance) error = GroupError::kRebalanceInProgress;
   if (error != GroupError::kNone) return context_.outbox.refuse(std::move(reply), error);
 
   const std::string& id = call.from.identity.member_id;
@@ -103,9 +103,9 @@ std::vector<GroupError> Group::leave(const std::vector<MemberIdentity>& members)
     if (identity.member_id.empty()) identity.member_id = static_member(identity.instance_id);
     const bool offered = offered_ids_.erase(identity.member_id) > 0;
     results.push_back(offered ? GroupError::kNone : check_identity(identity));
-    if (offered || results.back() != GroupError::kNone) continue;
-    remove_member(identity.member_id, GroupError::kUnknownMemberId);
-    removed = true;
+    if (results.back() != GroupError::kNone) continue;
+    removed = removed || !stored_.members.empty();  // as in Kafka, also if the id was only offered
+    if (!offered) remove_member(identity.member_id, GroupError::kUnknownMemberId);
   }
   if (removed) start_rebalance();
   try_complete_join();
@@ -165,10 +165,8 @@ GroupError Group::check_generation(const MemberCall& call) const {
   return call.generation == stored_.generation ? GroupError::kNone : GroupError::kIllegalGeneration;
 }
 
-GroupError Group::check_join(const JoinCall& call, const std::string& replaces) const {
+GroupError Group::check_size(const JoinCall& call, const std::string& replaces) const {
   const std::size_t others = stored_.members.size() - (replaces.empty() ? 0 : 1);
-  const bool type_fits = !call.protocol_type.empty() && (others == 0 || call.protocol_type == stored_.protocol_type);
-  if (!type_fits || first_common_protocol(call.member, stored_, replaces) == nullptr) return GroupError::kInconsistentProtocol;
   std::size_t before = 0;
   std::size_t after = member_bytes(call.member);
   for (const auto& [id, member] : stored_.members) {
@@ -202,6 +200,7 @@ void Group::add_member(const std::string& id, JoinCall call, GroupReply<JoinResu
   const Clock::Monotonic now = context_.now.monotonic;
   if (stored_.state == GroupState::kEmpty) initial_delay_end_ = now + context_.limits.initial_delay_max;
   join_not_before_ = std::min<Clock::Monotonic>(now + context_.limits.initial_delay, initial_delay_end_);
+  if (stored_.members.empty()) stored_.leader = id;
   store_member(id, std::move(call));
   await_rebalance(id, std::move(reply));
 }
@@ -209,13 +208,14 @@ void Group::add_member(const std::string& id, JoinCall call, GroupReply<JoinResu
 void Group::rejoin(JoinCall call, GroupReply<JoinResult> reply) {
   const std::string id = call.member_id;
   const GroupMember& member = stored_.members.at(id);
-  const bool unchanged = member.protocols == call.member.protocols && stored_.protocol_type == call.protocol_type;
+  const bool unchanged = member.protocols == call.member.protocols;
   // An unchanged member has only missed its response. A leader also rejoins when the partitions of a topic have changed.
   if (unchanged && (stored_.state == GroupState::kCompletingRebalance || (stored_.state == GroupState::kStable && id != stored_.leader))) {
     touch(id);
     return context_.outbox.add(std::move(reply), join_result(id));
   }
   call.member.instance_id = member.instance_id;
+  call.member.client_id = member.client_id;
   store_member(id, std::move(call));
   await_rebalance(id, std::move(reply));
 }
@@ -224,8 +224,7 @@ void Group::replace_static_member(const std::string& old_id, JoinCall call, Grou
   const std::string id = new_member_id(call.member);
   GroupMember& old = stored_.members.at(old_id);
   // The rest of the metadata, such as the owned partitions, differs after every restart.
-  const bool same_work = stored_.protocol_type == call.protocol_type &&
-                         subscribed_topics(stored_.protocol_type, old) == subscribed_topics(call.protocol_type, call.member);
+  const bool same_work = subscribed_topics(stored_.protocol_type, old) == subscribed_topics(call.protocol_type, call.member);
   const bool can_skip_assignment = call.can_skip_assignment;
   const bool leads = stored_.leader == old_id;
   std::string assignment = std::move(old.assignment);
@@ -256,10 +255,14 @@ void Group::store_member(const std::string& id, JoinCall call) {
 
 void Group::remove_member(const std::string& id, GroupError error) {
   Session& session = sessions_.at(id);
-  refuse_waiting(context_.outbox, session.join, error);
+  if (session.join) {
+    const std::string fenced_id = error == GroupError::kFencedInstanceId ? id : std::string();
+    context_.outbox.add(std::move(session.join), JoinResult{.error = error, .member_id = fenced_id, .was_removed = true});
+  }
   refuse_waiting(context_.outbox, session.sync, error);
   sessions_.erase(id);
   stored_.members.erase(id);
+  if (stored_.leader == id) stored_.leader = sessions_.empty() ? std::string() : sessions_.begin()->first;
   changed_ = true;
 }
 
@@ -277,6 +280,9 @@ void Group::await_rebalance(const std::string& id, GroupReply<JoinResult> reply)
 
 void Group::start_rebalance() {
   if (stored_.state == GroupState::kPreparingRebalance) return;
+  if (stored_.state == GroupState::kCompletingRebalance) {
+    for (auto& [id, member] : stored_.members) member.assignment.clear();
+  }
   stored_.state = GroupState::kPreparingRebalance;
   phase_deadline_ = rebalance_deadline();
   for (auto& [id, session] : sessions_) {
@@ -319,7 +325,6 @@ void Group::start_generation() {
   phase_deadline_ = rebalance_deadline();
   initial_delay_end_ = {};
   for (auto& [id, session] : sessions_) {
-    stored_.members.at(id).assignment.clear();
     if (!session.join) continue;
     touch(id);
     session.owes_sync = true;

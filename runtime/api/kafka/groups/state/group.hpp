@@ -62,7 +62,7 @@ class Group {
   [[nodiscard]] GroupError check_identity(const MemberIdentity& identity) const;
   [[nodiscard]] GroupError check_generation(const MemberCall& call) const;
   // `replaces` is the id of the member that the call updates, or empty.
-  [[nodiscard]] GroupError check_join(const JoinCall& call, const std::string& replaces) const;
+  [[nodiscard]] GroupError check_size(const JoinCall& call, const std::string& replaces) const;
   [[nodiscard]] std::string new_member_id(const GroupMember& member);
   [[nodiscard]] std::string offer_member_id(const GroupMember& member);
 

@@ -5,6 +5,7 @@
 #include <functional>
 #include <utility>
 
+#include "core/partition/gaps.hpp"
 #include "runtime/api/kafka/groups/state/group_types.hpp"
 
 namespace sluice::kafka_api {
@@ -79,6 +80,7 @@ struct JoinResult {
   std::string protocol{};
   std::string leader{};
   bool skip_assignment = false;
+  bool was_removed = false;       // the member left the group while the call waited
   std::vector<Member> members{};  // only for the leader
 };
 
@@ -111,8 +113,9 @@ struct LeaveCall {
 struct CommitCall {
   struct Item {
     OffsetKey key{};
-    CommittedOffset value{};  // the table sets `committed_at` and `expired`
-    Offset first_offset{};    // of the partition before this commit; 0 if unknown
+    CommittedOffset value{};                     // the table sets `committed_at` and `expired`
+    Offset first_offset{};                       // of the partition before this commit; 0 if unknown
+    std::vector<partition::OffsetRange> gaps{};  // of the partition; they do not count as expired
   };
   MemberCall from{};  // generation -1 and no identity: a consumer that assigns its own partitions, or an administrator
   std::vector<Item> items{};

@@ -13,6 +13,17 @@ std::size_t offset_bytes(const std::string& group, const OffsetKey& key, const C
   return kOverhead + group.size() + key.topic.stream.size() + key.topic.topic.size() + value.metadata.size();
 }
 
+// Kafka's limit counts the characters of a Java string.
+std::size_t utf16_length(std::string_view text) {
+  if (!is_utf8(text)) return text.size();
+  std::size_t length = 0;
+  for (const char byte : text) {
+    const auto bits = static_cast<unsigned char>(byte);
+    if ((bits & 0xC0U) != 0x80U) length += bits >= 0xF0U ? 2 : 1;
+  }
+  return length;
+}
+
 // The subscribed streams that the key allows. A member whose subscription tells nothing may be reading any stream of its key.
 StreamScope streams_of_member(const JoinCall& call) {
   StreamScope streams{.all = false};
@@ -24,10 +35,12 @@ StreamScope streams_of_member(const JoinCall& call) {
   return streams.streams.empty() ? call.caller.scope : streams;
 }
 
-// The number of offsets that a commit passes over because they no longer exist.
+// The number of records that a commit passes over because they no longer exist.
 std::uint64_t expired_by_commit(const CommittedOffset& before, const CommitCall::Item& item) {
   const std::int64_t end = std::min(item.value.offset, static_cast<std::int64_t>(item.first_offset.value()));
-  return before.offset >= 0 && end > before.offset ? static_cast<std::uint64_t>(end - before.offset) : 0;
+  if (before.offset < 0 || end <= before.offset) return 0;
+  return partition::count_outside_gaps(item.gaps, Offset(static_cast<std::uint64_t>(before.offset)),
+                                       Offset(static_cast<std::uint64_t>(end)));
 }
 
 }  // namespace
@@ -43,7 +56,8 @@ GroupTable::GroupTable(GroupSnapshots stored, const GroupLimits& limits, Random&
 }
 
 void GroupTable::join(JoinCall call, GroupReply<JoinResult> reply) {
-  if (const GroupError invalid = check_limits(call); invalid != GroupError::kNone) return context_.outbox.refuse(std::move(reply), invalid);
+  if (const GroupError invalid = call.caller.group.empty() ? GroupError::kInvalidGroupId : check_limits(call); invalid != GroupError::kNone)
+    return context_.outbox.refuse(std::move(reply), invalid);
   const auto [error, at] = call.member_id.empty() ? find_or_create(call.caller, GroupError::kGroupMaxSizeReached)
                                                   : find(call.caller, GroupError::kUnknownMemberId);
   if (error != GroupError::kNone) return context_.outbox.refuse(std::move(reply), error);
@@ -88,7 +102,6 @@ void GroupTable::commit(CommitCall call, GroupReply<GroupBatchStatus> reply) {
     }
   }
   context_.outbox.add(std::move(reply), std::move(result));
-  if (at->second.group.idle()) settle(at);
 }
 
 void GroupTable::fetch_offsets(const GroupCaller& caller, GroupReply<DescribeResult> reply) {
@@ -143,13 +156,11 @@ void GroupTable::delete_offsets(const DeleteOffsetsCall& call, GroupReply<GroupB
     if (result.items.back() == GroupError::kNone) erase_offset(at, key);
   }
   context_.outbox.add(std::move(reply), std::move(result));
-  settle(at);
 }
 
 void GroupTable::advance(GroupTime now) {
   context_.now = now;
-  for (auto next = groups_.begin(); next != groups_.end();) {
-    const auto at = next++;
+  for (auto at = groups_.begin(); at != groups_.end(); ++at) {
     if (at->second.group.idle()) continue;
     at->second.group.tick();
     settle(at);
@@ -162,7 +173,7 @@ std::vector<std::string> GroupTable::expire_groups(TimestampUs now) {
     const auto at = next++;
     const Entry& entry = at->second;
     if (!entry.group.idle()) continue;
-    TimestampUs last_used = entry.group.membership().empty_since;
+    TimestampUs last_used = std::max(entry.created, entry.group.membership().empty_since);
     for (const auto& [key, value] : entry.offsets) last_used = std::max(last_used, value.committed_at);
     const std::chrono::microseconds retention =
         entry.offsets.empty() ? context_.limits.unused_retention : context_.limits.offsets_retention;
@@ -177,15 +188,13 @@ void GroupTable::drop_deleted_topics(const std::map<client::TopicName, Incarnati
   // Incarnations ascend, so a catalog with a newer topic has also seen the creation of an older one.
   Incarnation newest{};
   for (const auto& [name, incarnation] : catalog) newest = std::max(newest, incarnation);
-  for (auto next = groups_.begin(); next != groups_.end();) {
-    const auto at = next++;
+  for (auto at = groups_.begin(); at != groups_.end(); ++at) {
     std::vector<OffsetKey> deleted;
     for (const auto& [key, value] : at->second.offsets) {
       const auto topic = catalog.find(key.topic);
       if (value.incarnation < (topic == catalog.end() ? newest : topic->second)) deleted.push_back(key);
     }
     for (const OffsetKey& key : deleted) erase_offset(at, key);
-    if (!deleted.empty()) settle(at);
   }
 }
 
@@ -226,7 +235,9 @@ GroupTable::Lookup GroupTable::find(const GroupCaller& caller, GroupError if_mis
 
 GroupTable::Lookup GroupTable::find_or_create(const GroupCaller& caller, GroupError if_full) {
   Lookup found = find(caller, groups_.size() < context_.limits.groups ? GroupError::kNone : if_full);
-  if (found.error == GroupError::kNone) found.at = groups_.try_emplace(caller.group, context_, GroupMembership()).first;
+  if (found.error != GroupError::kNone || found.at != groups_.end()) return found;
+  found.at = groups_.try_emplace(caller.group, context_, GroupMembership()).first;
+  found.at->second.created = context_.now.wall;
   return found;
 }
 
@@ -242,7 +253,7 @@ GroupError GroupTable::check_limits(const JoinCall& call) const {
 }
 
 GroupError GroupTable::store_offset(Entries::iterator at, CommitCall::Item item) {
-  if (item.value.metadata.size() > context_.limits.offset_metadata_bytes) return GroupError::kOffsetMetadataTooLarge;
+  if (utf16_length(item.value.metadata) > context_.limits.offset_metadata_characters) return GroupError::kOffsetMetadataTooLarge;
   GroupOffsets& offsets = at->second.offsets;
   const auto before = offsets.find(item.key);
   const std::size_t bytes_before = before == offsets.end() ? 0 : offset_bytes(at->first, item.key, before->second);
@@ -279,7 +290,6 @@ void GroupTable::settle(Entries::iterator at) {
   const std::size_t bytes = entry.group.bytes();
   context_.bytes = context_.bytes - entry.group_bytes + bytes;
   entry.group_bytes = bytes;
-  if (entry.group.idle() && entry.offsets.empty() && entry.group.membership().generation == 0) erase_group(at);
 }
 
 }  // namespace sluice::kafka_api

@@ -54,6 +54,7 @@ class GroupTable {
     Group group;
     GroupOffsets offsets;
     std::size_t group_bytes = 0;  // as counted in the context
+    TimestampUs created{};        // zero for a loaded group
   };
   using Entries = std::map<std::string, Entry>;
   struct Lookup {
@@ -69,7 +70,7 @@ class GroupTable {
   [[nodiscard]] GroupError store_offset(Entries::iterator at, CommitCall::Item item);
   void erase_offset(Entries::iterator at, const OffsetKey& key);
   void erase_group(Entries::iterator at);
-  // Accounts for a change of the group. Erases a group that was never used.
+  // Accounts for a change of the group.
   void settle(Entries::iterator at);
 
   GroupContext context_;

@@ -22,7 +22,7 @@ struct GroupLimits {
   std::size_t members = 1000;     // per group
   std::size_t name_bytes = 1024;  // group id, instance id and protocol type
   std::size_t protocols = 32;     // per member
-  std::size_t offset_metadata_bytes = 4096;
+  std::size_t offset_metadata_characters = 4096;
   // The next two keep a group's membership within one record.
   std::size_t subscription_bytes = 4U << 20;
   std::size_t assignment_bytes = 3U << 20;
