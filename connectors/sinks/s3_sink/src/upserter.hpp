@@ -25,8 +25,8 @@ class Upserter {
     bool operator==(const Scope&) const = default;
   };
   struct RowOrigin {
-    std::uint64_t number : 63 = 0;  // ascends over all files of an upload
-    bool is_delete : 1 = false;     // the row has only a key
+    std::uint64_t number = 0;  // ascends over all files of an upload
+    bool is_delete = false;    // the row has only a key
   };
   struct NewFile {
     std::string_view directory{};
