@@ -334,7 +334,9 @@ void ChangeEvents::row(const Feed& feed, JsonValue data, TapRecord record, std::
     object.append(":").append(cells_[i]);
   };
   for (std::size_t i = 0; i < cells_.size(); ++i) {
-    if (table.columns[i].type != kUntyped && (values_[i].exists() || !feed.omits_unchanged || table.open)) append(row, i);
+    const bool is_omitted = !values_[i].exists() && feed.omits_unchanged && !table.open;
+    if (table.columns[i].type != kUntyped && !is_omitted) append(row, i);
+    if (is_omitted && !deletes && record.key) warn_of_omission(feed, table.columns[i]);
     if (std::ranges::count(table.run.key_positions, i) > 0) append(key, i);
   }
   key += '}';
@@ -344,6 +346,15 @@ void ChangeEvents::row(const Feed& feed, JsonValue data, TapRecord record, std::
                            : envelope(table, table.open ? 'r' : change, "null", row + '}', record.time_us);
   if (record.key) record.key = std::move(key);
   send(table, std::move(record));
+}
+
+void ChangeEvents::warn_of_omission(const Feed& feed, const Column& column) {
+  const bool can_be_large = column.type == ValueType{} || column.type.type == oid::kJsonb || column.type.type == oid::kBytea;
+  if (settings_.partial_rows || !can_be_large || column.name.starts_with("_sdc_")) return;
+  listener_.warn_of_records(
+      {"tap.field_omitted", feed.id, Severity::kWarning,
+       fmt::format("a row of {} lacked the field {}, so the sink may have replaced its value with null", feed.id, column.name),
+       "set REPLICA IDENTITY FULL at the origin and request a snapshot, or partial_rows = true for a PostgreSQL or MySQL sink"});
 }
 
 void ChangeEvents::activated(const Feed& feed, std::string_view version) {

@@ -98,6 +98,8 @@ class ChangeEvents {
   void changed(Table& table);
   // Builds the headers. It can make the stream restart.
   void describe(Table& table, const Feed& feed);
+  // A database's log leaves out large values that did not change. Only some sinks keep the stored value.
+  void warn_of_omission(const Feed& feed, const Column& column);
   void begin(Table& table, const Feed& feed);
   [[nodiscard]] std::string envelope(const Table& table, char op, std::string_view before, std::string_view after, std::int64_t time_us);
   void send(const Table& table, TapRecord record);

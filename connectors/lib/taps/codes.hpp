@@ -16,6 +16,8 @@ inline constexpr Code kTapsCodes[] = {
      "Rows have vanished from a stream, but stay in the sinks. Set `records`, `sync_modes` or `ignore_deletes`."},
     {"tap.discovery_pending", CodeKind::kRetry,
      "The program's discovery did not end within the time of a check, so its streams were not checked."},
+    {"tap.field_omitted", CodeKind::kInvalidInput,
+     "A row from a database's log lacked a large value, so the sink may have stored null. Set REPLICA IDENTITY FULL at the origin."},
     {"tap.invalid_output", CodeKind::kRetry,
      "The program wrote something that is not a valid message. The run is repeated from the stored state."},
     {"tap.invalid_state", CodeKind::kGiveUp, "The stored state belongs to another kind of connector. Give the connector a new key."},

@@ -44,6 +44,7 @@ struct TapSettings {
   PerStream exclude_fields;
   Records records = Records::kRows;
   NumberType number_type = NumberType::kDecimal;
+  bool partial_rows = false;
   bool ignore_deletes = false;
   Duration interval{};
   Duration idle_timeout{};
@@ -87,6 +88,9 @@ void bind_tap(Binding<S>& b, std::initializer_list<Mode> modes) {
   b.template optional<NumberType>(
       "number_type", &S::number_type, NumberType::kDecimal,
       "In change events, the first type of a number without a scale. Use double if the sink has no decimal of any precision.");
+  b.template optional<bool>(
+      "partial_rows", &S::partial_rows, false,
+      "The sink keeps the stored value of a field that a row from a database's log lacks, so do not warn about that.");
   b.template optional<bool>("ignore_deletes", &S::ignore_deletes, false,
                             "Keep rows that the origin has deleted, and do not warn about them.");
   b.template optional<Duration>("interval", &S::interval, 1h, {1s, 8760h}, "Time from the end of a successful run to the next run.");

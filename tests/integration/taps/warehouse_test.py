@@ -69,6 +69,13 @@ class Warehouse(TapTest):
         self.daemon.kill()
         return warnings
 
+    def test_an_omitted_large_value_warns_unless_the_sink_is_known_to_keep_it(self):
+        first = [schema(), row(id=1, text="x", n=1)]
+        large = self.singer("large", first, [row(id=1, n=2)], sync_modes={"a": "LOG_BASED"})
+        small = self.singer("small", first, [row(id=1, text=None)], sync_modes={"a": "LOG_BASED"})
+        self.assertEqual(self.run_once(large, small), {})
+        self.assertEqual(self.run_once(large, small), {"large": ["tap.field_omitted"]})
+
     def test_values_keep_their_types_or_widen_the_column(self):
         described = schema(at=MOMENT, day=TEXT | {"format": "date"}, price={"type": "number", "multipleOf": 0.01}, ratio={"type": "number"},
                            data=TEXT | {"contentEncoding": "base64"}, tags={"type": "array", "items": TEXT}, n={"type": ["integer", "null"]}, text=TEXT)
@@ -85,7 +92,7 @@ class Warehouse(TapTest):
         both = [schema(), schema("b", key=[]), *rows(1), *rows(1, stream="b")]
         grown = self.singer("grown", both, [*both, row(id=2, late=1)], entries=[singer.entry("a"), singer.entry("b", key_properties=[])])
         edits = [schema(), row(id=1, a="x", b="y")], [row(id=1, a=None)]
-        log, api = self.singer("log", *edits, sync_modes={"a": "LOG_BASED"}), self.singer("api", *edits, cursor_fields={"a": "id"})
+        log, api = self.singer("log", *edits, sync_modes={"a": "LOG_BASED"}, partial_rows=True), self.singer("api", *edits, cursor_fields={"a": "id"})
         for _ in range(2):
             self.assertEqual(self.run_once(typed, reloaded, streamed, rekeyed, grown, log, api), {})
         self.assertEqual((len(grown.lines("calls")), self.ids("grown.a"), self.ids("grown.b")), (3, "1 2", "1"))
