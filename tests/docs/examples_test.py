@@ -64,6 +64,19 @@ class Manual(unittest.TestCase):
             self.sluice(*shown[1].split())
             self.assertEqual((self.job / shown[2]).read_text(), shown[3])
 
+    def test_each_connector_page_opens_with_a_valid_connector_file(self):
+        pages = sorted(SOURCE.glob("connectors/s*/*/README.md"))
+        self.assertGreater(len(pages), 30)
+        (self.job / "sluice.toml").write_text('data_dir = "data"\n')
+        for readme in pages:
+            with self.subTest(readme.parent.name):
+                example = page(readme.with_name("config.example.toml")).split("\n", 1)[1].lstrip()
+                self.assertIn(f"```toml\n{example}```", page(readme).split("\n## ")[0])
+                # The default build leaves out the connectors that need more packages.
+                if (BUILD / "plugins" / f"{readme.parent.name}.so").exists():
+                    (self.job / "connectors.d/example.toml").write_text(re.sub(r"\$\{env:\w+\}", "a-secret-of-the-usual-length", example))
+                    self.sluice("check")
+
     def after_step(self, step, payload):
         (self.job / "sluice.toml").write_text('data_dir = "data"\n')
         (self.job / "connectors.d/smt.toml").write_text(
