@@ -73,7 +73,7 @@ class KafkaImport {
     console_.warn(fmt::format("{}: {} records copied, {} to go", is_caught_up_ ? "Following" : "Copying", state_.copied_records, left));
   }
 
-  [[nodiscard]] std::uint64_t work_done() const { return state_.copied_records + state_.compared_records; }
+  [[nodiscard]] std::uint64_t work_done() const { return state_.copied_records + (is_caught_up_ ? 0 : state_.compared_records); }
 
   Result<void> verify(bool other_writers) {
     state_.is_verifying = true;
@@ -139,6 +139,7 @@ class KafkaImport {
       if (checks) checked_at = ImportClock::now();
       SLUICE_CHECK(tick());
       if (!review(outcome) || std::exchange(is_caught_up_, true) || is_finishing_) continue;
+      printed_work_ = work_done();
       console_.warn(fmt::format("Caught up{}. To switch, stop the producers and consumers of the old cluster, then press Ctrl-C.",
                                 has_problems_ ? ", except for the problems above" : ""));
     }
@@ -165,6 +166,9 @@ class KafkaImport {
       topic.is_configured = false;
       for (PartitionImport& partition : topic.partitions) partition.verified.is_stale = true;
     }
+    if (!state_.options.groups.is_empty()) {
+      SLUICE_TRY(state_.other_groups, state_.old.other_groups());
+    }
     SLUICE_CHECK(round(true));
     // Retention may have moved the first offsets, which the groups are checked against.
     for (auto& [name, topic] : state_.topics) topic.is_inspected = false;
@@ -175,7 +179,7 @@ class KafkaImport {
 
   // Marks the topics and groups that have changed in the old cluster since the final round.
   Result<void> find_changes() {
-    ImportState now{state_.options, state_.old, state_.sluice, state_.tick};
+    ImportState now{state_.options, state_.old, state_.sluice, state_.tick, state_.other_groups};
     SLUICE_CHECK(survey_old_cluster(now, true));
     for (const auto& [name, topic] : now.topics) {
       const auto [known, is_new] = state_.topics.try_emplace(name, topic);
@@ -226,7 +230,9 @@ Result<ExitCode> import_kafka(const Console& console, const ServerOptions& serve
   SLUICE_TRY(const auto topics, old.topics());
   SLUICE_CHECK(check_selection("topic", options.topics, topics));
   if (!options.groups.included.empty()) {
-    SLUICE_TRY(const auto groups, old.groups());
+    SLUICE_TRY(auto groups, old.groups());
+    SLUICE_TRY(const auto others, old.other_groups());
+    for (const std::string& name : others) groups.try_emplace(name, false);
     SLUICE_CHECK(check_selection("group", options.groups, groups));
   }
   count_import_signals();

@@ -16,6 +16,7 @@ struct NameSelection {
   std::vector<std::string> excluded{};
 
   [[nodiscard]] static bool matches(const std::string& pattern, const std::string& name);
+  [[nodiscard]] bool is_empty() const;
   [[nodiscard]] bool selects(const std::string& name) const;
 };
 

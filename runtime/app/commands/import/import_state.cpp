@@ -17,7 +17,10 @@ void ImportStatus::note(const Error& failure) {
 }
 
 void TopicImport::diverge(std::size_t partition, std::string_view what) {
-  const std::string fix = has_other_writer ? fmt::format("Sluice's topic has records of another writer. Move or delete {}", sluice_name)
+  const std::string fix = has_other_writer ? fmt::format(
+                                                 "{} has records of another writer. If clients have switched, one still writes to the old "
+                                                 "cluster: keep the topic. Otherwise delete it",
+                                                 sluice_name)
                                            : fmt::format("To copy the topic again, run `sluice topic delete {}`", sluice_name);
   note({ImportErrc::kIncomplete, fmt::format("partition {}: {}. {}", partition, what, fix)});
 }

@@ -79,6 +79,7 @@ struct ImportState {
   const Remote& sluice;
   // Call it often. It prints the progress, and fails once the user aborts.
   std::function<Result<void>()> tick{};
+  std::set<std::string> other_groups{};  // see OldCluster::other_groups()
   std::map<std::string, TopicImport> topics{};
   std::map<std::string, GroupImport> groups{};
   ImportClock::time_point surveyed_at{};

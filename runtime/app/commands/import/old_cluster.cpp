@@ -16,6 +16,7 @@ using store::kafka::Handle;
 using store::kafka::rd;
 
 constexpr std::size_t kOldItemsPerRequest = 500;
+constexpr int kScramNonceFixedIn = 0x02060100;
 constexpr auto kKafkaInternalTopics = std::to_array<std::string_view>(
     {"__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata", "__remote_log_metadata"});
 
@@ -58,8 +59,11 @@ Result<std::vector<std::int64_t>> list_old_offsets(const store::kafka::Client& c
     if (!code && item.offset < 0) code = RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
     offsets.push_back(item.offset);
   }
-  if (code) return old_failure(client, "list the offsets of the old cluster", code);
-  return offsets;
+  if (!code) return offsets;
+  auto failure = old_failure(client, "list the offsets of the old cluster", code);
+  // The client would keep its old list of partitions and leaders for half a minute.
+  static_cast<void>(client.metadata(nullptr));
+  return failure;
 }
 
 }  // namespace
@@ -67,7 +71,10 @@ Result<std::vector<std::int64_t>> list_old_offsets(const store::kafka::Client& c
 Error old_cluster_error(const Error& error) {
   // A failed login carries the brokers as context, and may be a broker's passing fault. A missing ACL does not.
   const bool is_denied = error.is(store::kafka::Errc::kAccessDenied) && error.context().empty();
-  return {is_denied ? ImportErrc::kIncomplete : ImportErrc::kOldCluster, error.message()};
+  std::string message = error.message();
+  if (message.contains("SCRAM") && rd().version() < kScramNonceFixedIn)
+    message += ". SCRAM with Kafka 4 needs librdkafka 2.6.1 or later; run `sluice-librdkafka install`";
+  return {is_denied ? ImportErrc::kIncomplete : ImportErrc::kOldCluster, std::move(message)};
 }
 
 std::string OldConfigs::value(const std::string& name) const {
@@ -99,7 +106,7 @@ Result<OldCluster> OldCluster::connect(const std::string& brokers, const std::fi
                                               {"check.crcs", "true"},
                                               {"fetch.wait.max.ms", "20"},
                                               {"fetch.error.backoff.ms", "100"},
-                                              {"fetch.max.bytes", "4194304"},
+                                              {"fetch.max.bytes", "1048576"},
                                               {"queued.min.messages", "200000"},
                                               {"queued.max.messages.kbytes", "32768"}},
                                              {});
@@ -177,6 +184,19 @@ Result<std::map<std::string, bool>> OldCluster::groups() const {
   return found;
 }
 
+Result<std::set<std::string>> OldCluster::other_groups() const {
+  const rd_kafka_group_list* raw = nullptr;
+  const auto code = rd().list_groups(committed_.get(), nullptr, &raw, store::kafka::kRequestTimeoutMs);
+  const std::unique_ptr<const rd_kafka_group_list, decltype(rd().group_list_destroy)> list(raw, rd().group_list_destroy);
+  // This call also waits for brokers that have left the cluster, and then returns a partial list.
+  if (!list) return old_failure(committed_, "list the groups of the old cluster", code);
+  std::set<std::string> found;
+  for (const auto& group : std::span(list->groups, static_cast<std::size_t>(list->group_cnt))) found.insert(group.group);
+  SLUICE_TRY(const auto listed, groups());
+  std::erase_if(found, [&](const std::string& name) { return listed.contains(name); });
+  return found;
+}
+
 Result<OldCommits> OldCluster::commits(const std::string& group) const {
   constexpr std::string_view kAction = "read the group's offsets";
   // Without a group.id, librdkafka crashes when a coordinator has moved. With one, it looks up that group's coordinator, which would make
@@ -195,8 +215,8 @@ Result<OldCommits> OldCluster::commits(const std::string& group) const {
   const rd_kafka_group_result_t** results = rd().ListConsumerGroupOffsets_result_groups(reply.get(), &count);
   if (count != 1) return old_failure(committed_, kAction, RD_KAFKA_RESP_ERR__PARTIAL);
   const rd_kafka_topic_partition_list_t* list = rd().group_result_partitions(*results);
-  if (const auto code = store::kafka::first_error(rd().error_code(rd().group_result_error(*results)), list))
-    return old_failure(committed_, kAction, code);
+  const auto code = store::kafka::first_error(rd().error_code(rd().group_result_error(*results)), list);
+  if (code && code != RD_KAFKA_RESP_ERR_GROUP_ID_NOT_FOUND) return old_failure(committed_, kAction, code);
   OldCommits found;
   for (const auto& item : store::kafka::items_of(list)) {
     if (item.offset < 0) continue;

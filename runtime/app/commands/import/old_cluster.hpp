@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 
 #include "core/client/types.hpp"
@@ -80,6 +81,8 @@ class OldCluster {
   [[nodiscard]] Result<std::vector<OldBounds>> bounds(std::span<const TopicPartition> partitions) const;
   // Maps each consumer group to whether it has members.
   [[nodiscard]] Result<std::map<std::string, bool>> groups() const;
+  // The groups that groups() leaves out because of their protocol type, such as `streams`. This is slower.
+  [[nodiscard]] Result<std::set<std::string>> other_groups() const;
   [[nodiscard]] Result<OldCommits> commits(const std::string& group) const;
   // Reads the ranges side by side, in bounded memory. `tick` runs between records, and its error ends the read.
   [[nodiscard]] Result<void> read(std::span<const OldRange> ranges, const std::function<Result<void>()>& tick) const;

@@ -53,8 +53,9 @@ Result<void> prepare_topic(const ImportState& state, TopicImport& topic) {
     if (partitions < topic.old_partitions) return fail(Errc::kTimeout, "Sluice does not list the new partitions yet");
   }
   if (topic.has_other_writer ? partitions < topic.old_partitions : partitions != topic.old_partitions) {
-    return fail(ImportErrc::kIncomplete, fmt::format("it has {} partitions, but {} has {} in Sluice. Move or delete that topic",
-                                                     topic.old_partitions, topic.sluice_name, partitions));
+    return fail(ImportErrc::kIncomplete,
+                fmt::format("it has {} partitions, but {} has {} in Sluice. Delete that topic unless clients use it", topic.old_partitions,
+                            topic.sluice_name, partitions));
   }
   topic.is_configured = topic.is_inspected = true;
   return {};
@@ -65,7 +66,7 @@ Result<void> prepare_topic(const ImportState& state, TopicImport& topic) {
 Result<void> prepare_topics(ImportState& state) {
   for (auto& [name, topic] : state.topics) {
     // A problem ends when the user deletes Sluice's topic.
-    const bool is_ready = topic.is_configured && topic.is_inspected && topic.problem.empty();
+    const bool is_ready = topic.is_configured && topic.is_inspected && topic.problem.empty() && !topic.has_other_writer;
     if (is_ready || topic.is_deleted || !topic.error.empty()) continue;
     SLUICE_CHECK(state.tick());
     const Result<void> prepared = prepare_topic(state, topic);

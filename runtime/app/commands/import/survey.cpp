@@ -51,8 +51,9 @@ Result<void> survey_old_configs(ImportState& state, bool all) {
 }
 
 Result<void> survey_old_groups(ImportState& state) {
-  if (std::ranges::count(state.options.groups.excluded, "*") > 0) return {};
-  SLUICE_TRY(const auto found, state.old.groups());
+  if (state.options.groups.is_empty()) return {};
+  SLUICE_TRY(auto found, state.old.groups());
+  for (const std::string& name : state.other_groups) found.try_emplace(name, false);
   std::erase_if(state.groups, [&](const auto& group) { return !found.contains(group.first); });
   for (const auto& [name, has_members] : found) {
     if (!state.options.groups.selects(name)) continue;
@@ -76,6 +77,10 @@ Result<void> survey_old_groups(ImportState& state) {
 
 bool NameSelection::matches(const std::string& pattern, const std::string& name) {
   return pattern == name || fnmatch(pattern.c_str(), name.c_str(), 0) == 0;
+}
+
+bool NameSelection::is_empty() const {
+  return std::ranges::count(excluded, "*") > 0;
 }
 
 bool NameSelection::selects(const std::string& name) const {

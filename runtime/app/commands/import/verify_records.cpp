@@ -64,7 +64,7 @@ class PartitionCheck final : public OldPartitionVisitor {
         is_compacted_(configs.is_compacted()),
         from_(std::max(work.partition().old.start, work.partition().verified.resume)),
         to_(work.partition().old.stable_end),
-        cursor_(state.sluice, work, from_),
+        cursor_(state.sluice, work, work.topic.has_other_writer ? work.partition().verified.resume : from_),
         result_(work.partition().verified),
         hash_min_(hash_min) {}
 
@@ -84,6 +84,8 @@ class PartitionCheck final : public OldPartitionVisitor {
   void on_end(std::int64_t offset) override {
     if (offset < to_) return on_error({ImportErrc::kOldCluster, "the old partition ended early"});
     pass_copies_below(to_);
+    if (work_.partition().next < to_ && work_.topic.is_ok())
+      work_.topic.diverge(work_.index, fmt::format("it ends at {} in the old cluster, and at {} in Sluice", to_, work_.partition().next));
     if (!unexplained_.empty() && work_.topic.is_ok())
       work_.topic.diverge(work_.index, "Sluice has a key that the old cluster has deleted. Its tombstone expired before it was copied");
     has_ended_ = true;
@@ -116,10 +118,11 @@ class PartitionCheck final : public OldPartitionVisitor {
   // Handles the records that only Sluice has.
   void pass_copies_below(std::int64_t limit) {
     for (const RecordDigest* copy = copy_below(limit); copy != nullptr; copy = copy_below(limit)) {
-      if (!copy->is_imported || !is_compacted_)
+      const bool is_deleted = copy->offset < from_;  // in the old cluster
+      if (!copy->is_imported || (!is_compacted_ && !is_deleted))
         return work_.topic.diverge(work_.index, fmt::format("only Sluice has a record at offset {}", copy->offset));
       unexplained_.erase(copy->key);
-      if (copy->key != 0 && !copy->is_tombstone) track(copy->key);
+      if (copy->key != 0 && !copy->is_tombstone && !is_deleted) track(copy->key);
       cursor_.pop();
     }
   }

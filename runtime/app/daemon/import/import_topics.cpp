@@ -73,7 +73,9 @@ Result<json::object> partition_bounds(node::Node& node, GroupId group) {
   return client::Answer<json::object>::wait(client::kOperationDeadline, [&](auto done) {
     node.inspect(group, [done = std::move(done)](const Result<node::PartitionView>& view) mutable {
       if (!view) return done(fail(view.error()));
-      done(json::object{{"first_offset", view->first_offset.value()}, {"compacted_end", view->state->prefix().end.value()}});
+      done(json::object{{"first_offset", view->first_offset.value()},
+                        {"next_offset", view->state->next_offset().value()},
+                        {"compacted_end", view->state->prefix().end.value()}});
     });
   });
 }
@@ -126,7 +128,8 @@ Result<http::Response> read_import_digests(const ImportService& service, const h
   SLUICE_TRY(const ImportPartition partition, ImportPartition::find(*topics, fields));
   SLUICE_TRY(const std::uint64_t wanted, import_number(fields, "offset"));
   SLUICE_TRY(json::object before, partition_bounds(service.node, partition.group()));
-  const Offset from(std::max(wanted, before["first_offset"].to_number<std::uint64_t>()));
+  const Offset from(
+      std::clamp(wanted, before["first_offset"].to_number<std::uint64_t>(), before["next_offset"].to_number<std::uint64_t>()));
   SLUICE_TRY(const client::ReadResult read, service.client.read({partition.group()}, {.from = from, .records_max = kDigestsPerPage}));
   // The bounds after the read explain every record that it missed.
   SLUICE_TRY(json::object out, partition_bounds(service.node, partition.group()));

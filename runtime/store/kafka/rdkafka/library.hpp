@@ -34,7 +34,8 @@ namespace sluice::store::kafka {
   X(topic_partition_list_destroy) X(topic_partition_list_new) X(topic_result_error) X(topic_result_error_string) X(unsubscribe) \
   X(version) X(ConsumerGroupListing_group_id) X(ConsumerGroupListing_state) X(ListConsumerGroups) X(ListConsumerGroups_result_errors) \
   X(ListConsumerGroups_result_valid) X(ListConsumerGroupOffsets) X(ListConsumerGroupOffsets_destroy) X(ListConsumerGroupOffsets_new) \
-  X(ListConsumerGroupOffsets_result_groups) X(group_result_error) X(group_result_partitions) X(ConfigResource_name)
+  X(ListConsumerGroupOffsets_result_groups) X(group_result_error) X(group_result_partitions) X(ConfigResource_name) \
+  X(list_groups) X(group_list_destroy)
 // clang-format on
 
 // The functions of librdkafka, without their prefix. The library is loaded on demand, so the embedded log does not depend on it.
