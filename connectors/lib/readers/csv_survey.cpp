@@ -29,6 +29,7 @@ void CsvSurvey::rewind() {
 bool CsvSurvey::read(std::string_view chunk) {
   if (!reader_) reader_ = std::make_unique<Reader>(options_, name_, Position{}, table_.get());
   RefuseRecords consumer;
+  table_->is_at_open_end = chunk.empty() && may_continue_ && has_open_line_;
   if (chunk.empty()) {
     (void)reader_->flush({.end = true, .groups = true}, consumer);
     return false;
@@ -37,7 +38,10 @@ bool CsvSurvey::read(std::string_view chunk) {
   return reader_->drain(consumer) == Step::kMore;
 }
 
-void CsvSurvey::feed(std::string_view chunk) {
+void CsvSurvey::feed(std::string_view chunk, bool may_continue) {
+  may_continue_ = may_continue;
+  // In UTF-16 and UTF-32, zero bytes can follow the newline.
+  if (const std::size_t last = chunk.find_last_not_of('\0'); last != std::string_view::npos) has_open_line_ = chunk[last] != '\n';
   offset_ += chunk.size();
   if (head_.size() <= options_.lines.max_line_bytes && (!reader_ || reader_->position().offset == 0)) head_ += chunk;
   table_->is_surveying = true;

@@ -25,7 +25,8 @@ class CsvSurvey {
 
   [[nodiscard]] bool finished() const { return finished_; }
   [[nodiscard]] std::uint64_t offset() const { return offset_; }
-  void feed(std::string_view chunk);
+  // If the input may continue after its end, a last line without a newline does not count.
+  void feed(std::string_view chunk, bool may_continue = false);
   // Returns an unfinished survey to offset 0.
   void rewind();
   // Null without `csv.infer_types`. It lives as long as the survey.
@@ -41,6 +42,8 @@ class CsvSurvey {
   std::unique_ptr<Reader> reader_;
   std::string head_;  // all input until the header is found
   std::uint64_t offset_ = 0;
+  bool has_open_line_ = false;
+  bool may_continue_ = false;
   bool finished_;
 };
 

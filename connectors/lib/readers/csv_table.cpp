@@ -61,15 +61,15 @@ void CsvTable::set_header(std::span<const std::string> names) {
 }
 
 void CsvTable::add_row(std::span<const std::string> names, std::span<const CsvCell> cells) {
+  if (is_surveying && is_at_open_end) return;
   for (std::size_t i = 0; i < cells.size(); ++i) {
     CsvColumns::Entry& entry = *entries_[i];
     const CsvColumn before = entry.column;
     if (entry.column.add(cells[i])) {
       ++columns_.version_;
-      if (entry.is_delivered && entry.column.kind() == TypeKind::kString && loses_spelling(before.kind()))
-        columns_.retyped_[names[i]] = format_type(before.type());
+      if (entry.is_delivered && entry.column.kind() == TypeKind::kString) columns_.retyped_[names[i]] = format_type(before.type());
     }
-    if (!is_surveying && !cells[i].text.empty()) entry.is_delivered = true;
+    if (!is_surveying && !cells[i].text.empty() && loses_spelling(entry.column.kind())) entry.is_delivered = true;
   }
 }
 

@@ -30,7 +30,7 @@ class CsvColumns {
 
   struct Entry {
     CsvColumn column;
-    bool is_delivered = false;
+    bool is_delivered = false;  // with a type that loses the spelling
   };
 
   std::map<std::uint64_t, Entry> entries_;      // by a hash of the name
@@ -54,6 +54,7 @@ class CsvTable {
   [[nodiscard]] std::string_view description(std::span<const std::string> names);
 
   bool is_surveying = false;    // rows only widen the types, and become no records
+  bool is_at_open_end = false;  // the survey has reached a row that may be incomplete, and ignores it
   bool has_one_column = false;  // the first line is the header, although it has no delimiter
 
  private:

@@ -159,9 +159,10 @@ bool TrackedFile::needs_survey() const {
   return content_.is_compressed() ? position_.point != compressed_end_ : position_.point.offset < status_.size;
 }
 
-void TrackedFile::survey(int& chunks_left) {
+void TrackedFile::survey(const Now& now, int& chunks_left) {
+  const bool may_continue = !options_.is_one_off && !due_flush(now).partial_line;
   access([&] {
-    for (; chunks_left > 0 && !survey_.finished(); --chunks_left) survey_.feed(content_.read(survey_.offset(), kChunkBytes));
+    for (; chunks_left > 0 && !survey_.finished(); --chunks_left) survey_.feed(content_.read(survey_.offset(), kChunkBytes), may_continue);
   });
   if (!needs_survey()) content_.release_buffers();
 }

@@ -61,7 +61,7 @@ class TrackedFile {
   // Whether the first pass of `csv.infer_types` must come before the next read().
   [[nodiscard]] bool needs_survey() const;
   // Continues that pass, and subtracts the chunks that it reads. It opens the file and fails like read().
-  void survey(int& chunks_left);
+  void survey(const Now& now, int& chunks_left);
   // Opens the file if necessary. A failure changes state() and does not throw.
   [[nodiscard]] ScanResult read(const Now& now, readers::Consumer& consumer);
   // Returns to an earlier position().point.

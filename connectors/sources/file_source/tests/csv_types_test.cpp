@@ -120,12 +120,20 @@ TEST_F(FileSourceCsvTypes, ALateFileThatChangesTheSpellingOfDeliveredValuesWarns
   folder_.write("a.csv", "flag,n\nTRUE,1\n");
   start_on("*.csv", R"(, "format": "auto", "csv": {"infer_types": true})");
   EXPECT_EQ(drain(), Lines{R"({"flag":true,"n":1})"});
-  folder_.write("b.csv", "flag,n\nmaybe,n/a\n");
+  folder_.write("b.csv", "flag,n\nmaybe,19.99\nno,n/a\n");
   restart();
-  EXPECT_EQ(drain(), Lines{R"({"flag":"maybe","n":"n/a"})"});
+  EXPECT_EQ(drain(), (Lines{R"({"flag":"maybe","n":"19.99"})", R"({"flag":"no","n":"n/a"})"}));
   const std::vector<Condition> conditions = host().conditions();
   ASSERT_EQ(conditions.size(), 1U);
   EXPECT_EQ(conditions.front().code + " " + conditions.front().subject, "file.column_retyped flag");
+}
+
+TEST_F(FileSourceCsvTypes, AHalfWrittenRowDecidesNoType) {
+  folder_.write("t.csv", "flag,n\ntrue,1\nfalse,-");
+  start_on("t.csv", R"(, "format": "auto", "csv": {"infer_types": true})");
+  EXPECT_EQ(drain(), Lines{R"({"flag":true,"n":1})"});
+  folder_.append("t.csv", "2\n");
+  EXPECT_EQ(drain(), Lines{R"({"flag":false,"n":-2})"});
 }
 
 TEST(CsvTypes, AStoredColumnWidensLikeTheOriginal) {

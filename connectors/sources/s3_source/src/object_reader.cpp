@@ -64,7 +64,7 @@ ObjectReader::Step ObjectReader::read(readers::Consumer& consumer) {
 
 void ObjectReader::survey() {
   if (input_.empty() && !output_pending_ && downloaded_ >= object_.size) {
-    survey_.feed({});
+    survey_.feed({}, /*may_continue=*/decompressor_ && !decompressor_->complete());
   } else {
     if (input_.empty() && !output_pending_) download();
     if (parquet_) return;

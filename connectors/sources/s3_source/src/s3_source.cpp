@@ -130,7 +130,7 @@ bool S3Source::step(SourceWriter& writer) {
     }
     return true;
   }
-  if (reader_options_.csv.infer_types && scan_.surveyed < scan_.queue.size()) return survey_object();
+  if (reader_options_.csv.infer_types && scan_.surveyed < scan_.queue.size() && !is_at_object_limit()) return survey_object();
   try {
     const bool more = read_object(writer);
     scan_.failures = 0;
@@ -146,7 +146,7 @@ bool S3Source::step(SourceWriter& writer) {
 std::unique_ptr<ObjectReader> S3Source::open_object(const ListedObject& listed) {
   const auto& [id, object] = listed;
   const readers::Position start = state_.partial.contains(id) ? state_.partial.at(id) : readers::Position{};
-  readers::CsvSurvey& survey = scan_.surveys.try_emplace(id, reader_options_, object.key, csv_columns_).first->second;
+  readers::CsvSurvey& survey = surveys_.try_emplace(id, reader_options_, object.key, csv_columns_).first->second;
   return std::make_unique<ObjectReader>(client_, object, start, reader_options_, survey, partition_types_.columns_of(object.key));
 }
 
@@ -324,6 +324,7 @@ void S3Source::finish_scan() {
     state_changed_ = true;
   }
   relocated_ = false;
+  surveys_.clear();
   if (ledger_.advance_periods()) state_changed_ = true;
   const bool took_over = settings_.discovery == Discovery::kModified && !state_.after.empty();
   if (!scan_.truncated && (took_over || (state_.skip_until_us != 0 && !scan_.over_limit))) {
@@ -364,11 +365,14 @@ bool S3Source::counts_as_read(const ObjectInfo& object) const {
   return !state_.done.empty() && state_.done.contains(object_id(settings_.bucket, object));
 }
 
+bool S3Source::is_at_object_limit() const {
+  return settings_.discovery == Discovery::kRescan && state_.done.size() >= settings_.max_objects;
+}
+
 bool S3Source::read_object(SourceWriter& writer) {
-  const auto is_full = [&] { return settings_.discovery == Discovery::kRescan && state_.done.size() >= settings_.max_objects; };
-  while (!scan_.queue.empty() && !is_full() && counts_as_read(scan_.queue.front().second)) finish_object();
+  while (!scan_.queue.empty() && !is_at_object_limit() && counts_as_read(scan_.queue.front().second)) finish_object();
   if (scan_.queue.empty()) return true;
-  if (is_full()) {
+  if (is_at_object_limit()) {
     scan_.over_limit = true;
     scan_.queue.clear();
     scan_.surveyed = 0;
@@ -440,7 +444,7 @@ void S3Source::finish_object() {
 void S3Source::next_object() {
   scan_.reader.reset();
   scan_.failures = 0;
-  scan_.surveys.erase(scan_.queue.front().first);
+  surveys_.erase(scan_.queue.front().first);
   scan_.queue.pop_front();
   if (scan_.surveyed > 0) --scan_.surveyed;
 }

@@ -25,7 +25,6 @@ struct Scan {
   bool over_limit = false;
   std::set<ObjectId> unlisted{};  // tracked objects that this pass has not come across yet
   std::deque<ListedObject> queue{};
-  std::map<ObjectId, readers::CsvSurvey> surveys{};
   std::size_t surveyed = 0;                  // objects at the start of the queue whose first pass of `csv.infer_types` is over
   std::unique_ptr<ObjectReader> surveyor{};  // of the next object
   std::unique_ptr<ObjectReader> reader{};    // of the queue's front
@@ -64,6 +63,7 @@ class S3Source final : public Source {
   [[nodiscard]] bool read_object(SourceWriter& writer);
   [[nodiscard]] bool audit_page();
   [[nodiscard]] std::unique_ptr<ObjectReader> open_object(const ListedObject& listed);
+  [[nodiscard]] bool is_at_object_limit() const;
   [[nodiscard]] bool is_audit_due() const;
   // Reads one byte, so that `sluice doctor` finds a missing permission.
   void check_read_permission();
@@ -102,6 +102,7 @@ class S3Source final : public Source {
   std::string stored_state_;  // where a nack rewinds to
   std::string pending_state_;
   readers::CsvColumns csv_columns_;
+  std::map<ObjectId, readers::CsvSurvey> surveys_;  // outlives a rejected batch, which ends the scan
   Scan scan_;
   bool has_read_listing_ = false;  // a pass has ended that left no object for the next one
   bool has_rescanned_ = false;     // for the objects that the first pass deferred

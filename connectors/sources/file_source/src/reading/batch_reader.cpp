@@ -64,7 +64,7 @@ bool BatchReader::survey_files(const Now& now) {
     if (!file->needs_survey()) continue;
     context_.throw_if_cancelled();
     const bool was_open = file->content().is_open();
-    file->survey(chunks_left);
+    file->survey(now, chunks_left);
     if (!was_open) files_.open_files().add(file, now);
     if (chunks_left == 0) return false;
   }
