@@ -11,7 +11,6 @@ using TopicToDelete = std::pair<std::optional<std::string>, Uuid>;
 
 Outcome<std::string> name_to_delete(const TopicToDelete& wanted, int mentions, const Caller& caller, const TopicSet& topics) {
   const auto& [given_name, id] = wanted;
-  if (given_name.has_value() == (id != Uuid())) return refuse(ErrorCode::kInvalidRequest, "give either the topic's name or its id");
   if (mentions > 1) return refuse(ErrorCode::kInvalidRequest, "the request names the topic twice");
   if (given_name) return *given_name;
   for (const auto& [name, topic] : topics.by_name) {
@@ -26,7 +25,13 @@ void add_delete_topics(Dispatcher& dispatcher, Broker& broker, const TopicAdmin&
   add_blocking<DeleteTopicsRequest>(dispatcher, broker, [&admin](const Call<DeleteTopicsRequest>& call, const TopicSet& topics) {
     DeleteTopicsResponse response;
     std::map<TopicToDelete, int> wanted_topics;
-    for (const auto& topic : call.request.topics) ++wanted_topics[{topic.name, topic.topic_id}];  // from version 6
+    for (const auto& topic : call.request.topics) {  // from version 6
+      if (topic.name.has_value() != (topic.topic_id != Uuid())) {
+        ++wanted_topics[{topic.name, topic.topic_id}];
+      } else {
+        response.responses.push_back({topic.name, topic.topic_id, ErrorCode::kInvalidRequest, "give either the topic's name or its id"});
+      }
+    }
     for (const std::string& name : call.request.topic_names) ++wanted_topics[{name, Uuid()}];
     for (const auto& [wanted, mentions] : wanted_topics) {
       auto& result = response.responses.emplace_back(wanted.first, wanted.second);
