@@ -1,0 +1,70 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The deliberate differences from Kafka. docs/reference/kafka-api.md lists the same names."""
+import re
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from tests.servers.kafka_clients.differential.codec import Message
+
+ABSENT = "<absent>"
+OUT_OF_ORDER_SEQUENCE_NUMBER, DUPLICATE_SEQUENCE_NUMBER = 45, 46
+TOPIC_SOURCE = 1  # of a config that is set for the topic
+OTHER_DEFAULTS = ("flush.messages", "flush.ms", "max.message.bytes", "min.insync.replicas")
+
+
+@dataclass
+class Mismatch:
+    """A field in which the responses differ."""
+
+    api: str
+    version: int
+    request: Message
+    path: str  # such as `.Topics[events].Partitions[0].ErrorCode`
+    kafka: Any
+    sluice: Any
+    kafka_parent: Message  # the structures that hold the field
+    sluice_parent: Message
+
+    def at(self, pattern: str) -> bool:
+        """Matches the API's name followed by the path. `*` stands for any text."""
+        return bool(re.fullmatch(".*".join(map(re.escape, pattern.split("*"))), self.api + self.path))
+
+
+def only_in_probes(_: Mismatch) -> bool:
+    return False
+
+
+def differs_in_configs(m: Mismatch) -> bool:
+    if m.at("DescribeConfigs.Results[<broker>].Configs[*"):
+        return True
+    if m.at("*.Synonyms") and m.sluice == [each for each in m.kafka if not each["Name"].endswith(".hours")]:
+        return True
+    is_default = m.kafka_parent.get("ConfigSource") != TOPIC_SOURCE
+    return any(m.at(f"*.Configs[{name}].*") for name in OTHER_DEFAULTS) and (is_default or m.at("*.Synonyms"))
+
+
+def differs_in_retries(m: Mismatch) -> bool:
+    if m.at("Produce*.LogAppendTimeMs"):
+        return m.sluice == -1 and m.request.get("is_retry", False)
+    return m.at("Produce*.ErrorCode") and (m.kafka, m.sluice) == (OUT_OF_ORDER_SEQUENCE_NUMBER, DUPLICATE_SEQUENCE_NUMBER)
+
+
+def differs_in_versions(m: Mismatch) -> bool:
+    return m.at("ApiVersions.ApiKeys[*") or m.at("ApiVersions.*Features*") or (m.at("Fetch.SessionId") and m.sluice == 0)
+
+
+DIFFERENCES: dict[str, Callable[[Mismatch], bool]] = {
+    "Versions": differs_in_versions,
+    "Transactions": only_in_probes,
+    "Replicas": only_in_probes,
+    "Internal topics": lambda m: (m.at("*[*__consumer_offsets]") or m.at("*[*__transaction_state]")) and m.sluice == ABSENT,
+    "Configs": differs_in_configs,
+    "Timestamps": lambda m: m.at("DescribeProducers*.LastTimestamp") and m.sluice == "<clock>",
+    "Producer retries": differs_in_retries,
+    "Refused batches": lambda m: m.at("Produce*.LogStartOffset") and m.sluice == -1 and m.sluice_parent["ErrorCode"] != 0,
+    "Leader epochs": lambda m: (m.at("OffsetFetch*.CommittedLeaderEpoch") and m.sluice == -1) or (m.at("OffsetForLeaderEpoch*") and m.kafka == -1),
+    "Group ids": only_in_probes,
+    "Changed members": only_in_probes,
+    "Limits": only_in_probes,
+}

@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Shows the differences after which the servers no longer hold the same data. The random steps avoid these requests."""
+from tests.servers.kafka_clients.differential.batches import Record, encode_batch
+from tests.servers.kafka_clients.differential.codec import Message
+from tests.servers.kafka_clients.differential.group_calls import ASSIGNORS, SESSION_MS, GroupCalls, subscription
+from tests.servers.kafka_clients.differential.world import TIMEOUT_MS, TIMESTAMP_TYPE, TOPIC_RESOURCE, TOPICS, World
+
+TOPIC, OTHER_TOPIC = TOPICS[:2]
+
+
+def create(world: World, replicas: int = 1, configs: list[Message] | None = None) -> None:
+    topics = [{"Name": name, "NumPartitions": 1, "ReplicationFactor": replicas, "Configs": configs or []} for name in (TOPIC, OTHER_TOPIC)]
+    world.pair.call("CreateTopics", {"Topics": topics, "timeoutMs": TIMEOUT_MS}, 4)
+
+
+def produce(world: World, batch: bytes) -> None:
+    topics = [{"Name": TOPIC, "PartitionData": [{"Records": batch}]}]
+    world.pair.call("Produce", {"TransactionalId": None, "Acks": -1, "TimeoutMs": TIMEOUT_MS, "TopicData": topics}, 4)
+
+
+def fetch(world: World) -> None:
+    world.pair.call("Fetch", {"Topics": [{"Topic": TOPIC, "Partitions": [{"PartitionMaxBytes": 1 << 20}]}]})
+
+
+def replication_factor(world: World) -> None:
+    with world.pair.expecting("Replicas", "CreateTopics.Topics[*].ErrorCode"):
+        create(world, replicas=3)
+
+
+def transaction(world: World) -> None:
+    with world.pair.expecting("Transactions", "Produce*.ErrorCode"):
+        topics = [{"Name": TOPIC, "PartitionData": [{"Records": encode_batch([Record(1, None, b"")])}]}]
+        world.pair.call("Produce", {"TransactionalId": "payments", "Acks": -1, "TimeoutMs": TIMEOUT_MS, "TopicData": topics})
+
+
+def empty_group_id(world: World) -> None:
+    with world.pair.expecting("Group ids", "OffsetFetch*.ErrorCode"):
+        world.pair.call("OffsetFetch", {"GroupId": "", "Topics": [{"Name": TOPIC, "PartitionIndexes": [0]}]})
+
+
+def refused_configs(world: World) -> None:
+    create(world, configs=[{"Name": "flush.messages", "Value": "5"}])
+    world.observe_topics()
+    for name, value in (("cleanup.policy", ""), ("flush.messages", "1")):
+        resource = {"ResourceType": TOPIC_RESOURCE, "ResourceName": TOPIC, "Configs": [{"Name": name, "Value": value}]}
+        with world.pair.expecting("Configs", "IncrementalAlterConfigs*.ErrorCode"):
+            world.pair.call("IncrementalAlterConfigs", {"Resources": [resource], "ValidateOnly": True})
+
+
+def limits(world: World) -> None:
+    create(world)
+    world.observe_topics()
+    with world.pair.expecting("Limits", "Produce*.ErrorCode", "Produce*.BaseOffset"):
+        produce(world, encode_batch([Record(1, None, b"", [(b"", b"a header without a name")])]))
+
+
+def timestamps(world: World) -> None:
+    create(world)
+    world.observe_topics()
+    produce(world, encode_batch([Record(-1, None, b"")]))
+    with world.pair.expecting("Timestamps", "Fetch*.Timestamp"):
+        fetch(world)
+    resource = {"ResourceType": TOPIC_RESOURCE, "ResourceName": TOPIC, "Configs": [{"Name": TIMESTAMP_TYPE, "Value": "LogAppendTime"}]}
+    world.pair.call("IncrementalAlterConfigs", {"Resources": [resource]})
+    world.observe_topics()
+    with world.pair.expecting("Timestamps", "Fetch*.Timestamp", "Fetch*.LogAppendTime"):
+        fetch(world)
+
+
+def first_sequence(world: World) -> None:
+    create(world)
+    world.observe_topics()
+    with world.pair.expecting("Producer retries", "Produce*.ErrorCode", "Produce*.BaseOffset"):
+        produce(world, encode_batch([Record(1, None, b"")], producer=(1 << 40, 0, 5)))
+
+
+def static_join(group: str, instance: str, topic: str) -> Message:
+    return {"GroupId": group, "SessionTimeoutMs": SESSION_MS, "RebalanceTimeoutMs": SESSION_MS, "MemberId": "", "GroupInstanceId": instance,
+            "ProtocolType": "consumer", "Protocols": [{"Name": ASSIGNORS[0], "Metadata": subscription([topic])}]}
+
+
+def changed_members(world: World) -> None:
+    create(world)
+    world.observe_topics()
+    calls, pair = GroupCalls(world), world.pair
+    first, second = calls.groups[:2]
+    for group in (first, second):
+        calls.send_join(group, static_join(group.name, "left", TOPIC), "before")
+    for _ in (first, second):
+        calls.advance()
+    calls.send_join(second, static_join(second.name, "right", OTHER_TOPIC), "right")
+    with pair.expecting("Changed members", "OffsetDelete*.ErrorCode"):
+        pair.call("OffsetDelete", {"GroupId": second.name, "Topics": [{"Name": OTHER_TOPIC, "Partitions": [{}]}]})
+    with pair.expecting("Changed members", "DescribeGroups*.ClientId"):
+        calls.send_join(first, static_join(first.name, "left", TOPIC), "after")
+    with pair.expecting("Changed members", "JoinGroup.GenerationId", "JoinGroup.SkipAssignment"):
+        pair.call("JoinGroup", static_join(first.name, "left", OTHER_TOPIC), 9)
+    calls.close()
+
+
+PROBES = (replication_factor, transaction, empty_group_id, refused_configs, timestamps, first_sequence, changed_members, limits)
