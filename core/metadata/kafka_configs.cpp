@@ -59,7 +59,7 @@ constexpr auto kKafkaConfigs = std::to_array<KafkaConfig>({
     {"segment.bytes", ConfigType::kInt, "1073741824", "log.segment.bytes", 14},  // the minimum of Kafka 3
     {"segment.index.bytes", ConfigType::kInt, "10485760", "log.index.size.max.bytes", 4},
     {"segment.jitter.ms", ConfigType::kLong, "0", "", 0},
-    {"segment.ms", ConfigType::kLong, "604800000", "log.roll.ms", 1},
+    {"segment.ms", ConfigType::kLong, "604800000", "", 1},
     {"unclean.leader.election.enable", ConfigType::kBoolean, "false", "unclean.leader.election.enable"},
 });
 
