@@ -2,67 +2,21 @@
 #include "runtime/transform/format/protobuf.hpp"
 
 #include <fmt/format.h>
-#include <google/protobuf/compiler/parser.h>
 #include <google/protobuf/descriptor.pb.h>
 #include <google/protobuf/dynamic_message.h>
-#include <google/protobuf/io/tokenizer.h>
-#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include <algorithm>
-#include <functional>
 #include <map>
 #include <set>
 
 #include "runtime/transform/format/columns/column_types.hpp"
 #include "runtime/transform/format/columns/row_schema.hpp"
-#include "runtime/transform/format/protobuf_imports.hpp"
+#include "runtime/transform/format/protobuf_files.hpp"
 #include "runtime/transform/format/protobuf_values.hpp"
 #include "runtime/transform/format/wire.hpp"
 
 namespace sluice::format {
 namespace {
-
-constexpr std::size_t kProtoFilesMax = 1000;
-
-using FindProtoFile = std::function<std::optional<pb::FileDescriptorProto>(const std::string& name)>;
-
-struct FirstProtoError final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
-  void AddError(int line, int column, const std::string& message) override {
-    if (text.empty()) text = fmt::format("{}:{}: {}", line + 1, column + 1, message);
-  }
-  void AddError(const std::string& /*file*/, const std::string& element, const pb::Message* /*descriptor*/, ErrorLocation /*location*/,
-                const std::string& message) override {
-    if (text.empty()) text = fmt::format("{}: {}", element, message);
-  }
-
-  std::string text;
-};
-
-// The library's parser recurses without a limit.
-void check_proto_nesting(const std::string& text) {
-  FirstProtoError ignored;
-  pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
-  pb::io::Tokenizer tokens(&input, &ignored);
-  for (int depth = 0; tokens.Next();) {
-    const std::string& token = tokens.current().text;
-    if (token == "{" || token == "<") ++depth;
-    if ((token == "}" || token == ">") && depth > 0) --depth;
-    if (depth > 64) throw FormatError("the schema is nested deeper than the limit of 64 levels");
-  }
-}
-
-pb::FileDescriptorProto parse_proto_text(const std::string& name, const std::string& text) {
-  check_proto_nesting(text);
-  FirstProtoError error;
-  pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
-  pb::io::Tokenizer tokens(&input, &error);
-  pb::compiler::Parser parser;
-  parser.RecordErrorsTo(&error);
-  pb::FileDescriptorProto file;
-  if (!parser.Parse(&tokens, &file) || !error.text.empty()) throw FormatError(fmt::format("{}:{}", name, error.text));
-  file.set_name(name);
-  return file;
-}
 
 // Some registries write a map as a repeated field and a message with `option map_entry`. The parser leaves that option uninterpreted.
 void collect_written_entries(const pb::RepeatedPtrField<pb::DescriptorProto>& types, const std::string& scope,
@@ -74,17 +28,6 @@ void collect_written_entries(const pb::RepeatedPtrField<pb::DescriptorProto>& ty
   }
 }
 
-bool is_proto_group(const pb::Descriptor& type) {
-  const auto declares = [&](const pb::FieldDescriptor* field) {
-    return field != nullptr && field->type() == pb::FieldDescriptor::TYPE_GROUP && field->message_type() == &type;
-  };
-  std::string name = type.name();
-  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  const pb::Descriptor* const parent = type.containing_type();
-  if (parent == nullptr) return declares(type.file()->FindExtensionByName(name));
-  return declares(parent->FindFieldByName(name)) || declares(parent->FindExtensionByName(name));
-}
-
 class ProtobufSchema final : public Schema, public transform::RowSchemaReader {
  public:
   // The last of `names` is the main file.
@@ -93,7 +36,7 @@ class ProtobufSchema final : public Schema, public transform::RowSchemaReader {
                  std::set<std::string> written_entries = {})
       : options_(std::move(options)), written_entries_(std::move(written_entries)) {
     const pb::LogSilencer quiet;
-    for (const std::string& name : names) file_ = build(name, find);
+    for (const std::string& name : names) file_ = &files_.build(name, find);
     if (options_.encodes || !options_.framed) choose_message();
     if (options_.encodes && options_.framed) append_indexes(indexes_);
   }
@@ -136,27 +79,8 @@ class ProtobufSchema final : public Schema, public transform::RowSchemaReader {
   [[nodiscard]] std::string registry_text() const override { return message_->file()->DebugString(); }
 
  private:
-  const pb::FileDescriptor* build(const std::string& name, const FindProtoFile& find) {
-    if (const pb::FileDescriptor* built = pool_.FindFileByName(name)) return built;
-    if (!started_.insert(name).second) throw FormatError(fmt::format("\"{}\" is part of an import cycle", name));
-    if (started_.size() > kProtoFilesMax) throw FormatError("the schema has more than 1000 files");
-    std::optional<pb::FileDescriptorProto> file = find(name);
-    if (const std::optional<std::string> text = file ? std::nullopt : builtin_proto_text(name)) file = parse_proto_text(name, *text);
-    if (!file) {
-      const pb::FileDescriptor* const well_known = pb::DescriptorPool::generated_pool()->FindFileByName(name);
-      if (well_known == nullptr)
-        throw FormatError(fmt::format("the import \"{}\" is missing; add the file, or register it as a reference", name));
-      well_known->CopyTo(&file.emplace());
-    }
-    for (const std::string& dependency : file->dependency()) build(dependency, find);
-    FirstProtoError error;
-    const pb::FileDescriptor* const built = pool_.BuildFileCollectingErrors(*file, &error);
-    if (built == nullptr) throw FormatError(fmt::format("{}: {}", name, error.text));
-    return built;
-  }
-
   void choose_message() {
-    message_ = pool_.FindMessageTypeByName(options_.message);
+    message_ = file_->pool()->FindMessageTypeByName(options_.message);
     if (options_.message.empty() && file_->message_type_count() == 1) message_ = file_->message_type(0);
     // Message indexes can only name a message of the main file.
     if (message_ != nullptr && (!options_.framed || message_->file() == file_)) return;
@@ -211,9 +135,8 @@ class ProtobufSchema final : public Schema, public transform::RowSchemaReader {
   std::set<std::string> written_entries_;
   std::map<const pb::Descriptor*, std::vector<const pb::Descriptor*>> declared_;
   std::string indexes_;  // of message_, if the output is framed
-  pb::DescriptorPool pool_;
+  ProtoFiles files_;
   pb::DynamicMessageFactory factory_;
-  std::set<std::string> started_;
   const pb::FileDescriptor* file_ = nullptr;
   const pb::Descriptor* message_ = nullptr;
   const pb::Descriptor* decoded_ = nullptr;

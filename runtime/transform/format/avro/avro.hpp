@@ -30,6 +30,8 @@ void encode_avro(const AvroType& type, const Value& value, const AvroOptions& op
 // Checks the rules of the specification that reading a datum does not depend on: names, defaults and distinct branches.
 // A schema that comes with its data, from a registry or a container file, is not held to them.
 void validate_avro(const AvroTypes& types);
+// The same for one type, without the defaults of its fields.
+void validate_avro_names(const AvroType& type);
 
 class AvroSchema final : public Schema {
  public:

@@ -90,8 +90,15 @@ void parse_logical(AvroType& type, const Value& json) {
 
 }  // namespace
 
-AvroTypes::AvroTypes(const SchemaTexts& texts) {
-  for (const SchemaText& text : texts) root_ = parse(from_json(text.text, arena_), {});
+bool is_avro_kind_name(std::string_view name) {
+  return std::ranges::find(kAvroKindNames, name) != kAvroKindNames.end();
+}
+
+AvroTypes::AvroTypes(const SchemaTexts& texts, AvroParsing parsing) : parsing_(parsing) {
+  for (const SchemaText& text : texts) {
+    referenced_count_ = types_.size();
+    root_ = parse(from_json(text.text, arena_), {});
+  }
 }
 
 const AvroType* AvroTypes::parse(const Value& json, std::string_view space) {
@@ -103,11 +110,13 @@ const AvroType* AvroTypes::parse(const Value& json, std::string_view space) {
     auto found = named_.find(qualified(name.text(), space));
     if (found == named_.end()) found = named_.find(std::string(name.text()));
     if (found == named_.end()) throw FormatError(fmt::format("unknown type \"{}\"", name.text()));
-    return found->second;
+    return &types_[found->second];
   }
+  if (const AvroType* const same = defined_by_reference(json, space)) return same;
   AvroType& type = types_.emplace_back();
   type.kind = static_cast<AvroKind>(known - kAvroKindNames.begin());
   type.name = *known;
+  type.definition = json;
   if (type.kind == AvroKind::kArray || type.kind == AvroKind::kMap) {
     const std::size_t first_inner = types_.size();
     type.children.push_back(parse(member(json, type.kind == AvroKind::kArray ? "items" : "values"), space));
@@ -119,7 +128,7 @@ const AvroType* AvroTypes::parse(const Value& json, std::string_view space) {
   }
   parse_logical(type, json);
   type.connect = parse_connect_type(type, json);
-  type.tag = tag_of_avro_type(type);
+  if (parsing_.tagged) type.tag = tag_of_avro_type(type);
   return &type;
 }
 
@@ -136,13 +145,37 @@ const AvroType* AvroTypes::parse_union(const Value& json, std::string_view space
   return &type;
 }
 
+// Schemas that are generated from IDL each repeat the types that they share.
+const AvroType* AvroTypes::defined_by_reference(const Value& json, std::string_view space) const {
+  const Value name = member(json, "name");
+  if (referenced_count_ == 0 || !name.is(Kind::kString)) return nullptr;
+  if (const Value own = member(json, "namespace"); own.is(Kind::kString)) space = own.text();
+  const auto found = named_.find(qualified(name.text(), space));
+  if (found == named_.end() || found->second >= referenced_count_) return nullptr;
+  const AvroType& known = types_[found->second];
+  // The namespace is written only where it differs from the enclosing one.
+  const auto is_same = [&](const transform::Field& field, const Value& other) {
+    return field.name == "name" || field.name == "namespace" || to_json(field.value) == to_json(member(other, field.name));
+  };
+  constexpr std::size_t kAttributesMax = 64;  // member() is linear
+  const auto is_within = [&](const Value& part, const Value& whole) {
+    return part.fields().size() <= kAttributesMax &&
+           std::ranges::all_of(part.fields(), [&](const auto& field) { return is_same(field, whole); });
+  };
+  if (member(json, "type").text() != member(known.definition, "type").text()) return nullptr;
+  return is_within(json, known.definition) && is_within(known.definition, json) ? &known : nullptr;
+}
+
 void AvroTypes::parse_named(AvroType& type, const Value& json, std::string_view space) {
   const std::string_view name = avro_attribute(json, "name", Kind::kString).text();
   if (const Value own = member(json, "namespace"); own.is(Kind::kString)) space = own.text();
   if (name.contains('.')) space = name.substr(0, name.rfind('.'));
   type.name = unqualified(name);
   type.full_name = qualified(name, space);
-  if (!named_.emplace(type.full_name, &type).second) throw FormatError(fmt::format("the type \"{}\" is defined twice", type.full_name));
+  if (type.full_name.size() > parsing_.name_bytes_max)
+    throw FormatError(fmt::format("the full name of \"{}\" is longer than the limit of {} bytes", type.name, parsing_.name_bytes_max));
+  if (!named_.emplace(type.full_name, types_.size() - 1).second)
+    throw FormatError(fmt::format("the type \"{}\" is defined twice", type.full_name));
   for (const Value& alias : member(json, "aliases").items()) type.aliases.push_back(unqualified(alias.text()));
   if (type.kind == AvroKind::kRecord) {
     parse_fields(type, avro_attribute(json, "fields", Kind::kArray), space);

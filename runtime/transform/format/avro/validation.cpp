@@ -22,7 +22,7 @@ void validate_avro_name(std::string_view name, std::string_view what) {
     throw FormatError(fmt::format("\"{}\" is not a valid {}; use letters, digits and underscores, and no digit first", name, what));
 }
 
-void validate_named_type(const AvroType& type) {
+void validate_named_type(const AvroType& type, bool with_defaults) {
   // Namespaces are not checked: the Java library long accepted hyphens in them, so they are in wide use.
   validate_avro_name(type.name, "name");
   for (const std::string_view symbol : type.symbols) validate_avro_name(symbol, "symbol");
@@ -30,7 +30,7 @@ void validate_named_type(const AvroType& type) {
     throw FormatError(fmt::format("the default {} is not one of the symbols", to_json(*type.default_symbol)));
   for (const AvroField& field : type.fields) {
     validate_avro_name(field.name, "field name");
-    if (field.fallback != nullptr) (void)encode_avro_default(field);
+    if (with_defaults && field.fallback != nullptr) (void)encode_avro_default(field);
   }
 }
 
@@ -42,18 +42,24 @@ void validate_branches(const AvroType& type) {
   }
 }
 
+void validate_avro_type(const AvroType& type, bool with_defaults) {
+  if (type.kind == AvroKind::kUnion) validate_branches(type);
+  if (type.kind < AvroKind::kRecord || type.kind > AvroKind::kFixed) return;
+  try {
+    validate_named_type(type, with_defaults);
+  } catch (const FormatError& e) {
+    throw FormatError(fmt::format("type \"{}\": {}", type.full_name, e.what()));
+  }
+}
+
 }  // namespace
 
 void validate_avro(const AvroTypes& types) {
-  for (const AvroType& type : types.all()) {
-    if (type.kind == AvroKind::kUnion) validate_branches(type);
-    if (type.kind < AvroKind::kRecord || type.kind > AvroKind::kFixed) continue;
-    try {
-      validate_named_type(type);
-    } catch (const FormatError& e) {
-      throw FormatError(fmt::format("type \"{}\": {}", type.full_name, e.what()));
-    }
-  }
+  for (const AvroType& type : types.all()) validate_avro_type(type, true);
+}
+
+void validate_avro_names(const AvroType& type) {
+  validate_avro_type(type, false);
 }
 
 }  // namespace sluice::format
