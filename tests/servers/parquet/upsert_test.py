@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """s3_sink with mode = "upsert" keeps one row for each key. Usage: upsert_test.py BUILD_DIR [unittest arguments]"""
+import json
 import random
 import tempfile
 from datetime import date
@@ -76,6 +77,110 @@ class Rows(table_test.TableTest):
             self.daemon.kill()
         self.drain()
         self.assertCountEqual(self.table("t"), expected.values())
+
+
+class Keys(table_test.TableTest):
+    def put(self, topic, columns, *added, key="id"):
+        self.write(topic, *added, headers={"sluice.schema": f"key({key}) struct<{columns}>"})
+
+    def values(self, topic):
+        return sorted(row["n"] for file in (self.root / "lake" / topic).rglob("*.parquet") for row in pq.read_table(file, columns=["n"]).to_pylist())
+
+    def stale(self):
+        return {subject: text.rpartition(": ")[2] for (code, subject), text in self.warnings().items() if code == "s3.stale_rows"}
+
+    def test_keys_are_compared_by_value(self):
+        cases = {"number": ([("int64", 700), ("decimal(20,2)", 700), ("double", 700), ("string", "700")], [3]),
+                 "fraction": ([("decimal(9,3)", -0.05), ("double", -0.05), ("double", 0.05), ("double", -0.5)], [1, 2, 3]),
+                 "text": ([("int64", 7), ("string", "007"), ("string", "1.1"), ("string", "1.10"), ("string", "1.1")], [0, 1, 3, 4]),
+                 "moment": ([("date", "2024-03-01"), ("timestamp(ms)", "2024-03-01T00:00:00"), ("timestamptz(ns)", "2024-03-01T01:00:00+01:00"),
+                             ("timestamptz(ns)", "2024-03-01T00:00:00.000000001Z")], [2, 3])}
+        self.start([*cases], mode="upsert")
+        for topic, (keys, _) in cases.items():
+            for n, (kind, value) in enumerate(keys):
+                self.put(topic, f"id: {kind}", {"id": value, "n": n})
+        self.assertEqual(({topic: self.values(topic) for topic in cases}, self.stale()), ({topic: kept for topic, (_, kept) in cases.items()}, {}))
+
+    def test_a_key_matches_after_it_has_moved_into_the_path(self):
+        for n, (template, number) in enumerate((("{topic}", 7), ("{topic}/id={field.id}/name={field.name}", "7.00"), ("{topic}", 7))):
+            self.start(["t"], mode="upsert", path_template=template)
+            self.put("t", "id: decimal(9,2), name: string", {"id": number, "name": 'a/"ü"', "n": n}, key="id, name")
+            self.assertEqual(self.values("t"), [n])
+
+    def test_rows_from_before_the_key_are_kept_and_reported(self):
+        topics = ["changed", "repeated", "clean"]
+        self.start(topics)
+        self.put("repeated", "id: int64", {"id": 1, "n": 0}, {"id": 1, "n": 1})
+        self.put("clean", "id: int64", {"id": 1, "n": 0}, {"id": 2, "n": 1})
+        self.start(topics, mode="upsert")
+        for topic in ("repeated", "clean"):
+            self.put(topic, "id: int64", {"id": 2, "n": 2})
+        self.put("changed", "id: int64", {"id": 1, "n": 0})
+        self.put("changed", "id: int64, code: string", {"id": 2, "n": 1})
+        self.put("changed", "id: int64, code: string", {"code": "", "n": 2}, {"code": "null", "n": 3}, key="code")
+        self.assertEqual([self.values(topic) for topic in topics], [[0, 1, 2, 3], [0, 1, 2], [0, 2]])
+        self.assertEqual(self.stale(), {"changed/": "0 repeat a key, and 2 lack it", "repeated/": "1 repeat a key, and 0 lack it"})
+
+
+class Writers(table_test.TableTest):
+    def refusal(self):
+        error = self.wait(lambda: self.daemon.status("out")["state"] == "error" and self.daemon.status("out")["last_error"], "the error")
+        self.assertEqual(error["code"], "s3.cannot_upsert")
+        return str(error)
+
+    def produce(self, topic, partition, *added):
+        self.daemon.command("produce", "--lines", "--partition", str(partition), topic, stdin="".join(json.dumps(row) + "\n" for row in added))
+
+    def test_two_streams_cannot_share_a_directory(self):
+        self.deploy("out", '{ stream = "eu", topic_pattern = "*" }, { stream = "us", topic_pattern = "*" }', mode="upsert")
+        for key, ids in (("eu", (1, 2)), ("us", (2, 3))):
+            run = [schema("users"), *rows("users", *ids), singer.state({"bookmarks": {}})]
+            Tap(self.daemon, key, "singer_source", singer.catalog(singer.entry("users")), [run]).configure(records="changes", sync_modes={"users": "FULL_TABLE"})
+            self.daemon.start()
+            if key == "eu":
+                self.wait(self.files, "the first table")
+                self.assertEqual(self.daemon.stop(), 0)
+        self.assertRegex(self.refusal(), "eu/users .* and us/users .* share")
+        self.assertEqual([row["id"] for row in self.table("users")], [1, 2])
+
+    def test_workers_change_only_their_partitions_and_refuse_a_key_in_two(self):
+        def start(workers, **config):
+            if self.daemon.running():
+                self.assertEqual(self.daemon.stop(), 0)
+            self.deploy("out", '{ stream = "s", topic = "t" }', f"workers = {workers}\n" + described("key(id) struct<id: int64, n: int64>"), mode="upsert", **config)
+            self.daemon.start()
+
+        start(4)
+        self.daemon.http_post("/api/v1/topics", '{"name": "s/t", "partitions": 4}')
+        expected, total = {}, 0
+        for n, ids in enumerate((range(400), range(0, 400, 3), range(0, 400, 7))):
+            for partition in range(4):
+                self.produce("s/t", partition, *({"id": number, "n": n} for number in ids if number % 4 == partition))
+            expected |= dict.fromkeys(ids, n)
+            total += len(ids)
+        self.produce("s/t", 3, {"id": 3, "n": 1 << 63})
+        self.wait(lambda: self.committed() == total + 1, "the rows")
+        self.assertCountEqual([(row["id"], row["n"]) for row in self.table("t")], expected.items())
+
+        def found(key):
+            return [row["n"] for file in self.files() for row in pq.read_table(file).to_pylist() if row["id"] == key]
+
+        start(1, parquet={"columns": {"n": "decimal(20,0)"}})
+        self.wait(lambda: self.daemon.status("out")["state"] == "running" and len(self.daemon.status("out")["partitions"]) == 4, "the sink")
+        self.daemon.command("dlq", "retry", "out")
+        self.wait(lambda: list((self.root / "lake").rglob("*.p3.parquet")), "the retried row")
+        self.produce("s/t", 3, {"id": 7, "n": 5})
+        self.wait(lambda: self.committed_rows() == total + 2, "the next row")
+        self.assertEqual(found(3), [1 << 63])
+        self.produce("s/t", 3, {"id": 3, "n": 6})
+        self.wait(lambda: self.committed_rows() == total + 3, "the row after the retried one")
+        self.assertEqual((found(3), found(7)), ([6], [5]))
+        self.produce("s/t", 0, {"id": 3, "n": 7})
+        self.assertIn("a key that another partition wrote", self.refusal())
+        self.assertIn(6, found(3))
+
+    def committed_rows(self):
+        return sum(part["committed_next"] for part in self.daemon.status("out")["partitions"] if part["topic"] == "s/t")
 
 
 class Taps(table_test.TableTest):

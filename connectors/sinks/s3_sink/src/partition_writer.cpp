@@ -126,7 +126,7 @@ bool PartitionWriter::apply_marker(const Batch& batch, const Record& record) {
   const bool has_columns =
       !header_or_empty(record, cdc::kColumnsHeader).empty() || !header_or_empty(record, cdc::kTableSchemaHeader).empty();
   if (!has_columns) return false;
-  return upserter_ ? table_directory_->files_of_job(table_directory_->own_directory(input, {})).own.empty()
+  return upserter_ ? table_directory_->files_of(table_directory_->own_directory(input, {}), input.location).own.empty()
                    : !table_directory_->has_own_files(input);
 }
 
@@ -340,8 +340,8 @@ void PartitionWriter::announce() {
     }
     if (!object.attempt) {
       // With both offsets in the key, a stale writer can never replace an object with a shorter one.
-      const std::string key =
-          fmt::format("{}{}-{:020}-{}{}", target.directory, file_stem_, object.first, object.last, settings_.extension());
+      const std::string suffix = (upserter_ ? table_directory_->partition_suffix(scope_.partition) : "") + settings_.extension();
+      const std::string key = fmt::format("{}{}-{:020}-{}{}", target.directory, file_stem_, object.first, object.last, suffix);
       object.attempt = store_.create_upload(upserter_ ? upserter_->upload_key(scope_, key) : key);
     }
     state.objects.push_back({*object.attempt, object.offsets});

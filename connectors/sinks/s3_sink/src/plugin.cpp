@@ -13,7 +13,7 @@ constexpr sluice::Code kS3SinkCodes[] = {
     {"parquet.type_conflict", sluice::CodeKind::kConflict,
      "Files of one directory have conflicting types. Declare the columns in `parquet.columns`."},
     {"s3.cannot_upsert", sluice::CodeKind::kGiveUp,
-     "s3_sink in `upsert` mode got a database's change events, or two tables for one directory. Use `append` for a log of changes."},
+     "s3_sink in `upsert` mode got a database's change events, two topics for one directory, or one key from two partitions."},
     {"s3.corrupt_file", sluice::CodeKind::kCorrupt, "s3_sink in `upsert` mode cannot read one of its Parquet files. Restore or delete it."},
     {"s3.directory_not_empty", sluice::CodeKind::kConflict,
      "A table's directory has files of another job. Choose another directory, or change `existing_files`."},
@@ -21,6 +21,8 @@ constexpr sluice::Code kS3SinkCodes[] = {
     {"s3.no_key", sluice::CodeKind::kGiveUp, "s3_sink in `upsert` mode got a row without a description of its key, or without its value."},
     {"s3.not_a_snapshot", sluice::CodeKind::kGiveUp,
      "s3_sink in `snapshot` mode got a change, unmarked rows, or two tables for one directory. Use `append` for a log of changes."},
+    {"s3.stale_rows", sluice::CodeKind::kConflict,
+     "A directory in `upsert` mode has earlier rows that repeat or lack its key. Load the table again into a new directory."},
     {"s3.tombstone", sluice::CodeKind::kGiveUp, "s3_sink cannot write a tombstone in the raw or parquet format."},
 };
 

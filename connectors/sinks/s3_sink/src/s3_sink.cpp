@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "s3_sink.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 namespace sluice::s3 {
@@ -28,10 +30,29 @@ void S3Sink::write(const Batch& batch, WriteResult& result) {
   PartitionWriter& writer = writers_.at(id_of(batch));
   const std::uint64_t durable_before = writer.durable_next();
   while (result.accepted() < batch.size()) {
+    if (settings_.mode == SinkMode::kUpsert) take_turn(batch, batch[result.accepted()]);
     result.accept_until(writer.append(batch, result.accepted()));
     if (writer.has_ended_table()) writer.upload();
     if (writer.durable_next() != durable_before) result.durable_until(writer.durable_next());
   }
+}
+
+// A retried dead letter changes the files of its original partition, so their uploads must not overlap.
+void S3Sink::take_turn(const Batch& batch, const Record& record) {
+  if (!record.is_redriven()) {
+    if (retrying_ && writers_.contains(*retrying_)) writers_.at(*retrying_).upload();
+    retrying_.reset();
+    return;
+  }
+  const Batch::Location from = batch.origin_of(record);
+  const auto original = writers_.find({std::string(from.stream), std::string(from.topic), from.partition});
+  if (original == writers_.end()) {
+    throw RecordError("s3.cannot_upsert",
+                      fmt::format("this worker does not read partition {} of {}/{}", from.partition, from.stream, from.topic),
+                      {.hint = "retry it while one daemon runs the sink, with workers = 1"});
+  }
+  original->second.upload();
+  retrying_ = id_of(batch);
 }
 
 void S3Sink::limit_memory() {

@@ -36,12 +36,14 @@ class S3Sink final : public Sink {
     return {std::string(part.stream()), std::string(part.topic()), part.partition()};
   }
   void limit_memory();
+  void take_turn(const Batch& batch, const Record& record);
 
   Config settings_;
   Context& context_;
   std::unique_ptr<ObjectStore> store_;
   ParquetRows rows_;
   std::map<PartitionId, PartitionWriter> writers_;
+  std::optional<PartitionId> retrying_;  // the dead-letter partition, while it may have open objects in upsert mode
 };
 
 }  // namespace sluice::s3

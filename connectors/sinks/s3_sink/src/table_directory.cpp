@@ -16,6 +16,7 @@ namespace sluice::s3 {
 namespace {
 
 constexpr std::size_t kIdentityHashChars = 16;
+constexpr std::string_view kRetryStream = "/dlq";  // follows the job in the origin of retried dead letters
 
 // A file's name is its stem and two offsets, joined by dashes.
 std::string_view stem_of_file(std::string_view key) {
@@ -161,7 +162,10 @@ bool TableDirectory::restart(const NameTemplate::Input& input) {
 const std::string& TableDirectory::own_directory(const NameTemplate::Input& input, JsonValue payload) {
   path_.render(input, payload, rendered_);
   const cdc::TableInfo* table = tables_.read(*input.record);
-  const std::string name = table != nullptr ? table->label() : std::string(input.location.topic);
+  const Batch::Location& from = input.location;
+  std::string name = fmt::format("{}/{}", from.stream, from.topic);
+  // A reload's markers are in order only with the rows of their own partition.
+  if (table != nullptr) name += fmt::format(" (table {}, partition {})", table->label(), from.partition);
   auto owner = owners_.find(rendered_);
   if (owner == owners_.end()) {
     const std::string key = state_key(rendered_, "owner");
@@ -170,13 +174,38 @@ const std::string& TableDirectory::own_directory(const NameTemplate::Input& inpu
     owner = owners_.emplace(rendered_, earlier.value_or(name)).first;
   }
   if (owner->second == name) return rendered_;
-  throw FatalError("s3.cannot_upsert", fmt::format("the tables {} and {} share the directory {}", owner->second, name, rendered_),
-                   {.hint = "put {topic} into path_template"});
+  throw FatalError("s3.cannot_upsert", fmt::format("{} and {} share the directory {}", owner->second, name, rendered_),
+                   {.hint = "put {stream} and {topic} into path_template, and give a tap's topics one partition"});
 }
 
-TableDirectory::Files TableDirectory::files_of_job(const std::string& directory) {
-  Files files{.own = data_files(directory)};
-  files.has_others = std::erase_if(files.own, [&](const std::string& file) { return !is_of_this_job(file); }) > 0;
+std::string TableDirectory::partition_suffix(std::uint32_t partition) const {
+  return partition > 0 && origin_.ends_with(kRetryStream) ? fmt::format(".p{}", partition) : "";
+}
+
+bool TableDirectory::has_records_of(std::string_view key, const Batch::Location& partition) {
+  if (own_offset(key) && !origin_.ends_with(kRetryStream)) return true;
+  const std::string origin = origin_of_file(key).value_or("");
+  if (origin.ends_with(kRetryStream)) {
+    const std::string_view last = key.substr(key.rfind('-'));
+    return partition.partition > 0 ? last.find(fmt::format(".p{}.", partition.partition)) != std::string_view::npos
+                                   : last.find('.') == last.rfind('.');
+  }
+  // The hash differs after a restore, and after the topic was created again.
+  std::string stem(stem_of_file(key));
+  if (stem.starts_with("%5F")) stem.replace(0, 3, "_");
+  stem.resize(stem.size() - kIdentityHashChars);
+  return stem == fmt::format("{:.128}-{}-", key_segment(partition.topic), partition.partition) &&
+         (origin.empty() || origin == fmt::format("{}/{}", job_, partition.stream));
+}
+
+TableDirectory::Files TableDirectory::files_of(const std::string& directory, const Batch::Location& partition) {
+  Files files;
+  for (std::string& file : data_files(directory)) {
+    const bool is_of_job = is_of_this_job(file);
+    const bool is_own = is_of_job && has_records_of(file, partition);
+    files.has_others = files.has_others || !is_own;
+    if (is_of_job) (is_own ? files.own : files.siblings).push_back(std::move(file));
+  }
   return files;
 }
 

@@ -19,8 +19,9 @@ namespace sluice::s3 {
 class TableDirectory {
  public:
   struct Files {
-    std::vector<std::string> own{};
-    bool has_others = false;
+    std::vector<std::string> own{};       // have the records of one partition, including its retried dead letters
+    std::vector<std::string> siblings{};  // the job's other files
+    bool has_others = false;              // than `own`
   };
 
   // The names of the partition's files begin with `file_stem`, which ends with a hash of the topic's identity.
@@ -33,10 +34,14 @@ class TableDirectory {
   [[nodiscard]] bool restart(const NameTemplate::Input& input);
   [[nodiscard]] bool has_own_files(const NameTemplate::Input& input);
 
-  // The directory of the record's table. Throws FatalError if the connector has written another table to it.
+  // The directory of the record's table. Throws FatalError if the connector has written another topic or table to it, or a tap's table
+  // from another partition.
   [[nodiscard]] const std::string& own_directory(const NameTemplate::Input& input, JsonValue payload);
-  // The files that this job wrote, for any partition.
-  [[nodiscard]] Files files_of_job(const std::string& directory);
+  // Makes own_directory read the owner again, which another worker may have stored at the same time.
+  void forget_owners() { owners_.clear(); }
+  [[nodiscard]] Files files_of(const std::string& directory, const Batch::Location& partition);
+  // What precedes the extension in the name of a file with the partition's records. The names of retried dead letters need it.
+  [[nodiscard]] std::string partition_suffix(std::uint32_t partition) const;
   [[nodiscard]] std::string state_key(std::string_view subject, std::string_view extension) const;
 
  private:
@@ -50,6 +55,7 @@ class TableDirectory {
   [[nodiscard]] bool is_of_this_job(std::string_view key);
   // Whether this partition wrote the file before a restore, or before its topic was created again.
   [[nodiscard]] bool is_of_predecessor(std::string_view key);
+  [[nodiscard]] bool has_records_of(std::string_view key, const Batch::Location& partition);
   void check_single_table(const std::string& directory, const Record& record);
 
   const SinkSettings& settings_;

@@ -4,11 +4,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include <sluice/outcome.hpp>
 
-#include "connectors/lib/parquet/file_reader.hpp"
 #include "connectors/lib/parquet/row_filter.hpp"
 #include "key_template.hpp"
 
@@ -16,46 +16,27 @@ namespace sluice::s3 {
 namespace {
 
 constexpr std::string_view kStagedSuffix = ".staged";  // a reader's pattern for Parquet files does not match it
-constexpr std::size_t kRowsBetweenStopChecks = 1 << 16;
+constexpr const char* kStaleRows = "s3.stale_rows";
 
 // Shorter keys come first, so that ascending numbers give files whose ranges do not overlap.
 bool key_precedes(const std::string& a, const std::string& b) {
   return a.size() != b.size() ? a.size() < b.size() : a < b;
 }
 
-// A column that `path_template` holds is only in the path.
-std::string_view value_in_path(std::string_view path, const std::string& name) {
-  for (const std::string_view level : path_levels(path)) {
-    if (level.starts_with(name + '=')) return level.substr(name.size() + 1);
-  }
-  return {};
+std::string stale_rows_subject(const std::string& directory, std::uint32_t partition) {
+  return partition == 0 ? directory : fmt::format("{} (partition {})", directory, partition);
+}
+
+bool is_number_or_time(TypeKind kind) {
+  using enum TypeKind;
+  return std::ranges::count(std::array{kInt16, kInt32, kInt64, kFloat, kDouble, kDecimal, kDate, kTime, kTimestamp, kTimestampTz}, kind) >
+         0;
 }
 
 std::string json_array_line(const std::vector<std::string>& texts) {
   std::string line = "[";
   for (const std::string& text : texts) append_json_string(text, line.size() > 1 ? line += ',' : line);
   return line + "]\n";
-}
-
-// The key of each row. New and earlier rows are both read from files, so equal values have the same text however a record wrote them.
-std::vector<std::string> read_row_keys(std::string_view path, std::string_view body, const std::vector<std::string>& columns,
-                                       Context& context) {
-  parquet::FileReader reader([&](std::uint64_t offset, char* out, std::size_t size) { body.copy(out, size, offset); }, body.size(), 0, {});
-  std::vector<std::string> keys;
-  while (reader.load()) {
-    for (; reader.has_row(); reader.advance()) {
-      if (keys.size() % kRowsBetweenStopChecks == 0) context.throw_if_cancelled();
-      std::string& key = keys.emplace_back();
-      for (const std::string& column : columns) {
-        std::string_view value = reader.field_json(column).value_or(std::string_view());
-        if (value.empty()) value = value_in_path(path, column);
-        // 7 and "7" are one key, because a column can become text.
-        if (value.starts_with('"')) value = value.substr(1, value.size() - 2);
-        key.append(value).push_back('\0');
-      }
-    }
-  }
-  return keys;
 }
 
 }  // namespace
@@ -89,6 +70,9 @@ const std::string& Upserter::open_reload(const std::string& directory) {
 
 const Upserter::Scope& Upserter::scope_of(const NameTemplate::Input& input, JsonValue row) {
   scope_.directory = tables_.own_directory(input, row);
+  scope_.stream = input.location.stream;
+  scope_.topic = input.location.topic;
+  scope_.partition = input.location.partition;
   const std::string version = reload_version(*input.record);
   scope_.is_staged = !version.empty() && version == open_reload(scope_.directory);
   scope_.key.clear();
@@ -103,7 +87,7 @@ const Upserter::Scope& Upserter::scope_of(const NameTemplate::Input& input, Json
       throw RecordError("s3.no_key", fmt::format("the row has no value in its key field {:.200}", column.name),
                         {.hint = "choose another key at the source, or in the header sluice.schema"});
     }
-    scope_.key.push_back(column.name);
+    scope_.key.push_back({.name = column.name, .is_text = !is_number_or_time(column.type.kind)});
   }
   return scope_;
 }
@@ -112,22 +96,26 @@ void Upserter::keep_last_rows(const Scope& scope, std::span<const NewFile> files
   keys_.clear();
   if (scope.key.empty()) return;
   struct Occurrence {
-    std::string key;
+    RowKey key;
     RowOrigin origin;
     std::uint8_t* keep;
   };
   std::vector<std::vector<std::uint8_t>> keeps;
   std::vector<Occurrence> all;
   for (const NewFile& file : files) {
-    std::vector<std::string> keys = read_row_keys(file.directory, *file.body, scope.key, context_);
+    std::vector<std::optional<RowKey>> keys = read_row_keys(file.directory, *file.body, scope.key, context_);
     std::vector<std::uint8_t>& keep = keeps.emplace_back(keys.size());
-    for (std::size_t i = 0; i < keys.size(); ++i) all.push_back({std::move(keys[i]), (*file.rows)[i], &keep[i]});
+    for (std::size_t i = 0; i < keys.size(); ++i) {
+      std::optional<RowKey>& key = keys[i];
+      keep[i] = key || (*file.rows)[i].is_delete ? 0 : 1;
+      if (key) all.push_back({std::move(*key), (*file.rows)[i], &keep[i]});
+    }
   }
   std::ranges::sort(all, [](const Occurrence& a, const Occurrence& b) {
-    return a.key == b.key ? a.origin.number > b.origin.number : key_precedes(a.key, b.key);
+    return a.key.values == b.key.values ? a.origin.number > b.origin.number : key_precedes(a.key.values, b.key.values);
   });
   for (Occurrence& each : all) {
-    if (!keys_.empty() && keys_.back() == each.key) continue;
+    if (!keys_.empty() && keys_.back().values == each.key.values && is_uploaded(each.key)) continue;
     *each.keep = each.origin.is_delete ? 0 : 1;
     keys_.push_back(std::move(each.key));
   }
@@ -141,52 +129,114 @@ void Upserter::keep_last_rows(const Scope& scope, std::span<const NewFile> files
   }
 }
 
-bool Upserter::remove_rows(const Scope& scope, const std::string& file) {
-  if (const auto known = ranges_.find(file); known != ranges_.end()) {
-    const auto first = std::ranges::lower_bound(keys_, known->second.lowest, key_precedes);
-    if (first == keys_.end() || key_precedes(known->second.highest, *first)) return true;
-  }
-  const std::optional<std::string> body = store_.read(file);
-  if (!body) return false;
-  std::vector<std::string> keys;
+bool Upserter::is_uploaded(const RowKey& key) const {
+  return std::ranges::any_of(std::ranges::equal_range(keys_, key.values, key_precedes, &RowKey::values),
+                             [&](const RowKey& uploaded) { return uploaded.matches(key); });
+}
+
+bool Upserter::may_have_uploaded_key(const std::string& file) const {
+  const auto known = ranges_.find(file);
+  if (known == ranges_.end()) return true;
+  const auto first = std::ranges::lower_bound(keys_, known->second.lowest, key_precedes, &RowKey::values);
+  return first != keys_.end() && !key_precedes(known->second.highest, first->values);
+}
+
+std::optional<Upserter::StoredFile> Upserter::read_file(const Scope& scope, const std::string& file) {
+  std::optional<std::string> body = store_.read(file);
+  if (!body) return std::nullopt;
+  StoredFile stored{.body = std::move(*body)};
   try {
-    keys = read_row_keys(file, *body, scope.key, context_);
+    stored.keys = read_row_keys(file, stored.body, scope.key, context_);
   } catch (const CancelledError&) {
     throw;
   } catch (const std::runtime_error& error) {
     throw ConnectorError("s3.corrupt_file", fmt::format("cannot read {} to replace its rows: {}", file, error.what()),
                          {.hint = "restore the file, or delete it and read the source again"});
   }
+  KeyRange range;
+  for (const std::optional<RowKey>& key : stored.keys) {
+    if (key && (range.lowest.empty() || key_precedes(key->values, range.lowest))) range.lowest = key->values;
+    if (key && key_precedes(range.highest, key->values)) range.highest = key->values;
+  }
+  ranges_[file] = std::move(range);
+  return stored;
+}
+
+// Each worker uploads before it lists the directory, so of two that write a key at once, at least one finds the other's file.
+void Upserter::check_sibling(const Scope& scope, const std::string& file) {
+  const std::optional<StoredFile> stored = may_have_uploaded_key(file) ? read_file(scope, file) : std::nullopt;
+  if (!stored || std::ranges::none_of(stored->keys, [&](const auto& key) { return key && is_uploaded(*key); })) return;
+  throw FatalError("s3.cannot_upsert",
+                   fmt::format("partition {} of {}/{} has a key that another partition wrote to {}, so the newer row is unknown",
+                               scope.partition, scope.stream, scope.topic, file),
+                   {.hint = "use a topic with one partition, or with the row's key as the record's key, and a new directory"});
+}
+
+bool Upserter::remove_rows(const Scope& scope, const std::string& file, Census* census) {
+  if (!may_have_uploaded_key(file)) return true;
+  const std::optional<StoredFile> stored = read_file(scope, file);
+  if (!stored) return false;
   std::vector<std::uint8_t> keep;
-  keep.reserve(keys.size());
-  for (const std::string& key : keys) keep.push_back(std::ranges::binary_search(keys_, key, key_precedes) ? 0 : 1);
+  keep.reserve(stored->keys.size());
+  for (const std::optional<RowKey>& key : stored->keys) {
+    keep.push_back(key && is_uploaded(*key) ? 0 : 1);
+    if (census == nullptr || keep.back() == 0) continue;
+    if (key) {
+      std::string text = key->values + key->spellings;
+      std::erase(text, '"');  // 7 and "7" are one key
+      census->hashes.push_back(std::hash<std::string>()(text));
+    } else {
+      ++census->keyless;
+    }
+  }
   const auto kept = std::ranges::count(keep, 1);
   if (kept == 0) {
     store_.remove(file);
     return false;
   }
   if (kept < std::ssize(keep)) {
-    const std::string filtered = parquet::filter_rows(*body, keep, settings_.parquet);
+    const std::string filtered = parquet::filter_rows(stored->body, keep, settings_.parquet);
     rewrite_ = store_.create_upload(file);
     store_.complete_upload(*rewrite_, filtered);
     rewrite_.reset();
   }
-  const auto [lowest, highest] = std::ranges::minmax_element(keys, key_precedes);
-  ranges_[file] = {*lowest, *highest};
   return true;
+}
+
+void Upserter::report(const Scope& scope, Census& census) {
+  std::ranges::sort(census.hashes);
+  const std::size_t repeated = std::ranges::unique(census.hashes).size();
+  const std::string subject = stale_rows_subject(scope.directory, scope.partition);
+  if (repeated + census.keyless == 0) return context_.resolve_condition(kStaleRows, subject);
+  context_.raise_condition({.code = kStaleRows,
+                            .subject = subject,
+                            .text = fmt::format("{} has rows from append mode or from another key: {} repeat a key, and {} lack it",
+                                                subject, repeated, census.keyless),
+                            .hint = "Load the table again into a new directory."});
+  context_.sync_conditions();
 }
 
 bool Upserter::remove_earlier_rows(const Scope& scope, const std::map<std::string, bool>& uploaded) {
   if (scope.key.empty()) return false;
   if (rewrite_) store_.abort_upload(*rewrite_);
   rewrite_.reset();
-  if (std::exchange(ranges_scope_, scope) != scope) ranges_.clear();
+  const bool reads_all = ranges_scope_ != scope;
+  if (reads_all) {
+    ranges_scope_.reset();
+    ranges_.clear();
+  }
   // The caller learns nothing about the table from a reload's files.
   TableDirectory::Files files = scope.is_staged ? TableDirectory::Files{.own = staged_files(scope.directory), .has_others = true}
-                                                : tables_.files_of_job(scope.directory);
-  std::erase_if(files.own, [&](const std::string& file) { return uploaded.contains(file) || !remove_rows(scope, file); });
-  std::ranges::sort(files.own);
-  std::erase_if(ranges_, [&](const auto& entry) { return !std::ranges::binary_search(files.own, entry.first); });
+                                                : tables_.files_of(scope.directory, scope.location());
+  for (const std::string& file : files.siblings) check_sibling(scope, file);
+  Census census;
+  Census* const wanted = reads_all && !scope.is_staged ? &census : nullptr;
+  std::erase_if(files.own, [&](const std::string& file) { return uploaded.contains(file) || !remove_rows(scope, file, wanted); });
+  if (wanted != nullptr) report(scope, census);
+  ranges_scope_ = scope;
+  std::set<std::string_view> present(files.own.begin(), files.own.end());
+  present.insert(files.siblings.begin(), files.siblings.end());
+  std::erase_if(ranges_, [&](const auto& entry) { return !present.contains(entry.first); });
   // Readers need one file for the columns of an empty table.
   const bool has_rows = !files.own.empty() || std::ranges::any_of(uploaded, [](const auto& file) { return file.second; });
   for (const auto& [file, is_filled] : uploaded) {
@@ -196,6 +246,7 @@ bool Upserter::remove_earlier_rows(const Scope& scope, const std::map<std::strin
 }
 
 bool Upserter::begin_reload(const NameTemplate::Input& input) {
+  tables_.forget_owners();
   const std::string directory = tables_.own_directory(input, {});
   const std::string version = reload_version(*input.record);
   const std::string key = tables_.state_key(directory, "reload");
@@ -204,17 +255,24 @@ bool Upserter::begin_reload(const NameTemplate::Input& input) {
   reloads_.erase(directory);
   for (const std::string& file : staged_files(directory)) store_.remove(file);
   store_.put(key, version + '\n');
-  return !tables_.files_of_job(directory).has_others;
+  return !tables_.files_of(directory, input.location).has_others;
 }
 
 void Upserter::end_reload(const NameTemplate::Input& input) {
+  tables_.forget_owners();
   const std::string directory = tables_.own_directory(input, {});
   const std::string key = tables_.state_key(directory, "reload");
   const std::string first_line = reload_version(*input.record) + '\n';
   std::string state = store_.get(key).value_or("");
   if (first_line.size() == 1 || !state.starts_with(first_line)) return;
   if (state == first_line) {
-    state += json_array_line(tables_.files_of_job(directory).own);
+    const TableDirectory::Files files = tables_.files_of(directory, input.location);
+    if (!files.siblings.empty()) {
+      throw FatalError("s3.cannot_upsert",
+                       fmt::format("a full refresh cannot replace {}, which is from another topic or partition", files.siblings.front()),
+                       {.hint = "move such files away, or choose a new directory"});
+    }
+    state += json_array_line(files.own);
     store_.put(key, state);
   }
   const std::size_t prefix = staging_directory().size();
@@ -222,6 +280,7 @@ void Upserter::end_reload(const NameTemplate::Input& input) {
     store_.move(file, file.substr(prefix, file.size() - prefix - kStagedSuffix.size()));
   JsonDocument document;
   for (const JsonValue file : document.parse(std::string_view(state).substr(first_line.size()))) store_.remove(std::string(file.text()));
+  context_.resolve_condition(kStaleRows, stale_rows_subject(directory, input.location.partition));
   store_.remove(key);
   reloads_.erase(directory);
 }
