@@ -441,6 +441,28 @@ class Upserts(SinkCase):
         start("", columns__id="decimal(20, 1)")
         self.write({"id": 9, "part": "a", "n": 3})
         self.assertEqual((len(rows()), self.conditions()), (12, {}))
+        start("key(id, part)", columns__id="decimal(20, 1)")
+        self.write({"id": 4, "part": "a"})
+        self.assertIn("1 repeat a key, and 0 lack it", self.conditions()["iceberg.stale_rows"]["text"])
+        self.acknowledge("iceberg.stale_rows")
+        start("key(id, part)", columns__id="string")
+        self.write({"id": 4, "part": "a"})
+        self.assertIn("from decimal(20, 1) to string", self.conditions()["iceberg.stale_rows"]["text"])
+
+    def test_partitions_without_an_order_and_a_second_topic_are_reported(self):
+        settings = shared_catalog().settings(self.namespace) | {"mode": "upsert"}
+        options = f'{QUICK}\ntransforms = [{{ type = "add_fields", fields = {{ "$headers.sluice.schema" = "key(id) struct<id: auto>" }} }}]'
+        topics = 'topic = "events"\n[[streams]]\nstream = "other"\ntopic = "events"'
+        self.daemon.deploy("lake", connector_file("lake", "iceberg_sink", topics, options, **settings))
+        self.daemon.start()
+        for topic in ("db/events", "other/events"):
+            self.daemon.http_post("/api/v1/topics", json.dumps({"name": topic, "partitions": 2}))
+        for partition in (0, 1):
+            self.daemon.command("produce", "--lines", "--partition", str(partition), "db/events", stdin=f'{{"id": {partition}, "n": 0}}\n')
+        self.wait(lambda: len(self.table.rows()) == 2 and list(self.conditions()) == ["iceberg.key_order"], "the rows and the warning")
+        self.daemon.command("produce", "--lines", "other/events", stdin='{"id": 0, "n": 1}\n')
+        self.stops_with("iceberg.shared_table")
+        self.assertEqual(self.table.values("n"), [0, 0])
 
 
 if __name__ == "__main__":

@@ -12,10 +12,11 @@ from sluice import FatalError, RecordError
 from sluice.headers import COLUMNS_HEADER
 from sluice.table_schema import TableSchema, read_table_schema
 
-from .arrays import to_columns, to_table
+from .arrays import storage_of, to_columns, to_table
 from .checkpoint import Checkpoint
 from .column_types import CHOSEN, can_widen, check_new_names, described_types, infer_type, new_field, parse_type, replacement, source_types, widened
-from .data_files import FileWriter
+from .data_files import FileWriter, read_file
+from .manifests import plan_files
 from .merge import ChangeBuffer
 from .message import Log, Message
 from .retype import converted, obstacle, retype
@@ -27,6 +28,7 @@ from .values import Column, Row
 _OPEN_BYTES_MAX = 2 << 20
 _VALUE_OVERHEAD = 100  # of a Python object in a dict
 _KEY_OVERHEAD = 200  # of a tuple in a dict, during the commit
+_ONE_SPELLING = ("string", "int", "long", "boolean", "date")
 
 Later = Callable[[], Iterable[dict[str, Any]]]
 
@@ -51,6 +53,7 @@ class Appender(Target):
         self._required: list[Column] = []
         self._layout: tuple[int, bytes, TableSchema | None] | None = None  # the schema id and the descriptions that were compared last
         self._checked_logs: set[Log] = set()
+        self._checked_key: dict[str, str] = {}  # becomes Checkpoint.key; appended rows have none
         self.rewrites = 0  # how often a column was replaced
         self._refused: dict[tuple[str, str], str] = {}  # why a column cannot have a type, by both names
         self.clear_buffer()
@@ -130,6 +133,7 @@ class Appender(Target):
 
     def _add(self, message: Message, row: Row) -> None:
         self._rows.append(row)
+        self.state.key = self._checked_key
         self._open_bytes += len(message.payload or b"") + _VALUE_OVERHEAD * (len(row) + 2)
         self.advance(message)
         if self._open_bytes > _OPEN_BYTES_MAX:
@@ -236,6 +240,11 @@ class Appender(Target):
         self._layout = (self.table.metadata.current_schema_id, header, source)
 
 
+def _changes_values(old: str, new: str) -> bool:
+    """Whether a stored key may differ from the same key in a later record: 0.1 is another number as a float, and 7.0 another text than 7."""
+    return old != new and (old == "float" or (new == "string" and old not in _ONE_SPELLING))
+
+
 def _key_of(message: Message, fields: dict[str, Any]) -> tuple[str, ...]:
     if is_envelope(fields):
         raise RecordError("iceberg.event", 'a change event cannot be applied with mode = "upsert"', hint='Set mode = "cdc".')
@@ -255,6 +264,7 @@ class Upserter(Appender):
     def __init__(self, session: Session, name: str) -> None:
         super().__init__(session, name)
         self._key: tuple[str, ...] = ()  # of the buffered rows
+        self._ordered_logs: set[str] = set()  # whose order was checked
 
     def clear_buffer(self) -> None:
         super().clear_buffer()
@@ -267,12 +277,58 @@ class Upserter(Appender):
         if (key := _key_of(message, fields)) != self._key:
             self.commit()
             self._key = key
+        topic = f"{message.stream}/{message.topic}"
+        if key and self.state.topic not in ("", topic):
+            raise FatalError("iceberg.shared_table", f"the topics {self.state.topic} and {topic} would replace each other's rows in table {self.label}",
+                             hint='Set table = "{stream}_{topic}", or read them with two sinks.')
         action = super().prepare(message, fields, later)
         for name in key if action else ():
             column = self._columns[name]
             if not column.field.field_type.is_primitive or (fields[name] == "NaN" and str(column.field.field_type) in ("float", "double")):
                 raise RecordError("iceberg.no_key", f"the value in column {name} ({column.field.field_type}) cannot identify a row")
+        if action and key:
+            self.state.topic = topic
+            self._check_order(message, topic)
+        if action:
+            self._check_key({name: str(self._columns[name].field.field_type) for name in key})
         return action
+
+    def _check_order(self, message: Message, topic: str) -> None:
+        """Records without a key of their own are spread over the partitions, which have no order."""
+        if message.key is not None or message.log.id in self._ordered_logs or message.log.name.rpartition("/")[0] != topic:
+            return
+        self._ordered_logs.add(message.log.id)
+        names = {log.rpartition("@")[0] for log in self.state.offsets} - {message.log.name}
+        if any(name.rpartition("/")[0] == topic for name in names):
+            self.session.registry.report_once(
+                self.name, "iceberg.key_order", f"table {self.label} gets records without a key from several partitions of {topic}, "
+                "so an older row can replace a newer one", "Use a topic with one partition, or with the row's key as the record's key.", 0)
+
+    def _check_key(self, key: dict[str, str]) -> None:
+        """Reports the rows that append mode or another key has left behind."""
+        earlier = self._checked_key or self.state.key
+        if key and key != earlier and (problem := self._stale_rows(earlier, key)):
+            self.report("iceberg.stale_rows", f"table {self.label} {problem}")
+            self.session.registry.save()
+        self._checked_key = key
+
+    def _stale_rows(self, earlier: dict[str, str], key: dict[str, str]) -> str:
+        for name, kind in key.items():
+            if _changes_values(earlier.get(name, kind), kind):
+                return f"may get a second row for a key, because its column {name} has changed from {earlier[name]} to {kind}"
+        if earlier.keys() == key.keys():
+            return ""
+        schema = Schema(*(self._columns[name].field for name in key))
+        pieces = []
+        for piece in (piece for task in plan_files(self.table) for piece in read_file(self.table, task, schema)):
+            self.session.context.raise_if_cancelled()
+            pieces.append(pa.table({str(at): storage_of(column) for at, column in enumerate(piece.columns)}))
+        if not pieces:
+            return ""
+        keyed = pa.concat_tables(pieces).drop_null()
+        keyless = sum(map(len, pieces)) - len(keyed)
+        repeated = len(keyed) - len(keyed.group_by(keyed.column_names, use_threads=False).aggregate([]))
+        return f"has rows from append mode or from another key: {repeated} repeat a key, and {keyless} lack it" if repeated or keyless else ""
 
     def _add(self, message: Message, row: Row) -> None:
         super()._add(message, row)

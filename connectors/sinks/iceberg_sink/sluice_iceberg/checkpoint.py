@@ -19,6 +19,8 @@ class Checkpoint:
     snapshot: int = 0  # the connector's last snapshot: its id, sequence number and row count
     sequence: int = 0
     rows: int = 0
+    topic: str = ""  # whose rows `upsert` mode replaces
+    key: dict[str, str] = dataclasses.field(default_factory=dict)  # the columns and types by which it has kept or checked all rows
     # The remaining fields belong to mirrors.
     positions: dict[str, list[int]] = dataclasses.field(default_factory=dict)  # the last applied event, by partition and generation
     source: list[str] = dataclasses.field(default_factory=list)  # only from version 0.2: the connector and table that it mirrors
