@@ -156,9 +156,50 @@ Imported and verified 4 topics and 1 group. Clients can switch to Sluice.
         self.assertEqual(self.new.committed("readers", "events")[0], 4)
         self.assertEqual(run_import(self.daemon, self.old, "--exclude-group", "readers")[0], 0)
 
+        # A consumer that assigns its own partitions never joins its group.
+        for offset in (2, 1):
+            self.old.commit("assigned", "events", offset)
+            self.assertEqual(run_import(self.daemon, self.old, "--group", "assigned")[0], 0)
+        self.new.commit("assigned", "events", 2)
+        self.old.commit("assigned", "events", 3)
+        self.assert_fails("assigned", "was used in Sluice")
+        self.assertEqual(self.new.committed("assigned", "events")[0], 2)
+
+    def test_never_destroys_the_copy(self):
+        for topic in ("purged", "recreated", "outgrown"):
+            self.old.create(topic, 1, FOREVER)
+            self.old.produce(topic, "abc")
+        self.assertEqual(run_import(self.daemon, self.old)[0], 0)
+        for topic in ("recreated", "outgrown"):
+            self.old.delete(topic)
+            self.old.create(topic, 1, {"retention.ms": "3600000"})
+            self.old.produce(topic, "vwxyz")
+        for topic in ("purged", "outgrown"):
+            self.old_daemon.post(f"topics/kafka/{topic}/purge")
+        report = self.assert_fails("recreated", "Check --from")
+        self.assertIn("its configs were not updated", report["outgrown"]["notes"][-1])
+
+        other = self.enterContext(Daemon(BUILD, settings=LISTENER)).start()
+        self.old = Side(bootstrap(other))
+        self.old.create("purged", 1, {"retention.ms": "3600000"})
+        self.assert_fails("purged", "imported from another cluster")
+        self.assertIn("names this Sluice itself", self.daemon.cli("import", "kafka", "--from", self.new.servers, code=1))
+        for topic in ("purged", "recreated", "outgrown"):
+            self.assertEqual(([record[4] for record in self.new.records(topic)], self.new.config(topic, "retention.ms")), ([b"a", b"b", b"c"], "-1"))
+
+    def test_a_follower_notices_a_writer_in_another_partition(self):
+        self.old.create("events", 2, FOREVER)
+        self.old.produce("events", "a", partition=1)
+        with Follower(self.daemon, self.old) as follower:
+            follower.wait_for("Caught up.")
+            self.new.produce("events", ["switched"])
+            self.old.configure("events", {"retention.ms": "3600000"})
+            code, report = follower.finish()
+        self.assertEqual((code, self.new.config("events", "retention.ms")), (0, "-1"), report)
+
     def test_reports_records_that_sluice_lost_or_skipped(self):
         for topic in ("purged", "skipping"):
-            self.old.create(topic, 1, FOREVER)
+            self.old.create(topic, 1, FOREVER | {"retention.bytes": str(10**12)})
             self.old.produce(topic, "ab")
         self.assertEqual(run_import(self.daemon, self.old)[0], 0)
         self.daemon.post("topics/kafka/purged/purge")

@@ -139,6 +139,9 @@ class ImportFromKafka(unittest.TestCase):
         delete_below(5)
         code, report = run_import(self.daemon, self.old, "--topic", "aging")
         self.assertEqual((code, report["aging"]["notes"]), (0, ["the old cluster deleted 2 offsets before the import got there"]))
+        self.assertEqual([record[1] for record in self.new.records("aging")], [0, 1, 2, 5, 6])
+        self.new.delete("aging")
+        self.assertEqual(run_import(self.daemon, self.old, "--topic", "aging")[0], 0)
         self.assertEqual((self.new.bounds("aging"), self.new.records("aging")), ((5, 7), self.old.records("aging")))
 
     def test_tls_and_sasl(self):

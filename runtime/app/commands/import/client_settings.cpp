@@ -131,6 +131,8 @@ Result<JavaProperties> translate_client_settings(JavaProperties given) {
   }
   if (!out.contains("security.protocol") && !out.empty())
     return fail(ImportErrc::kSettings, "it has TLS or SASL settings, but no security.protocol");
+  if (out.contains("sasl.username") && !out.contains("sasl.mechanism") && !out.contains("sasl.mechanisms"))
+    return fail(ImportErrc::kSettings, "it has a user name, but no sasl.mechanism, such as PLAIN or SCRAM-SHA-512");
   return out;
 }
 

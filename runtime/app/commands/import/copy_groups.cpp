@@ -18,13 +18,11 @@ Result<void> write_group_commits(const ImportState& state, const std::string& na
   json::array offsets;
   for (const CommitItem item : items) {
     const auto& [key, commit] = *item;
-    json::object row{{"name", key.topic},
-                     {"incarnation", state.topics.at(key.topic).incarnation},
-                     {"partition", key.index},
-                     {"offset", commit.offset},
-                     {"metadata", base64_encode(commit.metadata)}};
-    if (const auto previous = group.written.find(key); previous != group.written.end()) row["previous_offset"] = previous->second.offset;
-    offsets.push_back(std::move(row));
+    offsets.push_back(json::object{{"name", key.topic},
+                                   {"incarnation", state.topics.at(key.topic).incarnation},
+                                   {"partition", key.index},
+                                   {"offset", commit.offset},
+                                   {"metadata", base64_encode(commit.metadata)}});
   }
   SLUICE_TRY(const json::value response,
              state.sluice.post("/api/v1/groups/" + import_path_segment(name) + "/import", json::object{{"offsets", std::move(offsets)}}));

@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::size_t kCopiedPartitionsMax = 256;  // at a time
 constexpr std::size_t kCopyRequestBytes = 4U << 20;
-constexpr std::string_view kOldTopicChanged = "the old topic was recreated or truncated, or this is another cluster";
+constexpr std::string_view kOldTopicChanged = "the old topic was recreated or truncated";
 
 class PartitionCopy final : public OldPartitionVisitor {
  public:
@@ -34,6 +34,7 @@ class PartitionCopy final : public OldPartitionVisitor {
     const RecordDigest digest = RecordDigest::of(record.offset, record.millis, record.view);
     if (expected_ && expected_->offset == record.offset) {
       if (!is_same_record(digest, *std::exchange(expected_, std::nullopt))) diverge(record.offset, "differs");
+      work_.topic.is_recognized = true;
     } else if (check_expected(); record.offset < next_) {
       work_.topic.diverge(work_.index, fmt::format("Sluice has no record at offset {}, and continues at {}. It lost power during the "
                                                    "import, or {}",
@@ -54,14 +55,13 @@ class PartitionCopy final : public OldPartitionVisitor {
   void on_error(const Error& error) override { work_.note(error); }
 
   // The request for what was read since the last one, if there is anything to write.
-  std::optional<json::object> take_write() {
-    const bool trims = partition_.old.start > partition_.first && partition_.old.start <= next_;
+  std::optional<json::object> take_write(std::uint32_t source) {
+    // Only a partition without records takes over the old start. The import deletes no record.
+    const bool trims = !partition_.last && partition_.old.start > partition_.first && partition_.old.start <= next_;
     if (!work_.topic.is_ok() || (next_ == partition_.next && !trims)) return std::nullopt;
-    json::object write{{"name", work_.topic.name},
-                       {"incarnation", work_.topic.incarnation},
-                       {"partition", work_.index},
-                       {"offset", partition_.next},
-                       {"next_offset", next_}};
+    json::object write{{"name", work_.topic.name},  {"incarnation", work_.topic.incarnation},
+                       {"partition", work_.index},  {"source", source},
+                       {"offset", partition_.next}, {"next_offset", next_}};
     if (trims) write["first_offset"] = partition_.old.start;
     if (block_.bytes() > 0) write["records"] = base64_encode(as_text(std::exchange(block_, {}).finish(entry::Codec::kLz4)));
     return write;
@@ -75,7 +75,7 @@ class PartitionCopy final : public OldPartitionVisitor {
       return 0;
     }
     if (partition_.next > 0) partition_.missed += std::max<std::int64_t>(partition_.old.start - partition_.next, 0);
-    partition_.first = std::max(partition_.first, partition_.old.start);
+    if (!partition_.last) partition_.first = std::max(partition_.first, partition_.old.start);
     partition_.next = next_;
     if (added_ > 0) partition_.last = last_added_;
     return std::exchange(added_, 0);
@@ -83,7 +83,6 @@ class PartitionCopy final : public OldPartitionVisitor {
 
   void finish() {
     if (!has_ended_ || !work_.topic.is_ok()) return;
-    partition_.copied_start = partition_.old.start;
     partition_.copied_end = partition_.old.stable_end;
   }
 
@@ -128,7 +127,7 @@ Result<void> write_copies(ImportState& state, std::deque<PartitionCopy>& copies)
   json::array writes;
   std::vector<PartitionCopy*> written;
   for (PartitionCopy& copy : copies) {
-    std::optional<json::object> write = copy.take_write();
+    std::optional<json::object> write = copy.take_write(state.source);
     if (!write) continue;
     writes.push_back(*std::move(write));
     written.push_back(&copy);
@@ -180,8 +179,7 @@ void note_copy_time(const ImportState& state, const PartitionWork& item) {
 Result<void> copy_records(ImportState& state) {
   const std::vector<PartitionWork> work = select_partitions(state, [](const PartitionWork& item) {
     const PartitionImport& partition = item.partition();
-    return !item.topic.has_other_writer &&
-           (partition.copied_start != partition.old.start || partition.copied_end != partition.old.stable_end);
+    return !item.topic.has_other_writer && item.index < item.topic.sluice_partitions && partition.copied_end != partition.old.stable_end;
   });
   for (std::size_t at = 0; at < work.size(); at += kCopiedPartitionsMax)
     SLUICE_CHECK(copy_partitions(state, std::span(work).subspan(at, std::min(kCopiedPartitionsMax, work.size() - at))));

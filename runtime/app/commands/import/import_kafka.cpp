@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <boost/json.hpp>
 
+#include "core/base/checksum.hpp"
 #include "runtime/app/commands/import/import_state.hpp"
 #include "runtime/base/printable.hpp"
 
@@ -39,10 +40,16 @@ Result<void> check_selection(std::string_view what, const NameSelection& selecti
   return {};
 }
 
+// Kafka's base64 has other symbols and no padding.
+bool is_same_cluster_id(std::string kafka, std::string sluice) {
+  for (std::string* id : {&kafka, &sluice}) std::erase_if(*id, [](char c) { return std::string_view("+/-_=").contains(c); });
+  return kafka == sluice;
+}
+
 class KafkaImport {
  public:
-  KafkaImport(const Console& console, const ImportKafkaOptions& options, const OldCluster& old, const Remote& sluice)
-      : console_(console), state_{options, old, sluice, [this] { return tick(); }} {}
+  KafkaImport(const Console& console, const ImportKafkaOptions& options, const OldCluster& old, const Remote& sluice, std::uint32_t source)
+      : console_(console), state_{options, old, sluice, source, [this] { return tick(); }} {}
 
   Result<ExitCode> run() {
     if (state_.options.follow) SLUICE_CHECK(follow());
@@ -89,9 +96,11 @@ class KafkaImport {
 
   Result<void> round(bool checks) {
     SLUICE_CHECK(survey_old_cluster(state_, checks));
+    for (auto& [name, topic] : state_.topics) topic.is_inspected = topic.is_inspected && !checks;
     SLUICE_CHECK(prepare_topics(state_));
     SLUICE_CHECK(verify(true));
     SLUICE_CHECK(copy_records(state_));
+    SLUICE_CHECK(update_topics(state_));
     if (checks) SLUICE_CHECK(verify(false));
     return {};
   }
@@ -179,7 +188,7 @@ class KafkaImport {
 
   // Marks the topics and groups that have changed in the old cluster since the final round.
   Result<void> find_changes() {
-    ImportState now{state_.options, state_.old, state_.sluice, state_.tick, state_.other_groups};
+    ImportState now{state_.options, state_.old, state_.sluice, state_.source, state_.tick, state_.other_groups};
     SLUICE_CHECK(survey_old_cluster(now, true));
     for (const auto& [name, topic] : now.topics) {
       const auto [known, is_new] = state_.topics.try_emplace(name, topic);
@@ -226,8 +235,11 @@ Result<ExitCode> import_kafka(const Console& console, const ServerOptions& serve
   SLUICE_TRY(const Remote sluice, Remote::find(server));
   SLUICE_TRY(const OldCluster old, OldCluster::connect(options.brokers, options.command_config));
   // An empty write checks the role and the feature level.
-  SLUICE_CHECK(sluice.post("/api/v1/import/records", boost::json::object{{"writes", boost::json::array()}}));
+  SLUICE_TRY(const auto probe, sluice.post("/api/v1/import/records", boost::json::object{{"writes", boost::json::array()}}));
   SLUICE_TRY(const auto topics, old.topics());
+  const std::string old_id = old.id();
+  if (is_same_cluster_id(old_id, std::string(probe.at("cluster_id").as_string())))
+    return fail(ImportErrc::kSettings, "--from names this Sluice itself, and must name the old cluster");
   SLUICE_CHECK(check_selection("topic", options.topics, topics));
   if (!options.groups.included.empty()) {
     SLUICE_TRY(auto groups, old.groups());
@@ -236,7 +248,7 @@ Result<ExitCode> import_kafka(const Console& console, const ServerOptions& serve
     SLUICE_CHECK(check_selection("group", options.groups, groups));
   }
   count_import_signals();
-  return KafkaImport(console, options, old, sluice).run();
+  return KafkaImport(console, options, old, sluice, static_cast<std::uint32_t>(xxh3_64(as_bytes(old_id))) | 1U).run();
 }
 
 }  // namespace sluice::app

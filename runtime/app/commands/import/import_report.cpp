@@ -27,6 +27,10 @@ std::vector<std::string> topic_import_notes(const TopicImport& topic) {
   if (missed > 0)
     notes.push_back(
         fmt::format("the old cluster deleted {} before the import got there", import_count(narrow<std::size_t>(missed), "offset")));
+  if (topic.keeps_configs)
+    notes.emplace_back(
+        "its configs were not updated: the old cluster no longer has Sluice's last record, so it may be "
+        "another topic");
   if (topic.is_deleted) notes.emplace_back("it was deleted in the old cluster; Sluice keeps what was copied");
   if (topic.has_other_writer && topic.is_ok()) notes.emplace_back("Sluice has newer records, so its configs were left as they are");
   return notes;

@@ -17,11 +17,15 @@ void ImportStatus::note(const Error& failure) {
 }
 
 void TopicImport::diverge(std::size_t partition, std::string_view what) {
-  const std::string fix = has_other_writer ? fmt::format(
-                                                 "{} has records of another writer. If clients have switched, one still writes to the old "
-                                                 "cluster: keep the topic. Otherwise delete it",
-                                                 sluice_name)
-                                           : fmt::format("To copy the topic again, run `sluice topic delete {}`", sluice_name);
+  const std::string fix = has_other_writer
+                              ? fmt::format(
+                                    "{} has records of another writer. If clients have switched, one still writes to the old "
+                                    "cluster: keep the topic. Otherwise delete it",
+                                    sluice_name)
+                              : fmt::format(
+                                    "Check --from. To copy the topic again, run `sluice topic delete {}`, unless Sluice has the "
+                                    "only copy of records that you need",
+                                    sluice_name);
   note({ImportErrc::kIncomplete, fmt::format("partition {}: {}. {}", partition, what, fix)});
 }
 

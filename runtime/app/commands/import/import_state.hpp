@@ -32,8 +32,7 @@ struct PartitionImport {
   std::int64_t next = 0;
   std::optional<RecordDigest> last{};
 
-  // The bounds that the last complete copy had, and when they were read.
-  std::int64_t copied_start = -1;
+  // The stable end that the last complete copy had, and when it was read.
   std::int64_t copied_end = -1;
   ImportClock::time_point copied_at{};
   std::int64_t missed = 0;  // offsets that the old cluster deleted before they were copied
@@ -54,7 +53,10 @@ struct TopicImport : ImportStatus {
   std::optional<OldConfigs> configs{};
   std::vector<PartitionImport> partitions{};
   std::uint64_t incarnation = 0;  // in Sluice; 0 if the topic is not there
+  std::size_t sluice_partitions = 0;
   std::vector<std::string> skipped_configs{};
+  bool is_recognized = false;     // since the last inspection, the old cluster has shown one of Sluice's records
+  bool keeps_configs = false;     // they differ, but the topic was not recognized
   bool is_surveyed = false;       // `partitions` has the bounds of the current round
   bool is_configured = false;     // Sluice has its current configs and partition count
   bool is_inspected = false;      // `partitions` says where Sluice stands
@@ -77,6 +79,7 @@ struct ImportState {
   const ImportKafkaOptions& options;
   const OldCluster& old;
   const Remote& sluice;
+  std::uint32_t source;  // see RecordDigest
   // Call it often. It prints the progress, and fails once the user aborts.
   std::function<Result<void>()> tick{};
   std::set<std::string> other_groups{};  // see OldCluster::other_groups()
@@ -113,6 +116,8 @@ struct PartitionWork {
 [[nodiscard]] Result<void> survey_old_cluster(ImportState& state, bool with_configs);
 [[nodiscard]] Result<void> prepare_topics(ImportState& state);
 [[nodiscard]] Result<void> copy_records(ImportState& state);
+// Configs can delete records. A topic that has some gets them only here, after the copy has checked that it is the same topic.
+[[nodiscard]] Result<void> update_topics(ImportState& state);
 [[nodiscard]] Result<void> verify_records(ImportState& state, const std::vector<PartitionWork>& work);
 // With `all`, it also checks the offsets that it has written before.
 [[nodiscard]] Result<void> copy_groups(ImportState& state, bool all);

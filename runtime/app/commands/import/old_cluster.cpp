@@ -118,6 +118,14 @@ Result<OldCluster> OldCluster::connect(const std::string& brokers, const std::fi
   return OldCluster(connection, std::move(committed), std::move(uncommitted));
 }
 
+std::string OldCluster::id() const {
+  char* const text = rd().clusterid(committed_.get(), store::kafka::kRequestTimeoutMs);
+  if (text == nullptr) return {};
+  std::string copy = text;
+  rd().mem_free(committed_.get(), text);
+  return copy;
+}
+
 Result<std::map<std::string, OldTopic>> OldCluster::topics() const {
   const auto reply = committed_.metadata(nullptr);
   if (!reply) return fail(old_cluster_error(reply.error()));

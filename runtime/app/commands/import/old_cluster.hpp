@@ -75,6 +75,8 @@ class OldCluster {
   // `settings_file` may be empty.
   [[nodiscard]] static Result<OldCluster> connect(const std::string& brokers, const std::filesystem::path& settings_file);
 
+  // Empty if the brokers have none. Call it after topics().
+  [[nodiscard]] std::string id() const;
   // Without Kafka's internal topics.
   [[nodiscard]] Result<std::map<std::string, OldTopic>> topics() const;
   [[nodiscard]] Result<std::map<std::string, Result<OldConfigs>>> configs(std::span<const std::string> topics) const;

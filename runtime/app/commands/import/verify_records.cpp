@@ -30,6 +30,7 @@ class CopyCursor {
   // As of the last page.
   [[nodiscard]] std::int64_t first() const { return first_; }
   [[nodiscard]] std::int64_t compacted_end() const { return compacted_end_; }
+  [[nodiscard]] bool is_full() const { return is_full_; }
 
  private:
   Result<void> read_page() {
@@ -40,6 +41,7 @@ class CopyCursor {
     first_ = page.at("first_offset").to_number<std::int64_t>();
     compacted_end_ = page.at("compacted_end").to_number<std::int64_t>();
     next_ = page.at("next_offset").to_number<std::int64_t>();
+    is_full_ = page.at("is_full").as_bool();
     at_end_ = page.at("at_end").as_bool();
     return {};
   }
@@ -51,6 +53,7 @@ class CopyCursor {
   std::int64_t first_ = 0;
   std::int64_t compacted_end_ = 0;
   bool at_end_ = false;
+  bool is_full_ = false;
 };
 
 // Compares one partition. If the old cluster has compacted a record away, a later record must have its key; otherwise the copy has missed
@@ -119,7 +122,7 @@ class PartitionCheck final : public OldPartitionVisitor {
   void pass_copies_below(std::int64_t limit) {
     for (const RecordDigest* copy = copy_below(limit); copy != nullptr; copy = copy_below(limit)) {
       const bool is_deleted = copy->offset < from_;  // in the old cluster
-      if (!copy->is_imported || (!is_compacted_ && !is_deleted))
+      if (copy->source != state_.source || (!is_compacted_ && !is_deleted))
         return work_.topic.diverge(work_.index, fmt::format("only Sluice has a record at offset {}", copy->offset));
       unexplained_.erase(copy->key);
       if (copy->key != 0 && !copy->is_tombstone && !is_deleted) track(copy->key);
@@ -156,8 +159,7 @@ class PartitionCheck final : public OldPartitionVisitor {
   [[nodiscard]] bool is_past_retention(const RecordDigest& old) const {
     const std::int64_t age = configs_.number("retention.ms");
     const bool is_old = age >= 0 && old.millis <= system_clock().wall().value() / 1000 - age;
-    const bool has_limit = configs_.number("retention.bytes") >= 0;
-    return (is_old || has_limit) && configs_.value("cleanup.policy").contains("delete") &&
+    return (is_old || cursor_.is_full()) && configs_.value("cleanup.policy").contains("delete") &&
            (!work_.topic.has_other_writer || old.offset < work_.partition().verified.end || is_old);
   }
 

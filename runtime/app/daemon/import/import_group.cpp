@@ -13,6 +13,8 @@ namespace json = boost::json;
 namespace {
 
 constexpr std::chrono::seconds kImportGroupWait{3};
+// Marks a commit of an import, which a later one may replace. Clients never see a commit's leader epoch.
+constexpr std::int32_t kImportedLeaderEpoch = INT32_MIN;
 
 Result<void> check_imported_commit(kafka_api::GroupError error) {
   using enum kafka_api::GroupError;
@@ -49,17 +51,11 @@ Result<kafka_api::CommitCall::Item> imported_commit(const kafka_api::TopicSet& t
   SLUICE_TRY(const auto encoded, http::string_field(fields, "metadata"));
   const std::optional<std::string> metadata = base64_decode(encoded.value_or(""));
   if (!metadata) return fail(http::Errc::kBadRequest, "the field 'metadata' must be base64");
-  return kafka_api::CommitCall::Item{
-      .key = {partition.topic->name, narrow<std::int32_t>(partition.index)},
-      .value = {.incarnation = partition.topic->incarnation, .offset = narrow<std::int64_t>(offset), .metadata = *metadata}};
-}
-
-// `previous` is the offset that the same import committed last.
-bool may_replace_offset(const kafka_api::GroupMembership& group, const kafka_api::CommittedOffset* stored, std::int64_t wanted,
-                        std::optional<std::uint64_t> previous) {
-  if (!group.members.empty()) return false;
-  if (stored == nullptr || (previous && std::cmp_equal(stored->offset, *previous))) return true;
-  return group.generation == 0 && stored->offset <= wanted;
+  return kafka_api::CommitCall::Item{.key = {partition.topic->name, narrow<std::int32_t>(partition.index)},
+                                     .value = {.incarnation = partition.topic->incarnation,
+                                               .offset = narrow<std::int64_t>(offset),
+                                               .leader_epoch = kImportedLeaderEpoch,
+                                               .metadata = *metadata}};
 }
 
 }  // namespace
@@ -75,12 +71,11 @@ Result<http::Response> import_group(const ImportService& service, const http::Re
   json::array conflicts;
   for (std::size_t i = 0; i < items.size(); ++i) {
     SLUICE_TRY(auto item, imported_commit(*topics, *items[i]));
-    SLUICE_TRY(const auto previous, http::number_field(*items[i], "previous_offset", 0, INT64_MAX));
     const auto known = found.group.offsets.find(item.key);
     const bool has_offset = known != found.group.offsets.end() && known->second.incarnation == item.value.incarnation;
     const kafka_api::CommittedOffset* stored = has_offset ? &known->second : nullptr;
     if (has_offset && stored->offset == item.value.offset && stored->metadata == item.value.metadata) continue;
-    if (may_replace_offset(found.group.membership, stored, item.value.offset, previous)) {
+    if (found.group.membership.members.empty() && (!has_offset || stored->leader_epoch == kImportedLeaderEpoch)) {
       commit.items.push_back(std::move(item));
     } else {
       conflicts.push_back(json::object{{"index", i}, {"offset", has_offset ? stored->offset : -1}});

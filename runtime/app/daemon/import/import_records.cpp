@@ -4,6 +4,7 @@
 
 #include <sluice/base64.hpp>
 
+#include "core/client/answer.hpp"
 #include "core/node/node.hpp"
 #include "core/partition/compacted_block.hpp"
 #include "runtime/api/http/errc.hpp"
@@ -18,12 +19,14 @@ constexpr std::size_t kImportInflatedBytesMax = 64U << 20;  // of one request
 // The entries that continue one partition. Each names its position, so none is stored after one that failed.
 class ImportedEntries {
  public:
-  ImportedEntries(const ImportPartition& partition, Offset at) : partition_(partition), next_(at) { start_batch(); }
+  ImportedEntries(const ImportPartition& partition, Offset at, std::uint32_t source) : partition_(partition), source_(source), next_(at) {
+    start_batch();
+  }
 
   Result<void> add(const entry::PositionedRecord& found) {
     if (found.offset >= next_ && found.offset - base_ >= INT32_MAX) SLUICE_CHECK(skip_to(found.offset));
     RecordView record = found.record;
-    record.id = partition_.record_id(found.offset, record.origin_timestamp);
+    record.id = partition_.record_id(found.offset, record.origin_timestamp, source_);
     SLUICE_CHECK(batch_.add_at(found.offset, record));
     next_ = found.offset.next();
     return {};
@@ -52,6 +55,7 @@ class ImportedEntries {
   }
 
   ImportPartition partition_;
+  std::uint32_t source_;
   Offset base_;
   Offset next_;
   entry::BatchBuilder batch_;
@@ -61,7 +65,6 @@ class ImportedEntries {
 // The steps of one partition's write that are under way.
 struct ImportWrite {
   GroupId group{};
-  Offset next{};
   Offset first{};
   std::vector<std::future<Result<void>>> steps{};
   Result<void> outcome{};
@@ -102,25 +105,32 @@ Result<void> start_import_write(node::Node& node, const kafka_api::TopicSet& top
   SLUICE_TRY(const std::uint64_t next, import_number(fields, "next_offset"));
   SLUICE_TRY(const auto first, http::number_field(fields, "first_offset", 0, next));
   SLUICE_TRY(const auto records, http::string_field(fields, "records"));
-  ImportedEntries entries(partition, Offset(at));
+  SLUICE_TRY(const auto source, http::number_field(fields, "source", 1, UINT32_MAX));
+  ImportedEntries entries(partition, Offset(at), narrow<std::uint32_t>(source.value_or(1)));
   if (records) SLUICE_CHECK(add_imported_block(entries, *records, inflated));
   SLUICE_CHECK(entries.skip_to(Offset(next)));
   write.group = partition.group();
-  write.next = Offset(next);
   write.first = Offset(first.value_or(0));
   for (entry::EntryDraft& draft : entries.take()) node.append(write.group, {std::move(draft)}, write.begin_step());
   return {};
 }
 
-// Deletes what the old cluster has deleted, unless a sink has yet to read it or another writer has appended.
-void start_import_trim(node::Node& node, ImportWrite& write) {
-  node.inspect(write.group, [&node, group = write.group, next = write.next, first = write.first,
-                             done = write.begin_step()](const Result<node::PartitionView>& view) mutable {
-    if (!view || view->state->next_offset() != next) return done(view);
-    for (const auto& [name, consumer] : view->state->consumers()) first = std::min(first, consumer.committed_next);
-    if (first <= view->state->floor_offset()) return done(view);
-    node.propose(group, partition::Trim{first}, std::move(done));
-  });
+// Moves the partition's first offset up to that of the old cluster, but only over offsets that hold no record.
+Result<void> start_import_trim(const ImportService& service, ImportWrite& write) {
+  SLUICE_TRY(
+      const Offset floor, client::Answer<Offset>::wait(client::kOperationDeadline, [&](auto done) {
+        service.node.inspect(write.group, [done = std::move(done)](const Result<node::PartitionView>& view) mutable {
+          // A sink would count the skipped offsets as expired records.
+          done(!view ? fail(view.error()) : Result<Offset>(view->state->consumers().empty() ? view->first_offset : Offset(UINT64_MAX)));
+        });
+      }));
+  for (Offset at = floor; at < write.first;) {
+    SLUICE_TRY(const client::ReadResult read, service.client.read({write.group}, {.from = at, .records_max = 1}));
+    if (read.next <= at || (!read.records.empty() && read.records.front().offset < write.first)) return {};
+    at = read.next;
+  }
+  if (floor < write.first) service.node.propose(write.group, partition::Trim{write.first}, write.begin_step());
+  return {};
 }
 
 }  // namespace
@@ -136,14 +146,16 @@ Result<http::Response> import_records(const ImportService& service, const http::
   const auto deadline = std::chrono::steady_clock::now() + client::kOperationDeadline;
   for (ImportWrite& write : writes) {
     write.await(deadline);
-    if (write.outcome && write.first > Offset(0)) start_import_trim(service.node, write);
+    if (write.outcome && write.first > Offset(0)) write.outcome = start_import_trim(service, write);
   }
+  ByteVector cluster_id;
+  ByteWriter(cluster_id).put(service.node.cluster_id());
   json::array errors;
   for (ImportWrite& write : writes) {
     write.await(deadline);
     errors.push_back(write.outcome ? json::value() : json::value(write.outcome.error().to_string()));
   }
-  return http::json_response(json::object{{"errors", std::move(errors)}});
+  return http::json_response(json::object{{"errors", std::move(errors)}, {"cluster_id", base64_encode(as_text(cluster_id))}});
 }
 
 }  // namespace sluice::app

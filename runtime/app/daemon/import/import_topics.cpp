@@ -33,21 +33,22 @@ Result<client::TopicName> imported_name(const std::string& kafka_name) {
   return *name;
 }
 
-Result<void> reconfigure_imported(client::Client& client, const client::TopicName& name, const client::TopicOptions& current,
-                                  client::TopicOptions wanted) {
-  const std::uint32_t partitions = std::exchange(wanted.partitions, current.partitions);
-  wanted.enforce_fsync = current.enforce_fsync;
-  wanted.index_sync = current.index_sync;
-  if (wanted != current) SLUICE_CHECK(client.configure_topic(name, wanted));
-  if (partitions > current.partitions) SLUICE_CHECK(client.add_partitions(name, partitions));
-  return {};
+// Returns whether the topic's configs still differ.
+Result<bool> reconfigure_imported(client::Client& client, const metadata::Topic& topic, client::TopicOptions wanted, bool keep_configs) {
+  const std::uint32_t partitions = std::exchange(wanted.partitions, topic.options.partitions);
+  wanted.enforce_fsync = topic.options.enforce_fsync;
+  wanted.index_sync = topic.options.index_sync;
+  if (wanted != topic.options && !keep_configs) SLUICE_CHECK(client.configure_topic(topic.name, wanted));
+  if (partitions > topic.options.partitions) SLUICE_CHECK(client.add_partitions(topic.name, partitions));
+  return keep_configs && wanted != topic.options;
 }
 
 RecordDigest stored_digest(const ImportPartition& partition, const client::LogRecord& stored) {
   const bool log_time = partition.topic->options.timestamp_type == metadata::TimestampType::kLogAppendTime;
   const std::int64_t millis = kafka_api::to_millis(log_time ? stored.timestamp : stored.record.origin_timestamp);
   RecordDigest digest = RecordDigest::of(static_cast<std::int64_t>(stored.offset.value()), millis, stored.record);
-  digest.is_imported = stored.record.id == partition.record_id(stored.offset, stored.record.origin_timestamp);
+  const auto source = static_cast<std::uint32_t>(stored.record.id.high >> 32);
+  if (stored.record.id == partition.record_id(stored.offset, stored.record.origin_timestamp, source)) digest.source = source;
   return digest;
 }
 
@@ -75,6 +76,7 @@ Result<json::object> partition_bounds(node::Node& node, GroupId group) {
       if (!view) return done(fail(view.error()));
       done(json::object{{"first_offset", view->first_offset.value()},
                         {"next_offset", view->state->next_offset().value()},
+                        {"size_bytes", view->size_bytes},
                         {"compacted_end", view->state->prefix().end.value()}});
     });
   });
@@ -83,20 +85,23 @@ Result<json::object> partition_bounds(node::Node& node, GroupId group) {
 }  // namespace
 
 Result<http::Response> import_topic(const ImportService& service, const http::Request& request) {
-  SLUICE_TRY(const auto body, http::body_object(request, {"name", "partitions", "configs", "inherited_configs"}));
+  SLUICE_TRY(const auto body, http::body_object(request, {"name", "partitions", "configs", "inherited_configs", "keep_configs"}));
   SLUICE_TRY(const auto kafka_name, http::string_field(body, "name"));
   SLUICE_TRY(const client::TopicName name, imported_name(kafka_name.value_or("")));
   SLUICE_TRY(const auto partitions, http::number_field(body, "partitions", 1, client::kPartitionsMax));
   SLUICE_TRY(const auto configs, configs_field(body, "configs"));
   SLUICE_TRY(const auto inherited, configs_field(body, "inherited_configs"));
+  SLUICE_TRY(const auto keep, http::bool_field(body, "keep_configs"));
   SLUICE_TRY(const auto topics, service.catalog());
+  bool differs = false;
   const auto copied = metadata::options_from_kafka(narrow<std::uint32_t>(partitions.value_or(1)), configs, inherited);
   if (const kafka_api::Topic* existing = topics->find(kafka_name.value_or(""))) {
-    SLUICE_CHECK(reconfigure_imported(service.client, name, existing->stored.options, copied.options));
+    SLUICE_TRY(differs, reconfigure_imported(service.client, existing->stored, copied.options, keep.value_or(false)));
   } else {
     SLUICE_CHECK(service.client.create_topic(name, copied.options));
   }
-  return http::json_response(json::object{{"skipped_configs", json::array(copied.skipped.begin(), copied.skipped.end())}});
+  return http::json_response(
+      json::object{{"skipped_configs", json::array(copied.skipped.begin(), copied.skipped.end())}, {"configs_differ", differs}});
 }
 
 Result<http::Response> describe_imported_topic(const ImportService& service, const http::Request& request) {
@@ -133,6 +138,10 @@ Result<http::Response> read_import_digests(const ImportService& service, const h
   SLUICE_TRY(const client::ReadResult read, service.client.read({partition.group()}, {.from = from, .records_max = kDigestsPerPage}));
   // The bounds after the read explain every record that it missed.
   SLUICE_TRY(json::object out, partition_bounds(service.node, partition.group()));
+  // Retention deletes whole segments while the partition exceeds its limit.
+  const metadata::TopicOptions& options = partition.topic->options;
+  out["is_full"] =
+      options.retention.bytes && out["size_bytes"].to_number<std::uint64_t>() + options.segment_bytes > *options.retention.bytes;
   json::array rows;
   for (const client::LogRecord& record : read.records) rows.push_back(to_json(stored_digest(partition, record)));
   out["records"] = std::move(rows);

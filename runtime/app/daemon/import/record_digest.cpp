@@ -18,7 +18,7 @@ RecordDigest RecordDigest::of(std::int64_t offset, std::int64_t millis, const Re
 }
 
 boost::json::value to_json(const RecordDigest& digest) {
-  return boost::json::array{digest.offset, digest.millis, digest.key, digest.content, digest.is_tombstone, digest.is_imported};
+  return boost::json::array{digest.offset, digest.millis, digest.key, digest.content, digest.is_tombstone, digest.source};
 }
 
 RecordDigest digest_from_json(const boost::json::value& value) {
@@ -27,7 +27,7 @@ RecordDigest digest_from_json(const boost::json::value& value) {
           value.at(2).to_number<std::uint64_t>(),
           value.at(3).to_number<std::uint64_t>(),
           value.at(4).as_bool(),
-          value.at(5).as_bool()};
+          value.at(5).to_number<std::uint32_t>()};
 }
 
 }  // namespace sluice::app

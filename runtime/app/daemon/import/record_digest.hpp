@@ -18,7 +18,7 @@ struct RecordDigest {
   std::uint64_t key = 0;      // a hash; 0 if the key is null
   std::uint64_t content = 0;  // a hash of the key, the value and the headers
   bool is_tombstone = false;
-  bool is_imported = false;
+  std::uint32_t source = 0;  // identifies the cluster that the record was imported from; 0 if it was not imported
 
   [[nodiscard]] static RecordDigest of(std::int64_t offset, std::int64_t millis, const RecordView& record);
 };

@@ -35,7 +35,7 @@ namespace sluice::store::kafka {
   X(version) X(ConsumerGroupListing_group_id) X(ConsumerGroupListing_state) X(ListConsumerGroups) X(ListConsumerGroups_result_errors) \
   X(ListConsumerGroups_result_valid) X(ListConsumerGroupOffsets) X(ListConsumerGroupOffsets_destroy) X(ListConsumerGroupOffsets_new) \
   X(ListConsumerGroupOffsets_result_groups) X(group_result_error) X(group_result_partitions) X(ConfigResource_name) \
-  X(list_groups) X(group_list_destroy)
+  X(list_groups) X(group_list_destroy) X(clusterid) X(mem_free)
 // clang-format on
 
 // The functions of librdkafka, without their prefix. The library is loaded on demand, so the embedded log does not depend on it.
