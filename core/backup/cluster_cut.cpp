@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "core/backup/catalog_reader.hpp"
+#include "core/backup/schema_topic.hpp"
 #include "core/client/answer.hpp"
 #include "core/node/errc.hpp"
 #include "core/node/node.hpp"
@@ -22,6 +23,7 @@ struct CatalogMark {
   metadata::FeatureLevel level = metadata::FeatureLevel::kInitial;
   std::set<node::GroupDirectory> partitions{};
   std::set<GroupId> internal{};  // their records are positions, such as the offsets of consumer groups
+  std::set<GroupId> schemas{};
 };
 
 struct PartitionMark {
@@ -32,9 +34,10 @@ struct PartitionMark {
 using PartitionMarks = std::map<node::GroupDirectory, PartitionMark>;
 
 CatalogMark catalog_mark_of(const metadata::Catalog& catalog) {
-  CatalogMark mark{catalog.applied(), catalog.hash(), catalog.feature_level(), partitions_of(catalog), {}};
+  CatalogMark mark{catalog.applied(), catalog.hash(), catalog.feature_level(), partitions_of(catalog), {}, {}};
   for (const auto& [name, topic] : catalog.topics()) {
-    if (name.stream == metadata::kInternalStream) mark.internal.insert(topic.groups.begin(), topic.groups.end());
+    if (name.stream != metadata::kInternalStream) continue;
+    (name == schema_topic() ? mark.schemas : mark.internal).insert(topic.groups.begin(), topic.groups.end());
   }
   return mark;
 }
@@ -123,8 +126,11 @@ Result<ClusterCut> take_cut(node::Node& node) {
   if (catalog.partitions != first.partitions || last.partitions != first.partitions || last.level != catalog.level)
     return catalog_changed();
   ClusterCut cut{.cluster_id = node.cluster_id(), .catalog_op = catalog.op, .catalog_hash = catalog.hash};
-  for (const auto& [group, mark] : positions)
-    cut.partitions[group] = {.positions = mark.last, .records = first.internal.contains(group.group) ? mark.last : records.at(group).last};
+  for (const auto& [group, mark] : positions) {
+    // A schema is registered before a record uses it, so the third pass has the schemas of all records in the second.
+    const PartitionMarks& end = first.schemas.contains(group.group) ? later : records;
+    cut.partitions[group] = {.positions = mark.last, .records = first.internal.contains(group.group) ? mark.last : end.at(group).last};
+  }
   settle_sources(cut, records, later);
   return cut;
 }

@@ -24,6 +24,7 @@
 #include "runtime/definitions/errc.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/plugin/plugin.hpp"
+#include "runtime/registry/errc.hpp"
 #include "runtime/store/kafka/errc.hpp"
 
 namespace sluice::app {
@@ -56,6 +57,7 @@ std::vector<const ErrorInfo*> collect() {
   append_codes<mirror::Errc>(out);
   append_codes<CopyErrc>(out);
   append_codes<ImportErrc>(out);
+  append_codes<registry::Errc>(out);
   append_codes<store::kafka::Errc>(out);
   for (const ErrorInfo& info : outcome_codes()) out.push_back(&info);
   // core/client hands on the rows of the libraries below it.

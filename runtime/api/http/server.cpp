@@ -188,6 +188,7 @@ struct Server::Impl {
                        .monitoring_workers = monitoring_work,
                        .audit = RequestAudit(options.audit, options.audit_records),
                        .stop = stop_source.get_token(),
+                       .foreign_api = options.foreign_api,
                        .live = {}};
   std::uint16_t port = 0;
   std::uint16_t metrics_port = 0;

@@ -43,6 +43,9 @@ class Server {
     std::string metrics_address = {};   // empty = none
     Credentials credentials = {};       // both parts are required unless `address` is loopback
     bool audit_records = false;         // also audit permitted requests that append records
+    // Set for another product's API, and rewrites each response. Its clients may use Basic logins, chunked bodies, a trailing slash and
+    // any JSON media type, and need no X-Sluice-Request. Requests from web pages are refused instead.
+    std::function<Response(Response)> foreign_api = {};
   };
 
   [[nodiscard]] static Result<std::unique_ptr<Server>> start(Options options, Router router);

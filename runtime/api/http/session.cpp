@@ -44,6 +44,13 @@ bool is_read_only(std::string_view method) {
   return method == "GET" || method == "HEAD";
 }
 
+// A browser cannot send these media types to another origin without asking first. Anything else stays as it is, and is refused.
+std::string foreign_content_type(std::string_view method, std::string_view header) {
+  const std::string_view type = header.substr(0, header.find_first_of("; "));
+  const bool is_json = type.starts_with("application/") && (type.ends_with("+json") || type == "application/octet-stream");
+  return std::string(is_json || method == "DELETE" ? kJson : header);
+}
+
 Response answer(const Route& route, const Request& request) {
   try {
     return route.handler(request);
@@ -144,6 +151,13 @@ class Session {
     }
   }
 
+  [[nodiscard]] bool is_foreign() const { return static_cast<bool>(shared_.foreign_api); }
+
+  // A chunked body counts as the largest that the route accepts.
+  static std::uint64_t body_length(const Parser& parser, const Route& route) {
+    return parser.get().chunked() ? route.body_bytes_max : parser.content_length().value_or(0);
+  }
+
   // Runs for each request, so that a revoked key also stops working on open connections.
   Result<void> authenticate(const bhttp::fields& headers, Request& request) {
     if (place_->listener == Listener::kMetrics) return {};
@@ -154,7 +168,7 @@ class Session {
     const std::size_t count = headers.count(bhttp::field::authorization);
     if (count > 0) {
       const std::string_view authorization = count == 1 ? std::string_view(headers[bhttp::field::authorization]) : "";
-      return login_.authenticate(*shared_.credentials.keys, authorization, request);
+      return login_.authenticate(*shared_.credentials.keys, authorization, is_foreign(), request);
     }
     // Without the port and path, the logger can suppress repeats.
     if (!is_read_only(request.method)) logging::Logger().warn("no API key from {}", peer_.substr(0, peer_.rfind(':')));
@@ -200,8 +214,8 @@ class Session {
       if (written && body_may_follow) co_await discard();
       co_return written&& keep;
     }
-    const std::uint64_t length = parser.content_length().value_or(0);
-    const Share body_share(shared_.body_bytes_in_flight, length);
+    const Share body_share(shared_.body_bytes_in_flight, body_length(parser, **route));
+    if (message.chunked()) parser.body_limit((*route)->body_bytes_max);
     if (has_body && !co_await read_body(parser)) co_return false;
     request.body = std::move(parser.get().body());
     Response response = co_await dispatch(**route, request);
@@ -224,20 +238,30 @@ class Session {
     if (const auto invalid = received.rejection()) return fail(Errc::kBadRequest, invalid->reason);
     if (!parsed) return fail(parsed.error());
     SLUICE_CHECK(login);
-    const Head head{.method = request.method,
-                    .host = received.host(),
-                    .content_type = std::string(message[bhttp::field::content_type]),
-                    .has_request_header = message.find("X-Sluice-Request") != message.end(),
-                    .host_trusted = is_trusted_host(received.host()),
-                    .monitoring_only = place_->listener == Listener::kMetrics};
+    Head head{.method = request.method,
+              .host = received.host(),
+              .content_type = std::string(message[bhttp::field::content_type]),
+              .has_request_header = message.find("X-Sluice-Request") != message.end(),
+              .host_trusted = is_trusted_host(received.host()),
+              .monitoring_only = place_->listener == Listener::kMetrics};
+    if (is_foreign()) {
+      // Sec-Fetch-Site is "none" for an address that the user typed.
+      const std::string_view site = message["Sec-Fetch-Site"];
+      if (message.count(bhttp::field::origin) > 0 || (!site.empty() && site != "none"))
+        return fail(Errc::kForbidden, "this port refuses requests from web pages");
+      head.has_request_header = true;
+      head.content_type = foreign_content_type(head.method, head.content_type);
+      if (!request.segments.empty() && request.segments.back().empty()) request.segments.pop_back();
+    }
     SLUICE_TRY(const Route* route, router.admit(head, request));
-    if (message.chunked()) return fail(Errc::kLengthRequired, "chunked request bodies are not supported; send Content-Length");
+    if (message.chunked() && !is_foreign())
+      return fail(Errc::kLengthRequired, "chunked request bodies are not supported; send Content-Length");
     // Without a length the body counts as empty, and a producer would get 200 for records that were never read.
     if (route->takes_ndjson && !parser.content_length()) return fail(Errc::kLengthRequired, "the request has no Content-Length header");
     if (!received.content_codings().empty()) {
       return fail(Errc::kUnsupportedMediaType, "Content-Encoding is not supported; send the body uncompressed");
     }
-    const std::uint64_t length = parser.content_length().value_or(0);
+    const std::uint64_t length = body_length(parser, *route);
     if (length > route->body_bytes_max) {
       return fail(Errc::kBodyTooLarge,
                   fmt::format("the body has {} bytes; {} accepts at most {}", length, request.path, route->body_bytes_max));
@@ -256,6 +280,11 @@ class Session {
       if (error) co_return false;
     }
     auto [error, bytes] = co_await bhttp::async_read(stream_, buffer_, parser, kTupleToken);
+    if (error == bhttp::error::body_limit) {
+      Response refusal = problem(Error(Errc::kBodyTooLarge, "the chunked request body is too large"));
+      co_await write(std::move(refusal), 11, false, false);
+      co_await discard();
+    }
     co_return !error;
   }
 
@@ -277,6 +306,7 @@ class Session {
   }
 
   asio::awaitable<bool> write(Response from, unsigned version, bool keep_alive, bool head_only) {
+    if (is_foreign()) from = shared_.foreign_api(std::move(from));
     bhttp::response<bhttp::string_body> message(static_cast<bhttp::status>(from.status), version);
     message.set(bhttp::field::server, "sluice");
     message.set(bhttp::field::date, format_http_date(std::chrono::system_clock::now()));

@@ -29,6 +29,7 @@ struct SessionShared {
   boost::asio::io_context& monitoring_workers;
   RequestAudit audit;
   std::stop_token stop;
+  std::function<Response(Response)> foreign_api{};  // see Server::Options
   std::uint64_t body_bytes_in_flight = 0;
   std::uint64_t answer_bytes_in_flight = 0;
   std::size_t requests_in_flight = 0;

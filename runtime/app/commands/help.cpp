@@ -71,6 +71,7 @@ constexpr auto kCommandExamples = std::to_array<CommandExample>({
     {"sluice group reset", "billing --offset earliest --yes"},
     {"sluice import kafka", "--from kafka:9092 --follow"},
     {"sluice import kafka", "--from kafka:9093 --command-config client.properties --topic 'shop.*'"},
+    {"sluice import registry", "--from http://schema-registry:8081"},
     {"sluice preview", "orders_out --input sample.ndjson"},
     {"sluice plugin inspect", "http_sink"},
     {"sluice new sink", "acme_store"},

@@ -65,6 +65,7 @@ class EmbeddedBackend final : public Backend {
   Result<std::uint16_t> start_kafka_api(KafkaService& service, http::Router& router) override {
     return service.start(config_, *client_, *leader_client_, *groups_, router, [this] { return needs_upgrade(); });
   }
+  std::pair<client::Client*, client::LeaderClient*> log_clients() override { return {&*client_, &*leader_client_}; }
   void beat(Heartbeat::Answer answer) override { node_->beat(std::move(answer)); }
   Result<void> close(std::chrono::nanoseconds timeout) override {
     if (groups_) groups_->request_stop();

@@ -33,6 +33,8 @@ class Backend {
   virtual void add_routes(http::Router& /*router*/) {}
   // Returns the listener's port, or 0 if there is none.
   [[nodiscard]] virtual Result<std::uint16_t> start_kafka_api(KafkaService& /*service*/, http::Router& /*router*/) { return 0; }
+  // Null unless the back end is the embedded log.
+  [[nodiscard]] virtual std::pair<client::Client*, client::LeaderClient*> log_clients() { return {}; }
   // Calls `answer` unless the back end's threads hang.
   virtual void beat(Heartbeat::Answer answer) { answer(); }
   [[nodiscard]] virtual Result<void> close(std::chrono::nanoseconds /*timeout*/) { return {}; }

@@ -36,6 +36,7 @@
 #include "runtime/app/daemon/job_observer.hpp"
 #include "runtime/app/daemon/mirrors/table_watch.hpp"
 #include "runtime/app/daemon/notify_socket.hpp"
+#include "runtime/app/daemon/registry/registry_service.hpp"
 #include "runtime/app/daemon/reloader.hpp"
 #include "runtime/app/daemon/watchdog.hpp"
 #include "runtime/app/plugin_schemas.hpp"
@@ -167,6 +168,7 @@ class Daemon {
     table_watch_->start(*placer_, router);
     SLUICE_TRY(const std::uint16_t kafka_port, backend_->start_kafka_api(kafka_, router));
     SLUICE_CHECK(publish_port("kafka.port", kafka_port));
+    SLUICE_CHECK(start_registry(router));
     http::add_whoami_route(router);
     http::add_openapi_route(router, std::string(version()));
     server_->replace_routes(std::move(router));
@@ -201,6 +203,7 @@ class Daemon {
     departure_.set_step("kafka api");
     kafka_.stop();
     departure_.set_step("http");
+    registry_->stop();
     if (table_watch_) table_watch_->join();
     if (server_) server_->stop();  // its handlers use credentials_, whose thread uses server_
     credentials_.reset();
@@ -232,6 +235,7 @@ class Daemon {
     plugins_.reset();
     api_.reset();
     store_.reset();
+    registry_.reset();
     backend_.reset();
   }
 
@@ -289,6 +293,7 @@ class Daemon {
     http::Router router = starting_router();
     SLUICE_TRY(auto credentials, credentials_.emplace(config_).load());
     kafka_.set_credentials(credentials);
+    registry_->set_credentials(credentials);
     SLUICE_TRY(server_, http::Server::start({.address = config_.http.tcp ? config_.http.address : "",
                                              .socket = socket,
                                              .audit = http::write_audit_line,
@@ -298,9 +303,17 @@ class Daemon {
                                             std::move(router)));
     credentials_->start([this](http::Credentials next) {
       kafka_.set_credentials(next);
+      registry_->set_credentials(next);
       server_->replace_credentials(std::move(next));
     });
     return publish_listeners(socket);
+  }
+
+  Result<void> start_registry(http::Router& router) {
+    const auto [client, leader] = backend_->log_clients();
+    if (client == nullptr) return {};
+    SLUICE_TRY(const std::uint16_t port, registry_->start(config_, *client, *leader, router));
+    return publish_port("registry.port", port);
   }
 
   Result<void> publish_port(const char* name, std::uint16_t port) {
@@ -315,6 +328,7 @@ class Daemon {
   Result<void> publish_listeners(const fs::path& socket) {
     if (!socket.empty()) published_.note(socket);
     SLUICE_CHECK(publish_port("kafka.port", 0));
+    SLUICE_CHECK(publish_port("registry.port", 0));
     SLUICE_CHECK(publish_port("metrics.port", server_->metrics_port()));
     SLUICE_CHECK(publish_port("http.port", server_->port()));
     std::vector<std::string> listeners;
@@ -446,6 +460,7 @@ class Daemon {
   std::unique_ptr<http::Api> api_;
   std::unique_ptr<placement::ApiForwarder> forwarder_;  // null on a standalone node
   KafkaService kafka_;
+  std::unique_ptr<RegistryService> registry_ = std::make_unique<RegistryService>();
   std::unique_ptr<http::Server> server_;
   std::optional<CredentialReloader> credentials_;
   std::optional<Watchdog> watchdog_;  // the starter's, until that has ended

@@ -5,6 +5,7 @@
 #include "runtime/config/keys/definitions_schema.hpp"
 #include "runtime/config/keys/http_schema.hpp"
 #include "runtime/config/keys/kafka_api_schema.hpp"
+#include "runtime/config/keys/registry_api_schema.hpp"
 #include "runtime/config/schemas.hpp"
 
 namespace sluice::config {
@@ -180,6 +181,7 @@ const Schema& daemon_schema() {
           plugins_schema(),
           http_schema(),
           kafka_api_schema(),
+          registry_api_schema(),
           log_schema(),
           recovery_schema(),
           reload_schema(),

@@ -12,6 +12,7 @@
 #include "runtime/config/judges.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
 #include "runtime/config/keys/http_schema.hpp"
+#include "runtime/config/keys/registry_api_schema.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::config {
@@ -256,6 +257,7 @@ std::optional<KafkaApiConfig> read_kafka_api(const DaemonConfig& daemon, const T
 
 bool serves_tls(const DaemonConfig& daemon) {
   if (!daemon.http.tls) return false;
+  if (!registry_api_address(daemon).empty()) return true;
   return daemon.http.tcp || (daemon.kafka_api && std::ranges::any_of(daemon.kafka_api->listeners, &KafkaListenerConfig::tls));
 }
 

@@ -10,6 +10,7 @@
 #include <sluice/base64.hpp>
 #include <sluice/http/url.hpp>
 
+#include "runtime/transform/format/builtin_registry.hpp"
 #include "runtime/transform/json.hpp"
 
 namespace sluice::format {
@@ -25,7 +26,22 @@ constexpr std::chrono::milliseconds kFirstLagPause{100};
 constexpr std::chrono::minutes kMissMemory{1};
 constexpr std::size_t kMissesMax = 10'000;
 
+HttpResult call_own_registry(const std::string& path, const std::string& body, const std::stop_token& stop) {
+  HttpResult result;
+  if (stop.stop_requested()) {
+    result.summary = "it was cancelled";
+  } else if (auto response = call_builtin_registry(path, body)) {
+    result.end = HttpEnd::kAnswered;
+    result.status = response->status;
+    result.body = std::move(response->body);
+  } else {
+    result.summary = "the built-in registry exists only in a daemon that has `registry_api.address`";
+  }
+  return result;
+}
+
 HttpResult call_registry(const RegistrySettings& settings, const std::string& path, const std::string& body, std::stop_token stop) {
+  if (settings.url == kBuiltinRegistry) return call_own_registry(path, body, stop);
   const std::string url = settings.url + path;
   const std::string authorization =
       settings.token.empty() ? "Basic " + base64_encode(settings.username + ':' + settings.password) : "Bearer " + settings.token;

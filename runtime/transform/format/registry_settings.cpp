@@ -8,6 +8,8 @@
 #include <sluice/duration.hpp>
 #include <sluice/http/url.hpp>
 
+#include "runtime/transform/format/builtin_registry.hpp"
+
 namespace sluice::format {
 namespace {
 
@@ -69,6 +71,7 @@ RegistrySettings read_registry_settings(transform::Options& options, const std::
       {.name = "token", .is_secret = true},     transform::optional_key("tls", transform::KeyKind::kMap),
       transform::optional_key("ca_file"),       {.name = "proxy", .is_secret = true},
       transform::optional_key("proxy_ca_file"), transform::ranged_key("timeout", transform::KeyKind::kDuration, R"("5s")", 1, 60'000)};
+  if (options.text("registry") == kBuiltinRegistry) return {.url = std::string(kBuiltinRegistry)};
   options.declare(kRegistryKeys);
   const auto text = [&](std::string_view key) { return std::string(options.text(key)); };
   RegistrySettings registry{.url = text("registry"), .username = text("username"), .password = text("password"), .token = text("token")};

@@ -46,6 +46,7 @@ SCRIPT = [
     ("readDigests", {"name": "s.t", "query": "?incarnation={incarnation}&partition=0&offset=0"}, None),
     ("importRecords", {}, {"writes": [{"name": "absent"}]}),
     ("importGroup", {}, {"offsets": []}),
+    ("importSchema", {}, {"subject": "s.t-value", "version": 1, "id": 7, "schema": '"string"'}),
     ("setRetention", {"topic": "new"}, {"retention_age_ms": 60000}),
     *((name, {"topic": "new"}, {}) for name in ("purgeTopic", "deleteTopic")),
     ("validateDefinition", {}, {"definition": "key = 1"}),
@@ -86,7 +87,7 @@ class OpenApi(ClusterTest):
         """Runs a source, a sink with dead letters and a sink that retries."""
         node = self.nodes[0]
         add_http(node, make_keys(node))
-        node.write("sluice.toml", node.read("sluice.toml") + LISTENER)
+        node.write("sluice.toml", node.read("sluice.toml") + LISTENER + '[registry_api]\naddress = "127.0.0.1:0"\n')
         node.deploy("numbers", connector("numbers", "random_source", "s/t", config="count = 3"))
         node.deploy("picky", connector("picky", "null_sink", "s/t", top='input_format = "json"'))
         node.deploy("stuck", connector("stuck", "http_sink", "s/t", config='url = "http://127.0.0.1:1/"'))

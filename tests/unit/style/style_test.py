@@ -43,7 +43,7 @@ ABOVE_API = CLIENT + ["runtime/plugin", "runtime/changes", "runtime/transform", 
                       "runtime/pipeline", "runtime/definitions", "runtime/api/http", "runtime/api/metrics",
                       "core/log", "core/storage", "core/node"]
 # The parts of runtime/, lowest first. A part includes only parts before it.
-RUNTIME_PARTS = ["base", "plugin", "changes", "transform", "config", "store", "pipeline", "definitions", "api", "placement", "app"]
+RUNTIME_PARTS = ["base", "plugin", "changes", "transform", "config", "store", "pipeline", "definitions", "api", "registry", "placement", "app"]
 CONNECTOR_PARTS = ["lib", "sources", "sinks"]
 # A prefix does not cover a subfolder that has its own entry here.
 INCLUDES = dict(CORE)
@@ -66,7 +66,7 @@ INCLUDES.update({
     "runtime/transform": TRANSFORM + [HEADER_NAMES, "sdk/src/json_reader.hpp", "sdk/src/unavailable_value.hpp", "sdk/src/debezium_records.hpp", "sluice/csv_parser.hpp",
                                       "sdk/src/pure/json_plain.hpp", "sluice/json_document.hpp",
                                       "sluice/csv_writer.hpp"],
-    "runtime/transform/format": ["runtime/transform", "runtime/changes", HEADER_NAMES,
+    "runtime/transform/format": ["runtime/transform", "runtime/changes", HEADER_NAMES, "core/base/clock.hpp", "core/entry/limits.hpp", "runtime/base/text.hpp",
                                  "runtime/base/parse_number.hpp", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp",
                                  "sdk/src/unavailable_value.hpp"] + PURE_SDK + HTTP_SDK,
     "runtime/transform/jq_worker": TRANSFORM,
@@ -82,11 +82,15 @@ INCLUDES.update({
                                                  "runtime/transform/chain.hpp", "runtime/changes/records.hpp"],
     "runtime/api/kafka": CLIENT + ["core/entry", "core/metadata", "core/node/errc.hpp", "core/partition/gaps.hpp", "core/storage/io_queue.hpp",
                                    "runtime/api/http", "runtime/api/metrics", "runtime/store/kafka/names.hpp"],
+    "runtime/registry": CLIENT + ["core/backup/schema_topic.hpp", "runtime/api/http", "runtime/registry/schemas", "runtime/transform",
+                                  "runtime/transform/format"],
+    "runtime/registry/schemas": TRANSFORM + ["runtime/transform/format"],
     "runtime/placement": STORE_USER + ["runtime/pipeline", "runtime/api/http", "runtime/api/metrics", "core/storage/posix_storage.hpp"],
     "runtime/placement/cluster": ABOVE_API + ["runtime/placement", "core/metadata", "core/bus"],
     "runtime/placement/kafka": ABOVE_API + ["runtime/placement"],
     # The error catalog lists the codes of every library.
     "runtime/app": ABOVE_API + ["runtime/placement", "runtime/placement/cluster", "runtime/placement/kafka", "runtime/app/bench", "core/backup",
+                                "runtime/registry", *HTTP_SDK,
                                 "runtime/api/kafka", "core/metadata/kafka_configs.hpp", "core/partition/compacted_block.hpp", "core/partition/compacted_prefix.hpp",
                                 "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp", "core/bus/errc.hpp"],
     "runtime/app/bench": ABOVE_API + HTTP_SDK + ["core/entry"],

@@ -16,8 +16,8 @@ namespace sluice::http {
 class ConnectionLogin {
  public:
   // Sets the request's role, key name and streams if the Authorization header holds a valid key, and leaves the request anonymous
-  // otherwise. Fails with http.login_throttled. `request.peer` must be "address:port".
-  [[nodiscard]] Result<void> authenticate(const ApiKeys& keys, std::string_view authorization, Request& request);
+  // otherwise. Fails with http.login_throttled. `request.peer` must be "address:port". A Basic login has the key's name as the user.
+  [[nodiscard]] Result<void> authenticate(const ApiKeys& keys, std::string_view authorization, bool accepts_basic, Request& request);
 
  private:
   std::optional<ApiKeys::Digest> established_;

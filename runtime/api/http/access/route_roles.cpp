@@ -49,6 +49,16 @@ constexpr auto kReadOnlyRoutes = std::to_array<std::string_view>({
     "/api/v1/version",
 });
 
+// The schema registry's listener.
+constexpr auto kRegistryPrefixes =
+    std::to_array<std::string_view>({"/compatibility/", "/config", "/contexts", "/mode", "/schemas", "/subjects"});
+
+// Its POST routes only read, except for the one that registers a schema.
+Role registry_role(std::string_view method, std::string_view pattern) {
+  if (method == "POST" && pattern == "/subjects/{subject}/versions") return Role::kReadWrite;
+  return method == "GET" || method == "POST" ? Role::kReadOnly : Role::kAdmin;
+}
+
 bool lists_route(std::span<const std::string_view> patterns, std::string_view method, std::string_view pattern) {
   return method == "GET" && std::ranges::find(patterns, pattern) != patterns.end();
 }
@@ -74,6 +84,8 @@ bool accepts_limited_keys(std::string_view method, std::string_view pattern) {
 }
 
 Role required_role(std::string_view method, std::string_view pattern) {
+  const auto has_prefix = [pattern](std::string_view prefix) { return pattern.starts_with(prefix); };
+  if (std::ranges::any_of(kRegistryPrefixes, has_prefix)) return registry_role(method, pattern);
   if (method == "POST" && pattern == "/api/v1/topics/{stream}/{topic}/records") return Role::kReadWrite;
   if (lists_route(kAnonymousRoutes, method, pattern)) return Role::kAnonymous;
   if (lists_route(kReadOnlyRoutes, method, pattern) || is_monitoring_route(method, pattern)) return Role::kReadOnly;

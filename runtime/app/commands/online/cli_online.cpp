@@ -10,6 +10,7 @@
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/app/commands/cluster.hpp"
 #include "runtime/app/commands/import/import_kafka.hpp"
+#include "runtime/app/commands/import/import_registry.hpp"
 #include "runtime/app/commands/mirror/mirror.hpp"
 #include "runtime/app/commands/online/connector_health.hpp"
 #include "runtime/app/commands/online/online.hpp"
@@ -78,6 +79,14 @@ void add_import_commands(CLI::App& app, CommandLine& line) {
     kafka->add_option("--exclude-" + noun, selection->excluded, "Skip this " + noun + ", or those that match a pattern; may be repeated")
         ->allow_extra_args(false);
   }
+  auto& schemas = line.make<ImportRegistryOptions>();
+  CLI::App* registry = add_remote_command(group, line, "registry", "Copy the schemas of a schema registry, with their ids and versions",
+                                          [&](const Console& c) { return import_registry(c, line.server, schemas); });
+  registry->add_option("--from", schemas.url, "URL of the old registry")->required();
+  registry->add_option("--from-login-file", schemas.login_file, "File with USER:PASSWORD or a bearer token for the old registry");
+  registry->add_option("--from-ca-file", schemas.ca_file, "PEM file with the CA of the old registry's certificate");
+  registry->add_flag("--drop-unsupported", schemas.drop_unsupported, "Leave out contexts, rules and metadata instead of failing");
+  registry->add_flag("--dry-run", schemas.dry_run, "Check for conflicts and change nothing");
 }
 
 void add_cluster_commands(CLI::App& app, CommandLine& line) {

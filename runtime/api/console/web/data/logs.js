@@ -29,7 +29,7 @@ export function partitionLog(topic, partition) {
       if (!found || found.refused) throw new Error(found?.refused ?? `${topic} has no partition ${partition}`);
       return { first: BigInt(found.first_offset), end: BigInt(found.next_offset) };
     },
-    read: (from, limit) => readRecords(topic, { partition, offset: String(from), limit: String(limit) }),
+    read: (from, limit) => readRecords(topic, { partition, offset: String(from), limit: String(limit), decode: 'true' }),
   };
 }
 

@@ -79,6 +79,8 @@ interface RecordContent {
   key_base64?: string;
   payload?: string | null;
   payload_base64?: string;
+  key_decoded?: string;
+  payload_decoded?: string;
   headers?: { name: string; value?: string | null; value_base64?: string }[];
 }
 

@@ -12,7 +12,7 @@ import { h } from '../ui/dom.js';
 import { bytes, plural, rate, time } from '../ui/format.js';
 import { topicHref } from '../ui/links.js';
 import { Pager } from '../ui/pager.js';
-import { excerpt, recordView } from '../ui/record.js';
+import { fieldExcerpt, recordView } from '../ui/record.js';
 import { loadedOnce } from '../ui/regions.js';
 import { emptyState, muted, pageHeader, row, stack, table } from '../ui/widgets.js';
 import { openSearchDialog } from './record_search.js';
@@ -24,8 +24,8 @@ function recordTable(records, wanted) {
   return table(records, [
     ['Offset', ({ offset }) => h('button', { class: 'link', 'aria-current': BigInt(offset) === wanted && 'true' }, String(offset)), 'number'],
     ['Time (UTC)', (record) => time(record.timestamp), 'muted'],
-    ['Key', (record) => excerpt(record.key, record.key_base64), 'mono short'],
-    ['Payload', (record) => excerpt(record.payload, record.payload_base64), 'mono fill'],
+    ['Key', (record) => fieldExcerpt(record, 'key'), 'mono short'],
+    ['Payload', (record) => fieldExcerpt(record, 'payload'), 'mono fill'],
   ], (record) => openDialog(`Offset ${record.offset}`, muted(`Appended at ${record.timestamp}`), recordView(record)));
 }
 

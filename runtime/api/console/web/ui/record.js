@@ -16,8 +16,16 @@ export function excerpt(text, base64, length = EXCERPT_LENGTH) {
   return [base64 && h('i', { class: 'muted' }, 'base64 '), h('bdi', {}, value.slice(0, length)), value.length > length && '…'];
 }
 
+/** Prefers the JSON that the schema registry decoded. @param {RecordContent} record @param {'key' | 'payload'} field */
+export function fieldExcerpt(record, field, length = EXCERPT_LENGTH) {
+  const decoded = record[`${field}_decoded`];
+  if (decoded === undefined) return excerpt(record[field], record[`${field}_base64`], length);
+  return [h('i', { class: 'muted' }, 'decoded '), h('bdi', {}, decoded.slice(0, length)), decoded.length > length && '…'];
+}
+
 /** @param {RecordContent} record */
-export function payloadBlock({ payload, payload_base64: base64 }) {
+export function payloadBlock({ payload, payload_base64: base64, payload_decoded: decoded }) {
+  if (decoded && decoded.length <= SHOWN_LENGTH) return h('pre', { tabindex: 0 }, indentJson(decoded));
   if (payload && payload.length <= SHOWN_LENGTH) return h('pre', { tabindex: 0 }, indentJson(payload));
   return h('pre', { tabindex: 0 }, excerpt(payload, base64, SHOWN_LENGTH));
 }
@@ -42,8 +50,8 @@ function downloadPayload({ payload, payload_base64: base64 }) {
 export function recordView(record) {
   const { length } = record.payload_base64 ?? record.payload ?? '';
   return [
-    h('div', {}, h('h3', {}, 'Key'), h('pre', {}, excerpt(record.key, record.key_base64, SHOWN_LENGTH))),
-    h('div', {}, h('h3', {}, 'Payload'), payloadBlock(record)),
+    h('div', {}, h('h3', {}, 'Key'), h('pre', {}, fieldExcerpt(record, 'key', SHOWN_LENGTH))),
+    h('div', {}, h('h3', {}, record.payload_decoded ? 'Payload, decoded with its schema' : 'Payload'), payloadBlock(record)),
     headerTable(record),
     length > 0 && row(button('Download payload', () => downloadPayload(record)),
       length > SHOWN_LENGTH && muted(`Showing the first ${exact(SHOWN_LENGTH)} of ${exact(length)} characters.`)),
