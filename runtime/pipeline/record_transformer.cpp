@@ -45,6 +45,8 @@ Result<void> add_part(const transform::Output& output, std::string_view topic, s
   if (out.bytes > kTransformedBytesMax)
     return fail(sluice::Errc::kLimit, fmt::format("the records made from one record exceed {} bytes", kTransformedBytesMax));
   if (output.topic == topic) return {};
+  if (const std::size_t slash = output.topic.find('/'); slash != std::string_view::npos)
+    return metadata::validate(client::TopicName{std::string(output.topic.substr(0, slash)), std::string(output.topic.substr(slash + 1))});
   return metadata::validate(client::TopicName{"stream", std::string(output.topic)});
 }
 

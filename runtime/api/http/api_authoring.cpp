@@ -88,6 +88,10 @@ Result<Response> preview_transforms(Api& api, const Request& request) {
   SLUICE_TRY(const std::string topic, preview_topic(body, document.values));
   SLUICE_TRY(auto connector, api.definition_service.transforms_of(document));
   if (connector.transforms_json.empty()) connector.transforms_json = R"({"input_format": "raw"})";
+  // Kafka Connect's transforms see the stream as part of the topic's name.
+  boost::system::error_code absent;
+  const json::value* stream = body["definition"].find_pointer("/streams/0/stream", absent);
+  if (stream != nullptr && stream->is_string()) connector.streams = {{.name = {std::string(stream->get_string()), topic}, .topic = {}}};
   SLUICE_TRY(const auto chain, config::make_chain(connector));
   const std::stop_callback on_stop(request.stop, [&] { chain->cancel(); });
   const auto deadline = api.clock.monotonic() + kPreviewTimeMax;

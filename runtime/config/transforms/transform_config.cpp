@@ -10,15 +10,26 @@
 #include "runtime/config/plugin_config.hpp"
 #include "runtime/config/validate.hpp"
 #include "runtime/transform/format/codecs.hpp"
+#include "runtime/transform/format/smt/connect_chain.hpp"
 
 namespace sluice::config {
 namespace {
 
 constexpr std::size_t kChainErrorBytesMax = 2048;
 
-transform::Configured<std::unique_ptr<transform::Chain>> compile_chain(std::string_view text, const std::filesystem::path& file) {
-  return transform::Chain::create(text,
-                                  {.codecs = format::make_codec_factory(file.parent_path()), .directory = file.parent_path().string()});
+transform::Configured<std::unique_ptr<transform::Chain>> compile_chain(std::string_view text, const std::filesystem::path& file,
+                                                                       const std::vector<std::string>& streams) {
+  return smt::create_chain(text, {.codecs = format::make_codec_factory(file.parent_path()), .directory = file.parent_path().string()},
+                           streams);
+}
+
+std::vector<std::string> written_stream_names(const Tree& connector) {
+  std::vector<std::string> names;
+  const Tree* streams = connector.find("streams");
+  if (const auto* entries = streams != nullptr ? streams->get<Tree::Array>() : nullptr) {
+    for (const Tree& entry : *entries) names.push_back(string_at(entry, "stream"));
+  }
+  return names;
 }
 
 void collect_chain_secrets(const Tree& tree, const std::string& path, Secrets& secrets) {
@@ -73,7 +84,7 @@ std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector
   const Tree tree(std::move(keys), connector.origin);
   collect_chain_secrets(tree, "", secrets);
   PluginConfig written = to_plugin_config(tree, findings);
-  const auto chain = compile_chain(written.json, connector.origin.file);
+  const auto chain = compile_chain(written.json, connector.origin.file, written_stream_names(connector));
   const Tree* type = connector.find("type");
   const auto* type_text = type == nullptr ? nullptr : type->get<std::string>();
   if (!chain) {
@@ -89,7 +100,10 @@ std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector
 }
 
 Result<std::unique_ptr<transform::Chain>> make_chain(const ConnectorConfig& config) {
-  auto chain = compile_chain(config.transforms_json, config.origin.file);
+  std::vector<std::string> streams;
+  streams.reserve(config.streams.size());
+  for (const StreamConfig& entry : config.streams) streams.push_back(entry.name.stream);
+  auto chain = compile_chain(config.transforms_json, config.origin.file, streams);
   if (chain) return *std::move(chain);
   return fail(Errc::kInvalid, fmt::format("{}: `{}`: {}", config.origin.file, chain_key_path(chain.error().pointer),
                                           clean_text(chain.error().message, kChainErrorBytesMax, config.secrets)));

@@ -36,9 +36,18 @@ void SourceBatch::add_output(const client::TopicName& topic, std::span<const cli
 }
 
 plugin::CallResult<std::uint32_t> SourceBatch::route(std::uint32_t output, std::string_view topic) {
+  if (!topic.contains('/') || output >= configured_outputs_) return route_transformed(output, topic);
+  return stop_routing(topic, metadata::validate(client::TopicName{outputs_[output].topic.stream, std::string(topic)}).error());
+}
+
+plugin::CallResult<std::uint32_t> SourceBatch::route_transformed(std::uint32_t output, std::string_view topic) {
   const auto index = open_route(output, topic);
   if (index) return *index;
-  polled_.stop = to_outcome(index.error());
+  return stop_routing(topic, index.error());
+}
+
+std::unexpected<plugin::Outcome> SourceBatch::stop_routing(std::string_view topic, const Error& error) {
+  polled_.stop = to_outcome(error);
   polled_.stop->text = clean_text(fmt::format("cannot route a record to topic '{}': {}", topic, polled_.stop->text), kRouteErrorBytesMax);
   return std::unexpected(*polled_.stop);
 }
@@ -48,7 +57,9 @@ Result<std::uint32_t> SourceBatch::open_route(std::uint32_t output, std::string_
   auto& routes = outputs_[output].routes;
   if (const auto known = routes.find(topic); known != routes.end()) return known->second;
 
-  const auto copy = output == 0 && options_.find_copy ? options_.find_copy(topic) : std::nullopt;
+  const std::size_t slash = topic.find('/');
+  auto copy = output == 0 && options_.find_copy ? options_.find_copy(topic) : std::nullopt;
+  if (slash != std::string_view::npos) copy = client::TopicName{std::string(topic.substr(0, slash)), std::string(topic.substr(slash + 1))};
   const client::TopicName name = copy.value_or(client::TopicName{outputs_[output].topic.stream, std::string(topic)});
   const auto index = static_cast<std::uint32_t>(std::ranges::find(outputs_, name, &Output::topic) - outputs_.begin());
   if (index == outputs_.size()) {

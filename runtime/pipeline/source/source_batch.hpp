@@ -79,7 +79,9 @@ class SourceBatch final : public plugin::RecordSink {
   [[nodiscard]] plugin::AppendAnswer refuse(const RecordView& record, std::uint32_t output, const plugin::Outcome& why) override;
   // A failure also sets PolledRecords::stop.
   [[nodiscard]] plugin::CallResult<std::uint32_t> route(std::uint32_t output, std::string_view topic) override;
-  // As route(), but a failure does not stop the connector.
+  // As route(), but also takes STREAM/TOPIC. Kafka Connect's routers may leave the stream; a plugin may not.
+  [[nodiscard]] plugin::CallResult<std::uint32_t> route_transformed(std::uint32_t output, std::string_view topic);
+  // As route_transformed(), but a failure does not stop the connector.
   [[nodiscard]] Result<std::uint32_t> open_route(std::uint32_t output, std::string_view topic);
 
  private:
@@ -98,6 +100,7 @@ class SourceBatch final : public plugin::RecordSink {
     std::map<std::string, std::uint32_t, std::less<>> routes;  // topic in this output's stream → index in outputs_
   };
 
+  [[nodiscard]] std::unexpected<plugin::Outcome> stop_routing(std::string_view topic, const Error& error);
   void push_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions, client::Partitioner partitioner);
 
   Options options_;

@@ -100,7 +100,7 @@ bool SourceTransforms::store(std::size_t index, const OutputViews& outputs) {
   }
   return std::ranges::all_of(outputs.parts, [&](const transform::Output& part) {
     if (part.topic == topics_[index]) return batch_.append(part.record, input.output, input.partition) == plugin::AppendAnswer::kOk;
-    const auto output = batch_.route(configured, part.topic);
+    const auto output = batch_.route_transformed(configured, part.topic);
     return output && batch_.append(part.record, *output, std::nullopt) == plugin::AppendAnswer::kOk;
   });
 }

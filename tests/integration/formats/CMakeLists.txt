@@ -20,3 +20,6 @@ set_tests_properties(Formats.lost_changes PROPERTIES LABELS "integration" TIMEOU
 
 sluice_python_test(Formats.debezium debezium_test.py)
 set_tests_properties(Formats.debezium PROPERTIES LABELS "integration" TIMEOUT 300)
+
+sluice_python_test(Formats.connect_transforms connect_transforms_test.py)
+set_tests_properties(Formats.connect_transforms PROPERTIES LABELS "integration" TIMEOUT 300)

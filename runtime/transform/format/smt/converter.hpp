@@ -1,0 +1,28 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "runtime/transform/format/smt/settings.hpp"
+
+namespace sluice::smt {
+
+// Connect's JsonConverter, StringConverter or ByteArrayConverter. Absent bytes are a tombstone or a missing key.
+struct Converter {
+  enum class Class : std::uint8_t { kJson, kString, kByteArray };
+
+  Class kind = Class::kByteArray;
+  bool has_schemas = true;
+  bool use_default = true;
+  bool numeric_decimals = false;
+
+  // Empty if `type` is no converter's class name.
+  [[nodiscard]] static std::optional<Class> class_named(std::string_view type);
+  [[nodiscard]] static Converter read(Settings& settings);
+
+  // The result points into `bytes`, the arena and the cache.
+  [[nodiscard]] Datum decode(std::optional<std::string_view> bytes, Arena& arena, SchemaCache& schemas) const;
+  [[nodiscard]] std::optional<std::string_view> encode(const Datum& datum, Arena& arena, SchemaCache& schemas) const;
+  // The payload as JsonConverter writes it.
+  [[nodiscard]] Value to_json(const Schema* schema, const Value& value, Arena& arena) const;
+};
+
+}  // namespace sluice::smt

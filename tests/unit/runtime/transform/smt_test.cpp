@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+// tests/servers/debezium/transforms_test.py compares many more cases with the original classes.
+#include "runtime/transform/format/codecs.hpp"
+#include "runtime/transform/format/smt/connect_chain.hpp"
+#include "tests/unit/runtime/transform/support.hpp"
+
+namespace sluice::transform::test {
+namespace {
+
+constexpr std::string_view kSchemalessInput = "`input_format`:{`type`:`JsonConverter`,`schemas`:{`enable`:false}}";
+constexpr std::string_view kOrderSchema =
+    "{`type`:`struct`,`fields`:[{`type`:`int32`,`optional`:false,`field`:`id`},{`type`:`int32`,`optional`:true,"
+    "`name`:`org.apache.kafka.connect.data.Date`,`field`:`day`}],`optional`:false}";
+
+// Returns the output for one record of the topic shop/in, or the configuration error.
+std::string smt_result(const std::string& steps, const std::string& payload, std::string_view formats = kSchemalessInput,
+                       const std::vector<std::string>& streams = {"shop"}) {
+  const auto chain = smt::create_chain(json("{" + std::string(formats) + ",`transforms`:[" + steps + "]}"),
+                                       {.codecs = format::make_codec_factory(".")}, streams);
+  if (!chain) return chain.error().pointer + ": " + chain.error().message;
+  // The second record finds its schemas in the cache.
+  const auto shown = run_batch(**chain, {payload, payload});
+  EXPECT_EQ(shown.front(), shown.back());
+  return shown.front();
+}
+
+std::string order_with(const std::string& payload) {
+  return "{`schema`:" + std::string(kOrderSchema) + ",`payload`:" + payload + "}";
+}
+
+TEST(ConnectTransforms, SchemasFollowTheSteps) {
+  EXPECT_EQ(
+      smt_result("{`type`:`ReplaceField$Value`,`blacklist`:[`day`]},{`type`:`Cast$Value`,`spec`:`id:string`}",
+                 order_with("{`id`:7,`day`:1}"), "`input_format`:`JsonConverter`"),
+      "{`schema`:{`type`:`struct`,`fields`:[{`type`:`string`,`optional`:false,`field`:`id`}],`optional`:false},`payload`:{`id`:`7`}}");
+}
+
+TEST(ConnectTransforms, ASluiceFormatGetsDecodedValues) {
+  EXPECT_EQ(smt_result("{`type`:`ValueToKey`,`fields`:`id`}", order_with("{`id`:7,`day`:19782}"),
+                       "`input_format`:`JsonConverter`,`output_format`:`json`,`output_key_format`:`StringConverter`"),
+            "{`id`:7,`day`:`2024-02-29`} key=Struct{id=7} sluice.values:postgres_text");
+}
+
+TEST(ConnectTransforms, SchemalessMapsHaveJavasOrder) {
+  EXPECT_EQ(smt_result("", "{`id`:1,`name`:2,`a`:1e7}"), "{`a`:1.0E7,`name`:2,`id`:1}");
+}
+
+TEST(ConnectTransforms, AValueThatDoesNotFitItsTypeFails) {
+  for (const char* const payload : {"{`id`:`7`}", "{`id`:2147483648}", "{`id`:1.5}", "{}"})
+    EXPECT_TRUE(smt_result("", order_with(payload), "`input_format`:`JsonConverter`").starts_with("FAILED input_format: id: ")) << payload;
+}
+
+TEST(ConnectTransforms, RoutersUseKafkaNames) {
+  const auto route = [](const std::string& regex, const std::string& replacement) {
+    return smt_result("{`type`:`RegexRouter`,`regex`:`" + regex + "`,`replacement`:`" + replacement + "`}", "1");
+  };
+  EXPECT_EQ(route("(.*)", "$1-raw"), "1 topic=in-raw");
+  EXPECT_EQ(route("shop.(?<table>.*)", "${table}"), "1 topic=kafka/in");
+  EXPECT_EQ(route("shop(.*)", "crm$1"), "1 topic=crm/in");
+  EXPECT_EQ(route(".*", "_sluice.schemas"), "1 topic=kafka/_sluice.schemas");
+  EXPECT_EQ(route("shop", "partial"), "1");
+  EXPECT_TRUE(route(".*", "crm/in").contains("is not a topic name"));
+  for (const char* const regex : {"(?!a).*", "[a-z&&[^b]]+", "a++", "(?U)a"})
+    EXPECT_TRUE(route(regex, "x").starts_with("/transforms/0/regex"));
+  EXPECT_TRUE(route("(.*)", "$2").starts_with("/transforms/0/replacement"));
+  EXPECT_TRUE(smt_result("{`type`:`TimestampRouter`}", "1", kSchemalessInput, {"shop", "crm"}).contains("in one stream"));
+}
+
+TEST(ConnectTransforms, WhatIsNotImplementedIsRefusedByName) {
+  for (const auto& [step, expected] : std::initializer_list<std::pair<std::string, std::string>>{
+           {"{`type`:`InsertField$Value`,`offset`:{`field`:`o`}}", "/transforms/0/offset/field: `offset.field` is not supported"},
+           {"{`type`:`ExtractNewRecordState`,`drop.fields.from.key`:true}", "`drop.fields.from.key` is not supported"},
+           {"{`type`:`com.example.Custom`}", "cannot be `com.example.Custom`"},
+           {"{`type`:`mask`,`fields`:`a`}", "cannot be `mask`"},
+           {"{`type`:`Filter`,`negate`:true}", "needs a `predicate`"},
+           {"{`type`:`Filter`,`predicate`:{`type`:`RecordIsTombstone`,`negate`:true}}", "`negate` is not supported"},
+           {"{`type`:`TimestampRouter`,`timestamp.format`:`ww`}", "'ww' is not supported"}}) {
+    EXPECT_TRUE(smt_result(step, "1").contains(json(expected))) << smt_result(step, "1");
+  }
+}
+
+}  // namespace
+}  // namespace sluice::transform::test
