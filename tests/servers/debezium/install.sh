@@ -23,4 +23,10 @@ if ! cmp -s "$here/pom.xml" "$target/pom.xml"; then
   rm -rf "$target"
   mv -T "$staging" "$target"
 fi
+
+# Debezium 3 ignores the old options of ExtractNewRecordState, so transforms_test.py also runs version 2's class.
+if [[ ! -f $target-2/debezium-core-2.7.3.Final.jar ]]; then
+  MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" mvn --batch-mode --quiet --strict-checksums --file "$target/pom.xml" \
+    org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy -Dartifact=io.debezium:debezium-core:2.7.3.Final -DoutputDirectory="$target-2"
+fi
 echo "Debezium is in $target"
