@@ -39,8 +39,8 @@ group.coordinator.append.linger.ms=0
 SLUICE_SETTINGS = LISTENER + 'default_retention = "7d"\n'
 # login_test.py has the first two. admin_calls_test.py has the others, which describe or need Kafka's own controller and coordinator.
 NOT_SENT = {"SaslHandshake", "SaslAuthenticate", "DescribeQuorum", "ConsumerGroupHeartbeat"}
-# On a healthy broker without an authorizer, tokens or transactions.
-NEVER_FAIL = {"ListGroups", "DescribeLogDirs", "ListPartitionReassignments", "ListTransactions"}
+# On a healthy Kafka broker without an authorizer, tokens or transactions. OffsetFetch returns -1 for anything unknown.
+NEVER_FAIL = {"OffsetFetch", "ListGroups", "DescribeLogDirs", "ListPartitionReassignments", "ListTransactions"}
 NEVER_SUCCEED = {"DescribeAcls", "DescribeDelegationToken", "DescribeTransactions"}
 
 

@@ -85,7 +85,7 @@ class Server:
         if name in ("MemberId", "Leader") and "-" in value:  # a member id starts with the instance id or the client id
             return self.symbol(value, value.partition("-")[0])
         if name == "TopicId" and value != NO_UUID:
-            return self.symbol(value, f"id of {owner.get('Name')}")
+            return self.symbol(value, f"id of {owner['Name']}") if owner.get("Name") else self.symbols.get(value, value)
         return self.symbol(value, "producer") if name == "ProducerId" and value > 0 else value
 
 
@@ -93,6 +93,8 @@ def by_key(items: list[Message]) -> dict[str, Message]:
     keyed: dict[str, Message] = {}
     for item in items:
         key = "/".join(str(item[field]) for field in KEY_FIELDS if field in item) or str(item.get("Offset", ""))
+        if key == "None":  # a topic without a name
+            key += f"/{item.get('TopicId')}"
         while f"[{key}]" in keyed:
             key += " again"
         keyed[f"[{key}]"] = item

@@ -141,7 +141,12 @@ class RecordCalls:
             for connection in self.pair.send("Produce", self.pair.version("Produce"), request).connections:
                 connection.received += 1
             self.world.topics[name].ends[0] = end + 1
-        self.pair.receive(waiting)
+
+        def align(kafka: Message, _: Message) -> None:
+            """Kafka can take its watermarks just before the batch arrives, and then read the batch."""
+            part = kafka["Responses"][f"[{name}]"]["Partitions"]["[0]"]
+            part.update({field: end + 1 for field in ("HighWatermark", "LastStableOffset") if part[field] == end and part["Records"]})
+        self.pair.receive(waiting, align)
 
     def search_time(self, name: str) -> int:
         times = [LATEST, EARLIEST, LATEST, EARLIEST, EARLIEST_LOCAL, LATEST_TIERED, self.timestamp(), self.timestamp() + 1, 0, self.past + 10 * DAY_MS]
