@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "runtime/pipeline/copy_marks.hpp"
+
 namespace sluice::pipeline {
 namespace {
 
@@ -77,6 +79,12 @@ plugin::Condition moved_keys(const client::TopicName& name, TimestampUs since) {
 }
 
 }  // namespace
+
+bool has_moved_keys(const client::TopicInfo& topic) {
+  if (topic.options.cleanup == client::Cleanup::kDelete || !topic.partitions.back().is_added) return false;
+  const auto initial = topic.options.kafka_configs.find(kCopyPartitionsMark);
+  return initial == topic.options.kafka_configs.end() || initial->second != std::to_string(topic.partitions.size());
+}
 
 void show_lag(const store::Store& store, const config::ConnectorConfig& config, TimestampUs now, ConnectorStatus& status) {
   const auto names = sink_topics(store.topics, config).value_or(std::vector<client::TopicName>{});

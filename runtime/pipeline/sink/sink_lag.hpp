@@ -15,8 +15,6 @@ void show_lag(const store::Store& store, const config::ConnectorConfig& config, 
 
 // Whether the topic is compacted although partitions were added to it. Sluice's log refuses the second change; Kafka accepts it from a
 // concurrent request or from its own tools.
-[[nodiscard]] inline bool has_moved_keys(const client::TopicInfo& topic) {
-  return topic.options.cleanup != client::Cleanup::kDelete && topic.partitions.back().is_added;
-}
+[[nodiscard]] bool has_moved_keys(const client::TopicInfo& topic);
 
 }  // namespace sluice::pipeline

@@ -54,7 +54,6 @@ std::optional<Ending> SourceWorker::prepare_outputs() {
 std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
   const bool waits = descriptor_.can_wait || context_.sources_wait;
   if (waits && context_.known_sinks && context_.store->topics.has_retention_holds()) backlog_.emplace(context_);
-  if (TopicCopies::serves(context_)) copies_ = std::make_shared<TopicCopies>(context_);
   const auto find_copy = [this](std::string_view topic) { return copies_ ? copies_->find(topic) : std::nullopt; };
   const auto open_topic = [this](const client::TopicName& name, std::uint32_t output) -> Result<client::TopicInfo> {
     const config::StreamConfig& stream = config().streams[output];
@@ -79,6 +78,11 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
   for (std::uint32_t output = 0; output < config().streams.size(); ++output) {
     const auto topic = open_topic(config().streams[output].name, output);
     if (!topic) return to_outcome(topic.error());
+    // Not earlier: a node of a new cluster may learn the feature level only with its first topic.
+    if (output == 0 && TopicCopies::serves(context_)) {
+      copies_ = std::make_shared<TopicCopies>(context_);
+      copies_->opened(*topic);
+    }
     const std::size_t first = partitions_.size();
     for (const client::PartitionInfo& partition : topic->partitions) {
       // A source cannot leave a partition out: keys belong to it, and its newest state may be there.

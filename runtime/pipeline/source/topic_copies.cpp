@@ -10,6 +10,7 @@
 #include "core/metadata/kafka_configs.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/pipeline/copy_marks.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/pipeline/topic_set.hpp"
@@ -62,8 +63,21 @@ bool has_had_records(const client::TopicInfo& topic) {
       topic.partitions, [](const client::PartitionInfo& partition) { return partition.refused || partition.next_offset != Offset(0); });
 }
 
-bool needs_feature_level(const Result<client::TopicInfo>& result) {
-  return !result && result.error().is(metadata::Errc::kFeatureLevel);
+bool is_copy_of(const client::TopicOptions& options, std::string_view source) {
+  const auto mark = options.kafka_configs.find(kCopySourceMark);
+  return mark != options.kafka_configs.end() && mark->second == source;
+}
+
+client::TopicOptions with_copy_marks(client::TopicOptions options, const std::string& source, std::uint32_t partitions) {
+  options.kafka_configs.emplace(kCopySourceMark, source);
+  options.kafka_configs.insert_or_assign(kCopyPartitionsMark, std::to_string(partitions));
+  return options;
+}
+
+client::TopicOptions without_copy_marks(client::TopicOptions options) {
+  options.kafka_configs.erase(kCopySourceMark);
+  options.kafka_configs.erase(kCopyPartitionsMark);
+  return options;
 }
 
 }  // namespace
@@ -71,7 +85,7 @@ bool needs_feature_level(const Result<client::TopicInfo>& result) {
 bool TopicCopies::serves(const WorkerContext& context) {
   const auto& streams = context.config->streams;
   return !streams.empty() && streams.front().name.stream == metadata::kKafkaStream &&
-         owner_of(context.store->topics) == config::TopicOwner::kEmbeddedLog;
+         owner_of(context.store->topics) == config::TopicOwner::kEmbeddedLog && context.store->writer.accepts_state_patches();
 }
 
 plugin::TopicCopyResponse TopicCopies::prepare(const plugin::TopicCopyRequest& request) {
@@ -102,42 +116,40 @@ Result<plugin::TopicCopyResponse> TopicCopies::copy(const plugin::TopicCopyReque
   SLUICE_CHECK(metadata::validate(plain));
   SLUICE_TRY(Place place, choose_place(request.kafka_name, plain));
 
-  const client::TopicOptions usual = with_partition_count(stream.topic, request.partitions);
-  client::TopicOptions wanted = usual;
+  const std::uint32_t allowed = std::min(request.partitions, metadata::kPartitionsMax);
+  client::TopicOptions wanted = with_partition_count(stream.topic, allowed);
   const bool has_configs = !request.configs.empty() || !request.inherited_configs.empty();
   if (has_configs) {
-    const auto copied = metadata::options_from_kafka(request.partitions, parse_config_lines(request.configs),
-                                                     parse_config_lines(request.inherited_configs));
+    const auto copied =
+        metadata::options_from_kafka(allowed, parse_config_lines(request.configs), parse_config_lines(request.inherited_configs));
     for (const std::string& skipped : copied.skipped) {
       logging::Logger().info("the copy of Kafka topic {}: {}", clean_text(request.kafka_name, metadata::kKafkaNameMax), skipped);
     }
     wanted = with_written_options(copied.options, stream);
   }
-  auto topic = create_or_update(place.name, wanted);
-  const bool is_level_too_low = needs_feature_level(topic);
-  if (is_level_too_low) topic = create_or_update(place.name, usual);
-  if (needs_feature_level(topic)) topic = create_or_update(plain, usual);
-  if (!topic) return fail(std::move(topic).error());
+  SLUICE_TRY(const client::TopicInfo topic, create_or_update(place.name, wanted));
 
   // The registration marks the topic as this source's, so that later sessions choose it again.
-  SLUICE_TRY(const bool is_registered, is_own(*topic));
+  SLUICE_TRY(const bool is_registered, is_own(topic));
   if (!is_registered) {
-    SLUICE_CHECK(context_.store->states.begin_source(topic->partitions.front().ref, {context_.config->key, context_.placement}));
+    SLUICE_CHECK(context_.store->states.begin_source(topic.partitions.front().ref, {context_.config->key, context_.placement}));
   }
 
-  const std::string name = client::to_string(topic->name);
-  const std::uint32_t partitions = std::min(narrow<std::uint32_t>(topic->partitions.size()), request.partitions);
-  if (is_level_too_low || partitions < request.partitions) {
-    place.difference = fmt::format("{} cannot have the original's name, partitions or configs before `sluice cluster upgrade`", name);
+  const std::string name = client::to_string(topic.name);
+  const std::uint32_t partitions = std::min(narrow<std::uint32_t>(topic.partitions.size()), request.partitions);
+  if (partitions < request.partitions) {
+    const bool is_own_copy = is_copy_of(topic.options, context_.config->key);
+    place.difference = fmt::format("{} keeps its {} partition(s) for the original's {}, because {}", name, partitions, request.partitions,
+                                   is_own_copy ? "Sluice allows no more" : "it has another writer");
   } else if (place.difference.empty() && !has_configs) {
     place.difference = fmt::format("the source may not read the original's configs, so {} lacks them; grant DescribeConfigs", name);
-  } else if (place.difference.empty() && topic->options.cleanup != wanted.cleanup) {
+  } else if (place.difference.empty() && topic.options.cleanup != wanted.cleanup) {
     place.difference = fmt::format("{0} has the cleanup policy {1}, not {2}; run `sluice topic configure {0}`", name,
-                                   to_string(topic->options.cleanup), to_string(wanted.cleanup));
+                                   to_string(topic.options.cleanup), to_string(wanted.cleanup));
   }
   const std::lock_guard lock(mutex_);
-  copies_.insert_or_assign(request.topic, topic->name);
-  const auto open = open_partitions_.find(topic->name);
+  copies_.insert_or_assign(request.topic, topic.name);
+  const auto open = open_partitions_.find(topic.name);
   const std::uint32_t usable = open == open_partitions_.end() ? partitions : std::min(partitions, open->second);
   return plugin::TopicCopyResponse{.partitions = usable, .retry = usable < partitions, .text = std::move(place.difference)};
 }
@@ -175,24 +187,35 @@ Result<std::string> TopicCopies::find_obstacle(const client::TopicName& visible,
 
 Result<client::TopicInfo> TopicCopies::create_or_update(const client::TopicName& name, const client::TopicOptions& wanted) const {
   store::TopicAdmin& topics = context_.store->topics;
+  const std::string& key = context_.config->key;
   SLUICE_TRY(auto existing, find_topic(name));
-  if (!existing) return topics.create_topic(name, wanted);
-  if (existing->options.partitions < wanted.partitions) {
-    auto grown = topics.add_partitions(name, wanted.partitions);
-    if (!needs_feature_level(grown)) {
-      SLUICE_TRY(existing, std::move(grown));
-    }
-  }
-  // A [[streams]] entry of this source or of a sink creates its topic before the source can describe it.
+  if (!existing) return topics.create_topic(name, with_copy_marks(wanted, key, wanted.partitions));
   const client::TopicOptions current = existing->options;
-  const bool is_untouched = current == with_partition_count(context_.config->streams.front().topic, current.partitions);
-  if (!is_untouched || has_had_records(*existing)) return *std::move(existing);
-  client::TopicOptions changed = with_partition_count(wanted, current.partitions);
-  changed.enforce_fsync = current.enforce_fsync;
-  changed.index_sync = current.index_sync;
-  changed = metadata::merge_options(wanted, wanted, changed);
-  if (changed == current) return *std::move(existing);
-  return topics.configure_topic(name, changed, current);
+  const bool is_unused = !has_had_records(*existing);
+  if (!is_unused && !is_copy_of(current, key)) return *std::move(existing);
+
+  client::TopicOptions changed = current;
+  // A [[streams]] entry of this source or of a sink creates its topic before the source can describe it.
+  if (is_unused && without_copy_marks(current) == with_partition_count(context_.config->streams.front().topic, current.partitions)) {
+    changed = with_partition_count(wanted, current.partitions);
+    changed.enforce_fsync = current.enforce_fsync;
+    changed.index_sync = current.index_sync;
+    changed = metadata::merge_options(wanted, wanted, changed);
+  }
+  if (is_unused) changed = with_copy_marks(std::move(changed), key, std::max(current.partitions, wanted.partitions));
+  // The catalog lets a compacted topic have added partitions only if its cleanup policy is stored as a Kafka config.
+  const bool grows = current.partitions < wanted.partitions;
+  if (changed.cleanup != client::Cleanup::kDelete && (grows || existing->partitions.back().is_added))
+    changed.kafka_configs.emplace("cleanup.policy", to_string(changed.cleanup));
+  if (changed != current) {
+    SLUICE_TRY(existing, topics.configure_topic(name, changed, current));
+  }
+  if (!grows) return *std::move(existing);
+  auto grown = topics.add_partitions(name, wanted.partitions);
+  // Someone else may have added the partitions meanwhile.
+  const bool is_refused = !grown && (grown.error().is(metadata::Errc::kInvalidOption) || grown.error().is(metadata::Errc::kLimit));
+  if (is_refused) return topics.describe_topic(name);
+  return grown;
 }
 
 Result<std::optional<client::TopicInfo>> TopicCopies::find_topic(const client::TopicName& name) const {

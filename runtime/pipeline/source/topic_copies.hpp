@@ -17,6 +17,7 @@ namespace sluice::pipeline {
 // `kafka` if the other name belongs to someone else, or if a sink would miss its records there.
 class TopicCopies {
  public:
+  // False below feature level 3: after a failover, a node of an older release would route the records to other topics.
   [[nodiscard]] static bool serves(const WorkerContext& context);
   explicit TopicCopies(WorkerContext context) : context_(std::move(context)) {}
 

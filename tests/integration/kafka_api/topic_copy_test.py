@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """kafka_source with route_by_topic into the stream `kafka`. A second daemon stands in for the Kafka cluster."""
 import unittest
+from pathlib import Path
 
 from confluent_kafka.admin import AdminClient, ConfigResource, NewPartitions, NewTopic
 
+from tests.compat.sample import extract
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector
 from tests.support.daemon import ApiError, Daemon
@@ -119,20 +121,83 @@ class TopicCopy(unittest.TestCase):
             self.produce(topic, 1)
         self.new.deploy("clicks", connector("clicks", "null_sink", "kafka/web.*").replace("topic =", "topic_pattern ="))
         self.new.start()
-        for topic in "shop/orders", "kafka/users":
-            self.new.post("topics", name=topic)
+        for topic, partitions in ("shop/orders", 1), ("kafka/users", 2):
+            self.new.post("topics", name=topic, partitions=partitions)
             self.new.command("produce", topic, "--lines", stdin="own\n")
         self.deploy()
         self.new.command("reload")
         for topic in topics:
             self.expect_ends(f"kafka/{topic}", [0, 1])
-        self.expect_ends("kafka/users", [1, 1])
+        wait_for(lambda: sum(partition["next_offset"] for partition in self.new.get("topics/kafka/users")["partitions"]) == 2, "the users")
         self.expect_ends("shop/orders", [1])
         wait_for(lambda: self.new.delivered("clicks") == 1, "the sink")
         reasons = {"dlq.copy": "dead letters", "shop.orders": "another writer", "web.clicks": "sink 'clicks'", "users": "cleanup policy delete"}
         wait_for(lambda: set(self.warnings()) == set(reasons), "a warning for each topic")
         for topic, text in self.warnings().items():
             self.assertIn(reasons[topic], text)
+
+    def test_a_topic_with_records_of_another_writer_never_grows(self):
+        topics = "orders", "users"
+        self.new.start()
+        for topic in topics:
+            self.create(topic, 3)
+            self.produce(topic, 1)
+            self.new.post("topics", name=f"kafka/{topic}")
+            self.new.command("produce", f"kafka/{topic}", "--lines", stdin="own\n")
+        self.deploy("kafka/orders")
+        for end in 3, 4:  # the second session finds the source registered in both topics
+            self.assertEqual(self.new.stop(), 0)
+            for topic in topics:
+                self.produce(topic, 2)
+            self.new.start()
+            wait_for(lambda: set(self.warnings()) == set(topics), "a warning for each topic")
+            for topic in topics:
+                self.expect_ends(f"kafka/{topic}", [end])
+                self.assertIn("keeps its 1 partition(s) for the original's 3, because it has another writer", self.warnings()[topic])
+
+    def test_a_compacted_entry_grows_with_its_originals(self):
+        for topic in "orders", "users":
+            self.create(topic, 3)
+            self.produce(topic, 2)
+        self.deploy("kafka/orders", options='cleanup = "compact"')
+        self.new.start()
+        for topic in "orders", "users":
+            self.expect_ends(f"kafka/{topic}", [0, 0, 1])
+            result(self.admin.create_partitions([NewPartitions(topic, 4)]))
+            self.produce(topic, 3)
+            self.expect_ends(f"kafka/{topic}", [0, 0, 1, 1])
+            self.assertEqual(self.new.get(f"topics/kafka/{topic}")["options"]["cleanup"], "compact")
+        self.assertEqual(self.warnings(), {})
+
+    def test_a_sink_warns_of_moved_keys_only_if_the_copy_grew_after_its_first_record(self):
+        self.create("orders", 3, COMPACT)
+        self.produce("orders", 0, 2)
+        self.new.deploy("drop", connector("drop", "null_sink", "kafka/orders"))
+        self.new.start()
+        self.expect_ends("kafka/orders", [0])
+        self.deploy()
+        self.new.command("reload")
+        wait_for(lambda: self.new.delivered("drop") == 2, "the sink")
+        self.assertEqual(layout(self.new), layout(self.old))
+
+        def codes():
+            return [condition["code"] for condition in self.new.status("drop").get("conditions", [])]
+        self.assertEqual((codes(), self.new.get("topics/kafka/orders").get("warnings", [])), ([], []))
+        result(self.admin.create_partitions([NewPartitions("orders", 4)]))
+        wait_for(lambda: codes() == ["pipeline.moved_keys"], "the warning")
+
+    def test_a_source_that_began_below_feature_level_three_makes_no_copies(self):
+        extract(Path(__file__).parents[2] / "compat/3522de02/data-clean.tar.xz", self.new.root, "--exclude=connectors.d")
+        self.create("shop.orders", 3)
+        self.produce("shop.orders", 1, 2)
+        self.deploy()
+        self.new.start()
+        self.expect_ends("kafka/shop.orders", [2])
+        self.new.cli("cluster", "upgrade", "--yes")
+        self.assertEqual(self.new.stop(), 0)
+        self.produce("shop.orders", 0)
+        self.new.start()
+        self.expect_ends("kafka/shop.orders", [3])
 
     def test_a_source_that_began_without_copies_keeps_its_rules(self):
         self.create("first", 1)
