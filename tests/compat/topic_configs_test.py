@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Topics of release 3522de02 keep their retention rules, before and after `cluster upgrade`. Usage: topic_configs_test.py BUILD"""
+import re
 import time
 import unittest
 from pathlib import Path
@@ -7,7 +8,7 @@ from pathlib import Path
 from tests.compat.sample import extract
 from tests.support.command_line import BUILD, main
 from tests.support.daemon import Daemon
-from tests.support.kafka_configs import DELETE, SET, add_partitions, alter, create, overrides
+from tests.support.kafka_configs import DELETE, SET, add_partitions, alter, create, overrides, replace
 from tests.support.kafka_listener import LISTENER
 from tests.support.kafka_wire import Wire, batch, records
 from tests.support.waiting import wait_for
@@ -23,6 +24,8 @@ class ReleasedTopics(unittest.TestCase):
         extract(Path(__file__).parent / "3522de02/data-clean.tar.xz", daemon.root, "--exclude=connectors.d")
         wire = self.enterContext(Wire(daemon.start().port("kafka")))
         self.check_level_two(wire)
+        self.assertEqual(re.findall(r"topic config (\S+) of (\S+), which Sluice cannot store", daemon.log()),
+                         [("segment.ms", "kafka/before"), ("preallocate", "kafka/sized")])
 
         daemon.cli("cluster", "upgrade", "--yes")
         # The requests of MirrorMaker's config sync.
@@ -48,6 +51,9 @@ class ReleasedTopics(unittest.TestCase):
         self.assertEqual(wire.produce("before", OLD_RECORD)[0], 0)
         self.assertEqual(alter(wire, "before", ("retention.ms", SET, str(2 * DAY)), ("min.compaction.lag.ms", SET, "0")), OK)
         self.assertEqual(overrides(wire, "before"), {"retention.ms": str(2 * DAY)})
+        self.assertEqual(create(wire, "sized", {"segment.bytes": "2097152", "compression.type": "lz4"}), OK)
+        self.assertEqual(replace(wire, "sized", {"retention.ms": str(DAY), "preallocate": "true"}), OK)
+        self.assertEqual(overrides(wire, "sized"), {"retention.ms": str(DAY), "segment.bytes": "2097152"})
         for code, message in (create(wire, "lagged", {"min.compaction.lag.ms": "1"}), add_partitions(wire, "s.c", 2),
                               alter(wire, "before", ("message.timestamp.after.max.ms", SET, "1")),
                               alter(wire, "before", ("segment.bytes", SET, "2097152"))):

@@ -16,6 +16,13 @@ def alter(wire: Wire, topic: str, *changes: tuple[str, int, str | None]) -> tupl
     return response.take("iih")[2], response.string()
 
 
+def replace(wire: Wire, topic: str, configs: Mapping[str, str]) -> tuple[int, str]:
+    """Sends AlterConfigs, and returns the error code and message."""
+    body = b"".join(string(name) + string(value) for name, value in configs.items())
+    response = wire.call(33, 0, struct.pack(">ib", 1, 2) + string(topic) + struct.pack(">i", len(configs)) + body + b"\0")
+    return response.take("iih")[2], response.string()
+
+
 def create(wire: Wire, topic: str, configs: Mapping[str, str]) -> tuple[int, str]:
     """Creates a topic with one partition, and returns the error code and message."""
     body = b"".join(string(name) + string(value) for name, value in configs.items())

@@ -6,7 +6,7 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 
 from tests.support.cluster import eventually
 from tests.support.command_line import BUILD, main
-from tests.support.kafka_configs import create, overrides
+from tests.support.kafka_configs import SET, alter, create, overrides
 from tests.support.kafka_listener import KafkaCluster, kafka_address
 from tests.support.kafka_wire import Wire, batch, records
 
@@ -38,9 +38,18 @@ class Failover(unittest.TestCase):
         def ask(node, call, *arguments):
             with Wire(*kafka_address(node)[::-1]) as wire:
                 return call(wire, *arguments)
-        first, configs = self.cluster.nodes[0], {"retention.ms": "1000", "min.insync.replicas": "2"}
-        eventually(lambda: "at most 2" in ask(first, create, "t", {"min.insync.replicas": "3"})[1], "the refusal")
+        first, configs = self.cluster.nodes[0], {"retention.ms": "1000", "min.insync.replicas": "3"}
         eventually(lambda: ask(first, create, "t", configs)[0] in (0, 36), "the topic")  # TOPIC_ALREADY_EXISTS after an election
+
+        def require(*counts):
+            return all(ask(first, alter, "t", ("min.insync.replicas", SET, count))[0] == 0 for count in counts)
+
+        def warnings(count):
+            return first.log().count(f"min.insync.replicas of kafka/t to {count}, but")
+        eventually(lambda: require("2", "3") and warnings(3), "the warning")
+        logged = warnings(3)
+        eventually(lambda: require("3"), "the repeated request")
+        self.assertEqual((warnings(2), warnings(3)), (0, logged))
         data = batch(records([b"v"]), 1, (5, 0, 0))
         primary = eventually(lambda: [node for node in self.cluster.nodes if self.produce_on(node, data) == (0, 0)], "a primary")[0]
         primary.kill()

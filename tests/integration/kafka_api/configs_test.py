@@ -7,7 +7,7 @@ from confluent_kafka import Producer
 
 from tests.support.command_line import BUILD, main
 from tests.support.daemon import Daemon
-from tests.support.kafka_configs import APPEND, DEFAULT, DELETE, ON_TOPIC, SET, STATIC, SUBTRACT, add_partitions, alter, create, describe, overrides
+from tests.support.kafka_configs import APPEND, DEFAULT, DELETE, ON_TOPIC, SET, STATIC, SUBTRACT, add_partitions, alter, create, describe, overrides, replace
 from tests.support.kafka_listener import LISTENER, bootstrap, kcat
 from tests.support.kafka_wire import Wire, batch, records
 from tests.support.waiting import wait_for
@@ -74,6 +74,13 @@ class Configs(unittest.TestCase):
         self.assertEqual(overrides(self.wire, "both"), {"retention.ms": str(DAY), "segment.ms": "1000"})
         self.daemon.post("topics/kafka/both/options", kafka_configs={"segment.ms": None, "retention.ms": "-1"})
         self.assertEqual(self.options("both")["kafka_configs"], {"retention.ms": "-1"})
+
+    def test_replacing_all_configs_resets_only_a_segment_size_that_a_client_set(self):
+        self.daemon.cli("topic", "create", "kafka/native", "--segment-bytes", "16MiB")
+        self.assertEqual(create(self.wire, "sized", {"segment.bytes": "2097152"}), OK)
+        for topic, size in ("native", 16 << 20), ("sized", 1 << 30):
+            self.assertEqual(replace(self.wire, topic, {"retention.ms": str(DAY)}), OK)
+            self.assertEqual(self.options(topic)["segment_bytes"], size)
 
     def test_timestamps_outside_the_limits_are_refused(self):
         self.assertEqual(create(self.wire, "dated", {"message.timestamp.before.max.ms": str(2 * DAY)}), OK)

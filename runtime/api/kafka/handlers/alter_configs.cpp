@@ -29,7 +29,7 @@ Outcome<void> change_config(const Broker& broker, client::TopicOptions& options,
   }
   const std::string shown = clean_text(change.name, 100);
   if (!change.value) return refuse(ErrorCode::kInvalidRequest, fmt::format("the topic config `{}` is null", shown));
-  if (operation == ConfigOperation::kSet) return set_config(broker, options, change.name, *change.value);
+  if (operation == ConfigOperation::kSet) return set_config(options, change.name, *change.value);
   if (operation != ConfigOperation::kAppend && operation != ConfigOperation::kSubtract)
     return refuse(ErrorCode::kInvalidRequest, fmt::format("the operation {} is unknown", change.config_operation));
   const metadata::KafkaConfig* config = metadata::find_kafka_config(change.name);
@@ -46,7 +46,7 @@ Outcome<void> change_config(const Broker& broker, client::TopicOptions& options,
       items.erase(found);
     }
   }
-  return set_config(broker, options, change.name, fmt::to_string(fmt::join(items, ",")));
+  return set_config(options, change.name, fmt::to_string(fmt::join(items, ",")));
 }
 
 Outcome<void> edit_options(const Broker& broker, client::TopicOptions& options,
@@ -60,7 +60,11 @@ Outcome<void> edit_options(const Broker& broker, client::TopicOptions& options,
 // The request replaces all configs.
 Outcome<void> edit_options(const Broker& broker, client::TopicOptions& options, const AlterConfigsRequest::AlterConfigsResource& resource) {
   const client::TopicOptions defaults = defaults_for(broker, options);
-  for (const metadata::KafkaConfig& config : metadata::kafka_configs()) metadata::reset_kafka_config(options, config.name, defaults);
+  for (const metadata::KafkaConfig& config : metadata::kafka_configs()) {
+    // A size that Sluice's own commands set stays, as does any size below feature level 3.
+    if (config.name == "segment.bytes" && !options.kafka_configs.contains(config.name)) continue;
+    metadata::reset_kafka_config(options, config.name, defaults);
+  }
   for (const auto& config : resource.configs) {
     if (auto set = change_config(broker, options, {.name = config.name, .value = config.value}); !set) return set;
   }
@@ -96,6 +100,7 @@ Outcome<void> alter_resource(const Broker& broker, const Call<Request>& call, co
   if (call.request.validate_only || options == current->options) return {};
   const auto changed = broker.client.configure_topic(current->name, options, current->options);
   if (!changed) return std::unexpected(to_admin_refusal(changed.error()));
+  log_unmet_configs(broker, *changed, options, current->options);
   if (options.cleanup != current->options.cleanup) http::log_moved_keys(*changed);
   return {};
 }

@@ -30,7 +30,7 @@ Outcome<client::TopicOptions> requested_options(const Broker& broker, const Crea
   if (count != -1) options.partitions = narrow<std::uint32_t>(count);
   for (const auto& config : wanted.configs) {
     if (!config.value) return refuse(ErrorCode::kInvalidConfig, fmt::format("the topic config `{}` is null", clean_text(config.name, 100)));
-    if (auto set = set_config(broker, options, config.name, *config.value); !set) return std::unexpected(std::move(set).error());
+    if (auto set = set_config(options, config.name, *config.value); !set) return std::unexpected(std::move(set).error());
   }
   if (const auto valid = metadata::check_kafka_configs(options); !valid) return refuse(ErrorCode::kInvalidConfig, valid.error().message());
   return options;
@@ -48,6 +48,7 @@ Outcome<void> create_requested(const Broker& broker, const Call<CreateTopicsRequ
     if (auto created = create_topic(broker, name, *options); !created) return created;
     if (const auto info = broker.client.describe_topic(name)) {
       result.topic_id = topic_id(broker.log.cluster_id(), info->incarnation);
+      log_unmet_configs(broker, *info, *options, {});
       options = info->options;  // feature level 2 stores less than was asked for
     }
   }

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "runtime/base/logging.hpp"
 #include "runtime/base/parse_number.hpp"
 
 namespace sluice::kafka_api {
@@ -57,20 +58,32 @@ std::vector<ConfigValue> describe_topic_defaults(const Broker& broker) {
   return out;
 }
 
-Outcome<void> set_config(const Broker& broker, client::TopicOptions& options, std::string_view name, std::string_view value) {
+Outcome<void> set_config(client::TopicOptions& options, std::string_view name, std::string_view value) {
   if (name == kHardBytesConfig) {
     if (parse_number<std::uint64_t>(value) == options.retention.hard_bytes) return {};
     return refuse(ErrorCode::kInvalidConfig, fmt::format("the topic config `{}` can be changed only with `sluice topic retention`", name));
   }
   if (const auto set = metadata::set_kafka_config(options, name, value); !set)
     return refuse(ErrorCode::kInvalidConfig, set.error().message());
-  if (name != kMinInSyncConfig) return {};
-  // Kafka, too, requires no more replicas than there are.
-  const std::size_t wanted = parse_number<std::size_t>(options.kafka_configs.find(name)->second).value_or(1);
-  if (std::min(wanted, broker.log.members().reachable.size()) <= replica_majority(broker)) return {};
-  return refuse(ErrorCode::kInvalidConfig, fmt::format("the topic config `{}` can be at most {}, because Sluice acknowledges a record once "
-                                                       "a majority of the nodes has it",
-                                                       name, replica_majority(broker)));
+  return {};
+}
+
+void log_unmet_configs(const Broker& broker, const client::TopicInfo& topic, const client::TopicOptions& wanted,
+                       const client::TopicOptions& former) {
+  for (const auto& [name, value] : wanted.kafka_configs) {
+    const metadata::KafkaConfig* config = metadata::find_kafka_config(name);
+    // A config with choices always applies, although it can read back under another name.
+    if (config == nullptr || !config->choices.empty() || metadata::kafka_config_value(former, *config) == value) continue;
+    // Kafka, too, requires no more replicas than there are.
+    const std::size_t replicas = std::min(parse_number<std::size_t>(value).value_or(1), broker.log.members().reachable.size());
+    if (name == kMinInSyncConfig && replicas > replica_majority(broker)) {
+      logging::Logger().warn("a Kafka client set the topic config {} of {} to {}, but Sluice acknowledges a record once {} nodes have it",
+                             name, client::to_string(topic.name), value, replica_majority(broker));
+    } else if (metadata::kafka_config_value(topic.options, *config) != value) {
+      logging::Logger().warn("a Kafka client set the topic config {} of {}, which Sluice cannot store before `sluice cluster upgrade`",
+                             name, client::to_string(topic.name));
+    }
+  }
 }
 
 }  // namespace sluice::kafka_api

@@ -33,6 +33,9 @@ struct ConfigValue {
 [[nodiscard]] std::vector<ConfigValue> describe_topic_defaults(const Broker& broker);
 
 // Errors: kInvalidConfig.
-[[nodiscard]] Outcome<void> set_config(const Broker& broker, client::TopicOptions& options, std::string_view name, std::string_view value);
+[[nodiscard]] Outcome<void> set_config(client::TopicOptions& options, std::string_view name, std::string_view value);
+// Logs the configs that a client has just changed from `former` to `wanted`, and that were accepted but do not apply as set.
+void log_unmet_configs(const Broker& broker, const client::TopicInfo& topic, const client::TopicOptions& wanted,
+                       const client::TopicOptions& former);
 
 }  // namespace sluice::kafka_api
