@@ -23,6 +23,8 @@ namespace {
 namespace kafka = store::kafka;
 
 constexpr std::uint32_t kMigrationBatchRecords = 50'000;
+// Of one topic, beyond those that its partitions list. Kafka stores them in one record, and every read goes through them.
+constexpr std::size_t kMigrationGapsMax = 4096;
 
 class Migration {
  public:
@@ -114,6 +116,34 @@ class Migration {
         report_.warnings.push_back(fmt::format("sink '{}' counts the records before offset {} in partition {} of {} as expired", sink,
                                                part.first_offset, part.index, name));
       }
+    }
+    return find_gaps(topic);
+  }
+
+  // An imported batch can skip offsets, which only a read shows.
+  Result<void> find_gaps(client::TopicInfo& topic) {
+    std::size_t room = kMigrationGapsMax;
+    for (const client::PartitionInfo& part : topic.partitions) room += part.gaps.size();
+    for (client::PartitionInfo& part : topic.partitions) {
+      part.gaps.clear();
+      Offset expected = part.first_offset;
+      for (Offset next = expected; next < part.next_offset && part.gaps.size() <= room;) {
+        SLUICE_TRY(const auto read,
+                   from_->reader.read(part.ref, {.from = next, .records_max = kMigrationBatchRecords, .whole_entries = true}));
+        for (const client::LogRecord& record : read.records) {
+          if (record.offset > expected) part.gaps.push_back({expected, record.offset});
+          expected = record.offset.next();
+        }
+        next = read.next;
+      }
+      if (expected < part.next_offset) part.gaps.push_back({expected, part.next_offset});
+      if (part.gaps.size() > room) {
+        return fail(kafka::Errc::kSetup,
+                    fmt::format("{} was imported with more than {} gaps between its offsets, and Kafka cannot store its records at their "
+                                "offsets; copy them with kafka_sink, then delete or purge the topic",
+                                client::to_string(topic.name), kMigrationGapsMax));
+      }
+      room -= part.gaps.size();
     }
     return {};
   }

@@ -11,9 +11,11 @@ from pathlib import Path
 
 from tests.integration.actions.ledger import ledger
 from tests.support.command_line import BUILD, main
-from tests.support.connector_files import connector_file
+from tests.support.connector_files import connector, connector_file
 from tests.support.daemon import UNAVAILABLE
+from tests.support.imported_holes import import_holes
 from tests.support.kafka_broker import PASSWORD, USER, Broker
+from tests.support.kafka_listener import LISTENER
 from tests.support.kafka_worker import Worker
 from tests.support.plugin_releases import BROKEN, NEW, OLD, add_plugin_directory, install_python, lists_connector
 from tests.support.postgres_mirror import TABLES, create_pgbench, load, mirror_files, wait_until_equal
@@ -345,6 +347,29 @@ class Backend(unittest.TestCase):
         self.assertIn("already migrated", worker.output("migrate"))
         worker.config.write_text(embedded)
         self.assertIn("was migrated to Kafka", worker.output("run"))
+
+    def test_migration_of_imported_topics(self):
+        worker = self.enterContext(Worker(BUILD, settings=LISTENER)).start()
+        import_holes(worker, few=50, many=5000)
+        self.assertEqual(worker.stop(), 0)
+        embedded = worker.config.read_text()
+        worker.config.write_text(embedded.replace(LISTENER, ""))
+        worker.use_kafka(self.broker.address(), self.name)
+        self.assertIn("kafka/many was imported with more than 4096 gaps", worker.output("migrate"))
+        self.assertNotIn(f"{self.name}.".encode(), self.broker.kcat("-L"))
+
+        on_kafka = worker.config.read_text()
+        worker.config.write_text(embedded)
+        worker.start().cli("topic", "delete", "kafka/many", "--yes")
+        self.assertEqual(worker.stop(), 0)
+        worker.config.write_text(on_kafka)
+        self.assertIn("Copied 50 record", worker.output("migrate"))
+        worker.deploy("drop", connector("drop", "null_sink", "kafka/few"))
+        worker.spawn()
+        wait(lambda: counted(worker, "drop") == 50, "the commit")
+        self.assertEqual(counted(worker, "drop", "gap"), 98)  # it starts at the first record
+        lines = map(json.loads, worker.request("GET", "topics/kafka/few/records?offset=2&limit=100").splitlines())
+        self.assertEqual([(line["offset"], line["payload"]) for line in lines if "payload" in line], [(n, str(n)) for n in range(2, 150, 3)])
 
     def test_check_names_what_kafka_cannot_do(self):
         worker = self.daemon({"drop": connector_file("drop", "null_sink", LINES + """
