@@ -8,6 +8,7 @@ from tests.integration.kafka_groups.clients import Member, poll_until
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector
 from tests.support.daemon import Daemon
+from tests.support.imported_holes import import_holes
 from tests.support.kafka_listener import LISTENER, bootstrap
 from tests.support.waiting import wait_for
 
@@ -30,6 +31,19 @@ class Import(unittest.TestCase):
         self.assertEqual((code, report[name]["result"]), (1, "failed"), report)
         self.assertIn(text, report[name]["problems"][0])
         return report
+
+    def test_a_sink_drains_a_topic_whose_batches_skip_offsets(self):
+        import_holes(self.daemon, sparse=3000)
+        self.daemon.deploy("live", connector("live", "null_sink", "kafka/sparse"))
+        self.daemon.command("reload")
+        wait_for(lambda: self.daemon.delivered("live") == 3000, "the sink")
+        status = self.daemon.status("live")
+        partition = status["partitions"][0]
+        self.assertEqual((status["conditions"], partition["lag_records"], partition["accounting"]["expired"]), ([], 0, 0))
+        self.assertIn("consistent", self.daemon.command("connector", "audit", "live"))
+        self.assertEqual(self.daemon.stop(), 0)
+        self.daemon.deploy("once", connector("once", "null_sink", "kafka/sparse"))
+        self.assertIn("0 dead letters", self.daemon.cli("run", "--until-drained", "--strict"))
 
     def test_copies_topics_records_and_offsets(self):
         self.old.create("shop.orders", 3, FOREVER | {"max.message.bytes": "2000000"})
