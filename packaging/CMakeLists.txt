@@ -14,7 +14,8 @@ configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/sluice.service.in\"
   \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/systemd/system/sluice.service\" @ONLY)" COMPONENT daemon)
 install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION share/doc/sluice COMPONENT daemon)
 install(FILES ${CMAKE_SOURCE_DIR}/CHANGELOG.md DESTINATION share/doc/sluice COMPONENT daemon)
-install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs/ DESTINATION share/doc/sluice/manual COMPONENT daemon)
+install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs/ DESTINATION share/doc/sluice/manual COMPONENT daemon
+  PATTERN adr EXCLUDE PATTERN internals EXCLUDE PATTERN ARCHITECTURE.md EXCLUDE)
 # The manual links to these as ../connectors.
 file(GLOB_RECURSE connector_pages RELATIVE ${CMAKE_SOURCE_DIR} CONFIGURE_DEPENDS
   ${CMAKE_SOURCE_DIR}/connectors/README.md ${CMAKE_SOURCE_DIR}/connectors/config.example.toml)

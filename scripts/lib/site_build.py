@@ -21,8 +21,6 @@ REQUIRED = ("docs/**/*.md", "connectors/sources/*/README.md", "connectors/sinks/
 REMOTE = re.compile(r"""<(?:script|img|iframe|link|source|video)\b[^>]*\b(?:src|href)=["']?(?:https?:)?//[^>]*>|<pre class="mermaid">""")
 NOT_SEARCHED = "---\nsearch: {exclude: true}\n---\n"
 LISTING = "---\nsearch: {exclude: true}\nhide: [navigation, toc]\n---\n"
-# A match in a title counts 1000 times, so only a factor this small puts the developers' pages after the users'.
-SEARCHED_LAST = "---\nsearch: {boost: 0.001}\n---\n"
 
 
 def pages_of(entries: list[Entry]) -> Iterator[Path]:
@@ -32,12 +30,6 @@ def pages_of(entries: list[Entry]) -> Iterator[Path]:
 
 def nav_setting(entries: list[Entry]) -> list[object]:
     return [str(entry.relative_to(ROOT)) if isinstance(entry, Path) else {entry[0]: nav_setting(entry[1])} for entry in entries]
-
-
-def front_matter(page: Path, listed: list[Path]) -> str:
-    if page not in listed:
-        return NOT_SEARCHED
-    return SEARCHED_LAST if page.parent.name in ("adr", "internals") else ""
 
 
 def copy_pages(listed: list[Path], directory: Path) -> None:
@@ -50,7 +42,7 @@ def copy_pages(listed: list[Path], directory: Path) -> None:
         target = directory / file.relative_to(ROOT)
         target.parent.mkdir(parents=True, exist_ok=True)
         if file.suffix == ".md":
-            target.write_text(front_matter(file, listed) + site_pages.for_mkdocs(file), encoding="utf-8")
+            target.write_text(("" if file in listed else NOT_SEARCHED) + site_pages.for_mkdocs(file), encoding="utf-8")
             pending += site_pages.links(file, file.read_text(encoding="utf-8"))
         elif site_pages.is_source(file):
             Path(f"{target}.md").write_text(LISTING + site_pages.listing(file), encoding="utf-8")
@@ -89,7 +81,7 @@ def main() -> int:
     navigation = site_pages.navigation()
     listed = set(pages_of(navigation))
     findings = [f"{page.relative_to(ROOT)} is not in the navigation; link it from the README.md of its folder, of connectors/ or of docs/"
-                for pattern in REQUIRED for page in sorted(ROOT.glob(pattern)) if page not in listed]
+                for pattern in REQUIRED for page in sorted(ROOT.glob(pattern)) if page not in listed and not site_pages.is_for_contributors(page)]
     if not run_mkdocs(tools, navigation, output):
         findings.append("MkDocs failed; see its messages above")
     findings += [f"{page.relative_to(output)} loads from another host: {tag}"

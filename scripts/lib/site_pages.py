@@ -7,12 +7,15 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 INDEX = ROOT / "docs/README.md"
 HOME = ROOT / "README.md"
+# The site is for users. It names these pages by their paths, and does not contain them.
+FOR_CONTRIBUTORS = [ROOT / name for name in ("CONTRIBUTING.md", "docs/ARCHITECTURE.md", "docs/adr", "docs/internals")]
 MEDIA = {".gif", ".jpg", ".png", ".svg", ".webp"}
 LANGUAGES = {".h": "c", ".hpp": "cpp", ".py": "python", ".txt": "text", "": "text"}
 
 FENCE = re.compile(r"(^ *(`{3,})[^`\n]*\n.*?^ *\2 *$)", re.MULTILINE | re.DOTALL)
 # Also matches inline code and comments, so that a link inside them is skipped.
 LINK = re.compile(r"`[^`\n]*`|<!--.*?-->|(?<=\]\()(?P<path>[^):#\s]+)(?=[)#\s])", re.DOTALL)
+WHOLE_LINK = re.compile(r"`[^`\n]*`|\[(?P<text>[^]\n]*)\]\((?P<path>[^):#\s]+)[^)\s]*\)")
 CODE = re.compile(r"`[^`\n]*`")
 # In a table row, GitHub needs a backslash before a bar even in inline code. Python-Markdown would show it.
 TABLE_ROW = re.compile(r"^\|.*", re.MULTILINE)
@@ -29,10 +32,14 @@ def edit_prose(text: str, edit: Callable[[str], str]) -> str:
     return "".join(part if number % 2 else edit(part) for number, part in enumerate(parts))
 
 
+def is_for_contributors(file: Path) -> bool:
+    return any(file.is_relative_to(path) for path in FOR_CONTRIBUTORS)
+
+
 def links(page: Path, text: str) -> list[Path]:
-    """Returns the files of the repository that `text` links to, in order. MkDocs reports the other relative links."""
+    """Returns the users' files that `text` links to, in order. MkDocs reports the other relative links."""
     targets = [(page.parent / link["path"]).resolve() for link in LINK.finditer(FENCE.sub("", text)) if link["path"]]
-    return [target for target in targets if target.is_file() and target.is_relative_to(ROOT)]
+    return [target for target in targets if target.is_file() and target.is_relative_to(ROOT) and not is_for_contributors(target)]
 
 
 def is_source(file: Path) -> bool:
@@ -48,7 +55,7 @@ def sections(index: Path) -> Iterator[tuple[str, list[Path]]]:
 
 def navigation() -> list[Entry]:
     """Returns one tab for each heading of the manual's index. A linked README.md brings in the pages of its folder, in its own order."""
-    tabs = [(heading, pages) for heading, pages in sections(INDEX) if heading]
+    tabs = [(heading, pages) for heading, pages in sections(INDEX) if heading and pages]
     placed = {HOME, INDEX}
     listed = {page for _, pages in tabs for page in pages}
 
@@ -91,7 +98,12 @@ def for_mkdocs(page: Path) -> str:
         target = page.parent / (link["path"] or "")
         return link[0] + ".md" if link["path"] and target.is_file() and is_source(target) else link[0]
 
+    def to_path(link: re.Match[str]) -> str:
+        target = (page.parent / (link["path"] or "")).resolve()
+        return f"{link['text']} (`{target.relative_to(ROOT)}` in the source tree)" if link["path"] and is_for_contributors(target) else link[0]
+
     def convert(prose: str) -> str:
+        prose = WHOLE_LINK.sub(to_path, prose)
         prose = TABLE_ROW.sub(lambda row: CODE.sub(lambda code: code[0].replace("\\|", "|"), row[0]), prose)
         # Unlike GitHub, Python-Markdown needs a blank line before a list or table, and an attribute to read Markdown inside HTML.
         return BLOCK_AFTER_TEXT.sub(r"\1\n", LINK.sub(to_listing, prose)).replace("<details>", "<details markdown>")

@@ -48,6 +48,12 @@ class Site(unittest.TestCase):
         self.assertIn("<td><code>a|b</code></td>", self.page("docs/guide.html"))
         self.assertIn("answer", self.page("job.toml.html"))
 
+    def test_names_a_contributors_page_without_including_it(self):
+        done = self.build({"docs/internals/log.md": "# Log\n\n## Segments\n", "docs/posts/a.md": "# A\n\n[The `log` format](../internals/log.md#segments)\n"})
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertIn("The <code>log</code> format (<code>docs/internals/log.md</code> in the source tree)", self.page("docs/posts/a.html"))
+        self.assertFalse((self.tree / "build/site/docs/internals").exists())
+
     def test_broken_link_fails(self):
         self.assert_fails({"docs/posts/a.md": "# A\n\n[Gone](gone.md)\n"}, "gone.md")
 
