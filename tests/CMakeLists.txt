@@ -28,8 +28,11 @@ add_test(NAME Style.PureFoldersCallNothingElse
   COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/pure_symbols_test.py ${CMAKE_BINARY_DIR})
 add_test(NAME Style.ConnectorsShareTheirRetryKeys
   COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/tests/unit/style/retry_keys_test.py ${CMAKE_BINARY_DIR})
+add_test(NAME Style.ConnectorPagesListTheirSettings
+  COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/scripts/lib/settings_tables.py --check ${CMAKE_BINARY_DIR})
 sluice_python_test(Style.ConnectorsShareOneVocabulary unit/style/vocabulary_test.py)
-set_tests_properties(Style.PureFoldersCallNothingElse Style.ConnectorsShareTheirRetryKeys Style.ConnectorsShareOneVocabulary PROPERTIES LABELS "style")
+set_tests_properties(Style.PureFoldersCallNothingElse Style.ConnectorsShareTheirRetryKeys Style.ConnectorsShareOneVocabulary
+  Style.ConnectorPagesListTheirSettings PROPERTIES LABELS "style")
 # The daemon from outside: how it leaves, and what a bad back end does to it.
 sluice_python_test(Crash.stop_test crash/stop_test.py)
 sluice_python_test(Faults.http_sink integration/faults/http_sink_faults_test.py)

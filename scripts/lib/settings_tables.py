@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Writes the settings table of each bundled connector's README from its plugin's JSON Schema. Usage: settings_tables.py BUILD
+"""Writes the settings table of each bundled connector's README from its plugin's JSON Schema.
 
-Each connector's tests compare the table with the SDK's config_table, so the two must have the same format.
+The keys that docs/reference/connector-settings.md describes are only named, unless the connector has another type, default or range.
 """
+import argparse
 import json
 import re
 import subprocess
@@ -13,7 +14,9 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[2]
 HEADER = "| key | type | default | allowed | meaning |\n|---|---|---|---|---|\n"
-TABLE = re.compile(re.escape(HEADER) + r"(?:\|.*\n)*")
+SHARED_PAGE = "docs/reference/connector-settings.md"
+SHARED_LINE = f"It also has these [shared settings](../../../{SHARED_PAGE}#keys): "
+TABLE = re.compile(re.escape(HEADER) + rf"(?:\|.*\n)*(?:\n{re.escape(SHARED_LINE)}.*\n)?")
 
 Json = dict[str, Any]
 
@@ -60,19 +63,53 @@ def rows(schema: Json, prefix: str) -> Iterator[str]:
             yield f"| `{prefix}{name}` | {type_name(field)} | {default} | {allowed(field)} | {field['description']} |\n"
 
 
-def update(readme: Path, build: Path) -> None:
+def facts(row: str) -> tuple[str, ...]:
+    """Returns the key, type, default and range of a row."""
+    return tuple(cell.strip() for cell in row.split("|")[1:5])
+
+
+def table_of(schema: Json) -> str:
+    shared = {facts(row) for table in TABLE.findall((ROOT / SHARED_PAGE).read_text(encoding="utf-8")) for row in table.splitlines()}
+    if "client_ca_file" in schema["properties"].get("tls", {}).get("properties", {}):  # a listener's files are the server's
+        shared = {row for row in shared if not row[0].startswith("`tls.")}
+    every = list(rows(schema, ""))
+    named = [facts(row)[0] for row in every if facts(row) in shared]
+    table = HEADER + "".join(row for row in every if facts(row) not in shared)
+    return f"{table}\n{SHARED_LINE}{', '.join(named)}.\n" if named else table
+
+
+def updated(readme: Path, build: Path) -> str | None:
+    """Returns the page with a current table, or None if the plugin is not built."""
     suffix = ".py" if (readme.parent / f"{readme.parent.name}.py").exists() else ".so"
     plugin = build / "plugins" / f"{readme.parent.name}{suffix}"
+    if not plugin.exists():
+        return None
     page = readme.read_text(encoding="utf-8")
-    old = TABLE.search(page)
-    if not old or not plugin.exists():
-        print(f"update-docs: skipped {readme.parent.name}: {'the plugin is not built' if old else 'it has no settings table'}")
-        return
     description = json.loads(subprocess.check_output([build / "bin/sluice", "plugin", "inspect", plugin, "--json"]), parse_float=Written)
-    table = HEADER + "".join(rows(description["connectors"][0]["config_schema"], ""))
-    readme.write_text(page.replace(old[0], table), encoding="utf-8")
+    schema = description["connectors"][0]["config_schema"]
+    if not schema.get("properties"):
+        return page
+    old = TABLE.search(page)
+    return page.replace(old[0], table_of(schema)) if old else f"{page}\n## Settings\n\n{table_of(schema)}"
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", type=Path)
+    parser.add_argument("--check", action="store_true", help="write nothing, and fail if a table is out of date")
+    arguments = parser.parse_args()
+    status = 0
+    for readme in sorted(ROOT.glob("connectors/s*/*/README.md")):
+        page = updated(readme, arguments.build.resolve())
+        if page is None:
+            print(f"skipped {readme.parent.name}: the plugin is not built")
+        elif not arguments.check:
+            readme.write_text(page, encoding="utf-8")
+        elif page != readme.read_text(encoding="utf-8"):
+            print(f"{readme.relative_to(ROOT)}: the settings are out of date; run scripts/update-docs {arguments.build}")
+            status = 1
+    return status
 
 
 if __name__ == "__main__":
-    for connector_page in sorted(ROOT.glob("connectors/s*/*/README.md")):
-        update(connector_page, Path(sys.argv[1]).resolve())
+    sys.exit(main())

@@ -2,10 +2,8 @@
 
 # sluice_server_gtest(mysql_sink SOURCE…): the binary mysql_sink_server_test, which an adapter runs against its server.
 function(sluice_server_gtest plugin)
-  get_target_property(folder ${plugin} SOURCE_DIR)
   add_executable(${plugin}_server_test ${ARGN})
   target_link_libraries(${plugin}_server_test PRIVATE ${plugin}_objects sluice::sdk_testing fmt::fmt GTest::gmock GTest::gtest_main)
-  target_compile_definitions(${plugin}_server_test PRIVATE SLUICE_CONNECTOR_DIR="${folder}")
   sluice_use_pch(${plugin}_server_test sluice_test_pch)
 endfunction()
 

@@ -234,9 +234,5 @@ TEST_F(Cdc, OpenChecksTheSetupAndChangesNothing) {
   EXPECT_EQ(take(1), Lines{R"(public.t c {"n":3})"});
 }
 
-TEST(CdcSource, ReadmeListsTheSettings) {
-  expect_documented<CdcConfig>("sources/postgres_cdc_source");
-}
-
 }  // namespace
 }  // namespace sluice::postgres

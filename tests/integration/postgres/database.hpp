@@ -75,11 +75,4 @@ inline std::string problem(const std::optional<Outcome>& outcome) {
   return outcome ? fmt::format("{}: {}", outcome->code, outcome->text) : "";
 }
 
-template <typename Config>
-void expect_documented(const std::string& folder) {
-  std::ifstream readme(SLUICE_CONNECTORS_DIR "/" + folder + "/README.md");
-  const std::string text(std::istreambuf_iterator<char>(readme), {});
-  EXPECT_NE(text.find(config_table<Config>()), std::string::npos) << config_table<Config>();
-}
-
 }  // namespace sluice::postgres

@@ -222,10 +222,6 @@ TEST(PostgresSink, AKeyChangeLeavesIdentityColumnsAndChildTablesAlone) {
   EXPECT_EQ(db("SELECT k FROM t ORDER BY k"), (Lines{"1", "2"}));
 }
 
-TEST(PostgresSink, ReadmeListsTheSettings) {
-  expect_documented<SinkConfig>("sinks/postgres_sink");
-}
-
 TEST(PostgresSink, RejectsATimeOfDayForADescribedDate) {
   const Client db = fresh_database("SELECT 1");
   const auto day = [](std::string_view text) {

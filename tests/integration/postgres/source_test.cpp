@@ -78,9 +78,5 @@ TEST(PollingSource, WarnsAboutARoundedCursor) {
   EXPECT_EQ(source.host().conditions().at(0).code, "postgres.coarse_cursor");
 }
 
-TEST(PollingSource, ReadmeListsTheSettings) {
-  expect_documented<PollingConfig>("sources/postgres_source");
-}
-
 }  // namespace
 }  // namespace sluice::postgres

@@ -10,7 +10,6 @@ add_executable(http_connectors_test ${sources})
 set_target_properties(http_connectors_test PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 target_include_directories(http_connectors_test PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(http_connectors_test PRIVATE sluice::sdk_testing sluice_cdc fmt::fmt GTest::gmock GTest::gtest_main)
-target_compile_definitions(http_connectors_test PRIVATE SLUICE_CONNECTORS_DIR="${CMAKE_SOURCE_DIR}/connectors")
 sluice_use_pch(http_connectors_test sluice_test_pch)
 
 # The adapters run the suites that need a server.

@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <fstream>
-#include <sstream>
 
 #include "connectors/sinks/clickhouse_sink/src/clickhouse_sink.hpp"
 #include "connectors/sinks/elasticsearch_sink/src/elasticsearch_sink.hpp"
@@ -11,13 +9,6 @@
 namespace sluice::http_test {
 namespace {
 
-template <typename Config>
-void expect_documented(const std::string& connector) {
-  std::stringstream readme;
-  readme << std::ifstream(SLUICE_CONNECTORS_DIR "/" + connector + "/README.md").rdbuf();
-  EXPECT_TRUE(readme.str().contains(config_table<Config>())) << connector << " needs this table:\n" << config_table<Config>();
-}
-
 // The pointer of the configuration error, or "".
 template <typename Config>
 std::string fault(const std::string& members, const std::string& url = "http://127.0.0.1/") {
@@ -27,13 +18,6 @@ std::string fault(const std::string& members, const std::string& url = "http://1
     return error.outcome().pointer;
   }
   return "";
-}
-
-TEST(HttpSettingsTest, ReadmesListTheKeys) {
-  expect_documented<clickhouse_sink::Settings>("sinks/clickhouse_sink");
-  expect_documented<elasticsearch_sink::Settings>("sinks/elasticsearch_sink");
-  expect_documented<influxdb_sink::Settings>("sinks/influxdb_sink");
-  expect_documented<http_source::Settings>("sources/http_source");
 }
 
 TEST(HttpSettingsTest, RejectsSettingsThatWouldLoseDataOrExposeSecrets) {

@@ -201,9 +201,5 @@ TEST(Settings, FindTheRegionInTheNameOfAnMskBroker) {
     EXPECT_EQ(msk_region_of(other), "");
 }
 
-TEST(Settings, AreInTheReadme) {
-  EXPECT_TRUE(readme().contains(config_table<SinkSettings>())) << config_table<SinkSettings>();
-}
-
 }  // namespace
 }  // namespace sluice::kafka

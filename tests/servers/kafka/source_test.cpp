@@ -303,9 +303,5 @@ TEST(Settings, NameTheMistake) {
   }
 }
 
-TEST(Settings, AreInTheReadme) {
-  EXPECT_TRUE(readme().contains(config_table<SourceSettings>())) << config_table<SourceSettings>();
-}
-
 }  // namespace
 }  // namespace sluice::kafka

@@ -33,12 +33,6 @@ inline std::string broker_config(const std::string& members) {
   return R"({"brokers":[")" + environment("SLUICE_TEST_KAFKA") + R"("],)" + members + "}";
 }
 
-inline std::string readme() {
-  std::ostringstream text;
-  text << std::ifstream(SLUICE_CONNECTOR_DIR "/README.md").rdbuf();
-  return text.str();
-}
-
 inline Values numbered(int from, int end) {
   Values values;
   for (int i = from; i < end; ++i) values.push_back("value " + std::to_string(i));

@@ -70,9 +70,5 @@ TEST(MongodbSink, RefusesUnsafeUris) {
   }
 }
 
-TEST(MongodbSink, Readme) {
-  testing::expect_settings_in_readme<Settings>();
-}
-
 }  // namespace
 }  // namespace sluice::mongodb_sink

@@ -67,9 +67,5 @@ TEST(MysqlSink, StatementTimesOutWithoutACancel) {
   EXPECT_THROW(Connection(settings, context).query("DO SLEEP(30)"), ConnectorError);
 }
 
-TEST(MysqlSink, Readme) {
-  testing::expect_settings_in_readme<Settings>();
-}
-
 }  // namespace
 }  // namespace sluice::mysql_sink

@@ -11,7 +11,6 @@ target_sources(queue_connectors_test PRIVATE ${CMAKE_SOURCE_DIR}/connectors/sour
                                             ${CMAKE_SOURCE_DIR}/connectors/sources/mqtt_source/src/queue_watch.cpp
                                             ${CMAKE_SOURCE_DIR}/connectors/sources/nats_source/src/removal_watch.cpp)
 target_link_libraries(queue_connectors_test PRIVATE sluice_redis sluice_mqtt sluice_nats sluice::sdk_testing fmt::fmt GTest::gtest_main)
-target_compile_definitions(queue_connectors_test PRIVATE SLUICE_CONNECTORS_DIR="${CMAKE_SOURCE_DIR}/connectors")
 set_target_properties(queue_connectors_test PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 sluice_use_pch(queue_connectors_test sluice_test_pch)
 

@@ -11,13 +11,6 @@ namespace sluice {
 namespace {
 
 template <typename Settings>
-void expect_documented(const std::string& folder) {
-  std::string readme;
-  std::getline(std::ifstream(SLUICE_CONNECTORS_DIR "/" + folder + "/README.md"), readme, '\0');
-  EXPECT_TRUE(readme.contains(config_table<Settings>())) << folder << " lacks:\n" << config_table<Settings>();
-}
-
-template <typename Settings>
 std::string rejected_key(const std::string& members) {
   try {
     (void)parse_config<Settings>(R"({"address":"localhost",)" + members + "}");
@@ -25,15 +18,6 @@ std::string rejected_key(const std::string& members) {
     return error.outcome().pointer;
   }
   return "";
-}
-
-TEST(Offline, SettingsAreInTheReadmes) {
-  expect_documented<redis::SourceSettings>("sources/redis_source");
-  expect_documented<redis::SinkSettings>("sinks/redis_sink");
-  expect_documented<mqtt::SourceSettings>("sources/mqtt_source");
-  expect_documented<mqtt::SinkSettings>("sinks/mqtt_sink");
-  expect_documented<nats::SourceSettings>("sources/nats_source");
-  expect_documented<nats::SinkSettings>("sinks/nats_sink");
 }
 
 TEST(Offline, MistakesNameTheirKey) {

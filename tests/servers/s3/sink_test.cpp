@@ -303,9 +303,5 @@ TEST(Offline, VirtualAddressingPutsTheBucketInTheHost) {
   EXPECT_EQ(address.scheme + address.host + address.path, "http://abc.localhost:1/");
 }
 
-TEST(Offline, SettingsAreInTheReadme) {
-  EXPECT_TRUE(readme().contains(config_table<SinkSettings>())) << config_table<SinkSettings>();
-}
-
 }  // namespace
 }  // namespace sluice::s3

@@ -142,9 +142,5 @@ TEST(Offline, AnIncompleteListingIsAnError) {
   }
 }
 
-TEST(Offline, SettingsAreInTheReadme) {
-  EXPECT_TRUE(readme().contains(config_table<SourceSettings>())) << config_table<SourceSettings>();
-}
-
 }  // namespace
 }  // namespace sluice::s3

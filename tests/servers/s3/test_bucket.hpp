@@ -17,12 +17,6 @@ namespace sluice::s3 {
 
 using Lines = std::vector<std::string>;
 
-inline std::string readme() {
-  std::stringstream text;
-  text << std::ifstream(SLUICE_CONNECTOR_DIR "/README.md").rdbuf();
-  return text.str();
-}
-
 // A new bucket on the server that s3_test.py started, and a proxy that injects faults between it and the connector.
 class TestBucket {
  public:

@@ -71,9 +71,5 @@ TEST(SyslogSource, RefusesTlsBesideUdp) {
   EXPECT_THROW((void)parse_config<Settings>(R"({"port": 1, "tls": {"cert_file": "a"}})"), ConfigError);
 }
 
-TEST(SyslogSource, Readme) {
-  testing::expect_settings_in_readme<Settings>();
-}
-
 }  // namespace
 }  // namespace sluice::syslog_source

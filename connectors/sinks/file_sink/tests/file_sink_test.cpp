@@ -3,7 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include <fstream>
 #include <iterator>
 #include <sstream>
 
@@ -327,12 +326,6 @@ TEST(FileSink, PositionRoundTrips) {
                           .rotating_inode = 7,
                           .partitions = {{.stream = "s", .topic = "t\"", .partition = 2, .incarnation = 5, .next = 1ULL << 60}}};
   EXPECT_EQ(decode_position(encode_position(position)), position);
-}
-
-TEST(FileSink, ReadmeHasTheTableOfTheConfiguration) {
-  std::ifstream readme(SLUICE_CONNECTOR_DIR "/README.md");
-  const std::string text(std::istreambuf_iterator<char>(readme), {});
-  EXPECT_NE(text.find(config_table<FileSinkConfig>()), std::string::npos) << config_table<FileSinkConfig>();
 }
 
 // A folder on a disk that is full now and then. Each write is flushed. A line cannot be refused, and a disk that hangs cannot be cancelled.

@@ -8,7 +8,6 @@
 #include <boost/json/parse.hpp>
 #include <chrono>
 #include <cstddef>
-#include <fstream>
 #include <iterator>
 #include <set>
 #include <thread>
@@ -536,12 +535,6 @@ TEST(HttpSink, RefusesABadConfigurationByItsPlace) {
     EXPECT_EQ(failure->outcome_class, OutcomeClass::kInvalidConfig) << config;
     EXPECT_EQ(failure->pointer, pointer) << config;
   }
-}
-
-TEST(HttpSink, ReadmeHasTheTableOfTheConfiguration) {
-  std::ifstream readme(SLUICE_CONNECTOR_DIR "/README.md");
-  const std::string text(std::istreambuf_iterator<char>(readme), {});
-  EXPECT_NE(text.find(config_table<HttpSinkConfig>()), std::string::npos) << config_table<HttpSinkConfig>();
 }
 
 }  // namespace

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include <array>
-#include <fstream>
 #include <iterator>
 #include <sstream>
 #include <stdexcept>
@@ -96,12 +95,6 @@ TEST(StdoutSink, CancelEndsAWriteThatNobodyReads) {
   } while (!report.failure);
   host.join();
   EXPECT_EQ(report.failure->outcome_class, OutcomeClass::kCancelled);
-}
-
-TEST(StdoutSink, ReadmeHasTheTableOfTheConfiguration) {
-  std::ifstream readme(SLUICE_CONNECTOR_DIR "/README.md");
-  const std::string text(std::istreambuf_iterator<char>(readme), {});
-  EXPECT_NE(text.find(config_table<StdoutSinkConfig>()), std::string::npos) << config_table<StdoutSinkConfig>();
 }
 
 // The standard output is a file on a disk that is full now and then, in the middle of a line. Whether a pipe hangs nobody can see from

@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include <filesystem>
-#include <fstream>
 #include <iterator>
 #include <thread>
 
@@ -324,12 +323,6 @@ TEST_F(FileSourceFolders, WakeTheHostForALineThatComesWhileTheyWait) {
   const PollReport report = source().poll({.wait = Duration(60'000)});
   writer.join();
   EXPECT_TRUE(!report.records.empty() || host().wakes() > 0);
-}
-
-TEST(FileSource, ReadmeHasTheTableOfTheConfiguration) {
-  std::ifstream readme(SLUICE_CONNECTOR_DIR "/README.md");
-  const std::string text(std::istreambuf_iterator<char>(readme), {});
-  EXPECT_NE(text.find(config_table<FileSourceConfig>()), std::string::npos) << config_table<FileSourceConfig>();
 }
 
 // Lines of a file. One that is too long is what it cannot read; a file that is there neither fails nor hangs.

@@ -3,8 +3,6 @@
 
 #include <gtest/gtest.h>
 
-#include <fstream>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -118,13 +116,6 @@ TEST(RandomSource, RefusesAStateThatIsNoNumber) {
 TEST(RandomSource, RefusesSizesThatCross) {
   SourceOf<RandomSource> source;
   EXPECT_EQ(source->open(R"({"payload_min": "10B", "payload_max": "9B"})")->pointer, "/payload_min");
-}
-
-TEST(RandomSource, ReadmeHasTheTableOfTheBinding) {
-  std::ifstream file(std::string(SLUICE_CONNECTOR_DIR) + "/README.md");
-  std::ostringstream readme;
-  readme << file.rdbuf();
-  EXPECT_NE(readme.str().find(config_table<RandomSourceConfig>()), std::string::npos) << config_table<RandomSourceConfig>();
 }
 
 // It makes its rows itself: there is nothing that could fail, hang or be unreadable.

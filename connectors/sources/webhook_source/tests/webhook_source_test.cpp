@@ -8,10 +8,8 @@
 #include <unistd.h>
 
 #include <chrono>
-#include <fstream>
 #include <future>
 #include <memory>
-#include <sstream>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -284,13 +282,6 @@ TEST(WebhookSourceOpen, WarnsOfAnOpenDoor) {
   SourceOf<WebhookSource> source;
   ASSERT_FALSE(source->open(R"({"port": 0, "address": "0.0.0.0"})"));
   EXPECT_EQ(source.host().logs().back().level, LogLevel::kWarn);
-}
-
-TEST(WebhookSourceConfig, IsTheTableOfTheReadme) {
-  std::ifstream file(std::string(SLUICE_CONNECTOR_DIR) + "/README.md");
-  std::ostringstream readme;
-  readme << file.rdbuf();
-  EXPECT_NE(readme.str().find(config_table<WebhookConfig>()), std::string::npos) << config_table<WebhookConfig>();
 }
 
 // A sender that posts one row after the other, each until it is answered with 200.
