@@ -57,6 +57,7 @@ void add_rows(const Schema& table, const std::string& prefix, std::string& out) 
 
 void add_table(const std::string& heading, const std::string& introduction, const Schema& table, std::string& out) {
   if (!heading.empty()) out += fmt::format("\n### {}\n\n{}\n", heading, introduction);
+  if (table.members.empty()) return;
   out += "\n| key | type | default | allowed | meaning |\n|---|---|---|---|---|\n";
   add_rows(table, "", out);
 }

@@ -23,7 +23,13 @@ std::string document() {
 
 // After a change of the schema: SLUICE_UPDATE_DOCS=1 build/dev/bin/unit_runtime_config --gtest_filter='ConfigReference.*'
 TEST(ConfigReference, HasExactlyTheTablesOfTheSchema) {
-  std::string expected = with_section(document(), "daemon", markdown_tables(daemon_schema()));
+  Schema daemon = daemon_schema();
+  Schema& defaults = *std::ranges::find(daemon.members, "defaults", &Schema::name);
+  defaults.members.clear();  // the tables of a connector file list them
+  defaults.description +=
+      " The tables are [`failure`](#failure), [`batching`](#batching), [`restart`](#restart), and `topic` with the topic options of "
+      "[`[[streams]]`](#streams).";
+  std::string expected = with_section(document(), "daemon", markdown_tables(daemon));
   expected = with_section(expected, "connector", markdown_tables(connector_schema()));
   if (std::getenv("SLUICE_UPDATE_DOCS") != nullptr) std::ofstream(kDocument) << expected;
   EXPECT_EQ(document(), expected);
