@@ -15,7 +15,8 @@ namespace json = boost::json;
 namespace {
 
 constexpr std::size_t kCopiedPartitionsMax = 256;  // at a time
-constexpr std::size_t kCopyRequestBytes = 4U << 20;
+// One more record of the largest size may follow. In base64, the sum must fit into a request body of 16 MiB.
+constexpr std::size_t kCopyRequestBytes = 3U << 20;
 constexpr std::string_view kOldTopicChanged = "the old topic was recreated or truncated";
 
 class PartitionCopy final : public OldPartitionVisitor {

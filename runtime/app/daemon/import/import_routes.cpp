@@ -11,7 +11,7 @@
 namespace sluice::app {
 namespace {
 
-constexpr std::uint64_t kImportBodyBytesMax = 32ULL << 20;
+constexpr std::uint64_t kImportBodyBytesMax = 16ULL << 20;
 constexpr std::uint64_t kImportGroupBytesMax = 4ULL << 20;
 constexpr std::size_t kImportItemsMax = 1024;
 
