@@ -43,7 +43,8 @@ ABOVE_API = CLIENT + ["runtime/plugin", "runtime/changes", "runtime/transform", 
                       "runtime/pipeline", "runtime/definitions", "runtime/api/http", "runtime/api/metrics",
                       "core/log", "core/storage", "core/node"]
 # The parts of runtime/, lowest first. A part includes only parts before it.
-RUNTIME_PARTS = ["base", "plugin", "changes", "transform", "config", "store", "pipeline", "definitions", "api", "registry", "placement", "app"]
+RUNTIME_PARTS = ["base", "plugin", "changes", "transform", "config", "store", "pipeline", "definitions", "api", "registry", "connect", "placement",
+                 "app"]
 CONNECTOR_PARTS = ["lib", "sources", "sinks"]
 # A prefix does not cover a subfolder that has its own entry here.
 INCLUDES = dict(CORE)
@@ -85,12 +86,15 @@ INCLUDES.update({
     "runtime/registry": CLIENT + ["core/backup/schema_topic.hpp", "runtime/api/http", "runtime/registry/schemas", "runtime/transform",
                                   "runtime/transform/format"],
     "runtime/registry/schemas": TRANSFORM + ["runtime/transform/format"],
+    "runtime/connect": TRANSFORM + ["runtime/transform/format", "runtime/store/kafka/names.hpp", "sluice/http/url.hpp"],
+    "runtime/connect/rest": STORE_USER + ["runtime/connect", "runtime/pipeline", "runtime/definitions", "runtime/store/definition_store.hpp",
+                                          "runtime/store/kafka/names.hpp", "runtime/api/http"],
     "runtime/placement": STORE_USER + ["runtime/pipeline", "runtime/api/http", "runtime/api/metrics", "core/storage/posix_storage.hpp"],
     "runtime/placement/cluster": ABOVE_API + ["runtime/placement", "core/metadata", "core/bus"],
     "runtime/placement/kafka": ABOVE_API + ["runtime/placement"],
     # The error catalog lists the codes of every library.
     "runtime/app": ABOVE_API + ["runtime/placement", "runtime/placement/cluster", "runtime/placement/kafka", "runtime/app/bench", "core/backup",
-                                "runtime/registry", *HTTP_SDK,
+                                "runtime/registry", "runtime/connect", "runtime/connect/rest", *HTTP_SDK,
                                 "runtime/api/kafka", "core/metadata/kafka_configs.hpp", "core/partition/compacted_block.hpp", "core/partition/compacted_prefix.hpp",
                                 "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp", "core/bus/errc.hpp"],
     "runtime/app/bench": ABOVE_API + HTTP_SDK + ["core/entry"],

@@ -18,7 +18,8 @@ std::string_view without_blanks(std::string_view text) {
   return text;
 }
 
-// Rewrites named groups. Empty for syntax that RE2 accepts with another meaning.
+}  // namespace
+
 std::optional<std::string> in_re2_syntax(std::string_view java) {
   std::string out;
   bool is_in_class = false;
@@ -38,8 +39,6 @@ std::optional<std::string> in_re2_syntax(std::string_view java) {
   }
   return out;
 }
-
-}  // namespace
 
 Names split_trimmed(std::string_view text, char separator) {
   Names parts;

@@ -56,6 +56,9 @@ class Settings {
   std::vector<std::string> asked_;
 };
 
+// Rewrites the named groups of a Java regular expression. Empty for syntax that RE2 accepts with another meaning.
+[[nodiscard]] std::optional<std::string> in_re2_syntax(std::string_view java);
+
 // A Java regular expression that RE2 reads in the same way, with an optional replacement in Java's syntax.
 class JavaPattern {
  public:
