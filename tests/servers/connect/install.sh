@@ -1,0 +1,15 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Installs Kafka, Kafka Connect and the connectors in pom.xml from Maven Central into the user's cache. Safe to run again.
+set -euo pipefail
+
+here=$(cd "$(dirname "$0")" && pwd)
+target=${XDG_CACHE_HOME:-$HOME/.cache}/sluice/connect-plugins # also named in rig.py
+
+"$here/../kafka/install.sh"
+if ! cmp -s "$here/pom.xml" "$target/pom.xml"; then
+  rm -rf "$target"
+  "$here/../kafka/fetch-jars.sh" "$here/pom.xml" "$target"
+  cp "$here/pom.xml" "$target/pom.xml"
+fi
+echo "The connectors for Kafka Connect are in $target"

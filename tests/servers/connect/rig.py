@@ -1,0 +1,242 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs a Kafka Connect configuration on a real Connect worker or on Sluice, behind one interface. install.sh provides the jars."""
+import contextlib
+import dataclasses
+import json
+import re
+import subprocess
+import tempfile
+import urllib.error
+import urllib.request
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import Any, Self
+
+from tests.support.daemon import Daemon
+from tests.support.kafka_broker import JARS, QUICK_START, Broker
+from tests.support.kafka_listener import LISTENER, bootstrap
+from tests.support.schema_registry import REGISTRY
+from tests.support.server import Server
+from tests.support.waiting import wait_for
+
+PLUGINS = JARS.with_name("connect-plugins")
+JSON = "org.apache.kafka.connect.json.JsonConverter"
+STRING = "org.apache.kafka.connect.storage.StringConverter"
+CONVERTERS = {"key.converter": JSON, "value.converter": JSON}
+
+Config = Mapping[str, object]
+
+
+def properties(settings: Config) -> str:
+    return "".join(f"{key}={value}\n" for key, value in settings.items())
+
+
+@dataclasses.dataclass
+class Record:
+    key: bytes | None
+    value: bytes | None
+    headers: list[tuple[str, bytes | None]]
+    partition: int = dataclasses.field(default=0, compare=False)
+    timestamp: int = dataclasses.field(default=0, compare=False)
+
+    @classmethod
+    def parse(cls, line: bytes) -> Self:
+        """Parses a line of `kcat -J`, whose strings hold raw bytes."""
+        def raw(text: str | None) -> bytes | None:
+            return None if text is None else text.encode("latin-1")
+
+        fields = json.loads(line.decode("latin-1"))
+        flat = fields.get("headers", [])
+        headers = [(name.encode("latin-1").decode(), raw(value)) for name, value in zip(flat[::2], flat[1::2], strict=True)]
+        return cls(raw(fields["key"]), raw(fields["payload"]), headers, fields["partition"], fields["ts"])
+
+    def json(self) -> tuple[Any, Any]:
+        """The key and the value, parsed."""
+        return json.loads(self.key or "null"), json.loads(self.value or "null")
+
+
+class Stack:
+    """Connectors and their topics. A `with` statement starts and stops the processes."""
+
+    cleanup: contextlib.ExitStack
+
+    @property
+    def bootstrap(self) -> str:
+        raise NotImplementedError
+
+    def launch(self) -> None:
+        raise NotImplementedError
+
+    def post(self, name: str, config: Config) -> None:
+        """Creates a connector. Raises AssertionError with the reason if the configuration is refused."""
+        raise NotImplementedError
+
+    def is_running(self, name: str) -> bool:
+        """Raises AssertionError with the cause if the connector has failed."""
+        raise NotImplementedError
+
+    def delete(self, name: str) -> None:
+        raise NotImplementedError
+
+    def __enter__(self) -> Self:
+        with contextlib.ExitStack() as self.cleanup:
+            self.launch()
+            self.cleanup = self.cleanup.pop_all()
+        return self
+
+    def __exit__(self, *failure: Any) -> None:
+        self.cleanup.__exit__(*failure)
+
+    def run(self, name: str, config: Config) -> None:
+        """Creates a connector and waits until it runs."""
+        self.post(name, config)
+        wait_for(lambda: self.is_running(name), f"the connector {name} to run", seconds=300, interval=0.3)
+
+    def kcat(self, *arguments: str, stdin: bytes = b"") -> bytes:
+        done = subprocess.run(["kcat", "-q", "-b", self.bootstrap, *arguments], input=stdin, capture_output=True, timeout=120, check=False)
+        assert done.returncode == 0, f"kcat {arguments}: {done.stderr.decode()}"
+        return done.stdout
+
+    def topics(self) -> set[str]:
+        """The Kafka names of all topics but the internal ones."""
+        return {topic["topic"] for topic in json.loads(self.kcat("-L", "-J"))["topics"] if not topic["topic"].startswith("_")}
+
+    def produce(self, topic: str, records: Iterable[tuple[bytes | None, bytes | None]]) -> None:
+        """Appends keys and values to partition 0. An empty key or value becomes null."""
+        key_end, record_end = "<end of key>", "<end of record>"
+        data = b"".join((key or b"") + key_end.encode() + (value or b"") + record_end.encode() for key, value in records)
+        self.kcat("-P", "-t", topic, "-p", "0", "-Z", "-K", key_end, "-D", record_end, stdin=data)
+
+    def read(self, topic: str) -> list[Record]:
+        """The topic's records in the order of partition and offset. A missing topic has none."""
+        if topic not in self.topics():
+            return []
+        lines = self.kcat("-C", "-t", topic, "-e", "-J", "-X", "fetch.wait.max.ms=10").split(b"\n")[:-1]
+        return sorted(map(Record.parse, lines), key=lambda record: record.partition)
+
+    def records(self, topic: str, count: int) -> list[Record]:
+        """Waits for at least `count` records, and returns all."""
+        return wait_for(lambda: found if len(found := self.read(topic)) >= count else None, f"{count} records in {topic}", seconds=300, interval=0.5)
+
+
+class WorkerProcess(Server):
+    def __init__(self, directory: Path, more_jars: Sequence[Path]) -> None:
+        super().__init__(directory)
+        self.folders = (*more_jars, Path(f"{JARS}-tools"), PLUGINS)
+        # MongoDB's jar has no manifest, and a scan of the class path is slow.
+        (directory / "META-INF/services").mkdir(parents=True)
+        (directory / "META-INF/services/org.apache.kafka.connect.sink.SinkConnector").write_text("com.mongodb.kafka.connect.MongoSinkConnector\n")
+
+    def command(self) -> Sequence[object]:
+        jars: dict[str, str] = {}  # the first version of each artifact
+        for jar in (jar for folder in self.folders for jar in sorted(folder.glob("*.jar"))):
+            jars.setdefault(re.split(r"-\d", jar.name)[0], str(jar))
+        return ["java", *QUICK_START, "-Xmx512m", "-Duser.timezone=UTC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+                "-cp", ":".join([".", *jars.values()]), "org.apache.kafka.connect.cli.ConnectDistributed", "worker.properties"]
+
+    def request(self, method: str, path: str, body: object = None) -> tuple[int, Any]:
+        """The status and the JSON body of a call of the REST API."""
+        request = urllib.request.Request(f"http://127.0.0.1:{self.port}{path}", None if body is None else json.dumps(body).encode(),
+                                         {"Content-Type": "application/json"}, method=method)
+        try:
+            response = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=120)
+        except urllib.error.HTTPError as error:
+            response = error
+        with response:
+            text = response.read()
+            return response.status, json.loads(text) if text.startswith((b"{", b"[")) else None
+
+    def probe(self) -> None:
+        if self.request("GET", "/health")[0] != 200:
+            raise RuntimeError("the worker is starting")
+
+
+class Connect(Stack):
+    """Apache Kafka and a distributed Connect worker with the properties `worker`. The jars in the folders `more_jars` take precedence."""
+
+    def __init__(self, worker: Config = CONVERTERS, more_jars: Sequence[Path] = ()) -> None:
+        self.settings, self.more_jars = {**CONVERTERS, **worker}, more_jars
+
+    @property
+    def bootstrap(self) -> str:
+        return self.broker.address()
+
+    def launch(self) -> None:
+        if not PLUGINS.is_dir():
+            raise SystemExit("Kafka Connect is not installed; run tests/servers/connect/install.sh")
+        root = Path(self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="sluice-connect-")))
+        for folder in "broker", "worker":
+            (root / folder).mkdir()
+        self.broker = Broker(root / "broker", settings="num.partitions=1\nbroker.session.timeout.ms=60000\n")
+        self.cleanup.callback(self.broker.kill)
+        self.worker = WorkerProcess(root / "worker", self.more_jars)
+        storage: dict[str, object] = {"offset.storage.partitions": 1, "status.storage.partitions": 1}
+        for kind in "config", "offset", "status":
+            storage |= {f"{kind}.storage.topic": f"_connect-{kind}", f"{kind}.storage.replication.factor": 1}
+        (root / "worker/worker.properties").write_text(properties({
+            "bootstrap.servers": self.bootstrap, "group.id": "connect", "listeners": f"http://127.0.0.1:{self.worker.port}",
+            "plugin.discovery": "service_load", "offset.flush.interval.ms": 1000, "session.timeout.ms": 60000, **storage, **self.settings}))
+        self.cleanup.callback(self.worker.stop)
+        self.worker.start()
+
+    def log(self) -> str:
+        return (self.worker.directory / "server.log").read_text(errors="replace")
+
+    def post(self, name: str, config: Config) -> None:
+        def settled() -> tuple[int, Any] | None:
+            response = self.worker.request("PUT", f"/connectors/{name}/config", {**config, "name": name})
+            return None if response[0] == 409 else response  # 409 during a rebalance
+
+        status, body = wait_for(settled, "the end of the rebalance", interval=0.3)
+        assert status in (200, 201), body
+
+    def is_running(self, name: str) -> bool:
+        status, body = self.worker.request("GET", f"/connectors/{name}/status")
+        parts = [body["connector"], *body["tasks"]] if status == 200 else []
+        for part in parts:
+            assert part["state"] != "FAILED", part["trace"]
+        return len(parts) > 1 and all(part["state"] == "RUNNING" for part in parts)
+
+    def delete(self, name: str) -> None:
+        wait_for(lambda: self.worker.request("DELETE", f"/connectors/{name}")[0] in (204, 404), f"the deletion of {name}", interval=0.3)
+
+
+class Sluice(Stack):
+    """A daemon with a Kafka listener and a schema registry. `sluice import connect` gets the properties `worker`."""
+
+    def __init__(self, build: Path, worker: Config = CONVERTERS, settings: str = "") -> None:
+        self.build, self.worker_settings, self.settings = build, {**CONVERTERS, **worker}, settings
+        self.keys: dict[str, str] = {}  # Sluice's key for each Connect name
+
+    @property
+    def bootstrap(self) -> str:
+        return bootstrap(self.daemon)
+
+    def launch(self) -> None:
+        self.daemon = self.cleanup.enter_context(Daemon(self.build, settings=f"{self.settings}\n{LISTENER}{REGISTRY}"))
+        self.daemon.write("worker.properties", properties(self.worker_settings))
+        self.daemon.start()
+
+    def log(self) -> str:
+        return self.daemon.log()
+
+    def post(self, name: str, config: Config) -> None:
+        self.daemon.write("submitted.json", json.dumps({"name": name, "config": {**config, "name": name}}))
+        folder = self.daemon.root / "connectors.d"
+        before = set(folder.iterdir())
+        self.daemon.command("import", "connect", self.daemon.root / "submitted.json", "--worker", self.daemon.root / "worker.properties")
+        (file,) = set(folder.iterdir()) - before
+        self.keys[name] = file.stem
+        self.daemon.command("reload")
+
+    def status(self, name: str) -> Any:
+        return self.daemon.status(self.keys[name])
+
+    def is_running(self, name: str) -> bool:
+        status = self.status(name)
+        assert status["state"] != "failed", status
+        return bool(status["state"] == "running")
+
+    def delete(self, name: str) -> None:
+        (self.daemon.root / f"connectors.d/{self.keys.pop(name)}.toml").unlink()
+        self.daemon.command("reload")
