@@ -23,6 +23,9 @@ PLUGINS = JARS.with_name("connect-plugins")
 JSON = "org.apache.kafka.connect.json.JsonConverter"
 STRING = "org.apache.kafka.connect.storage.StringConverter"
 CONVERTERS = {"key.converter": JSON, "value.converter": JSON}
+# The heap and collector that Kafka's start scripts choose.
+G1 = ("-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35")
+BROKER_JVM, WORKER_JVM = (*G1, "-Xms1g"), (*G1, "-Xms256m", "-Xmx2g")
 
 Config = Mapping[str, object]
 
@@ -120,6 +123,8 @@ class Stack:
 
 
 class WorkerProcess(Server):
+    jvm_options: Sequence[str] = (*QUICK_START, "-Xmx512m")
+
     def __init__(self, directory: Path, more_jars: Sequence[Path]) -> None:
         super().__init__(directory)
         self.folders = (*more_jars, Path(f"{JARS}-tools"), PLUGINS)
@@ -131,7 +136,7 @@ class WorkerProcess(Server):
         jars: dict[str, str] = {}  # the first version of each artifact
         for jar in (jar for folder in self.folders for jar in sorted(folder.glob("*.jar"))):
             jars.setdefault(re.split(r"-\d", jar.name)[0], str(jar))
-        return ["java", *QUICK_START, "-Xmx512m", "-Duser.timezone=UTC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+        return ["java", *self.jvm_options, "-Duser.timezone=UTC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
                 "-cp", ":".join([".", *jars.values()]), "org.apache.kafka.connect.cli.ConnectDistributed", "worker.properties"]
 
     def request(self, method: str, path: str, body: object = None) -> tuple[int, Any]:
@@ -154,8 +159,11 @@ class WorkerProcess(Server):
 class Connect(Stack):
     """Apache Kafka and a distributed Connect worker with the properties `worker`. The jars in the folders `more_jars` take precedence."""
 
-    def __init__(self, worker: Config = CONVERTERS, more_jars: Sequence[Path] = ()) -> None:
+    def __init__(self, worker: Config = CONVERTERS, more_jars: Sequence[Path] = (), *, default_ports: bool = False,
+                 default_jvm: bool = False) -> None:
+        """`default_ports` is for a private network. `default_jvm` is for measurements."""
         self.settings, self.more_jars = {**CONVERTERS, **worker}, more_jars
+        self.default_ports, self.default_jvm = default_ports, default_jvm
 
     @property
     def bootstrap(self) -> str:
@@ -167,9 +175,15 @@ class Connect(Stack):
         root = Path(self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="sluice-connect-")))
         for folder in "broker", "worker":
             (root / folder).mkdir()
-        self.broker = Broker(root / "broker", settings="num.partitions=1\nbroker.session.timeout.ms=60000\n")
+        jvm_options, heap = (BROKER_JVM, "1g") if self.default_jvm else (QUICK_START, "512m")
+        self.broker = Broker(root / "broker", jvm_options, "num.partitions=1\nbroker.session.timeout.ms=60000\n", heap=heap,
+                             port=9092 if self.default_ports else 0)
         self.cleanup.callback(self.broker.kill)
         self.worker = WorkerProcess(root / "worker", self.more_jars)
+        if self.default_ports:
+            self.worker.port = 8083
+        if self.default_jvm:
+            self.worker.jvm_options = WORKER_JVM
         storage: dict[str, object] = {"offset.storage.partitions": 1, "status.storage.partitions": 1}
         for kind in "config", "offset", "status":
             storage |= {f"{kind}.storage.topic": f"_connect-{kind}", f"{kind}.storage.replication.factor": 1}
