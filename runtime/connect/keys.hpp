@@ -30,9 +30,10 @@ class Keys {
  public:
   explicit Keys(Properties values) : values_(std::move(values)) {}
 
-  // These three record nothing.
+  // These record nothing.
   [[nodiscard]] bool has(std::string_view key) const { return values_.contains(key); }
   [[nodiscard]] std::optional<std::string> peek(std::string_view key) const;
+  [[nodiscard]] std::string peek_untrimmed(std::string_view key) const { return has(key) ? values_.find(key)->second : ""; }
   [[nodiscard]] std::vector<std::string> matching(std::string_view pattern) const;
 
   // The take methods record the key as mapped, and trim its value as Connect does. They refuse a reference to a config provider.
