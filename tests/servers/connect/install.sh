@@ -12,4 +12,5 @@ if ! cmp -s "$here/pom.xml" "$target/pom.xml"; then
   "$here/../kafka/fetch-jars.sh" "$here/pom.xml" "$target"
   cp "$here/pom.xml" "$target/pom.xml"
 fi
+"$here/../kafka/fetch-jars.sh" "$here/avro-pom.xml" "$target-avro" # also named in avro_test.py
 echo "The connectors for Kafka Connect are in $target"

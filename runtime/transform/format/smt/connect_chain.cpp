@@ -14,6 +14,8 @@
 #include "runtime/base/text.hpp"
 #include "runtime/changes/records.hpp"
 #include "runtime/transform/event.hpp"
+#include "runtime/transform/format/framing.hpp"
+#include "runtime/transform/format/smt/avro/avro_converter.hpp"
 #include "runtime/transform/format/smt/converter.hpp"
 #include "runtime/transform/format/smt/smt.hpp"
 #include "runtime/transform/json.hpp"
@@ -54,6 +56,23 @@ std::string routed_topic(std::string_view name, std::string_view own_stream) {
   return stream == own_stream && std::isalnum(static_cast<unsigned char>(topic.front())) != 0 ? topic : stream + '/' + topic;
 }
 
+// A source may name a topic of another stream as STREAM/TOPIC.
+std::string kafka_name_of_input(std::string_view stream, std::string_view topic) {
+  if (const std::size_t slash = topic.find('/'); slash != std::string_view::npos) {
+    stream = topic.substr(0, slash);
+    topic.remove_prefix(slash + 1);
+  }
+  return stream == kVerbatimStreamName ? std::string(topic) : fmt::format("{}.{}", stream, topic);
+}
+
+// No topic gets this name, so Connect does not check its characters.
+std::string sink_route(std::string_view name) {
+  constexpr std::size_t kBytesMax = 1024;
+  if (name.empty() || name.size() > kBytesMax)
+    throw DataError(fmt::format("the routed topic name has {} bytes; it must have 1 to {}", name.size(), kBytesMax));
+  return fmt::format("{}{}", transform::kSinkRouteMark, name);
+}
+
 struct SmtStage {
   std::string name{};
   Smt apply{};
@@ -84,7 +103,8 @@ void choose_smt_class(Settings& settings, SmtStage& stage) {
 class ConnectChain final : public Chain {
  public:
   // Throws SettingError.
-  ConnectChain(std::string_view config_json, const transform::ChainOptions& options, const std::vector<std::string>& streams) {
+  ConnectChain(std::string_view config_json, const transform::ChainOptions& options, const std::vector<std::string>& streams, bool is_sink)
+      : is_sink_(is_sink) {
     const Value config = format::from_json(config_json, configuration_);
     const Value steps = member(config, "transforms");
     if (!is_null(steps) && (!steps.is(Kind::kArray) || steps.items().size() > kSmtsMax))
@@ -92,14 +112,14 @@ class ConnectChain final : public Chain {
     for (const Value& step : steps.items()) add_stage(step);
     read_formats(config, options);
     if (!streams.empty()) stream_ = streams.front();
-    if (uses_topic_ && std::ranges::count(streams, stream_) != std::ssize(streams))
-      throw SettingError("/transforms", "a Connect transform that uses the topic's name needs all [[streams]] entries in one stream");
   }
 
   void run(std::span<const RecordView> records, const transform::RunOptions& options, const Receiver& receive) override {
     const TimestampUs now = system_clock().wall();
-    const std::string topic = stream_ == kVerbatimStreamName ? std::string(options.topic) : fmt::format("{}.{}", stream_, options.topic);
+    const std::string_view stream = options.stream.empty() ? stream_ : options.stream;
+    const std::string topic = kafka_name_of_input(stream, options.topic);
     std::optional<transform::Failure> outage;  // of a registry, which is not asked again in this batch
+    for (const auto& avro : avro_converters_) avro->start_batch();
     for (std::size_t i = 0; i < records.size(); ++i) {
       if (outage) {
         receive(i, {.failure = outage});
@@ -112,16 +132,25 @@ class ConnectChain final : public Chain {
       TimestampUs time = records[i].origin_timestamp;
       if (time.value() == 0) time = options.stored_at.empty() ? now : options.stored_at[i];
       Message message{.arena = arena_, .schemas = schemas_, .topic = topic, .timestamp_ms = time.value() / 1000};
+      if (!options.places.empty()) {
+        message.partition = options.places[i].partition;
+        message.offset = options.places[i].offset;
+      }
       try {
         transform_record(output.record, message, options.trace ? &result.trace : nullptr);
         if (!message.is_dropped) {
           encode(message, output.record);
           step_ = "output of the transforms";
-          if (message.topic != topic) output.topic = arena_.copy(routed_topic(message.topic, stream_));
+          if (message.topic != topic)
+            output.topic = arena_.copy(is_sink_ ? sink_route(message.topic) : routed_topic(message.topic, stream));
+          if (message.timestamp_ms != time.value() / 1000) output.record.origin_timestamp = TimestampUs(message.timestamp_ms * 1000);
           result.outputs = {&output, 1};
         }
       } catch (const DataError& e) {
         result.failure = transform::Failure{std::string(step_), Error(Errc::kDecode, e.what())};
+      } catch (const format::RegistryError& e) {
+        result.failure = outage =
+            transform::Failure{std::string(step_), Error(Errc::kTimeout, fmt::format("schema registry: {}", e.what()))};
       }
       if (encoder_ && !result.outputs.empty()) {
         encoder_->run({&output.record, 1}, {.topic = output.topic}, [&](std::size_t, const Transformed& encoded) {
@@ -137,11 +166,12 @@ class ConnectChain final : public Chain {
 
   [[nodiscard]] std::uint64_t position() const override { return position_; }
   void forget_from(std::uint64_t /*position*/) override {}
-  [[nodiscard]] bool routes() const override { return routes_; }
-  [[nodiscard]] bool is_stateless() const override { return !encoder_; }
+  [[nodiscard]] bool routes() const override { return routes_ && !is_sink_; }
+  [[nodiscard]] bool is_stateless() const override { return !encoder_ && avro_converters_.empty(); }
   std::vector<transform::FieldReport> take_field_reports() override { return {}; }
   void cancel() override {
     if (encoder_) encoder_->cancel();
+    for (const auto& avro : avro_converters_) avro->cancel();
   }
 
  private:
@@ -157,20 +187,32 @@ class ConnectChain final : public Chain {
       Settings predicate(*given, pointer + "/predicate", configuration_);
       stage.predicate = read_predicate(predicate);
       predicate.finish();
-      uses_topic_ = uses_topic_ || predicate.find("pattern");
     } else if (stage.negate) {
       settings.reject("negate", R"(needs a "predicate")");
     }
     routes_ = routes_ || type.ends_with("Router") || !settings.text("route.by.field").empty();
-    uses_topic_ = uses_topic_ || routes_ || settings.find("topic.field");
+    for (const std::string_view key : {"partition.field", "offset.field"}) {
+      if (!is_sink_ && settings.find(key)) settings.reject(key, "is only for sinks, because a source's record has not been stored yet");
+    }
     stages_.push_back(std::move(stage));
+  }
+
+  Converter read_converter(std::string_view key, const Value& table, const transform::ChainOptions& options) {
+    const std::string pointer = fmt::format("/{}", key);
+    const auto kind = Converter::class_named(table.is(Kind::kObject) ? member(table, "type").text() : table.text());
+    const AvroConverter::Role role{.is_key = key.contains("_key_"), .is_input = key.starts_with("input")};
+    if (kind == Converter::Class::kBson && role.is_input)
+      throw SettingError(pointer, "BsonConverter only writes; it cannot be an input format");
+    if (kind == Converter::Class::kAvro)
+      return {.kind = *kind,
+              .avro = avro_converters_.emplace_back(std::make_shared<AvroConverter>(table, pointer, role, options.directory))};
+    Settings settings(table, pointer, configuration_);
+    return Converter::read(settings);
   }
 
   void read_formats(const Value& config, const transform::ChainOptions& options) {
     const auto read = [&](std::string_view key, const Converter& fallback) {
-      if (config.find(key) == nullptr) return fallback;
-      Settings settings(member(config, key), fmt::format("/{}", key), configuration_);
-      return Converter::read(settings);
+      return config.find(key) == nullptr ? fallback : read_converter(key, member(config, key), options);
     };
     if (config.find("input_format") == nullptr)
       throw SettingError(stages_.empty() ? "" : "/transforms",
@@ -190,16 +232,26 @@ class ConnectChain final : public Chain {
     encoder_ = std::move(*encoder);
   }
 
+  // Removes the header that holds the schema id, because it is wrong for the output.
+  Datum decode(const Converter& converter, std::optional<Bytes> bytes, HeaderList& headers) {
+    std::string_view id_header;
+    if (converter.avro) {
+      const auto holds_id = [&](const auto& header) { return header.first == converter.avro->id_header(); };
+      if (const auto last = std::find_if(headers.rbegin(), headers.rend(), holds_id); last != headers.rend()) id_header = last->second;
+      std::erase_if(headers, holds_id);
+    }
+    return converter.decode(bytes ? std::optional(as_text(*bytes)) : std::nullopt, arena_, schemas_, id_header);
+  }
+
   void transform_record(const RecordView& record, Message& message, std::vector<transform::StepTrace>* trace) {
-    const auto text = [](std::optional<Bytes> bytes) { return bytes ? std::optional(as_text(*bytes)) : std::nullopt; };
     step_ = "input_format";
     if (changes::is_marker(record) || changes::is_part(record))
       throw DataError(
           R"(Connect's transforms cannot read Sluice's change markers or split events; set envelope = "debezium" on the source)");
-    const Datum input = message.value = value_in_.decode(text(record.payload), arena_, schemas_);
-    step_ = "input_key_format";
-    message.key = key_in_.decode(text(record.key), arena_, schemas_);
     for (const HeaderView header : record.headers) message.headers.emplace_back(header.name, as_text(header.value));
+    const Datum input = message.value = decode(value_in_, record.payload, message.headers);
+    step_ = "input_key_format";
+    message.key = decode(key_in_, record.key, message.headers);
     if (trace != nullptr) trace->push_back(traced("input_format", message));
     for (const SmtStage& stage : stages_) {
       step_ = stage.name;
@@ -239,13 +291,15 @@ class ConnectChain final : public Chain {
   void encode(const Message& message, RecordView& record) {
     const auto bytes = [](std::optional<std::string_view> text) { return text ? std::optional(as_bytes(*text)) : std::nullopt; };
     step_ = "output_key_format";
-    record.key = bytes(key_out_.encode(message.key, arena_, schemas_));
+    record.key = bytes(key_out_.encode(message.key, arena_, schemas_, message.topic));
     step_ = "output_format";
-    record.payload = encoder_ && is_null(message.value.value) ? std::nullopt : bytes(value_out_.encode(message.value, arena_, schemas_));
+    record.payload =
+        encoder_ && is_null(message.value.value) ? std::nullopt : bytes(value_out_.encode(message.value, arena_, schemas_, message.topic));
     if (value_out_.kind != Converter::Class::kByteArray || value_in_.kind != Converter::Class::kByteArray) {
       record.format = value_out_.kind == Converter::Class::kString ? SLUICE_FORMAT_TEXT : SLUICE_FORMAT_JSON;
-      if (value_out_.kind == Converter::Class::kByteArray) record.format = SLUICE_FORMAT_RAW;
-      record.schema_id = 0;
+      if (value_out_.kind == Converter::Class::kByteArray || value_out_.kind == Converter::Class::kBson) record.format = SLUICE_FORMAT_RAW;
+      if (value_out_.avro) record.format = SLUICE_FORMAT_AVRO;
+      record.schema_id = value_out_.avro && record.payload ? format::read_frame({}, as_text(*record.payload), false, arena_).id.number : 0;
     }
     Headers headers;
     for (const auto& [name, value] : message.headers) {
@@ -264,10 +318,11 @@ class ConnectChain final : public Chain {
   Converter value_in_;
   Converter key_out_;
   Converter value_out_;
+  std::vector<std::shared_ptr<AvroConverter>> avro_converters_;
   std::unique_ptr<Chain> encoder_;  // for an output format that is no converter
   std::string stream_{kVerbatimStreamName};
   bool routes_ = false;
-  bool uses_topic_ = false;
+  bool is_sink_;
   SchemaCache schemas_;
   Arena arena_;            // reset for each record
   std::string_view step_;  // the step or setting to name in a failure
@@ -277,14 +332,14 @@ class ConnectChain final : public Chain {
 }  // namespace
 
 transform::Configured<std::unique_ptr<Chain>> create_chain(std::string_view config_json, const transform::ChainOptions& options,
-                                                           const std::vector<std::string>& streams) {
+                                                           const std::vector<std::string>& streams, bool is_sink) {
   Arena arena;
   const Value config = transform::parse_json(config_json, arena).value_or(Value());
   if (std::ranges::none_of(config.fields(), is_class_name, &Field::value) &&
       std::ranges::none_of(member(config, "transforms").items(), is_class_name))
     return Chain::create(config_json, options);
   try {
-    return std::make_unique<ConnectChain>(config_json, options, streams);
+    return std::make_unique<ConnectChain>(config_json, options, streams, is_sink);
   } catch (const SettingError& e) {
     return std::unexpected(transform::ConfigError{e.pointer, e.what()});
   }

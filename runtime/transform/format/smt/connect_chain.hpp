@@ -9,9 +9,11 @@
 namespace sluice::smt {
 
 // Like Chain::create(), to which it passes a configuration that names none of Connect's classes. `streams` are those of the connector.
-// A record that is routed to another stream has the output topic STREAM/TOPIC.
+// A record that is routed to another stream has the output topic STREAM/TOPIC. In a sink, a routed record has kSinkRouteMark
+// and the new name instead, and routes() is false.
 [[nodiscard]] transform::Configured<std::unique_ptr<transform::Chain>> create_chain(std::string_view config_json,
                                                                                     const transform::ChainOptions& options,
-                                                                                    const std::vector<std::string>& streams);
+                                                                                    const std::vector<std::string>& streams,
+                                                                                    bool is_sink = false);
 
 }  // namespace sluice::smt

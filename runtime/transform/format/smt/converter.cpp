@@ -9,6 +9,8 @@
 
 #include "runtime/base/parse_number.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/transform/format/smt/avro/avro_converter.hpp"
+#include "runtime/transform/format/smt/bson.hpp"
 #include "runtime/transform/format/unscaled.hpp"
 #include "runtime/transform/json.hpp"
 
@@ -246,14 +248,18 @@ std::optional<Converter::Class> Converter::class_named(std::string_view type) {
   if (type == "JsonConverter" || type == "org.apache.kafka.connect.json.JsonConverter") return Class::kJson;
   if (type == "StringConverter" || type == "org.apache.kafka.connect.storage.StringConverter") return Class::kString;
   if (type == "ByteArrayConverter" || type == "org.apache.kafka.connect.converters.ByteArrayConverter") return Class::kByteArray;
+  if (type == "AvroConverter" || type == "io.confluent.connect.avro.AvroConverter") return Class::kAvro;
+  if (type == "BsonConverter") return Class::kBson;
   return std::nullopt;
 }
 
 Converter Converter::read(Settings& settings) {
   const auto kind = class_named(settings.require("type"));
-  if (!kind) settings.reject("type", "must be JsonConverter, StringConverter or ByteArrayConverter when Connect's classes are used");
+  if (!kind)
+    settings.reject("type", "must be JsonConverter, StringConverter, ByteArrayConverter or AvroConverter when Connect's classes are used");
   Converter out{.kind = *kind};
   if (kind == Class::kString) (void)settings.choice("converter.encoding", {"UTF-8", "UTF8"});
+  if (kind == Class::kString || kind == Class::kByteArray) out.is_optional = settings.flag("schema.optional", true);
   if (kind == Class::kJson) {
     out.has_schemas = settings.flag("schemas.enable", true);
     out.use_default = settings.use_default();
@@ -263,12 +269,17 @@ Converter Converter::read(Settings& settings) {
   return out;
 }
 
-Datum Converter::decode(std::optional<std::string_view> bytes, Arena& arena, SchemaCache& schemas) const {
+Datum Converter::decode(std::optional<std::string_view> bytes, Arena& arena, SchemaCache& schemas, std::string_view id_header) const {
   static const Schema kOptionalBytes{.type = Type::kBytes, .optional = true};
   static const Schema kOptionalString{.type = Type::kString, .optional = true};
-  if (kind == Class::kByteArray) return {&kOptionalBytes, bytes ? tagged(Type::kBytes, Value::bytes(*bytes)) : Value()};
+  static const Schema kRequiredBytes{.type = Type::kBytes};
+  static const Schema kRequiredString{.type = Type::kString};
+  if (avro) return bytes ? avro->decode(*bytes, id_header, arena) : Datum();
+  const bool is_required = bytes && !is_optional;
+  if (kind == Class::kByteArray)
+    return {is_required ? &kRequiredBytes : &kOptionalBytes, bytes ? tagged(Type::kBytes, Value::bytes(*bytes)) : Value()};
   if (bytes && !is_utf8(*bytes)) throw DataError("the text is not UTF-8; use ByteArrayConverter");
-  if (kind == Class::kString) return {&kOptionalString, bytes ? string_value(*bytes) : Value()};
+  if (kind == Class::kString) return {is_required ? &kRequiredString : &kOptionalString, bytes ? string_value(*bytes) : Value()};
   if (!bytes || (bytes->empty() && !has_schemas)) return {};
   const Datum json = has_schemas ? open_envelope(*bytes, use_default, arena, schemas) : Datum{nullptr, parsed_json(*bytes, arena)};
   return {json.schema, JsonReader{use_default, arena}.value(json.schema, json.value)};
@@ -302,8 +313,10 @@ Value Converter::to_json(const Schema* schema, const Value& value, Arena& arena)
   return out;
 }
 
-std::optional<std::string_view> Converter::encode(const Datum& datum, Arena& arena, SchemaCache& schemas) const {
+std::optional<std::string_view> Converter::encode(const Datum& datum, Arena& arena, SchemaCache& schemas, std::string_view topic) const {
   const auto& [schema, value] = datum;
+  if (avro) return avro->encode(datum, topic, arena, schemas);
+  if (kind == Class::kBson && !is_null(value)) return bson_document(datum, arena);
   if (kind == Class::kByteArray && ((schema != nullptr && schema->type != Type::kBytes) || (!is_null(value) && !value.is(Kind::kBytes))))
     throw DataError("ByteArrayConverter writes only bytes; use JsonConverter or StringConverter");
   if (is_null(value) && (kind != Class::kJson || schema == nullptr)) return std::nullopt;

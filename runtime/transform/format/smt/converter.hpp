@@ -5,22 +5,28 @@
 
 namespace sluice::smt {
 
-// Connect's JsonConverter, StringConverter or ByteArrayConverter. Absent bytes are a tombstone or a missing key.
+class AvroConverter;
+
+// One of Connect's converters, or BsonConverter, which only writes. Absent bytes are a tombstone or a missing key.
 struct Converter {
-  enum class Class : std::uint8_t { kJson, kString, kByteArray };
+  enum class Class : std::uint8_t { kJson, kString, kByteArray, kAvro, kBson };
 
   Class kind = Class::kByteArray;
   bool has_schemas = true;
   bool use_default = true;
   bool numeric_decimals = false;
+  bool is_optional = true;                // the schema of decoded text or bytes
+  std::shared_ptr<AvroConverter> avro{};  // for kAvro, which read() does not make
 
   // Empty if `type` is no converter's class name.
   [[nodiscard]] static std::optional<Class> class_named(std::string_view type);
   [[nodiscard]] static Converter read(Settings& settings);
 
-  // The result points into `bytes`, the arena and the cache.
-  [[nodiscard]] Datum decode(std::optional<std::string_view> bytes, Arena& arena, SchemaCache& schemas) const;
-  [[nodiscard]] std::optional<std::string_view> encode(const Datum& datum, Arena& arena, SchemaCache& schemas) const;
+  // The result points into `bytes`, the arena, the cache and `avro`. Only AvroConverter uses `id_header` and `topic`.
+  [[nodiscard]] Datum decode(std::optional<std::string_view> bytes, Arena& arena, SchemaCache& schemas,
+                             std::string_view id_header = {}) const;
+  [[nodiscard]] std::optional<std::string_view> encode(const Datum& datum, Arena& arena, SchemaCache& schemas,
+                                                       std::string_view topic = {}) const;
   // The payload as JsonConverter writes it.
   [[nodiscard]] Value to_json(const Schema* schema, const Value& value, Arena& arena) const;
 };
