@@ -19,7 +19,13 @@ bool try_append(mongoc_bulk_operation_t* bulk, Action action, const Document& do
   // The driver's validation refuses valid documents, such as those with an empty field name.
   static const Document kUnchecked(BCON_NEW("validate", BCON_BOOL(false)));
   static const Document kUpsert(BCON_NEW("validate", BCON_BOOL(false), "upsert", BCON_BOOL(true)));
-  if (action == Action::kInsert) return mongoc_bulk_operation_insert_with_opts(bulk, document.get(), kUnchecked.get(), error);
+  if (action == Action::kReplaceMatch || action == Action::kUpdateMatch) {
+    const auto append =
+        action == Action::kReplaceMatch ? mongoc_bulk_operation_replace_one_with_opts : mongoc_bulk_operation_update_one_with_opts;
+    return append(bulk, document.child("filter")->get(), document.child("change")->get(), kUpsert.get(), error);
+  }
+  if (action == Action::kInsert || action == Action::kInsertOnly)
+    return mongoc_bulk_operation_insert_with_opts(bulk, document.get(), kUnchecked.get(), error);
   if (action == Action::kDeleteMany) return mongoc_bulk_operation_remove_many_with_opts(bulk, document.get(), nullptr, error);
   const Document filter = same_id(document);
   if (action == Action::kDelete) return mongoc_bulk_operation_remove_one_with_opts(bulk, filter.get(), nullptr, error);

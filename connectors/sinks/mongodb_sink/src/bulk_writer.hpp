@@ -14,13 +14,16 @@
 
 namespace sluice::mongodb_sink {
 
-// Each action selects by `_id`, so repeating it is harmless.
+// Repeating an action is harmless, except for kInsertOnly.
 enum class Action : std::uint8_t {
   kInsert,  // like kReplace, but faster if the document is new
   kReplace,
   kMerge,  // sets the document's fields and keeps the others, if it exists
   kDelete,
-  kDeleteMany,  // the document is a filter
+  kDeleteMany,    // the document is a filter
+  kInsertOnly,    // an existing `_id` rejects the record
+  kReplaceMatch,  // an upsert; the document is {filter, change}
+  kUpdateMatch,   // the same, with update operators as the change
 };
 
 // Sends the operations of one batch as an ordered bulk write per collection, and reports the durable records.

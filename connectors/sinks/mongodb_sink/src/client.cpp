@@ -23,6 +23,7 @@ constexpr auto kDocumentErrors = std::to_array<std::int64_t>({
     2, 14, 15,                                                     // BadValue, TypeMismatch, Overflow
     52, 53, 54, 55, 56, 57,                                        // invalid field names and ids
     61, 66, 121,                                                   // ShardKeyNotFound, ImmutableField, DocumentValidationFailure
+    28, 40,                                                        // PathNotViable and ConflictingUpdateOperators, from $set
     171, 201, 16746, 16755, 16766, 17261, 17262, 17280, 7246301,   // values that an index cannot hold
     13026, 13027, 13067, 13068, 16804,                             // invalid points for a 2d index
     10334, 17419, 17420,                                           // too large

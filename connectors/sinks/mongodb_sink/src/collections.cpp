@@ -48,7 +48,10 @@ Document list_request(const std::string& name, bool with_options) {
 }
 
 const std::string& Collections::name_for(const Batch& batch, const Record& record, std::string_view fallback) {
-  if (settings_.collection.empty()) {
+  const auto& by_topic = settings_.topic_collections;
+  if (const auto own = by_topic.empty() ? by_topic.end() : by_topic.find(kafka_topic_of(batch, record)); own != by_topic.end()) {
+    name_ = own->second;
+  } else if (settings_.collection.empty()) {
     name_ = fallback;
   } else {
     template_.render(batch, record, name_);
@@ -61,7 +64,8 @@ const Collection& Collections::find(Client& client, const std::string& name) {
   if (const auto found = cache_.find(name); found != cache_.end()) return found->second;
   const std::string type = list_collection(client, name, false).text("cursor.firstBatch.0.type");
   Collection collection{.name = name, .is_time_series = type == "timeseries", .date_fields = settings_.date_fields};
-  if (type == "view" || (collection.is_time_series && (settings_.mode != Mode::kInsert || !settings_.payload_field.empty()))) {
+  const bool inserts = settings_.mode == Mode::kBson ? settings_.bson.write == Write::kInsert : settings_.mode == Mode::kInsert;
+  if (type == "view" || (collection.is_time_series && (!inserts || !settings_.payload_field.empty()))) {
     const std::string text =
         name + (type == "view" ? " is a view" : " is a time series collection, which needs insert mode and JSON payloads");
     if (depends_on_record()) throw TransientError("mongodb.server", text);

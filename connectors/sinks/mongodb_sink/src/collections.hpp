@@ -26,7 +26,9 @@ class Collections {
   explicit Collections(const Settings& settings) : settings_(settings), template_(settings.collection_template()) {}
 
   // False if `collection` names one collection.
-  [[nodiscard]] bool depends_on_record() const { return settings_.collection.empty() || !template_.is_constant(); }
+  [[nodiscard]] bool depends_on_record() const {
+    return settings_.collection.empty() || !template_.is_constant() || !settings_.topic_collections.empty();
+  }
   // Throws RecordError for an invalid name. `fallback` is the name if `collection` is not set.
   [[nodiscard]] const std::string& name_for(const Batch& batch, const Record& record, std::string_view fallback);
   // Valid until the next call. Throws a retried error if the sink cannot write to this kind of collection.

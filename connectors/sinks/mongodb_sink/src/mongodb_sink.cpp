@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <bit>
 
+#include "bson_record.hpp"
+
 namespace sluice::mongodb_sink {
 
 void MongodbSink::open() {
@@ -99,6 +101,7 @@ void MongodbSink::add_record(const Batch& batch, const Record& record, BulkWrite
     throw ConfigError("/collection", "topic " + std::string(topic) + " cannot be a collection name", "Set `collection`.");
   }
   const Collection& collection = collections_.find(*client_, collections_.name_for(batch, record, topic));
+  if (settings_.mode == Mode::kBson) return add_bson_record(settings_.bson, batch, record, collection, writer);
   const Action action = settings_.mode == Mode::kInsert ? Action::kInsert : Action::kReplace;
   if (record.is_tombstone()) {
     if (settings_.mode == Mode::kInsert) reject_record("a tombstone cannot be inserted");

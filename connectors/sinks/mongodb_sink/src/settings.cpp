@@ -10,13 +10,39 @@
 
 namespace sluice::mongodb_sink {
 
+void BsonSettings::bind(Binding<BsonSettings>& b) {
+  b.optional("id", &BsonSettings::id, IdSource::kObjectId, "Source of the `_id` of a document that has none.");
+  b.optional("id_fields", &BsonSettings::id_fields, {}, {.min = 0, .max = 256},
+             "Paths that `key_fields` and `value_fields` copy into the `_id`.");
+  b.optional("overwrite_id", &BsonSettings::overwrite_id, false, "Apply `id` to a document that has an `_id` too.");
+  b.optional("write", &BsonSettings::write, Write::kReplace,
+             "Replace an existing document, reject the record, or set the record's fields.");
+  b.optional("business_key", &BsonSettings::business_key, false,
+             "Find the document by the fields inside the `_id`, and do not store that `_id`.");
+  b.optional("delete_on_tombstone", &BsonSettings::delete_on_tombstone, false,
+             "A tombstone deletes its key's document instead of being rejected.");
+}
+
+void BsonSettings::validate() const {
+  const bool is_from_key = id == IdSource::kKey || id == IdSource::kKeyId || id == IdSource::kKeyFields;
+  if (id_fields.empty() == (id == IdSource::kKeyFields || id == IdSource::kValueFields))
+    throw ConfigError("/id_fields", "`id_fields` is required if `id` is key_fields or value_fields, and does not apply otherwise");
+  if (business_key && write == Write::kInsert) throw ConfigError("/business_key", "`business_key` does not apply to inserts");
+  if (delete_on_tombstone && (!is_from_key || business_key))
+    throw ConfigError("/delete_on_tombstone", "a delete needs an `id` from the key, and no `business_key`");
+}
+
 void Settings::bind(Binding<Settings>& b) {
   b.required("url", &Settings::uri, "Connection string, starting with `mongodb://` or `mongodb+srv://`.");
   b.alias("uri", "url");
   b.required("database", &Settings::database, {.min = 1, .max = 63}, "Target database.");
   b.optional("collection", &Settings::collection, "",
              "Name template of the collection. Defaults to the event's table in `cdc` mode, else to the topic name.");
-  b.optional("mode", &Settings::mode, Mode::kInsert, "Insert each record, upsert it by key, or apply it as a change event.");
+  b.optional("topic_collections", &Settings::topic_collections, {}, {.min = 0, .max = 1000},
+             "Collections of single topics, by Kafka name. They take precedence over `collection`. Not for `cdc` mode.");
+  b.optional("mode", &Settings::mode, Mode::kInsert,
+             "Insert each record, upsert it by key, apply it as a change event, or write its BSON.");
+  b.section("bson", &Settings::bson, "Settings of the mode `bson`.");
   b.optional("username", &Settings::user, "", "User name. Overrides the one in `url`.");
   b.alias("user", "username");
   b.optional("password", &Settings::password, Secret(), "Password. Overrides the one in `url`.");
@@ -57,6 +83,14 @@ void Settings::validate() const {
     throw ConfigError("/date_fields", "`date_fields` does not apply with `payload_field`");
   if (!collection.empty() && !is_target_name(collection_template().example()))
     throw ConfigError("/collection", "the name is reserved, is too long or contains $");
+  for (const auto& [topic, name] : topic_collections) {
+    if (mode == Mode::kCdc) throw ConfigError("/topic_collections", "`topic_collections` does not apply in cdc mode");
+    if (!is_target_name(name))
+      throw ConfigError("/topic_collections", "the collection of " + topic + " is reserved, is too long or contains $");
+  }
+  if (mode != Mode::kBson && bson != BsonSettings()) throw ConfigError("/bson", "these settings need mode = \"bson\"");
+  if (mode == Mode::kBson && (!payload_field.empty() || !date_fields.empty()))
+    throw ConfigError("/mode", "`payload_field` and `date_fields` do not apply in bson mode");
   if (payload_field == "_id" || payload_field.starts_with('$')) throw ConfigError("/payload_field", "the field name is reserved");
   if (mode == Mode::kCdc && !payload_field.empty()) throw ConfigError("/payload_field", "`payload_field` does not apply in cdc mode");
 }

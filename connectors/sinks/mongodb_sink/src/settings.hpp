@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -13,10 +14,45 @@
 
 namespace sluice::mongodb_sink {
 
-enum class Mode : std::uint8_t { kInsert, kUpsert, kCdc };
+enum class Mode : std::uint8_t { kInsert, kUpsert, kCdc, kBson };
 constexpr auto enum_names(Mode /*tag*/) {
-  return std::to_array<EnumName<Mode>>({{"insert", Mode::kInsert}, {"upsert", Mode::kUpsert}, {"cdc", Mode::kCdc}});
+  return std::to_array<EnumName<Mode>>({{"insert", Mode::kInsert}, {"upsert", Mode::kUpsert}, {"cdc", Mode::kCdc}, {"bson", Mode::kBson}});
 }
+
+// The first four follow from the record's position.
+enum class IdSource : std::uint8_t { kObjectId, kUuid, kBinaryUuid, kPosition, kKey, kKeyId, kKeyFields, kValueId, kValueFields };
+constexpr auto enum_names(IdSource /*tag*/) {
+  return std::to_array<EnumName<IdSource>>({{"object_id", IdSource::kObjectId},
+                                            {"uuid", IdSource::kUuid},
+                                            {"binary_uuid", IdSource::kBinaryUuid},
+                                            {"position", IdSource::kPosition},
+                                            {"key", IdSource::kKey},
+                                            {"key_id", IdSource::kKeyId},
+                                            {"key_fields", IdSource::kKeyFields},
+                                            {"value_id", IdSource::kValueId},
+                                            {"value_fields", IdSource::kValueFields}});
+}
+
+enum class Write : std::uint8_t { kReplace, kInsert, kUpdate, kUpdateWithTimestamps };
+constexpr auto enum_names(Write /*tag*/) {
+  return std::to_array<EnumName<Write>>({{"replace", Write::kReplace},
+                                         {"insert", Write::kInsert},
+                                         {"update", Write::kUpdate},
+                                         {"update_with_timestamps", Write::kUpdateWithTimestamps}});
+}
+
+struct BsonSettings {
+  IdSource id = IdSource::kObjectId;
+  std::vector<std::string> id_fields{};
+  bool overwrite_id = false;
+  Write write = Write::kReplace;
+  bool business_key = false;
+  bool delete_on_tombstone = false;
+
+  static void bind(Binding<BsonSettings>& b);
+  void validate() const;
+  bool operator==(const BsonSettings&) const = default;
+};
 
 struct Tls : TlsSettings {
   static void bind(Binding<Tls>& b) { bind_tls(b, PrivateKey::kEncryptedFile); }
@@ -30,6 +66,7 @@ struct Settings : GapSettings {
   Secret uri;
   std::string database;
   std::string collection;
+  std::map<std::string, std::string> topic_collections;
   Mode mode = Mode::kInsert;
   std::string user;
   Secret password;
@@ -39,6 +76,7 @@ struct Settings : GapSettings {
   bool apply_truncates = true;
   bool follow_migrations = false;
   std::string checkpoint_collection;
+  BsonSettings bson;
   Tls tls;
   RetryKeys connect;
 

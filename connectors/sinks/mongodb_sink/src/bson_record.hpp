@@ -1,0 +1,13 @@
+// SPDX-License-Identifier: Apache-2.0
+// The mode `bson`, which follows the id and write model strategies of MongoDB's Kafka connector.
+#pragma once
+
+#include "bulk_writer.hpp"
+
+namespace sluice::mongodb_sink {
+
+// Adds the operation for one record. Throws RecordError.
+void add_bson_record(const BsonSettings& settings, const Batch& batch, const Record& record, const Collection& collection,
+                     BulkWriter& writer);
+
+}  // namespace sluice::mongodb_sink
