@@ -13,9 +13,9 @@
 #include "runtime/config/keys/backend_schema.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
 #include "runtime/config/keys/definitions_schema.hpp"
+#include "runtime/config/keys/foreign_api_schema.hpp"
 #include "runtime/config/keys/http_schema.hpp"
 #include "runtime/config/keys/kafka_api_schema.hpp"
-#include "runtime/config/keys/registry_api_schema.hpp"
 #include "runtime/config/loaded/resolved_settings.hpp"
 #include "runtime/config/reading.hpp"
 #include "runtime/config/references.hpp"
@@ -112,7 +112,8 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
   if (!for_client) out.config.definitions = bind_definitions(*tree.find("definitions"), out.config, out.findings);
   if (!for_client) out.config.kafka = read_backend(tree, absolute, out.findings);
   if (!for_client) out.config.kafka_api = read_kafka_api(out.config, tree, out.findings);
-  if (!for_client) check_registry_api(out.config, tree, out.findings);
+  if (!for_client) check_foreign_api(out.config, tree, "registry_api", out.findings);
+  if (!for_client) check_foreign_api(out.config, tree, "connect_api", out.findings);
   Secrets secrets;
   collect_secrets(tree, daemon_schema(), "", secrets);
   const SecretMasker masker(secrets.values);

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
+#include <sluice/base64.hpp>
 
 #include "core/base/assert.hpp"
 #include "runtime/definitions/errc.hpp"
@@ -19,6 +20,7 @@ constexpr int kHistoryFormat = 1;
 constexpr int kEncryptedHistoryFormat = 2;
 constexpr std::size_t kVersionsMax = 10;
 constexpr std::size_t kHistoryBytesMax = 250U << 10;
+constexpr std::string_view kNoteComment = "# note: ";
 
 // Part of the stored format, because it is authenticated.
 std::string purpose_of(const Version& version) {
@@ -30,6 +32,15 @@ std::string purpose_of(const Version& version) {
 std::string_view to_string(ManagedBy managed_by) {
   static constexpr std::array kNames{"file", "api", "provider"};
   return kNames.at(static_cast<std::size_t>(managed_by));
+}
+
+std::string with_note(const std::string& toml, std::string_view note) {
+  return note.empty() ? toml : fmt::format("{}{}\n{}", kNoteComment, base64_encode(note), toml);
+}
+
+std::string note_of(const Version& decrypted) {
+  const std::string_view line = std::string_view(decrypted.toml).substr(0, decrypted.toml.find('\n'));
+  return line.starts_with(kNoteComment) ? base64_decode(line.substr(kNoteComment.size())).value_or("") : "";
 }
 
 Result<History> decode_history(const std::string& key, const store::StoredDefinition& stored) {

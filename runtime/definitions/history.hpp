@@ -23,6 +23,11 @@ struct Version {
   std::string toml{};             // not masked; a ciphertext while the history is encrypted
 };
 
+// A note is opaque text that the writer of a version keeps with it, and may hold secrets. It is stored as a comment in the TOML, so every
+// release encrypts, copies and otherwise ignores it. An empty note is none.
+[[nodiscard]] std::string with_note(const std::string& toml, std::string_view note);
+[[nodiscard]] std::string note_of(const Version& decrypted);
+
 struct History {
   std::uint64_t revision = 0;  // in the store, when it was read
   ManagedBy managed_by = ManagedBy::kApi;

@@ -22,6 +22,7 @@ struct Entry {
   std::vector<config::StreamConfig> streams{};
   std::string file_text{};  // of the version in use, not masked; empty if there is none
   std::string rejected{};   // why the latest version is not in use
+  std::string note{};       // of the latest version, not masked; see note_of()
 };
 
 // Two configurations of the same connector.

@@ -37,6 +37,10 @@ Result<Document> active_document(const History& history) {
   return history.versions.empty() ? Document() : document_of(history.versions.front());
 }
 
+std::string active_note(const History& history) {
+  return history.versions.empty() ? std::string() : note_of(history.versions.front());
+}
+
 Result<Version> find_version(const std::string& key, const History& history, std::uint64_t number) {
   if (history.versions.empty()) return not_defined(key);
   const auto found = std::ranges::find(history.versions, number, &Version::number);
@@ -79,6 +83,12 @@ Result<Shown> Service::show(const std::string& key, std::optional<std::uint64_t>
   if (const auto current = loaded(); current->entries.contains(key) && current->entries.at(key).version == found.number)
     entry.rejected = current->entries.at(key).rejected;
   return Shown{std::move(entry), mask_secrets(document, options_.schemas)};
+}
+
+Result<Active> Service::active(const std::string& key) const {
+  SLUICE_TRY(const History history, read_decrypted(key));
+  SLUICE_TRY(Document document, active_document(history));
+  return Active{std::move(document), active_note(history), history.active_number()};
 }
 
 Result<std::vector<Version>> Service::versions(const std::string& key) const {
@@ -162,7 +172,9 @@ Result<Applied> Service::rollback(const std::string& key, std::optional<std::uin
   SLUICE_TRY(history, decrypt_history(loaded()->daemon.secret_keys, key, std::move(history)));
   SLUICE_TRY(const Version target, find_version(key, history, version.value_or(history.active_number() - 1)));
   SLUICE_TRY(Document document, document_of(target));
-  return add_version(std::move(document), std::move(history), write, target.number);
+  WriteOptions restoring = write;
+  restoring.note = note_of(target);
+  return add_version(std::move(document), std::move(history), restoring, target.number);
 }
 
 Result<Applied> Service::remove(const std::string& key, const WriteOptions& write) {
@@ -179,7 +191,13 @@ Result<Applied> Service::add_version(Document document, History history, const W
   SLUICE_TRY(const Document active, active_document(history));
   SLUICE_CHECK(require_valid(restore_secrets(document, active, options_.schemas)));
   Applied applied{document.text("key"), "unchanged", history.active_number(), diff(active, document, options_.schemas)};
-  const bool unchanged = !history.versions.empty() && applied.changes.empty() && history.managed_by == write.writer;
+  const std::string note = active_note(history);
+  const bool unchanged = !history.versions.empty() && applied.changes.empty() && history.managed_by == write.writer &&
+                         (write.note.empty() || write.note == note);
+  if (!unchanged && write.note.empty() && !note.empty()) {
+    applied.warnings.emplace_back(
+        "the connector was created through Kafka Connect's API, which does not show it after this change; a rollback returns it there");
+  }
   // Validation starts a process, which is too costly for every poll.
   if (unchanged && write.writer == ManagedBy::kProvider) return applied;
   const std::vector<config::Finding> findings = check(document);
@@ -193,8 +211,8 @@ Result<Applied> Service::add_version(Document document, History history, const W
   if (!unchanged) {
     applied.action = history.versions.empty() ? "created" : "updated";
     history.managed_by = write.writer;
-    history.versions.insert(history.versions.begin(),
-                            Version{++applied.version, system_clock().wall(), rollback_of, to_toml(document.values)});
+    history.versions.insert(history.versions.begin(), Version{++applied.version, system_clock().wall(), rollback_of,
+                                                              with_note(to_toml(document.values), write.note)});
   }
   // An unchanged definition is written too. Its new revision makes every node load it again, which retries a failed load.
   return commit(std::move(applied), history, write);

@@ -17,6 +17,14 @@ struct WriteOptions {
   bool dry_run = false;
   bool create_only = false;
   std::optional<std::uint64_t> expected_version{};  // 0 = the connector must not exist
+  std::string note{};                               // see note_of(); a changed note alone makes a new version, but no restart
+};
+
+// The active version of a stored connector, not masked.
+struct Active {
+  Document document{};
+  std::string note{};
+  std::uint64_t version = 0;  // 0 if the connector is not stored
 };
 
 struct Applied {
@@ -51,6 +59,7 @@ class Service {
   void load_stored() { options_.loader.apply_stored(); }
   // Shows a connector file as it was loaded, not as it is on disk.
   [[nodiscard]] Result<Shown> show(const std::string& key, std::optional<std::uint64_t> version) const;
+  [[nodiscard]] Result<Active> active(const std::string& key) const;
   // Newest first, without their text. A connector file has none.
   [[nodiscard]] Result<std::vector<Version>> versions(const std::string& key) const;
 

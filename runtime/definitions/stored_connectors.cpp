@@ -61,6 +61,7 @@ Result<config::ConnectorConfig> StoredConnectors::load(const std::string& key, c
   connector.entry = {.managed_by = history.managed_by, .version = history.active_number(), .stored_at = history.versions.front().stored_at};
   SLUICE_TRY(const History decrypted, decrypt_history(daemon.secret_keys, key, history));
   const Version& active = decrypted.versions.front();
+  connector.entry.note = note_of(active);
   const std::string name = fmt::format("{}{} v{}", config::kStoredOrigin, key, active.number);
   SLUICE_TRY(const Document document, require_document(boost::json::value(active.toml), name));
   auto reading = config::read_definition(document.tree(), daemon, schemas, config::ReadFor::kRunning);

@@ -95,8 +95,11 @@ Result<void> parse_target(std::string_view target, Request& into) {
   for (const auto segment : url.segments()) into.segments.emplace_back(segment.begin(), segment.end());
   for (const auto parameter : url.params()) {
     const std::string name(parameter.key);
-    if (!into.query.emplace(name, parameter.value).second)
-      return fail(Errc::kBadRequest, fmt::format("query parameter '{}' is given twice", name));
+    const auto [known, is_new] = into.query.emplace(name, parameter.value);
+    if (is_new) continue;
+    // Kafka Connect's API has this one list parameter.
+    if (name != "expand") return fail(Errc::kBadRequest, fmt::format("query parameter '{}' is given twice", name));
+    known->second.append(",").append(parameter.value);
   }
   return {};
 }

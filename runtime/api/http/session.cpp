@@ -44,11 +44,11 @@ bool is_read_only(std::string_view method) {
   return method == "GET" || method == "HEAD";
 }
 
-// A browser cannot send these media types to another origin without asking first. Anything else stays as it is, and is refused.
-std::string foreign_content_type(std::string_view method, std::string_view header) {
+// A browser cannot send these media types to another origin without asking first. Another type of body stays as it is, and is refused.
+std::string foreign_content_type(std::string_view method, std::string_view header, bool has_body) {
   const std::string_view type = header.substr(0, header.find_first_of("; "));
   const bool is_json = type.starts_with("application/") && (type.ends_with("+json") || type == "application/octet-stream");
-  return std::string(is_json || method == "DELETE" ? kJson : header);
+  return std::string(is_json || !has_body || method == "DELETE" ? kJson : header);
 }
 
 Response answer(const Route& route, const Request& request) {
@@ -250,7 +250,8 @@ class Session {
       if (message.count(bhttp::field::origin) > 0 || (!site.empty() && site != "none"))
         return fail(Errc::kForbidden, "this port refuses requests from web pages");
       head.has_request_header = true;
-      head.content_type = foreign_content_type(head.method, head.content_type);
+      head.content_type =
+          foreign_content_type(head.method, head.content_type, message.chunked() || parser.content_length().value_or(0) > 0);
       if (!request.segments.empty() && request.segments.back().empty()) request.segments.pop_back();
     }
     SLUICE_TRY(const Route* route, router.admit(head, request));
@@ -310,7 +311,7 @@ class Session {
     bhttp::response<bhttp::string_body> message(static_cast<bhttp::status>(from.status), version);
     message.set(bhttp::field::server, "sluice");
     message.set(bhttp::field::date, format_http_date(std::chrono::system_clock::now()));
-    message.set(bhttp::field::content_type, from.content_type);
+    if (!from.content_type.empty()) message.set(bhttp::field::content_type, from.content_type);
     message.set(bhttp::field::cache_control, "no-store");
     message.set("X-Content-Type-Options", "nosniff");
     for (const auto& [name, value] : from.headers) message.set(name, value);

@@ -36,6 +36,7 @@ class Listener::Impl {
  public:
   Impl(Options options, client::Client& client, client::LeaderClient& log, GroupCoordinator& groups)
       : needs_upgrade_(std::move(options.needs_upgrade)),
+        sink_groups_(std::move(options.sink_groups)),
         connections_max_(options.connections_max),
         broker_{.client = client,
                 .log = log,
@@ -47,7 +48,7 @@ class Listener::Impl {
         search_(client, stop_.get_token()) {
     context_->set_credentials(std::move(options.credentials));
     add_handlers(context_->dispatcher);
-    add_group_handlers(context_->dispatcher, broker_, groups);
+    add_group_handlers(context_->dispatcher, broker_, groups, sink_groups_);
     for (std::size_t i = 0; i < options.threads; ++i) loops_.push_back(std::make_shared<EventLoop>(i));
     for (Port& port : options.ports) ports_.emplace_back(std::move(port), loops_.front()->io());
   }
@@ -185,6 +186,7 @@ class Listener::Impl {
   }
 
   const std::function<bool()> needs_upgrade_;
+  const SinkGroups sink_groups_;
   const std::size_t connections_max_;
   std::stop_source stop_;
   Broker broker_;

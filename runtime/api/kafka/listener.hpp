@@ -7,6 +7,7 @@
 #include "runtime/api/http/access/credentials.hpp"
 #include "runtime/api/http/router.hpp"
 #include "runtime/api/kafka/broker/broker.hpp"
+#include "runtime/api/kafka/groups/sink_groups.hpp"
 
 namespace sluice::kafka_api {
 
@@ -25,6 +26,7 @@ class Listener {
     http::Router router{};            // the HTTP API, for TopicAdmin
     // Asked while the feature level is too low. False if the node may only be waiting for its catalog.
     std::function<bool()> needs_upgrade{};
+    SinkGroups sink_groups{};
   };
 
   // Binds the ports and serves at once. The clients and the coordinator outlive the listener.

@@ -32,6 +32,7 @@
 #include "runtime/app/daemon/credential_reloader.hpp"
 #include "runtime/app/daemon/departure.hpp"
 #include "runtime/app/daemon/drain_watch.hpp"
+#include "runtime/app/daemon/foreign_apis/connect_service.hpp"
 #include "runtime/app/daemon/heap_trimmer.hpp"
 #include "runtime/app/daemon/job_observer.hpp"
 #include "runtime/app/daemon/mirrors/table_watch.hpp"
@@ -166,9 +167,7 @@ class Daemon {
     kafka_.amend_routes(config_, router);
     forwarder_ = placer_->forward_api(router, *store_);
     table_watch_->start(*placer_, router);
-    SLUICE_TRY(const std::uint16_t kafka_port, backend_->start_kafka_api(kafka_, router));
-    SLUICE_CHECK(publish_port("kafka.port", kafka_port));
-    SLUICE_CHECK(start_registry(router));
+    SLUICE_CHECK(start_foreign_apis(router, opened->cluster_id));
     http::add_whoami_route(router);
     http::add_openapi_route(router, std::string(version()));
     server_->replace_routes(std::move(router));
@@ -203,6 +202,7 @@ class Daemon {
     departure_.set_step("kafka api");
     kafka_.stop();
     departure_.set_step("http");
+    connect_.stop();
     registry_->stop();
     if (table_watch_) table_watch_->join();
     if (server_) server_->stop();  // its handlers use credentials_, whose thread uses server_
@@ -294,6 +294,7 @@ class Daemon {
     SLUICE_TRY(auto credentials, credentials_.emplace(config_).load());
     kafka_.set_credentials(credentials);
     registry_->set_credentials(credentials);
+    connect_.set_credentials(credentials);
     SLUICE_TRY(server_, http::Server::start({.address = config_.http.tcp ? config_.http.address : "",
                                              .socket = socket,
                                              .audit = http::write_audit_line,
@@ -304,9 +305,19 @@ class Daemon {
     credentials_->start([this](http::Credentials next) {
       kafka_.set_credentials(next);
       registry_->set_credentials(next);
+      connect_.set_credentials(next);
       server_->replace_credentials(std::move(next));
     });
     return publish_listeners(socket);
+  }
+
+  Result<void> start_foreign_apis(http::Router& router, U128 cluster_id) {
+    kafka_.set_sink_groups(connect_sink_groups(*definitions_));
+    SLUICE_TRY(const std::uint16_t kafka_port, backend_->start_kafka_api(kafka_, router));
+    SLUICE_CHECK(publish_port("kafka.port", kafka_port));
+    SLUICE_CHECK(start_registry(router));
+    SLUICE_TRY(const std::uint16_t connect_port, connect_.start(config_, *api_, router, cluster_id));
+    return publish_port("connect.port", connect_port);
   }
 
   Result<void> start_registry(http::Router& router) {
@@ -329,6 +340,7 @@ class Daemon {
     if (!socket.empty()) published_.note(socket);
     SLUICE_CHECK(publish_port("kafka.port", 0));
     SLUICE_CHECK(publish_port("registry.port", 0));
+    SLUICE_CHECK(publish_port("connect.port", 0));
     SLUICE_CHECK(publish_port("metrics.port", server_->metrics_port()));
     SLUICE_CHECK(publish_port("http.port", server_->port()));
     std::vector<std::string> listeners;
@@ -461,6 +473,7 @@ class Daemon {
   std::unique_ptr<placement::ApiForwarder> forwarder_;  // null on a standalone node
   KafkaService kafka_;
   std::unique_ptr<RegistryService> registry_ = std::make_unique<RegistryService>();
+  ConnectService connect_;
   std::unique_ptr<http::Server> server_;
   std::optional<CredentialReloader> credentials_;
   std::optional<Watchdog> watchdog_;  // the starter's, until that has ended

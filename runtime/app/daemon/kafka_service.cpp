@@ -93,7 +93,8 @@ Result<std::uint16_t> KafkaService::start(const config::DaemonConfig& config, cl
                                                   .default_retention = api.default_retention},
                                        .credentials = credentials_,
                                        .router = router,
-                                       .needs_upgrade = std::move(needs_upgrade)};
+                                       .needs_upgrade = std::move(needs_upgrade),
+                                       .sink_groups = sink_groups_};
   for (const config::KafkaListenerConfig& listener : api.listeners) options.ports.push_back(kafka_port_of(listener));
   SLUICE_TRY(listener_, kafka_api::Listener::start(std::move(options), client, log, groups));
   for (std::size_t i = 0; i < api.listeners.size(); ++i)

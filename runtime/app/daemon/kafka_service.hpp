@@ -7,6 +7,7 @@
 
 #include "runtime/api/http/access/credentials.hpp"
 #include "runtime/api/http/router.hpp"
+#include "runtime/api/kafka/groups/sink_groups.hpp"
 #include "runtime/config/daemon_config.hpp"
 
 namespace sluice::client {
@@ -28,6 +29,8 @@ class KafkaService {
 
   // Adds the listeners to this node's entry in /api/v1/nodes, and their metrics to /metrics. `config` outlives the service.
   void amend_routes(const config::DaemonConfig& config, http::Router& router);
+  // Call it before start().
+  void set_sink_groups(kafka_api::SinkGroups groups) { sink_groups_ = std::move(groups); }
   // Does nothing unless the configuration has a listener. Returns the port of `kafka_api.address`, or 0.
   [[nodiscard]] Result<std::uint16_t> start(const config::DaemonConfig& config, client::Client& client, client::LeaderClient& log,
                                             kafka_api::GroupCoordinator& groups, const http::Router& router,
@@ -42,6 +45,7 @@ class KafkaService {
 
   std::mutex mutex_;
   http::Credentials credentials_;
+  kafka_api::SinkGroups sink_groups_;
   std::unique_ptr<kafka_api::Listener> listener_;
 };
 

@@ -3,6 +3,7 @@
 #include "runtime/config/keys/backend_schema.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
 #include "runtime/config/keys/definitions_schema.hpp"
+#include "runtime/config/keys/foreign_api_schema.hpp"
 #include "runtime/config/keys/http_schema.hpp"
 #include "runtime/config/keys/kafka_api_schema.hpp"
 #include "runtime/config/keys/registry_api_schema.hpp"
@@ -182,6 +183,7 @@ const Schema& daemon_schema() {
           http_schema(),
           kafka_api_schema(),
           registry_api_schema(),
+          connect_api_schema(),
           log_schema(),
           recovery_schema(),
           reload_schema(),

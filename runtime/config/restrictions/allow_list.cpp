@@ -47,10 +47,18 @@ Denial check_path_syntax(const std::string& text) {
   return std::nullopt;
 }
 
-Denial check_location(const AllowList& allowed, const fs::path& path) {
+fs::path linked_directory(const fs::path& path) {
+  int links_left = kLinksMax;
+  return follow_links(path, links_left).parent_path();
+}
+
+// `needed` is the directory that the message suggests.
+Denial check_location(const AllowList& allowed, const fs::path& path, const fs::path& needed) {
   if (std::ranges::any_of(allowed.directories, [&](const fs::path& directory) { return is_within(directory, path); })) return std::nullopt;
-  return fmt::format("`{}` is outside the allowed directories or links out of them; see `definitions.allowed_paths` in sluice.toml",
-                     path.string());
+  return fmt::format(
+      "`{}` is outside the allowed directories or links out of them; add \"{}\" to `definitions.allowed_paths` in sluice.toml and run "
+      "`sluice reload`",
+      path.string(), needed.string());
 }
 
 // Expands `names` below `root` as file_source does: `**` does not follow links, and other components do.
@@ -60,7 +68,7 @@ Denial check_matches(const AllowList& allowed, const fs::path& root, const std::
     const auto [path, index] = std::move(pending.back());
     pending.pop_back();
     std::error_code error;
-    if (Denial denial = fs::is_symlink(path, error) ? check_location(allowed, path) : Denial()) return denial;
+    if (Denial denial = fs::is_symlink(path, error) ? check_location(allowed, path, linked_directory(path)) : Denial()) return denial;
     if (index == names.size()) continue;
     if (!has_wildcard(names[index])) {
       if (fs::is_directory(path, error)) pending.emplace_back(path / names[index], index + 1);
@@ -124,14 +132,14 @@ Denial check_variable(const AllowList& allowed, const std::string& name) {
     return pattern == name || (!name.starts_with("SLUICE_") && ::fnmatch(pattern.c_str(), name.c_str(), 0) == 0);
   };
   if (std::ranges::any_of(allowed.variables, matches)) return std::nullopt;
-  return "the variable is not allowed; see `definitions.allowed_env` in sluice.toml";
+  return fmt::format("the variable is not allowed; add \"{}\" to `definitions.allowed_env` in sluice.toml and run `sluice reload`", name);
 }
 
 Denial check_path(const AllowList& allowed, const std::string& path) {
   if (Denial denial = check_path_syntax(path)) return denial;
-  if (Denial denial = check_location(allowed, path)) return denial;
+  if (Denial denial = check_location(allowed, path, linked_directory(path))) return denial;
   // Connectors keep rotated files and offsets next to the file.
-  return check_location(allowed, fs::path(path).parent_path());
+  return check_location(allowed, fs::path(path).parent_path(), fs::path(path).parent_path());
 }
 
 Denial check_glob(const AllowList& allowed, const std::string& pattern) {
@@ -149,7 +157,7 @@ Denial check_glob(const AllowList& allowed, const std::string& pattern) {
     }
   }
   if (names.back() == "**") names.emplace_back("*");
-  if (Denial denial = check_location(allowed, root)) return denial;
+  if (Denial denial = check_location(allowed, root, root)) return denial;
   return check_matches(allowed, root, names);
 }
 

@@ -31,6 +31,8 @@ boost::json::object audited_object(const std::string& body) {
 // Names the object of a request whose path does not, and the values that it sets.
 std::string audit_details(const Request& request, const Route& route, const Response& response) {
   if (route.takes_ndjson || route.pattern == kRunActionRoute || response.status == 400) return {};
+  // The body of Kafka Connect's other routes is a configuration, in which a number can be a password.
+  if (route.pattern.starts_with("/connector") && route.pattern != "/connectors") return {};
   std::string details;
   const auto add = [&](std::string_view name, std::string_view value) {
     details += fmt::format("{}{}={}", details.empty() ? "" : " ", audit_word(name), audit_word(value));

@@ -86,6 +86,7 @@ bool accepts_limited_keys(std::string_view method, std::string_view pattern) {
 Role required_role(std::string_view method, std::string_view pattern) {
   const auto has_prefix = [pattern](std::string_view prefix) { return pattern.starts_with(prefix); };
   if (std::ranges::any_of(kRegistryPrefixes, has_prefix)) return registry_role(method, pattern);
+  if (method == "GET" && pattern.starts_with("/connector")) return Role::kReadOnly;  // the listener of Kafka Connect's API
   if (method == "POST" && pattern == "/api/v1/topics/{stream}/{topic}/records") return Role::kReadWrite;
   if (lists_route(kAnonymousRoutes, method, pattern)) return Role::kAnonymous;
   if (lists_route(kReadOnlyRoutes, method, pattern) || is_monitoring_route(method, pattern)) return Role::kReadOnly;

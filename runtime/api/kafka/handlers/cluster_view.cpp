@@ -3,14 +3,20 @@
 
 #include <sluice/base64.hpp>
 
+#include "runtime/api/kafka/handlers/cluster_id.hpp"
+
 namespace sluice::kafka_api {
 
 ClusterView::ClusterView(const Broker& broker, const Caller& caller)
     : broker_(broker), caller_(caller), members_(broker.log.members()), is_up_(members_.reachable) {}
 
 std::string ClusterView::cluster_id() const {
+  return cluster_id_text(broker_.log.cluster_id());
+}
+
+std::string cluster_id_text(U128 id) {
   ByteVector bytes;
-  ByteWriter(bytes).put(broker_.log.cluster_id());
+  ByteWriter(bytes).put(id);
   std::string text = base64_encode(as_text(bytes));
   std::erase(text, '=');
   std::ranges::replace(text, '+', '-');

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/daemon/registry/registry_service.hpp"
 
-#include "runtime/base/logging.hpp"
 #include "runtime/config/keys/registry_api_schema.hpp"
 #include "runtime/registry/routes.hpp"
 
@@ -14,30 +13,15 @@ Result<std::uint16_t> RegistryService::start(const config::DaemonConfig& config,
   registry::add_import_route(router, store_.get());
   registry::add_record_decoding(router, store_.get());
   if (!store_) return 0;
-  http::Router routes = registry::make_router(*store_);
-  routes.allow_hosts(config.http.allowed_hosts);
-  const std::lock_guard lock(mutex_);
-  SLUICE_TRY(
-      server_,
-      http::Server::start(
-          {.address = address, .audit = http::write_audit_line, .credentials = credentials_, .foreign_api = registry::translate_problem},
-          std::move(routes)));
+  SLUICE_TRY(const std::uint16_t port,
+             listener_.start(config, address, "the schema registry", registry::make_router(*store_), registry::translate_problem));
   registry::serve_transforms(store_);
-  logging::Logger().info("serving the schema registry on port {}{}", server_->port(), credentials_.certificate ? " (TLS)" : "");
-  return server_->port();
-}
-
-void RegistryService::set_credentials(const http::Credentials& credentials) {
-  const std::lock_guard lock(mutex_);
-  credentials_ = credentials;
-  if (server_) server_->replace_credentials(credentials);
+  return port;
 }
 
 void RegistryService::stop() {
   registry::serve_transforms(nullptr);
-  std::unique_lock lock(mutex_);
-  const std::unique_ptr<http::Server> stopping = std::move(server_);
-  lock.unlock();
+  listener_.stop();
 }
 
 }  // namespace sluice::app

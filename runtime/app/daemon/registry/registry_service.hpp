@@ -2,9 +2,8 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 
-#include "runtime/api/http/server.hpp"
+#include "runtime/app/daemon/foreign_apis/foreign_listener.hpp"
 #include "runtime/config/daemon_config.hpp"
 #include "runtime/registry/store.hpp"
 
@@ -17,15 +16,13 @@ class RegistryService {
   [[nodiscard]] Result<std::uint16_t> start(const config::DaemonConfig& config, client::Client& client, client::LeaderClient& leader,
                                             http::Router& router);
   // Any thread, before or after start().
-  void set_credentials(const http::Credentials& credentials);
+  void set_credentials(const http::Credentials& credentials) { listener_.set_credentials(credentials); }
   // Ends the listener and the use by transforms. The routes of the daemon's own API work until this object is destroyed.
   void stop();
 
  private:
   std::shared_ptr<registry::Store> store_;
-  std::mutex mutex_;
-  http::Credentials credentials_;
-  std::unique_ptr<http::Server> server_;
+  ForeignListener listener_;
 };
 
 }  // namespace sluice::app

@@ -116,8 +116,8 @@ TEST_F(DaemonConfigFile, RefusesAnAddressThatOtherMachinesReach) {
 
 TEST_F(DaemonConfigFile, PointsAKeyToItsTable) {
   world_.write("sluice.toml", "data_dir = \"d\"\naddress = \"127.0.0.1:1\"\n[connectors.x]\nenabled = true\n");
-  EXPECT_THAT(world_.findings(),
-              HasSubstr("sluice.toml:2:1: error: unknown key `address`; it belongs in `[http]` or `[kafka_api]` or `[registry_api]`\n"));
+  EXPECT_THAT(world_.findings(), HasSubstr("sluice.toml:2:1: error: unknown key `address`; it belongs in `[http]` or `[kafka_api]` or "
+                                           "`[registry_api]` or `[connect_api]`\n"));
   EXPECT_THAT(world_.findings(), HasSubstr("unknown key `connectors`: Only as `SLUICE__CONNECTORS__<KEY>__"));
 }
 

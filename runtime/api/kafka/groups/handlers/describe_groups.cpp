@@ -33,6 +33,14 @@ void handle_describe_groups(GroupService service, Call<DescribeGroupsRequest> ca
     if (seen.insert(id).second) joint->response.groups.push_back({.group_id = id});
   }
   for (DescribedGroup& out : joint->response.groups) {
+    if (service.sinks.sink_of(out.group_id)) {
+      if (scope_of(caller).all) {
+        describe_membership(sink_membership(), out);
+      } else {
+        out.error_code = ErrorCode::kGroupAuthorizationFailed;
+      }
+      continue;
+    }
     service.coordinator.call(&GroupTable::describe, {out.group_id, scope_of(caller)}, [joint, &out](const DescribeResult& result) {
       out.error_code = to_code(result.error);
       if (result.error != GroupError::kNone) return;

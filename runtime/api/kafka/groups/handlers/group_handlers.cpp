@@ -5,9 +5,9 @@
 
 namespace sluice::kafka_api {
 
-void add_group_handlers(Dispatcher& dispatcher, Broker& broker, GroupCoordinator& coordinator) {
+void add_group_handlers(Dispatcher& dispatcher, Broker& broker, GroupCoordinator& coordinator, const SinkGroups& sinks) {
   const auto add = [&]<typename Request>(void (*handle)(GroupService, Call<Request>)) {
-    dispatcher.add<Request>(std::bind_front(handle, GroupService{broker, coordinator}));
+    dispatcher.add<Request>(std::bind_front(handle, GroupService{broker, coordinator, sinks}));
   };
   add(handle_delete_groups);
   add(handle_describe_groups);

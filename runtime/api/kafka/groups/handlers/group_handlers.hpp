@@ -6,8 +6,9 @@ namespace sluice::kafka_api {
 struct Broker;
 class Dispatcher;
 class GroupCoordinator;
+struct SinkGroups;
 
 // Registers FindCoordinator and the group and offset requests.
-void add_group_handlers(Dispatcher& dispatcher, Broker& broker, GroupCoordinator& coordinator);
+void add_group_handlers(Dispatcher& dispatcher, Broker& broker, GroupCoordinator& coordinator, const SinkGroups& sinks);
 
 }  // namespace sluice::kafka_api

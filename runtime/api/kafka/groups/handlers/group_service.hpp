@@ -4,6 +4,7 @@
 
 #include "runtime/api/kafka/broker/broker.hpp"
 #include "runtime/api/kafka/groups/coordinator.hpp"
+#include "runtime/api/kafka/groups/sink_groups.hpp"
 #include "runtime/api/kafka/protocol/messages/delete_groups.hpp"
 #include "runtime/api/kafka/protocol/messages/describe_groups.hpp"
 #include "runtime/api/kafka/protocol/messages/find_coordinator.hpp"
@@ -21,7 +22,13 @@ namespace sluice::kafka_api {
 struct GroupService {
   Broker& broker;
   GroupCoordinator& coordinator;
+  const SinkGroups& sinks;
 };
+
+// A sink's group has no members.
+[[nodiscard]] inline GroupMembership sink_membership() {
+  return {.state = GroupState::kEmpty, .protocol_type = "consumer"};
+}
 
 void handle_delete_groups(GroupService service, Call<DeleteGroupsRequest> call);
 void handle_describe_groups(GroupService service, Call<DescribeGroupsRequest> call);

@@ -26,6 +26,8 @@ JoinGroupResponse join_response(JoinResult result, std::int16_t version) {
 
 void handle_join_group(GroupService service, Call<JoinGroupRequest> call) {
   const JoinGroupRequest& request = call.request;
+  if (service.sinks.sink_of(request.group_id))
+    return call.respond(join_response({.error = GroupError::kGroupAuthorizationFailed}, call.version));
   JoinCall join{.caller = group_caller(call),
                 .member_id = request.member_id,
                 .protocol_type = request.protocol_type,

@@ -87,7 +87,9 @@ void handle_offset_commit(GroupService service, Call<OffsetCommitRequest> call) 
                      [service](Call<OffsetCommitRequest> ready, const TopicSetPtr& topics) {
                        const auto pending = std::make_shared<PendingCommit>(PendingCommit{service.coordinator, std::move(ready)});
                        resolve_commit(*pending, *topics);
-                       await_first_offsets(service.broker, pending);
+                       if (!service.sinks.sink_of(pending->call.request.group_id)) return await_first_offsets(service.broker, pending);
+                       pending->errors.fill({.error = GroupError::kGroupAuthorizationFailed});
+                       pending->call.respond(pending->response);
                      });
 }
 

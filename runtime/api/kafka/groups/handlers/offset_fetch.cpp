@@ -55,17 +55,43 @@ std::vector<FetchedTopic> named_offsets(const Call<OffsetFetchRequest>& call, co
   return fetched;
 }
 
+// [blocking]
+DescribeResult sink_offsets(const Broker& broker, const Caller& caller, const std::string& sink) {
+  if (!scope_of(caller).all) return {.error = GroupError::kGroupAuthorizationFailed};
+  const auto topics = broker.client.list_topics();
+  if (!topics) return {.error = GroupError::kCoordinatorNotAvailable};
+  DescribeResult result;
+  for (const client::TopicInfo& topic : *topics) {
+    for (const client::PartitionInfo& partition : topic.partitions) {
+      const auto found = std::ranges::find(partition.consumers, sink, &client::PartitionInfo::Consumer::group);
+      if (found == partition.consumers.end()) continue;
+      result.group.offsets[{topic.name, narrow<std::int32_t>(partition.index.value())}] = {
+          .incarnation = topic.incarnation, .offset = narrow<std::int64_t>(found->committed_next.value())};
+    }
+  }
+  return result;
+}
+
+void respond_with_offsets(const Broker& broker, const TopicSetPtr& topics, const Call<OffsetFetchRequest>& call,
+                          const DescribeResult& result) {
+  respond_without_gaps(broker, topics, call,
+                       {.topics = call.request.topics ? named_offsets(call, result, *topics) : all_offsets(result.group.offsets, *topics),
+                        .error_code = to_code(result.error)});
+}
+
 }  // namespace
 
 void handle_offset_fetch(GroupService service, Call<OffsetFetchRequest> call) {
   with_current_topics(service.broker, std::move(call), [service](Call<OffsetFetchRequest> ready, const TopicSetPtr& topics) {
+    if (auto sink = service.sinks.sink_of(ready.request.group_id)) {
+      return service.broker.run_blocking([&broker = service.broker, topics, ready = std::move(ready), sink = *std::move(sink)] {
+        respond_with_offsets(broker, topics, ready, sink_offsets(broker, *ready.caller, sink));
+      });
+    }
     GroupCaller caller = group_caller(ready);
     service.coordinator.call(&GroupTable::fetch_offsets, std::move(caller),
                              [&broker = service.broker, topics, ready = std::move(ready)](const DescribeResult& result) {
-                               respond_without_gaps(broker, topics, ready,
-                                                    {.topics = ready.request.topics ? named_offsets(ready, result, *topics)
-                                                                                    : all_offsets(result.group.offsets, *topics),
-                                                     .error_code = to_code(result.error)});
+                               respond_with_offsets(broker, topics, ready, result);
                              });
   });
 }
