@@ -12,6 +12,7 @@
 #include "runtime/base/time_format.hpp"
 #include "runtime/config/schemas.hpp"
 #include "runtime/config/topic_drift.hpp"
+#include "runtime/config/topics/kafka_topics.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::config {
@@ -113,11 +114,27 @@ BatchingConfig bind_batching(const Reader& reader) {
           .flush_interval_is_default = !reader.is_written({"batching", "flush_interval"})};
 }
 
-std::string topic_or_pattern(const Reader& stream) {
-  return stream.maybe<std::string>({"topic"}).value_or(stream.text({"topic_pattern"}));
+client::TopicName topic_or_pattern(const Reader& stream) {
+  if (const auto regex = stream.maybe<std::string>({"kafka_topic_regex"})) return {std::string(kRegexStream), *regex};
+  if (const auto name = stream.maybe<std::string>({"kafka_topic"})) return from_kafka_name(*name).value_or(client::TopicName{"", *name});
+  return {stream.text({"stream"}), stream.maybe<std::string>({"topic"}).value_or(stream.text({"topic_pattern"}))};
+}
+
+std::optional<std::string_view> kafka_topic_choice_fault(const Reader& connector, const Reader& stream) {
+  const auto has = [&](std::string_view key) { return stream.find({key}) != nullptr; };
+  if (has("stream") || has("topic") || has("topic_pattern") || has("kafka_topic") == has("kafka_topic_regex"))
+    return "needs only one of `kafka_topic`, `kafka_topic_regex`, and `stream` with its topic";
+  if (has("kafka_topic")) return std::nullopt;
+  if (connector.text({"type"}) == "source") return "has a `kafka_topic_regex`, which is only for sinks";
+  if (connector.text({"start_from"}) != "earliest")
+    return "has a `kafka_topic_regex`, which requires start_from = \"earliest\" so that no record of a new topic is skipped";
+  return std::nullopt;
 }
 
 std::optional<std::string_view> topic_choice_fault(const Reader& connector, const Reader& stream) {
+  if (stream.find({"kafka_topic"}) != nullptr || stream.find({"kafka_topic_regex"}) != nullptr)
+    return kafka_topic_choice_fault(connector, stream);
+  if (stream.find({"stream"}) == nullptr) return "needs a valid `stream`, `kafka_topic` or `kafka_topic_regex`";
   const auto pattern = stream.maybe<std::string>({"topic_pattern"});
   if ((stream.find({"topic"}) != nullptr) == pattern.has_value()) return "needs either a valid `topic` or, for a sink, a `topic_pattern`";
   const std::string stream_name = stream.text({"stream"}) == client::kKafkaStream ? "kafka/" : "s/";
@@ -136,7 +153,7 @@ std::optional<std::string_view> topic_choice_fault(const Reader& connector, cons
 
 StreamConfig bind_stream_options(const Reader& reader) {
   const auto batch_bytes_max = reader.maybe_size({"batch_bytes_max"});
-  return {.name = {.stream = reader.text({"stream"}), .topic = topic_or_pattern(reader)},
+  return {.name = topic_or_pattern(reader),
           .topic = {.partitions = reader.count<std::uint32_t>({"partitions"}),
                     .enforce_fsync = reader.flag({"enforce_fsync"}),
                     .flush_interval = reader.duration({"flush_interval"}),
@@ -157,6 +174,8 @@ StreamConfig bind_stream_options(const Reader& reader) {
 
 StreamConfig bind_stream(const Reader& reader) {
   StreamConfig stream = bind_stream_options(reader);
+  if (reader.find({"kafka_topic"}) != nullptr && !reader.is_written({"partitioner"}))
+    stream.topic.partitioner = client::Partitioner::kMurmur2;
   stream.written_options = option_texts(stream.topic);
   std::erase_if(stream.written_options, [&](const auto& option) {
     constexpr std::string_view kRetention = "retention.";
@@ -305,7 +324,7 @@ void check_relations(const Tree& tree, std::vector<Finding>& findings) {
   const auto& items = *streams->get<Tree::Array>();
   for (std::size_t i = 0; i < items.size(); ++i) {
     const Reader stream(items[i]);
-    const std::string name = fmt::format("{}/{}", stream.text({"stream"}), topic_or_pattern(stream));
+    const std::string name = client::to_string(topic_or_pattern(stream));
     if (const auto fault = topic_choice_fault(reader, stream))
       findings.push_back(error_at(items[i].origin, fmt::format("`{}` {}", item_path("streams", i), *fault)));
     if (!names.insert(name).second) {

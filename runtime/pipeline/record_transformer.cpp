@@ -44,7 +44,7 @@ Result<void> add_part(const transform::Output& output, std::string_view topic, s
   out.bytes += bytes + entry::kMessageHeaderBytes + entry::kEntryAlignment;
   if (out.bytes > kTransformedBytesMax)
     return fail(sluice::Errc::kLimit, fmt::format("the records made from one record exceed {} bytes", kTransformedBytesMax));
-  if (output.topic == topic) return {};
+  if (output.topic == topic || output.topic.starts_with(transform::kSinkRouteMark)) return {};
   if (const std::size_t slash = output.topic.find('/'); slash != std::string_view::npos)
     return metadata::validate(client::TopicName{std::string(output.topic.substr(0, slash)), std::string(output.topic.substr(slash + 1))});
   return metadata::validate(client::TopicName{"stream", std::string(output.topic)});
@@ -80,7 +80,7 @@ RecordOutputs copy_views(OutputViews views, std::string_view topic) {
   RecordOutputs out{.bytes = views.bytes, .failure = std::move(views.failure)};
   for (const transform::Output& output : views.parts) {
     out.parts.push_back({.record = Record::copy_of(output.record)});
-    if (output.topic != topic) out.parts.back().topic = output.topic;
+    if (output.topic != topic) out.parts.back().topic = output.topic.substr(output.topic.starts_with(transform::kSinkRouteMark) ? 1 : 0);
   }
   return out;
 }
@@ -104,21 +104,19 @@ RecordTransformer::RecordTransformer(const config::ConnectorConfig& config, std:
     : config_(config), chain_(std::move(chain)), status_(std::move(status)), clock_(clock) {}
 RecordTransformer::~RecordTransformer() = default;
 
-Result<std::vector<SharedOutputs>> RecordTransformer::run(std::span<const RecordView> records, std::span<const std::string_view> topics,
-                                                          std::span<const TimestampUs> stored_at, std::optional<std::uint64_t> scope) {
+Result<std::vector<SharedOutputs>> RecordTransformer::run(const TransformInputs& inputs, std::optional<std::uint64_t> scope) {
   std::vector<SharedOutputs> results;
-  results.reserve(records.size());
+  results.reserve(inputs.records.size());
   const auto keep = [&](std::size_t index, OutputViews& outputs) {
-    results.push_back(std::make_shared<const RecordOutputs>(copy_views(std::move(outputs), topics[index])));
+    results.push_back(std::make_shared<const RecordOutputs>(copy_views(std::move(outputs), inputs.topics[index])));
     return true;
   };
-  SLUICE_CHECK(stream(records, topics, keep, stored_at, scope));
+  SLUICE_CHECK(stream(inputs, keep, scope));
   return results;
 }
 
-Result<std::size_t> RecordTransformer::stream(std::span<const RecordView> records, std::span<const std::string_view> topics,
-                                              const Consumer& consume, std::span<const TimestampUs> stored_at,
-                                              std::optional<std::uint64_t> scope) {
+Result<std::size_t> RecordTransformer::stream(const TransformInputs& inputs, const Consumer& consume, std::optional<std::uint64_t> scope) {
+  const std::span<const RecordView> records = inputs.records;
   const Clock::Monotonic began = clock_.monotonic();
   const std::uint64_t start = position();
   std::size_t taken = 0;
@@ -131,7 +129,7 @@ Result<std::size_t> RecordTransformer::stream(std::span<const RecordView> record
       unavailable = step_error_text(result.failure->step, result.failure->error, config_);
       return false;
     }
-    OutputViews outputs = check_views(result, topics[taken], config_);
+    OutputViews outputs = check_views(result, inputs.topics[taken], config_);
     const bool failed = outputs.failure != nullptr;
     if (failed) forget_from(start + taken);
     bytes += outputs.bytes;
@@ -149,9 +147,15 @@ Result<std::size_t> RecordTransformer::stream(std::span<const RecordView> record
   while (taken < records.size() && !stopped) {
     const std::size_t first = taken;
     std::size_t count = 1;
-    while (count < count_max && first + count < records.size() && topics[first + count] == topics[first]) ++count;
+    const auto topic_at = [&](std::size_t index) { return std::pair(inputs.streams[index], inputs.topics[index]); };
+    while (count < count_max && first + count < records.size() && topic_at(first + count) == topic_at(first)) ++count;
+    const auto part_of = [&](auto all) { return all.empty() ? all : all.subspan(first, count); };
     chain_->run(records.subspan(first, count),
-                {.topic = topics[first], .stored_at = stored_at.empty() ? stored_at : stored_at.subspan(first, count), .scope = scope},
+                {.topic = inputs.topics[first],
+                 .stream = inputs.streams[first],
+                 .stored_at = part_of(inputs.stored_at),
+                 .places = part_of(inputs.places),
+                 .scope = scope},
                 receive);
   }
   if (!records.empty()) status_->latencies->observe(Stage::kTransform, clock_.monotonic() - began);

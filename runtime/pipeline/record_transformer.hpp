@@ -13,12 +13,7 @@
 #include "core/entry/record.hpp"
 #include "runtime/config/connector_config.hpp"
 #include "runtime/plugin/outcome.hpp"
-
-namespace sluice::transform {
-class Chain;
-struct Output;
-struct Transformed;
-}  // namespace sluice::transform
+#include "runtime/transform/chain.hpp"
 
 namespace sluice::pipeline {
 
@@ -31,7 +26,7 @@ inline constexpr std::uint64_t kTransformedBytesMax = 32ULL << 20;
 struct RecordOutputs {
   struct Part {
     Record record;
-    std::optional<std::string> topic{};  // set if a step changed it
+    std::optional<std::string> topic{};  // set if a step changed it; in a sink, the routed Kafka name
   };
   std::vector<Part> parts{};
   std::uint64_t bytes = 0;                           // of the parts, including their overhead in the log
@@ -52,6 +47,15 @@ struct OutputViews {
 [[nodiscard]] RecordOutputs check_outputs(const transform::Transformed& result, std::string_view topic,
                                           const config::ConnectorConfig& config);
 
+// Each span has one entry per record. The last two are empty in a source.
+struct TransformInputs {
+  std::span<const RecordView> records{};
+  std::span<const std::string_view> streams{};
+  std::span<const std::string_view> topics{};
+  std::span<const TimestampUs> stored_at{};
+  std::span<const transform::RecordPlace> places{};
+};
+
 // Runs a connector's transforms with bounded memory. Worker thread only, except cancel().
 class RecordTransformer {
  public:
@@ -62,16 +66,13 @@ class RecordTransformer {
                     const Clock& clock);
   ~RecordTransformer();
 
-  // `topics` has one entry per record, and so has `stored_at` for a sink. Returns the results of the longest prefix that fits
-  // kTransformedBytesMax, which is at least one record. An error is retryable and not the fault of a record.
-  [[nodiscard]] Result<std::vector<SharedOutputs>> run(std::span<const RecordView> records, std::span<const std::string_view> topics,
-                                                       std::span<const TimestampUs> stored_at = {}, std::optional<std::uint64_t> scope = 0);
+  // Returns the results of the longest prefix that fits kTransformedBytesMax, which is at least one record.
+  // An error is retryable and not the fault of a record.
+  [[nodiscard]] Result<std::vector<SharedOutputs>> run(const TransformInputs& inputs, std::optional<std::uint64_t> scope = 0);
   // As run(), without copies: passes each result to `consume`, until that returns false. Returns the number of results that it took.
   // After an error, the caller must discard them.
   using Consumer = std::function<bool(std::size_t index, OutputViews& outputs)>;
-  [[nodiscard]] Result<std::size_t> stream(std::span<const RecordView> records, std::span<const std::string_view> topics,
-                                           const Consumer& consume, std::span<const TimestampUs> stored_at = {},
-                                           std::optional<std::uint64_t> scope = 0);
+  [[nodiscard]] Result<std::size_t> stream(const TransformInputs& inputs, const Consumer& consume, std::optional<std::uint64_t> scope = 0);
   [[nodiscard]] bool is_stateless() const;
   // A record can be a duplicate only within its `scope`. A sink needs a new one whenever it starts to read a partition.
   [[nodiscard]] std::uint64_t new_scope() { return ++last_scope_; }

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "runtime/config/topics/kafka_topics.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 
 namespace sluice::pipeline {
@@ -23,6 +24,7 @@ bool names_topic(const config::ConnectorConfig& config, const client::TopicName&
 }
 
 bool topic_matches(const client::TopicName& pattern, const client::TopicName& topic) {
+  if (pattern.stream == config::kRegexStream) return topic.stream != kDeadLetterStream && config::matches_kafka_regex(pattern.topic, topic);
   // Kafka tools keep their own state in topics such as `_schemas`.
   if (topic.topic.starts_with('_') && !pattern.topic.starts_with('_')) return false;
   return pattern.stream == topic.stream && ::fnmatch(pattern.topic.c_str(), topic.topic.c_str(), 0) == 0;
@@ -62,7 +64,7 @@ std::vector<std::string> drifted_topics(store::TopicAdmin& topics, const config:
 }
 
 bool is_pattern(const config::StreamConfig& stream) {
-  return stream.name.topic.find_first_of("*?") != std::string::npos;
+  return stream.name.stream == config::kRegexStream || stream.name.topic.find_first_of("*?") != std::string::npos;
 }
 
 Result<std::vector<client::TopicName>> sink_topics(store::TopicAdmin& topics, const config::ConnectorConfig& config) {

@@ -22,6 +22,9 @@ struct ChainOptions {
   std::string directory{};  // relative paths of steps start here
 };
 
+// Starts an output topic that is the name a sink's routers gave the record, and no topic of the log.
+inline constexpr char kSinkRouteMark = '/';
+
 struct Output {
   RecordView record{};       // the first output keeps the input's id; later ones get ids derived from it and their position
   std::string_view topic{};  // the input's topic unless a step changed it
@@ -63,11 +66,19 @@ struct Transformed {
   std::vector<ToleratedFailure> tolerated{};  // at most one per step
 };
 
+// Where a sink's record was first stored.
+struct RecordPlace {
+  std::uint32_t partition = 0;
+  std::uint64_t offset = 0;
+};
+
 struct RunOptions {
   std::string_view topic{};
+  std::string_view stream{};  // if empty, that of the connector's first topic
   bool trace = false;
   // When the log stored each record. It is the $timestamp of a record without an origin time. If empty, the current time is.
   std::span<const TimestampUs> stored_at{};
+  std::span<const RecordPlace> places{};  // one per record, or empty outside a sink
   // A record is a duplicate only of an earlier one in the same scope. Without a scope, no record is.
   std::optional<std::uint64_t> scope = 0;
 };

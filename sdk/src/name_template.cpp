@@ -20,7 +20,7 @@ std::string_view template_field(JsonValue value, std::string_view path) {
 
 bool is_misspelt_placeholder(const std::string& name) {
   if (name.starts_with("fields.") || name.starts_with("headers.")) return true;
-  return std::ranges::any_of(std::array{"stream", "topic", "partition"},
+  return std::ranges::any_of(std::array{"stream", "topic", "kafka_topic", "partition"},
                              [&](const char* known) { return edit_distance(name, known) == 1; });
 }
 
@@ -48,7 +48,22 @@ std::string_view checked_template_value(const std::string& placeholder, std::str
   throw RecordError("record.invalid_name", "the value of {" + placeholder + "} contains " + shown + ", which is not allowed in this name");
 }
 
+std::string_view routed_kafka_topic(const Record* record) {
+  if (record == nullptr || record->headers().empty()) return {};
+  return record->headers().back().name() == kKafkaTopicHeader ? record->headers().back().value() : std::string_view();
+}
+
 }  // namespace
+
+std::string kafka_name(std::string_view stream, std::string_view topic) {
+  return stream == "kafka" ? std::string(topic) : std::string(stream).append(".").append(topic);
+}
+
+std::string kafka_topic_of(const Batch& batch, const Record& record) {
+  const std::string_view routed = routed_kafka_topic(&record);
+  const Batch::Location from = batch.origin_of(record);
+  return routed.empty() ? kafka_name(from.stream, from.topic) : std::string(routed);
+}
 
 NameTemplate::NameTemplate(const std::string& pointer, std::string_view pattern, const Dialect& dialect) : escape_(dialect.escape) {
   const bool doubled = dialect.doubled_braces && !dialect.literal_braces;
@@ -96,6 +111,7 @@ std::optional<NameTemplate::Part> NameTemplate::parse_placeholder(const std::str
   const std::string argument = name.substr(name.find('.') + 1);
   if (name.starts_with("header.") && !argument.empty() && accepts("header.NAME")) return Part{Kind::kHeader, name, argument};
   if (name.starts_with("field.") && !argument.empty() && accepts("field.PATH")) return Part{Kind::kField, name, argument};
+  if (name == "kafka_topic" && accepts("topic")) return Part{Kind::kKafkaTopic, name};
   const std::string year = dialect.pad_year ? "%04Y" : "%Y";
   for (const Part& part : {Part{Kind::kStream, "stream"},
                            {Kind::kTopic, "topic"},
@@ -133,6 +149,13 @@ void NameTemplate::render(const Input& input, std::string& out, std::string_view
       case Kind::kTopic:
         append(input.location.topic);
         break;
+      case Kind::kKafkaTopic:
+        if (const std::string_view routed = routed_kafka_topic(record); routed.empty()) {
+          append(kafka_name(input.location.stream, input.location.topic));
+        } else {
+          append(checked_template_value(part.text, routed, forbidden));
+        }
+        break;
       case Kind::kPartition:
         out += std::to_string(input.location.partition);
         break;
@@ -159,6 +182,10 @@ bool NameTemplate::is_constant() const {
 bool NameTemplate::uses_content() const {
   return std::ranges::any_of(
       parts_, [](const Part& part) { return part.kind == Kind::kKey || part.kind == Kind::kHeader || part.kind == Kind::kField; });
+}
+
+bool NameTemplate::uses_kafka_topic() const {
+  return std::ranges::count(parts_, Kind::kKafkaTopic, &Part::kind) > 0;
 }
 
 std::string NameTemplate::example() const {

@@ -9,6 +9,7 @@
 #include "runtime/api/http/errc.hpp"
 #include "runtime/api/http/preview_json.hpp"
 #include "runtime/api/http/record_json.hpp"
+#include "runtime/config/topics/kafka_topics.hpp"
 #include "runtime/config/transforms/transform_config.hpp"
 #include "runtime/definitions/service.hpp"
 #include "runtime/pipeline/transforms/step_notices.hpp"
@@ -69,29 +70,30 @@ Result<std::vector<Record>> sample_records(json::value& given) {
   return records;
 }
 
-// The value of $topic: the request's topic, or else the definition's first.
-Result<std::string> preview_topic(const json::object& body, const json::value& definition) {
+// The request's topic, or else the definition's first.
+Result<client::TopicName> preview_topic(const json::object& body, const json::value& definition) {
   SLUICE_TRY(const auto given, string_field(body, "topic"));
-  if (given) {
-    SLUICE_TRY(const auto name, client::parse_topic_name(*given));
-    return name.topic;
-  }
-  boost::system::error_code absent;
-  const json::value* first = definition.find_pointer("/streams/0/topic", absent);
-  return first != nullptr && first->is_string() ? std::string(first->get_string()) : "preview";
+  if (given) return client::parse_topic_name(*given);
+  const auto first = [&](const std::string& key, std::string_view fallback) {
+    boost::system::error_code absent;
+    const json::value* found = definition.find_pointer("/streams/0/" + key, absent);
+    return std::string(found != nullptr && found->is_string() ? std::string_view(found->get_string()) : fallback);
+  };
+  return config::from_kafka_name(first("kafka_topic", ""))
+      .value_or(client::TopicName{first("stream", client::kKafkaStream), first("topic", "preview")});
 }
 
 Result<Response> preview_transforms(Api& api, const Request& request) {
   SLUICE_TRY(auto body, body_object(request, {"definition", "records", "topic"}));
   SLUICE_TRY(const auto records, sample_records(body["records"]));
   SLUICE_TRY(const auto document, definitions::require_document(body["definition"]));
-  SLUICE_TRY(const std::string topic, preview_topic(body, document.values));
+  SLUICE_TRY(const auto name, preview_topic(body, document.values));
+  const std::string& topic = name.topic;
   SLUICE_TRY(auto connector, api.definition_service.transforms_of(document));
   if (connector.transforms_json.empty()) connector.transforms_json = R"({"input_format": "raw"})";
-  // Kafka Connect's transforms see the stream as part of the topic's name.
   boost::system::error_code absent;
-  const json::value* stream = body["definition"].find_pointer("/streams/0/stream", absent);
-  if (stream != nullptr && stream->is_string()) connector.streams = {{.name = {std::string(stream->get_string()), topic}, .topic = {}}};
+  const json::value* type = body["definition"].find_pointer("/type", absent);
+  if (type != nullptr && *type == "sink") connector.type = config::ConnectorType::kSink;
   SLUICE_TRY(const auto chain, config::make_chain(connector));
   const std::stop_callback on_stop(request.stop, [&] { chain->cancel(); });
   const auto deadline = api.clock.monotonic() + kPreviewTimeMax;
@@ -100,7 +102,7 @@ Result<Response> preview_transforms(Api& api, const Request& request) {
   for (const Record& record : records) {
     if (!results.empty()) results += ',';
     const RecordView view = record.view();
-    chain->run({&view, 1}, {.topic = topic, .trace = true}, [&](std::size_t, const transform::Transformed& result) {
+    chain->run({&view, 1}, {.topic = topic, .stream = name.stream, .trace = true}, [&](std::size_t, const transform::Transformed& result) {
       results += preview_json(view, result.trace, pipeline::check_outputs(result, topic, connector));
       notices.note(result.tolerated, {});
     });

@@ -4,6 +4,7 @@
 #include "core/client/topic.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/schemas.hpp"
+#include "runtime/config/topics/kafka_topics.hpp"
 
 namespace sluice::config {
 namespace {
@@ -23,22 +24,38 @@ std::optional<std::string> judge_topic_of_any_stream(const Tree& value) {
   return judge_topic_name(value);
 }
 
+std::optional<std::string> judge_kafka_topic(const Tree& value) {
+  if (from_kafka_name(std::get<std::string>(value.value))) return std::nullopt;
+  return "must have 1 to 249 letters, digits, '.', '_' and '-', and cannot name one of Kafka's internal topics";
+}
+
 Schema streams_schema() {
-  Schema stream{.kind = Kind::kTable,
-                .members = {{.name = "stream",
-                             .kind = Kind::kString,
-                             .description = "Namespace of the topic. The full topic name is `stream/topic`.",
-                             .is_required = true,
-                             .judge = judge_topic_name},
-                            {.name = "topic",
-                             .kind = Kind::kString,
-                             .description = "Topic that a source writes or a sink reads. If it does not exist, it is created with the "
-                                            "options in this table. Required unless `topic_pattern` is set.",
-                             .judge = judge_topic_of_any_stream},
-                            {.name = "topic_pattern",
-                             .kind = Kind::kString,
-                             .description = "Sinks, instead of `topic`: read every topic of the stream that matches this glob (`*`, `?`), "
-                                            "including topics created later."}}};
+  Schema stream{
+      .kind = Kind::kTable,
+      .members = {
+          {.name = "stream",
+           .kind = Kind::kString,
+           .description = "Namespace of the topic. The full topic name is `stream/topic`. Required with `topic` and `topic_pattern`.",
+           .judge = judge_topic_name},
+          {.name = "topic",
+           .kind = Kind::kString,
+           .description = "Topic that a source writes or a sink reads. If it does not exist, it is created with the "
+                          "options in this table. Each entry needs this or one of the next three.",
+           .judge = judge_topic_of_any_stream},
+          {.name = "topic_pattern",
+           .kind = Kind::kString,
+           .description = "Sinks, instead of `topic`: read every topic of the stream that matches this glob (`*`, `?`), "
+                          "including topics created later."},
+          {.name = "kafka_topic",
+           .kind = Kind::kString,
+           .description = "Instead of `stream` and `topic`: the topic's name for Kafka clients, such as `shop.orders`.",
+           .judge = judge_kafka_topic},
+          {.name = "kafka_topic_regex",
+           .kind = Kind::kString,
+           .description = "Sinks, instead of `stream` and `topic`: read every topic whose whole Kafka name matches this regular "
+                          "expression, including topics created later.",
+           .maximum = 4096,
+           .judge = [](const Tree& value) { return kafka_regex_fault(std::get<std::string>(value.value)); }}}};
   for (Schema& member : topic_members()) stream.members.push_back(std::move(member));
   return {.name = "streams",
           .kind = Kind::kArray,

@@ -18,18 +18,9 @@ namespace {
 constexpr std::size_t kChainErrorBytesMax = 2048;
 
 transform::Configured<std::unique_ptr<transform::Chain>> compile_chain(std::string_view text, const std::filesystem::path& file,
-                                                                       const std::vector<std::string>& streams) {
+                                                                       const std::vector<std::string>& streams, bool is_sink) {
   return smt::create_chain(text, {.codecs = format::make_codec_factory(file.parent_path()), .directory = file.parent_path().string()},
-                           streams);
-}
-
-std::vector<std::string> written_stream_names(const Tree& connector) {
-  std::vector<std::string> names;
-  const Tree* streams = connector.find("streams");
-  if (const auto* entries = streams != nullptr ? streams->get<Tree::Array>() : nullptr) {
-    for (const Tree& entry : *entries) names.push_back(string_at(entry, "stream"));
-  }
-  return names;
+                           streams, is_sink);
 }
 
 void collect_chain_secrets(const Tree& tree, const std::string& path, Secrets& secrets) {
@@ -84,26 +75,37 @@ std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector
   const Tree tree(std::move(keys), connector.origin);
   collect_chain_secrets(tree, "", secrets);
   PluginConfig written = to_plugin_config(tree, findings);
-  const auto chain = compile_chain(written.json, connector.origin.file, written_stream_names(connector));
-  const Tree* type = connector.find("type");
-  const auto* type_text = type == nullptr ? nullptr : type->get<std::string>();
+  const std::string type = string_at(connector, "type");  // empty in a preview
+  const auto chain = compile_chain(written.json, connector.origin.file, {}, type != "source");
   if (!chain) {
     findings.push_back(error_at(origin_of_pointer(written.origins, chain.error().pointer),
                                 fmt::format("`{}`: {}", chain_key_path(chain.error().pointer), chain.error().message)));
-  } else if ((*chain)->routes() && type_text != nullptr && *type_text == "sink") {
-    findings.push_back(
-        error_at(origin_of_pointer(written.origins, "/transforms"),
-                 "a sink's transforms cannot change the topic; route in the source and read the topics with `topic_pattern`"));
+  } else if ((*chain)->routes() && type == "sink") {
+    findings.push_back(error_at(origin_of_pointer(written.origins, "/transforms"),
+                                "a sink's transforms cannot change the topic; route in the source and read the topics with "
+                                "`topic_pattern`, or use Connect's routers and {kafka_topic}"));
   }
   if (chain) check_deduplicating_sink(connector, findings);
   return std::move(written.json);
+}
+
+void check_routing_sink(const Tree& connector, std::string_view plugin_config_json, std::vector<Finding>& findings) {
+  const Tree* steps = connector.find("transforms");
+  if (steps == nullptr || steps->get<Tree::Array>() == nullptr || string_at(connector, "type") != "sink") return;
+  const bool is_mirror = plugin_config_json.contains(R"("mode":"cdc")");
+  if (!is_mirror && (!plugin_config_json.contains("{topic}") || plugin_config_json.contains("{kafka_topic}"))) return;
+  for (const Tree& step : *steps->get<Tree::Array>()) {
+    if (!string_at(step, "type").ends_with("Router") && step.find("route.by.field") == nullptr && step.find("route") == nullptr) continue;
+    findings.push_back(error_at(step.origin, is_mirror ? "a sink in cdc mode cannot route; route in the source"
+                                                       : "a sink's routers change only {kafka_topic}; use it instead of {topic}"));
+  }
 }
 
 Result<std::unique_ptr<transform::Chain>> make_chain(const ConnectorConfig& config) {
   std::vector<std::string> streams;
   streams.reserve(config.streams.size());
   for (const StreamConfig& entry : config.streams) streams.push_back(entry.name.stream);
-  auto chain = compile_chain(config.transforms_json, config.origin.file, streams);
+  auto chain = compile_chain(config.transforms_json, config.origin.file, streams, config.type == ConnectorType::kSink);
   if (chain) return *std::move(chain);
   return fail(Errc::kInvalid, fmt::format("{}: `{}`: {}", config.origin.file, chain_key_path(chain.error().pointer),
                                           clean_text(chain.error().message, kChainErrorBytesMax, config.secrets)));

@@ -17,6 +17,9 @@ inline constexpr std::array kChainSettings{"input_format", "input_key_format", "
 // Returns the keys as JSON, or an empty string if none is set. Compiles the chain once to report errors with their position.
 [[nodiscard]] std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector<Finding>& findings);
 
+// Refuses a router in a sink that names its destinations by the unrouted topic.
+void check_routing_sink(const Tree& connector, std::string_view plugin_config_json, std::vector<Finding>& findings);
+
 // The connector must have transforms. Fails only if something changed since it was loaded, such as a schema file.
 [[nodiscard]] Result<std::unique_ptr<transform::Chain>> make_chain(const ConnectorConfig& config);
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/transform/chain.hpp"
 
 namespace sluice::pipeline {
 
@@ -60,16 +61,23 @@ void PartitionReader::on_read(Result<client::UndecodedRead> found) {
 Result<std::vector<SharedOutputs>> PartitionReader::apply_transforms(client::ReadResult& result) {
   if (session_.transformer() == nullptr) return {};
   std::vector<RecordView> records;
+  std::vector<std::string_view> streams;
   std::vector<std::string_view> topics;
+  std::vector<transform::RecordPlace> places;
   std::vector<TimestampUs> stored_at;
   for (const client::LogRecord& stored : result.records) {
     records.push_back(stored.record);
     stored_at.push_back(stored.timestamp);
-    topics.emplace_back(redrive_end_ ? origins_.at(stored.offset).source.topic.topic : assignment_.topic.topic);
+    const Coordinates* const origin = redrive_end_ ? &origins_.at(stored.offset).source : nullptr;
+    const client::TopicName& topic = origin != nullptr ? origin->topic : assignment_.topic;
+    streams.emplace_back(topic.stream);
+    topics.emplace_back(topic.topic);
+    places.push_back({(origin != nullptr ? origin->partition : assignment_.partition).value(),
+                      (origin != nullptr ? origin->offset : stored.offset).value()});
   }
   // A dead letter that fails again returns at a later offset, so retried dead letters have no scope.
   if (!transform_scope_ && !redrive_end_) transform_scope_ = session_.transformer()->new_scope();
-  SLUICE_TRY(auto outputs, session_.transformer()->run(records, topics, stored_at, transform_scope_));
+  SLUICE_TRY(auto outputs, session_.transformer()->run({records, streams, topics, stored_at, places}, transform_scope_));
   if (outputs.size() < records.size()) {
     result.next = result.records[outputs.size()].offset;
     result.records.resize(outputs.size());

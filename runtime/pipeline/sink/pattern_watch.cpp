@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "runtime/config/topics/kafka_topics.hpp"
 #include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::pipeline {
@@ -26,7 +27,7 @@ Result<void> PatternWatch::start() {
     status.conditions.clear();
     if (!matched_.empty() || !std::ranges::all_of(streams, is_pattern)) return;
     for (const config::StreamConfig& stream : streams) {
-      const std::string pattern = client::to_string(stream.name);
+      const std::string pattern = stream.name.stream == config::kRegexStream ? stream.name.topic : client::to_string(stream.name);
       status.conditions.push_back({"pipeline.no_matching_topic", pattern, plugin::Severity::kWarning, pattern + " matches no topic",
                                    "The sink starts when a matching topic is created. `sluice topic list` shows the topics.",
                                    session_.context().clock->wall()});

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/pipeline/sink/sink_batch.hpp"
 
+#include <sluice/abi/kafka_topic.h>
+
 namespace sluice::pipeline {
 
 namespace {
@@ -26,7 +28,8 @@ const sluice_batch& SinkBatch::fill(const plugin::Assignment& to, const LaneBatc
     }
     const auto& parts = batch.outputs[i]->parts;
     for (std::uint32_t part = 0; part < parts.size(); ++part) {
-      add_record(from, parts[part].record.view());
+      const auto& routed = parts[part].topic;
+      add_record(from, parts[part].record.view(), routed ? std::string_view(*routed) : std::string_view());
       records_.back().part_index = part;
       if (parts.size() > 1) records_.back().flags |= SLUICE_RECORD_IS_PART;
     }
@@ -49,7 +52,7 @@ const sluice_batch& SinkBatch::fill(const plugin::Assignment& to, const LaneBatc
   return batch_;
 }
 
-void SinkBatch::add_record(const client::LogRecord& from, const RecordView& content) {
+void SinkBatch::add_record(const client::LogRecord& from, const RecordView& content, std::string_view routed_topic) {
   sluice_record& record = records_.emplace_back();
   record.struct_size = sizeof(sluice_record);
   record.format = content.format;
@@ -64,8 +67,16 @@ void SinkBatch::add_record(const client::LogRecord& from, const RecordView& cont
     record.flags |= SLUICE_RECORD_HAS_PAYLOAD;
     record.payload = abi_bytes(*content.payload);
   }
+  constexpr std::string_view kRouteHeader = SLUICE_KAFKA_TOPIC_HEADER;
+  std::string_view last_name;
   for (const HeaderView header : content.headers) {
+    last_name = header.name;
     headers_.push_back({abi_text(header.name), abi_bytes(header.value)});
+    ++record.header_count;
+  }
+  // A producer must not be able to choose the table or index by sending this header.
+  if (!routed_topic.empty() || last_name == kRouteHeader) {
+    headers_.push_back({abi_text(kRouteHeader), abi_bytes(as_bytes(routed_topic))});
     ++record.header_count;
   }
   record.origin_timestamp_us = content.origin_timestamp.value();

@@ -22,7 +22,7 @@ class SinkBatch {
                                          const std::map<Offset, DeadLetterReason>& origins);
 
  private:
-  void add_record(const client::LogRecord& from, const RecordView& content);
+  void add_record(const client::LogRecord& from, const RecordView& content, std::string_view routed_topic = {});
   void lay_headers();
   void lay_origins(const std::map<Offset, DeadLetterReason>& origins);
 

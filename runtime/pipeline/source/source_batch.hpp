@@ -69,6 +69,7 @@ class SourceBatch final : public plugin::RecordSink {
   [[nodiscard]] bool has_partition(std::uint32_t output, PartitionIndex partition) const {
     return output < outputs_.size() && partition.value() < outputs_[output].partitions.size();
   }
+  [[nodiscard]] const std::string& stream_of(std::uint32_t output) const { return outputs_[output].topic.stream; }
   [[nodiscard]] const std::string& topic_of(std::uint32_t output) const { return outputs_[output].name; }
 
   // Everything since the last call. Keyless records go to the next partition from now on.

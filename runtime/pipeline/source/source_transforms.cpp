@@ -26,6 +26,7 @@ plugin::AppendAnswer SourceTransforms::append(const RecordView& record, std::uin
     return as_bytes(arena_.copy(as_text(bytes)));
   };
   inputs_.push_back({.output = output, .partition = partition});
+  streams_.emplace_back(batch_.stream_of(configured_output(output)));
   topics_.emplace_back(batch_.topic_of(output));
   RecordView& kept = records_.emplace_back(record);
   kept.key = record.key.transform(copy);
@@ -47,7 +48,7 @@ PolledRecords SourceTransforms::take() {
   std::uint64_t filtered = 0;
   std::uint64_t delivered = 0;
   std::uint64_t bytes = 0;
-  const auto ran = transformer_.stream(records_, topics_, [&](std::size_t index, const OutputViews& outputs) {
+  const auto ran = transformer_.stream({records_, streams_, topics_}, [&](std::size_t index, const OutputViews& outputs) {
     if (!store(index, outputs)) return false;
     ++stored;
     if (outputs.parts.empty() && !outputs.failure) ++filtered;
@@ -68,6 +69,7 @@ PolledRecords SourceTransforms::take() {
   }
   inputs_.clear();
   records_.clear();
+  streams_.clear();
   topics_.clear();
   arena_.reset();
   input_bytes_ = 0;
@@ -81,11 +83,15 @@ void SourceTransforms::resize_polls(std::size_t records, std::uint64_t bytes) {
   records_max_ = static_cast<std::uint32_t>(std::min(wanted, records_max_ * growth));
 }
 
+std::uint32_t SourceTransforms::configured_output(std::uint32_t output) const {
+  const auto routed = routed_from_.find(output);
+  return routed == routed_from_.end() ? output : routed->second;
+}
+
 bool SourceTransforms::store(std::size_t index, const OutputViews& outputs) {
   const Input& input = inputs_[index];
   if (outputs.failure) return batch_.refuse(records_[index], input.output, *outputs.failure) == plugin::AppendAnswer::kOk;
-  const auto routed = routed_from_.find(input.output);
-  const std::uint32_t configured = routed == routed_from_.end() ? input.output : routed->second;
+  const std::uint32_t configured = configured_output(input.output);
   // A record that would exceed the topic limit fails before any of its parts is added.
   for (const transform::Output& part : outputs.parts) {
     if (part.topic == topics_[index]) continue;

@@ -37,6 +37,7 @@ class SourceTransforms final : public plugin::RecordSink {
     std::optional<PartitionIndex> partition{};
   };
 
+  [[nodiscard]] std::uint32_t configured_output(std::uint32_t output) const;
   // False if the batch is full or the connector must stop.
   [[nodiscard]] bool store(std::size_t index, const OutputViews& outputs);
   // `bytes` is the larger of the input and the output of a poll with `records`.
@@ -48,7 +49,8 @@ class SourceTransforms final : public plugin::RecordSink {
   std::uint32_t grown_max_;
   std::uint32_t records_max_;
   std::vector<Input> inputs_;
-  std::vector<RecordView> records_;  // one per input
+  std::vector<RecordView> records_;        // one per input
+  std::vector<std::string_view> streams_;  // of the configured outputs
   std::vector<std::string_view> topics_;
   transform::Arena arena_;  // holds the bytes of records_
   std::uint64_t input_bytes_ = 0;

@@ -91,6 +91,7 @@ class SharedBatch {
   void run(Chain& chain, std::size_t first, std::size_t count, const Chain::Receiver& receive) const {
     RunOptions options = options_;
     options.stored_at = options_.stored_at.subspan(first, count);
+    if (!options.places.empty()) options.places = options_.places.subspan(first, count);
     chain.run(records_.subspan(first, count), options, receive);
   }
 

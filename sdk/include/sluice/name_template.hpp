@@ -9,10 +9,18 @@
 #include <string_view>
 #include <vector>
 
+#include <sluice/abi/kafka_topic.h>
 #include <sluice/json_document.hpp>
 #include <sluice/record.hpp>
 
 namespace sluice {
+
+inline constexpr std::string_view kKafkaTopicHeader = SLUICE_KAFKA_TOPIC_HEADER;
+
+// The name under which Kafka clients see a topic: "shop.orders" for shop/orders, and "orders" for kafka/orders.
+[[nodiscard]] std::string kafka_name(std::string_view stream, std::string_view topic);
+// The Kafka name of the record's topic after the connector's routers, which may put any character into it.
+[[nodiscard]] std::string kafka_topic_of(const Batch& batch, const Record& record);
 
 // Builds a key, subject or index name for each record from a pattern such as "orders.{field.region}". The placeholders are listed in
 // docs/reference/name-templates.md. One thread at a time.
@@ -20,7 +28,7 @@ class NameTemplate {
  public:
   // What one setting accepts, and how it writes values. The text of `placeholders` is needed only during construction.
   struct Dialect {
-    // The accepted placeholders, as the error for any other lists them.
+    // The accepted placeholders, as the error for any other lists them. {topic} also admits {kafka_topic}.
     std::string_view placeholders =
         "{stream}, {topic}, {partition}, {key}, {header.NAME}, {field.PATH}, {date}, {year}, {month}, {day}, {hour} or {minute}";
     std::string (*escape)(std::string_view value) = nullptr;  // applied to each stream, topic, key, header and field
@@ -31,7 +39,7 @@ class NameTemplate {
   struct Input {
     Batch::Location location{};
     std::time_t time = 0;
-    const Record* record = nullptr;  // required if uses_content()
+    const Record* record = nullptr;  // required if uses_content(); without it, {kafka_topic} is not routed
   };
 
   // Both throw ConfigError at the JSON pointer `pointer`.
@@ -50,11 +58,12 @@ class NameTemplate {
   [[nodiscard]] bool is_constant() const;
   // True if the name depends on a key, header or field, so that a bad name can be one record's fault.
   [[nodiscard]] bool uses_content() const;
+  [[nodiscard]] bool uses_kafka_topic() const;
   // The name with "x" for every placeholder, to validate the literal text.
   [[nodiscard]] std::string example() const;
 
  private:
-  enum class Kind : std::uint8_t { kLiteral, kStream, kTopic, kPartition, kTime, kKey, kHeader, kField };
+  enum class Kind : std::uint8_t { kLiteral, kStream, kTopic, kKafkaTopic, kPartition, kTime, kKey, kHeader, kField };
   struct Part {
     Kind kind;
     std::string text;        // the literal, or the placeholder without braces

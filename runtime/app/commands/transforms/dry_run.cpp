@@ -33,9 +33,9 @@ Result<DryRun> DryRun::load(const std::filesystem::path& config_file, const std:
               fmt::format("{} defines no connector `{}`{}", daemon.connectors_dir.string(), key, config::did_you_mean(key, keys)));
 }
 
-DryRun::Report DryRun::run(const RecordView& record, std::string_view topic) {
+DryRun::Report DryRun::run(const RecordView& record, std::string_view topic, std::string_view stream) {
   Report report;
-  chain_->run({&record, 1}, {.topic = topic, .trace = true}, [&](std::size_t, const transform::Transformed& result) {
+  chain_->run({&record, 1}, {.topic = topic, .stream = stream, .trace = true}, [&](std::size_t, const transform::Transformed& result) {
     report = {.outputs = pipeline::check_outputs(result, topic, connector_), .steps = result.trace};
     notices_->note(result.tolerated, {});
   });

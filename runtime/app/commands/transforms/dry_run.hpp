@@ -21,7 +21,7 @@ class DryRun {
 
   [[nodiscard]] static Result<DryRun> load(const std::filesystem::path& config_file, const std::string& key);
   [[nodiscard]] const config::ConnectorConfig& connector() const { return connector_; }
-  [[nodiscard]] Report run(const RecordView& record, std::string_view topic);
+  [[nodiscard]] Report run(const RecordView& record, std::string_view topic, std::string_view stream = {});
   // The conditions that the records so far would raise in the daemon.
   [[nodiscard]] std::vector<plugin::Condition> conditions();
 

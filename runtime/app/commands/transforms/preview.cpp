@@ -97,7 +97,7 @@ Result<ExitCode> preview(const Console& console, const PreviewOptions& options) 
   if (records.empty()) console.warn("there are no records to preview");
   ExitCode code = ExitCode::kOk;
   for (const Record& record : records) {
-    const DryRun::Report report = chain.run(record.view(), topic.substr(topic.find('/') + 1));
+    const DryRun::Report report = chain.run(record.view(), topic.substr(topic.find('/') + 1), topic.substr(0, topic.find('/')));
     console.print(console.json() ? http::preview_json(record.view(), report.steps, report.outputs) + "\n" : preview_text(record, report));
     if (report.outputs.failure) code = ExitCode::kFailure;
   }

@@ -6,6 +6,7 @@
 
 #include "runtime/api/http/api.hpp"
 #include "runtime/changes/json_fields.hpp"
+#include "runtime/config/topics/kafka_topics.hpp"
 #include "runtime/placement/api_forwarder.hpp"
 
 namespace sluice::app {
@@ -40,7 +41,11 @@ std::optional<std::vector<std::string>> SourceClient::sources_of(const std::vect
   if (response.status != 200) return std::nullopt;
   const auto is_in_streams = [&](const json::value& topic) {
     const std::string name = changes::text_of(topic);
-    return std::ranges::any_of(streams, [&](const config::StreamConfig& stream) { return name.starts_with(stream.name.stream + '/'); });
+    return std::ranges::any_of(streams, [&](const config::StreamConfig& stream) {
+      if (stream.name.stream != config::kRegexStream) return name.starts_with(stream.name.stream + '/');
+      const auto parsed = client::parse_topic_name(name);
+      return parsed && config::matches_kafka_regex(stream.name.topic, *parsed);
+    });
   };
   const json::value body = changes::parse_or_null(response.body);
   std::vector<std::string> keys;
@@ -59,7 +64,9 @@ std::optional<config::ConnectorConfig> SourceClient::definition(const std::strin
   if (streams.empty()) return std::nullopt;
   config::ConnectorConfig source;
   source.key = key;
-  source.streams.emplace_back().name = {changes::text_of(streams.front(), "stream"), changes::text_of(streams.front(), "topic")};
+  source.streams.emplace_back().name =
+      config::from_kafka_name(changes::text_of(streams.front(), "kafka_topic"))
+          .value_or(client::TopicName{changes::text_of(streams.front(), "stream"), changes::text_of(streams.front(), "topic")});
   source.plugin_config_json = json::serialize(changes::field_of(definition, "plugin_config"));
   source.transforms_json = json::serialize(definition);
   return source;

@@ -9,10 +9,6 @@
 namespace sluice::smt {
 namespace {
 
-bool is_debezium_envelope(const Datum& datum) {
-  return datum.schema != nullptr && datum.schema->name.value_or("").ends_with(".Envelope");
-}
-
 // An entry of add.fields or add.headers: [STRUCT.]FIELD[:NAME].
 struct EnvelopeField {
   std::string_view parent{};  // empty for the envelope itself
@@ -196,7 +192,9 @@ struct ByLogicalTableRouter {
 SmtClasses debezium_smts() {
   return {{"ExtractNewRecordState", [](Settings& settings) { return ExtractNewRecordState::read(settings, false); }},
           {"UnwrapFromEnvelope", [](Settings& settings) { return ExtractNewRecordState::read(settings, true); }},
-          {"ByLogicalTableRouter", ByLogicalTableRouter::make}};
+          {"ByLogicalTableRouter", ByLogicalTableRouter::make},
+          {"outbox.EventRouter", make_event_router},
+          {"EventRouter", make_event_router}};
 }
 
 }  // namespace sluice::smt

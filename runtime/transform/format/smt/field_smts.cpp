@@ -25,7 +25,7 @@ struct InsertField {
 
   static Smt make(Settings& settings) {
     InsertField smt{.constant = settings.text("static.value"), .use_default = settings.use_default()};
-    for (const std::string_view key : {"topic.field", "timestamp.field", "static.field"}) {
+    for (const std::string_view key : {"topic.field", "partition.field", "offset.field", "timestamp.field", "static.field"}) {
       if (!settings.find(key)) continue;
       const std::string_view name = settings.text(key);
       smt.insertions.push_back(
@@ -37,13 +37,24 @@ struct InsertField {
     return smt;
   }
 
+  static Schema schema_for(std::string_view key) {
+    if (key == "timestamp.field") return {.type = Type::kInt64, .name = kTimestampName, .version = 1};
+    if (key == "partition.field") return {.type = Type::kInt32};
+    return {.type = key == "offset.field" ? Type::kInt64 : Type::kString};
+  }
+
+  [[nodiscard]] Value value_for(std::string_view key, const Datum& target, const Message& message) const {
+    if (key == "timestamp.field")
+      return integer_value(target.schema != nullptr ? Type::kInstant : Type::kInt64, message.timestamp_ms, message.arena);
+    if (key == "partition.field") return integer_value(Type::kInt32, message.partition, message.arena);
+    if (key == "offset.field") return integer_value(Type::kInt64, static_cast<std::int64_t>(message.offset), message.arena);
+    return string_value(key == "topic.field" ? message.topic : constant);
+  }
+
   void operator()(Datum& target, Message& message) const {
     if (is_null(target.value)) return;
     Value out = target.copy_fields(use_default, message.arena);
-    const Value time = integer_value(target.schema != nullptr ? Type::kInstant : Type::kInt64, message.timestamp_ms, message.arena);
-    for (const Insertion& added : insertions)
-      out.set(message.arena, added.name,
-              added.key == "timestamp.field" ? time : string_value(added.key == "topic.field" ? message.topic : constant));
+    for (const Insertion& added : insertions) out.set(message.arena, added.name, value_for(added.key, target, message));
     if (target.schema == nullptr) {
       order_as_hash_map(out, copy_capacity(target.value));
     } else {
@@ -51,8 +62,7 @@ struct InsertField {
         Schema schema = target.schema->basics();
         schema.members = target.schema->members;
         for (const Insertion& added : insertions) {
-          Schema field = added.key == "timestamp.field" ? Schema{.type = Type::kInt64, .name = kTimestampName, .version = 1}
-                                                        : Schema{.type = Type::kString};
+          Schema field = schema_for(added.key);
           field.optional = added.optional;
           schema.members.push_back({added.name, message.schemas.add(field)});
         }

@@ -27,6 +27,7 @@ class Settings {
   // Leaves out the key `nested`, which the caller reads itself.
   Settings(const Value& table, std::string pointer, Arena& arena, std::string_view nested = {});
 
+  void default_to(std::string_view key, std::string_view text) { entries_.try_emplace(std::string(key), Entry{text, pointer_}); }
   [[nodiscard]] std::optional<std::string_view> find(std::string_view key);
   [[nodiscard]] std::string_view require(std::string_view key);
   [[nodiscard]] std::string_view text(std::string_view key, std::string_view fallback = {}) { return find(key).value_or(fallback); }

@@ -14,6 +14,8 @@ struct Message {
   SchemaCache& schemas;
   std::string_view topic{};  // the Kafka name
   std::int64_t timestamp_ms = 0;
+  std::uint32_t partition = 0;  // these two only in a sink
+  std::uint64_t offset = 0;
   Datum key{};
   Datum value{};
   HeaderList headers{};
@@ -40,6 +42,11 @@ using SmtClasses = std::vector<SmtClass>;
 [[nodiscard]] SmtClasses value_smts();
 [[nodiscard]] SmtClasses record_smts();
 [[nodiscard]] SmtClasses debezium_smts();
+[[nodiscard]] Smt make_event_router(Settings& settings);
+
+[[nodiscard]] inline bool is_debezium_envelope(const Datum& datum) {
+  return datum.schema != nullptr && datum.schema->name.value_or("").ends_with(".Envelope");
+}
 
 using Predicate = std::function<bool(const Message&)>;
 [[nodiscard]] Predicate read_predicate(Settings& settings);

@@ -63,7 +63,6 @@ TEST(ConnectTransforms, RoutersUseKafkaNames) {
   for (const char* const regex : {"(?!a).*", "[a-z&&[^b]]+", "a++", "(?U)a"})
     EXPECT_TRUE(route(regex, "x").starts_with("/transforms/0/regex"));
   EXPECT_TRUE(route("(.*)", "$2").starts_with("/transforms/0/replacement"));
-  EXPECT_TRUE(smt_result("{`type`:`TimestampRouter`}", "1", kSchemalessInput, {"shop", "crm"}).contains("in one stream"));
 }
 
 TEST(ConnectTransforms, WhatIsNotImplementedIsRefusedByName) {
