@@ -33,6 +33,19 @@ void validate_debezium(const CaptureSettings& settings) {
     throw ConfigError("/truncate_events", R"(`truncate_events = false` contradicts `debezium.skipped_operations = "none"`)",
                       "Remove one of them.");
   }
+  const DebeziumSettings& options = settings.debezium;
+  if (!options.stream.empty() && !(options.prefix_topics && (settings.topic_prefix + '.').starts_with(options.stream + '.'))) {
+    throw ConfigError("/debezium/stream", "`debezium.stream` must be the first part of `topic_prefix`, with `prefix_topics` on",
+                      R"(For the prefix "cdc.shop", write "cdc".)");
+  }
+  if (options.partition_by_key && settings.emits_truncates()) {
+    throw ConfigError("/debezium/partition_by_key", "a truncate event cannot stay in order with the rows of several partitions",
+                      "Remove `debezium.partition_by_key` or `debezium.skipped_operations`.");
+  }
+  if (options.snapshot_always && !settings.snapshot)
+    throw ConfigError("/snapshot", "`snapshot = false` contradicts `debezium.snapshot_always`", "Remove one of them.");
+  if (!options.heartbeat_query.empty() && options.heartbeat_interval == Duration(0))
+    throw ConfigError("/debezium/heartbeat_action_query", "the query needs a `debezium.heartbeat_interval`");
   validate_column_patterns("/debezium/text_columns", settings.debezium.text_columns);
   validate_column_patterns("/debezium/lossy_columns", settings.debezium.lossy_columns);
 }
@@ -53,6 +66,26 @@ void DebeziumSettings::bind(Binding<DebeziumSettings>& b) {
   add("prefix_topics", &DebeziumSettings::prefix_topics, "Start topic names with `topic_prefix`. Turn it off if the stream has that name.");
   add("text_columns", &DebeziumSettings::text_columns, "Columns or patterns that are written as strings in the database's text format.");
   add("lossy_columns", &DebeziumSettings::lossy_columns, "Columns or patterns whose values the encoding may change without a warning.");
+  add("stream", &DebeziumSettings::stream, "The connector's stream, if `topic_prefix` starts with it. Topic names then leave it out.");
+  add("schema_name_adjustment_mode", &DebeziumSettings::schema_names, "`avro` writes `_` for what Avro forbids in a schema's name.");
+  add("partition_by_key", &DebeziumSettings::partition_by_key, "Spread a table's events over its topic's partitions by their keys.");
+  add("schema_include_list", &DebeziumSettings::schema_include_list, "Regular expressions for the captured schemas or MySQL databases.");
+  add("schema_exclude_list", &DebeziumSettings::schema_exclude_list, "Regular expressions for the schemas that are not captured.");
+  add("table_include_list", &DebeziumSettings::table_include_list, "Regular expressions for the captured tables, as `schema.table`.");
+  add("table_exclude_list", &DebeziumSettings::table_exclude_list, "Regular expressions for the tables that are not captured.");
+  add("column_include_list", &DebeziumSettings::column_include_list,
+      "Regular expressions for the columns of `before` and `after`, as `schema.table.column`.");
+  add("column_exclude_list", &DebeziumSettings::column_exclude_list, "Regular expressions for the columns that they leave out.");
+  add("snapshot_always", &DebeziumSettings::snapshot_always, "Read every table again whenever the connector starts.");
+  add("publication_autocreate_mode", &DebeziumSettings::publication_mode,
+      "The tables of a PostgreSQL publication that the connector creates. Only `filtered` changes an existing one.");
+  add("publish_via_partition_root", &DebeziumSettings::publish_via_partition_root,
+      "The option of a new PostgreSQL publication. With `false`, each partition is captured as a table.");
+  add("signal_data_collection", &DebeziumSettings::signal_table, "Table, as `schema.table`, whose inserted rows are signals.");
+  add("signal_kafka_topic", &DebeziumSettings::signal_topic, "Kafka name of a topic in the daemon's log whose records are signals.");
+  b.optional<Duration>("heartbeat_interval", &DebeziumSettings::heartbeat_interval, Duration(0), {Duration(0), std::chrono::hours(24)},
+                       "How often to write a heartbeat to the second `[[streams]]` entry. 0 writes none.");
+  add("heartbeat_action_query", &DebeziumSettings::heartbeat_query, "SQL statement that runs with each heartbeat.");
 }
 
 void CaptureSettings::validate_capture() const {

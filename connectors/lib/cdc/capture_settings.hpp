@@ -62,7 +62,20 @@ constexpr auto enum_names(SkippedOperations /*tag*/) {
   return std::to_array<EnumName<SkippedOperations>>({{"t", SkippedOperations::kTruncates}, {"none", SkippedOperations::kNone}});
 }
 
-// The options of Envelope::kDebezium, with Debezium's defaults.
+enum class NameAdjustment : std::uint8_t { kNone, kAvro };
+constexpr auto enum_names(NameAdjustment /*tag*/) {
+  return std::to_array<EnumName<NameAdjustment>>({{"none", NameAdjustment::kNone}, {"avro", NameAdjustment::kAvro}});
+}
+
+enum class PublicationMode : std::uint8_t { kFiltered, kAllTables, kNoTables, kDisabled };
+constexpr auto enum_names(PublicationMode /*tag*/) {
+  return std::to_array<EnumName<PublicationMode>>({{"filtered", PublicationMode::kFiltered},
+                                                   {"all_tables", PublicationMode::kAllTables},
+                                                   {"no_tables", PublicationMode::kNoTables},
+                                                   {"disabled", PublicationMode::kDisabled}});
+}
+
+// The options of Envelope::kDebezium, with Debezium's defaults, except for those of the publication.
 struct DebeziumSettings {
   bool schemas = true;
   DecimalMode decimals = DecimalMode::kPrecise;
@@ -75,6 +88,24 @@ struct DebeziumSettings {
   bool prefix_topics = true;
   std::vector<std::string> text_columns = {};
   std::vector<std::string> lossy_columns = {};
+  std::string stream = {};
+  NameAdjustment schema_names = NameAdjustment::kNone;
+  bool partition_by_key = false;
+  std::vector<std::string> schema_include_list = {};
+  std::vector<std::string> schema_exclude_list = {};
+  std::vector<std::string> table_include_list = {};
+  std::vector<std::string> table_exclude_list = {};
+  std::vector<std::string> column_include_list = {};
+  std::vector<std::string> column_exclude_list = {};
+  bool snapshot_always = false;
+  PublicationMode publication_mode = PublicationMode::kFiltered;
+  bool publish_via_partition_root = true;
+  std::string signal_table = {};
+  std::string signal_topic = {};
+  Duration heartbeat_interval{};
+  std::string heartbeat_query = {};
+
+  [[nodiscard]] bool filters_columns() const { return !column_include_list.empty() || !column_exclude_list.empty(); }
 
   static void bind(Binding<DebeziumSettings>& b);
   friend bool operator==(const DebeziumSettings&, const DebeziumSettings&) = default;

@@ -73,7 +73,10 @@ void Emitter::describe(EventTable& table, Description description) const {
   info.marks_ends = description.snapshot.reading ? description.snapshot.marks_end && !settings_.is_debezium() : settings_.marks_ends();
   // One partition, because truncates and key changes must stay in order with every other event of the table.
   Destination destination{.topic = table.topic, .route = {.partition = 0}};
-  if (settings_.is_debezium()) {
+  if (settings_.debezium.partition_by_key) {
+    // Without the headers, sinks do not expect that order, and treat the events as Debezium's own.
+    destination.route = {};
+  } else if (settings_.is_debezium()) {
     info.has_column_ids = false;
     destination.headers = {{kCaptureHeader, info.encode()}};
   } else {
@@ -158,7 +161,7 @@ void Emitter::commit(std::int64_t position) {
 
 void Emitter::push_delete(const EventTable& table, Event event) {
   Event tombstone{.destination = event.destination, .key = event.key, .timestamp_us = event.timestamp_us};
-  if (table.debezium && event.headers.back().first == kNewKeyHeader) tombstone.headers = {event.headers.back()};
+  if (table.debezium && !event.headers.empty() && event.headers.back().first == kNewKeyHeader) tombstone.headers = {event.headers.back()};
   push(table, std::move(event));
   if (settings_.tombstones && tombstone.key) source_.enqueue(std::move(tombstone));
 }

@@ -108,6 +108,14 @@ class Outbox {
     for (; sent_ < end; ++sent_) unsent_bytes_ -= entries_[sent_].bytes();
   }
 
+  // Replaces send() in one poll. The batch has only `event` and no new state, and a nack drops it.
+  void send_alone(const Event& event, SourceWriter& writer) {
+    const bool had_sent = sent_event_;
+    append(event, writer);
+    sent_event_ = had_sent;
+    if (writer.expects_result()) batches_.push_back(0);
+  }
+
   // Applies the result of the oldest batch, and returns the state that is now durable, if any.
   std::optional<State> settle(BatchResult result) {
     if (result == BatchResult::kNacked) {
@@ -118,6 +126,7 @@ class Outbox {
     }
     const std::size_t count = batches_.at(0);
     batches_.pop_front();
+    if (count == 0) return std::nullopt;
     State state = std::move(entries_[count - 1].state);
     entries_.erase(entries_.begin(), entries_.begin() + static_cast<std::ptrdiff_t>(count));
     sent_ -= count;

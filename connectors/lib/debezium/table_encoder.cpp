@@ -6,6 +6,7 @@
 #include <sluice/topic_name.hpp>
 #include <sluice/utf8.hpp>
 
+#include "connectors/lib/debezium/name_filter.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::debezium {
@@ -31,6 +32,13 @@ std::string qualified_name(const TableId& table) {
     }
   }
   return name;
+}
+
+// `name` is a topic's, so Avro forbids only a hyphen or a leading digit in it.
+std::string adjusted_schema_name(std::string name, cdc::NameAdjustment mode) {
+  if (mode == cdc::NameAdjustment::kNone) return name;
+  std::ranges::replace(name, '-', '_');
+  return name.front() >= '0' && name.front() <= '9' ? '_' + name : name;
 }
 
 // JsonConverter escapes the characters above U+FFFF, and writes hexadecimal digits in upper case.
@@ -85,18 +93,22 @@ void append_fine_times(std::int64_t us, std::string& out) {
 }  // namespace
 
 std::string topic_of(const cdc::CaptureSettings& settings, const TableId& table) {
-  return to_topic_name((settings.debezium.prefix_topics ? settings.topic_prefix + '.' : "") + qualified_name(table));
+  const std::string& stream = settings.debezium.stream;
+  const std::string prefix = settings.debezium.prefix_topics ? settings.topic_prefix + '.' : "";
+  return to_topic_name(prefix.substr(stream.empty() ? 0 : stream.size() + 1) + qualified_name(table));
 }
 
 TableEncoder::TableEncoder(const cdc::CaptureSettings& settings, Table table, OnLoss on_loss)
     : settings_(settings.debezium),
       table_(std::move(table)),
       on_loss_(std::move(on_loss)),
-      schema_name_(settings.topic_prefix + '.' + qualified_name(table_.id)),
+      schema_name_(adjusted_schema_name(settings.topic_prefix + '.' + qualified_name(table_.id), settings_.schema_names)),
       source_start_(fmt::format(R"(,"source":{{"version":"{}","connector":"{}","name":"{}","ts_ms":)", kFormatVersion, table_.connector,
                                 settings.topic_prefix)),
       source_database_(fmt::format(R"(,"db":{},"sequence":)", cdc::json_quote(table_.database))) {
+  const auto filter = settings_.filters_columns() ? std::optional(NameFilter(settings_)) : std::nullopt;
   for (const Column& column : table_.columns) {
+    if (!filter || filter->selects_column(table_.id.schema, table_.id.name, column.name)) row_.push_back(fields_.size());
     if (column.key_position != 0) key_.push_back(fields_.size());
     const bool is_text = table_.id.lists(settings_.text_columns, column.name);
     fields_.emplace_back(is_text ? Column{.name = column.name, .nullable = column.nullable} : column, settings_);
@@ -112,7 +124,7 @@ void TableEncoder::write_schemas() {
   key_start_ = with_java_escapes(
       fmt::format(R"({{"schema":{{"type":"struct","fields":[{}],"optional":false,"name":"{}.Key"}},"payload":)", list, schema_name_));
   list.clear();
-  for (const Field& field : fields_) sql::append_item(list, field.schema, ",");
+  for (const std::size_t i : row_) sql::append_item(list, fields_[i].schema, ",");
   const std::string row = fmt::format(R"("type":"struct","fields":[{}],"optional":true,"name":"{}.Value")", list, schema_name_);
   value_start_ = std::make_shared<const std::string>(
       fmt::format(R"({{"schema":{{"type":"struct","fields":[{{{0},"field":"before"}},{{{0},"field":"after"}},{1}],)"
@@ -150,7 +162,7 @@ void TableEncoder::append_row(const cdc::Tuple* row, bool is_new, std::string& o
     return;
   }
   out += '{';
-  for (std::size_t i = 0; i < fields_.size(); ++i) {
+  for (const std::size_t i : row_) {
     const Loss loss = append_cell(fields_[i], row->at(i), out);
     if (loss != Loss::kNone && is_new) on_loss_(fields_[i].column.name, loss);
   }
@@ -203,7 +215,8 @@ cdc::Event TableEncoder::event(const cdc::Change& change) {
 
   cdc::Event record{.prefix = value_start_, .payload = std::move(out), .timestamp_us = change.time_us};
   if (const cdc::Tuple* row = rows.after != nullptr ? rows.after : rows.before; row != nullptr && !key_.empty()) record.key = key(*row);
-  record.headers.emplace_back(cdc::kPositionHeader, fmt::format("{} {} {}", table_.generation, change.commit, change.index));
+  if (!settings_.partition_by_key)
+    record.headers.emplace_back(cdc::kPositionHeader, fmt::format("{} {} {}", table_.generation, change.commit, change.index));
   return record;
 }
 

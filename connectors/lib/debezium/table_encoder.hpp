@@ -55,6 +55,7 @@ class TableEncoder final : public cdc::Encoder {
   const std::string source_database_;
   std::vector<Field> fields_;
   std::vector<std::size_t> key_;                    // positions in `fields_`
+  std::vector<std::size_t> row_;                    // those that the column lists select
   std::string key_start_;                           // empty without schemas
   std::shared_ptr<const std::string> value_start_;  // null without schemas
 };

@@ -45,6 +45,26 @@ void SourceWorker::finish_action(bool stored) {
                                                config().key, action->call().name)));
 }
 
+void SourceWorker::pass_signals() {
+  if (knows_signal_topic_ && !signals_) return;
+  if (signals_) signals_->read(*context_.store, inbox_, now());
+  if (ahead_ || unstored_action_ || ending_ || retry_.attempts() > 0) return;
+  const auto act = [this](std::string arguments) {
+    const plugin::ActionCall action{std::string(kTopicSignalsAction), std::move(arguments)};
+    auto result = call([&] { return instance_->act(action, call_options()); });
+    if (!result && ends_session(result.error())) fail_session(result.error(), /*restartable=*/true);
+    return result;
+  };
+  if (signals_) {
+    if (auto arguments = signals_->take_arguments(); arguments && act(*std::move(arguments))) signals_->passed();
+  } else if (descriptor_.action(kTopicSignalsAction) == nullptr) {
+    knows_signal_topic_ = true;
+  } else if (const auto response = act("{}")) {
+    signals_ = TopicSignals::requested_by(*response);
+    knows_signal_topic_ = true;
+  }
+}
+
 bool SourceWorker::sinks_are_behind() {
   if (!backlog_ || !backlog_->check(now())) return false;
   context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) {

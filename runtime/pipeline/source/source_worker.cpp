@@ -31,6 +31,7 @@ Ending SourceWorker::serve() {
     if (!ahead_ && !unstored_action_ && (paused() || sinks_are_behind()) && !pause()) continue;
     inbox_->run(Instant{0});
     run_action(splits_.empty() ? "has no splits" : "");
+    pass_signals();
     if (ending_) break;
     if (retry_.waiting(now()) && !unstored_action_) {
       if (ahead_ || actions_.empty()) wait(retry_.due_at());
@@ -128,7 +129,7 @@ Instant SourceWorker::poll_deadline() const {
 void SourceWorker::poll_ahead() {
   if (descriptor_.batches_in_flight_max < 2 || stopping() || paused() || ending_ || splits_are_due()) return;
   if (restart_for_new_layout()) return;  // a busy source always has a batch ahead
-  if (!actions_.empty() || (backlog_ && backlog_->check(now()))) return;
+  if (!actions_.empty() || (signals_ && signals_->has_result()) || (backlog_ && backlog_->check(now()))) return;
   // Without waiting: the answer for the batch before it must not wait for input.
   ahead_ = poll(now());
   const bool empty = ahead_ && !ahead_->report.needs_result() && !ahead_->report.state && !ahead_->report.failure && !ahead_->records.stop;

@@ -17,6 +17,7 @@
 #include "runtime/pipeline/source/split_roster.hpp"
 #include "runtime/pipeline/source/state_patcher.hpp"
 #include "runtime/pipeline/source/topic_copies.hpp"
+#include "runtime/pipeline/source/topic_signals.hpp"
 #include "runtime/pipeline/worker.hpp"
 
 namespace sluice::pipeline {
@@ -146,6 +147,8 @@ class SourceWorker final : public Worker {
   void run_action(std::string_view why_no_poll);
   // Responds to the action that waits for the poll after it.
   void finish_action(bool stored);
+  // Passes new records of the source's signal topic to it, unless a batch is in flight.
+  void pass_signals();
   [[nodiscard]] bool sinks_are_behind();
   // Waits while an operator has paused the source or a sink is too far behind, and runs actions meanwhile.
   void hold_polls();
@@ -186,6 +189,8 @@ class SourceWorker final : public Worker {
   std::optional<BacklogGuard> backlog_;                                                    // of a source that can wait
   std::optional<std::pair<std::shared_ptr<PendingAction>, std::string>> unstored_action_;  // with its result
   Instant prompt_polls_until_{0};  // polls wait only briefly until then, because an action often follows another
+  std::optional<TopicSignals> signals_;
+  bool knows_signal_topic_ = false;
   Input shown_input_ = Input::kUnknown;
   bool instance_paused_ = false;
   std::uint32_t failures_while_stopping_ = 0;

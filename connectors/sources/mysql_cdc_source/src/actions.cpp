@@ -110,6 +110,7 @@ std::string run_comparison(const Settings& settings, const Context& context, con
   const bool is_catalog = request.name == compare::kCatalog.name;
   if (!is_catalog && !(settings.exclude_columns.empty() && settings.exclude_tables.empty()) && !stored.exists())
     return R"({"needs":"source_state"})";
+  if (!is_catalog) debezium::refuse_filtered_comparison(settings.debezium, kActionDialect.code);
   Server server(settings, context);
   const Selection selection(settings, server);
   if (is_catalog) return check_source_catalog(settings, server, selection, arguments["tables"].as_bool().value_or(true));

@@ -18,6 +18,7 @@ void CdcSource::open(std::optional<std::string_view> state) {
     progress_.stored = progress_.resume = progress_.state;
   }
   progress_.caught_up = progress_.stored.at_rest;
+  progress_.reads_again = settings_.debezium.snapshot_always;
   check_connectivity(context_, settings_.connect.policy(), [this] { Session(settings_, context_, progress_, board_).inspect(); });
 }
 
@@ -42,12 +43,13 @@ void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
     return;
   }
   if (progress_.finished && progress_.outbox.empty()) context_.set_finished(true);
-  if (request.partitions > 1 && !session_) {
+  if (request.partitions > 1 && !session_ && !settings_.debezium.partition_by_key) {
     context_.set_condition({.code = "mysql.partitions",
                             .text = "change events are written only to partition 0, to keep each table in order",
                             .hint = "Remove `partitions` from [[streams]]."});
   }
   draining_ = draining_ && !progress_.outbox.empty();
+  if (!draining_ && !progress_.finished && session_ && heartbeat_.take_turn()) return send_heartbeat(writer);
   try {
     if (!draining_ && !progress_.finished) session_ ? session_->fill(request) : connect();
   } catch (const std::exception&) {
@@ -56,6 +58,17 @@ void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
   }
   if (marks_rest) progress_.outbox.rest(progress_.stored, context_.monotonic_ns(), settings_.idle_interval / 10);
   progress_.outbox.send(writer);
+}
+
+void CdcSource::send_heartbeat(SourceWriter& writer) {
+  const auto execute = [this](const std::string& statement) {
+    mysql::ConnectionConfig config = static_cast<const mysql::ConnectionConfig&>(settings_);
+    config.timeout = debezium::kHeartbeatQueryTimeout;
+    Connection sql(config, context_);
+    sql.query(statement);
+    sql.query("COMMIT");
+  };
+  progress_.outbox.send_alone(heartbeat_.beat(execute), writer);
 }
 
 void CdcSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
@@ -68,6 +81,10 @@ void CdcSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
 }
 
 std::string CdcSource::act(const ActionRequest& request) {
+  const bool has_signals = request.name == debezium::kTopicSignals.name;
+  const auto topic = has_signals ? debezium::TopicSignals::parse(settings_, request.arguments) : debezium::TopicSignals();
+  if (has_signals && topic.cursor.empty())
+    return debezium::TopicSignals::response(settings_, progress_.state.capture ? progress_.state.capture->signal_cursor : "");
   if (one_time_) return one_time_->act(request);
   try {
     // An action can arrive before the first poll.
@@ -75,6 +92,12 @@ std::string CdcSource::act(const ActionRequest& request) {
     if (!session_) throw ConnectorError("mysql.connection", "the connector is reconnecting", {.hint = "Try again."});
     if (request.name == "snapshot" && std::exchange(progress_.finished, false)) context_.set_finished(false);
     context_.wake();
+    if (has_signals) {
+      for (const debezium::Signal& signal : topic.signals) session_->tracker().follow(signal);
+      progress_.state.edit().signal_cursor = topic.cursor;
+      progress_.checkpoint();
+      return debezium::TopicSignals::response(settings_, topic.cursor);
+    }
     return run_action(request, *session_, board_);
   } catch (const RecordError&) {
     throw;

@@ -6,6 +6,7 @@
 #include "actions.hpp"
 #include "connectors/lib/cdc/one_time_read.hpp"
 #include "connectors/lib/cutover/actions.hpp"
+#include "connectors/lib/debezium/heartbeat.hpp"
 
 namespace sluice::mysql_cdc {
 
@@ -19,7 +20,7 @@ class CdcSource final : public Source {
                                           .bulk = true,
                                           .can_wait = true,
                                           .drains = true};
-  static constexpr auto kActions = cutover::kSourceActions;
+  static constexpr auto kActions = cutover::with_action(cutover::kSourceActions, debezium::kTopicSignals);
 
   CdcSource(Config config, Context& context) : settings_(std::move(config)), context_(context) {}
 
@@ -35,11 +36,13 @@ class CdcSource final : public Source {
  private:
   void connect();
   void disconnect();
+  void send_heartbeat(SourceWriter& writer);
 
   const Settings settings_;
   Context& context_;
   Progress progress_;
   cdc::StatusBoard board_{context_};  // outlives sessions, so that a problem stays visible during an outage
+  debezium::Heartbeat heartbeat_{settings_, context_};
   std::unique_ptr<Session> session_;
   std::optional<cdc::OneTimeRead> one_time_;  // with `snapshot_only`, it replaces the session
   bool draining_ = false;                     // read nothing until the outbox is acknowledged

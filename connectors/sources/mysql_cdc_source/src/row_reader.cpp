@@ -137,6 +137,10 @@ void RowReader::read_rows(Table& table, const RowsEvent& event, Stamp& stamp, bo
       snapshots_.observe(table.name, before, after, is_xa);
     }
     if (sends) events_.change(*table.layout, before, after, stamp);
+    if (table.layout && before == nullptr) {
+      if (const auto signal = debezium::Signal::of_insert(parts_.settings.debezium, table.name.database, table.name.table, *after))
+        tracker_.follow(*signal);
+    }
     if (!sends && !has_cascaded) continue;
     state_.index = stamp.index;
     parts_.progress.checkpoint();

@@ -123,6 +123,12 @@ void Session::start() {
   context_.resolve_condition("mysql.unlogged_unchecked", "restart");  // of earlier releases
   tracker_.start();
   reader_.emplace(parts_, tracker_, rows_, events_);
+  if (std::exchange(progress_.reads_again, false)) {
+    const auto capture = state_.capture;
+    for (const auto& [name, table] : capture->tables) {
+      if (table->step == Step::kStreaming) tracker_.reread(name, "it was requested", TableTracker::Cause::kRequest);
+    }
+  }
   const Position& position = *state_.position;
   context_.log(LogLevel::kInfo,
                fmt::format("streaming the binary log after \"{}\"",

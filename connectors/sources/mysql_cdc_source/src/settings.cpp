@@ -7,8 +7,19 @@
 #include "binlog/bytes.hpp"
 #include "binlog/gtid.hpp"
 #include "connectors/lib/cdc/name_pattern.hpp"
+#include "connectors/lib/debezium/name_filter.hpp"
 
 namespace sluice::mysql_cdc {
+namespace {
+
+// The part of `topic_prefix` that the topics of Debezium's envelope have.
+std::string topic_start(const Settings& settings) {
+  const std::string& stream = settings.debezium.stream;
+  if (!settings.debezium.prefix_topics || stream == settings.topic_prefix) return "";
+  return settings.topic_prefix.substr(stream.empty() ? 0 : stream.size() + 1);
+}
+
+}  // namespace
 
 void Settings::bind(Binding<Settings>& b) {
   using Names = std::vector<std::string>;
@@ -25,6 +36,8 @@ void Settings::bind(Binding<Settings>& b) {
              "GTID set, or `FILE:OFFSET`, after which the first start reads. Defaults to the server's current position.");
   b.optional("generation", &Settings::generation, 1, {1, 1'000'000},
              "Changing it discards the stored position and reads every table again.");
+  b.optional("global_read_lock", &Settings::global_read_lock, false,
+             "Lock the whole server briefly to read a busy table without a key, if the user has RELOAD but not LOCK TABLES.");
   bind_capture(b);
   bind_transport(b);
 }
@@ -32,6 +45,7 @@ void Settings::bind(Binding<Settings>& b) {
 void Settings::validate() const {
   validate_connection();
   validate_capture();
+  static_cast<void>(debezium::NameFilter(debezium));
   if (tables.empty()) throw ConfigError("/tables", "`tables` is empty", "Remove it to capture every table of the database.");
   const auto check_names = [](const char* pointer, const std::vector<std::string>& names, std::size_t parts) {
     for (const std::string& name : names) {
@@ -60,7 +74,7 @@ std::optional<std::pair<std::string, std::uint32_t>> parse_file_position(std::st
 }
 
 std::uint64_t Settings::routing() const {
-  if (is_debezium()) return cdc::Fingerprint().add("debezium").add(debezium.prefix_topics ? topic_prefix : "").value();
+  if (is_debezium()) return cdc::Fingerprint().add("debezium").add(topic_start(*this)).value();
   return cdc::Fingerprint().add(database).add(topic_prefix).add(whole_transactions ? 1 : 0).value();
 }
 

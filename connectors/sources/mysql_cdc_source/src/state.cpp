@@ -11,6 +11,8 @@
 #include "connectors/lib/cdc/stored_key.hpp"
 #include "connectors/lib/sql/text.hpp"
 
+#include "connectors/lib/debezium/signals.hpp"
+
 namespace sluice::mysql_cdc {
 namespace {
 
@@ -193,7 +195,8 @@ std::string State::encode() const {
                   capture->routing, capture->epoch, capture->fork,
                   encode_list(capture->prepared, [](const auto& xa) { return json_quote(xa.first) + ':' + encode_bookmark(xa.second); }),
                   position->offset == 0 ? "" : fmt::format(R"(,"offset":{})", position->offset));
-  std::string tail = ']' + encode_uncaptured(capture->uncaptured) + capture->dropped.encode();
+  std::string tail =
+      ']' + encode_uncaptured(capture->uncaptured) + capture->dropped.encode() + debezium::encode_signal_cursor(capture->signal_cursor);
   if (!capture->presumed_plain.empty()) tail += fmt::format(R"(,"presumed_plain":[{}])", encode_list(capture->presumed_plain, encode_name));
   if (capture->foreign_keys) tail += R"(,"foreign_keys":)" + *capture->foreign_keys;
   tail += at_rest ? R"(,"at_rest":true})" : "}";
@@ -220,6 +223,7 @@ State State::decode(std::string_view text) {
                   .routing = number_of(root["routing"]),
                   .epoch = number_of(root["epoch"]),
                   .fork = number_of(root["fork"])};
+  state.edit().signal_cursor = root["signal_cursor"].text();
   state.at_rest = root["at_rest"].as_bool().value_or(false);
   for (const JsonValue xa : root["prepared"]) state.edit().prepared.emplace(xa.key(), decode_bookmark(xa));
   if (std::string keys; root["foreign_keys"].exists()) {

@@ -119,6 +119,7 @@ struct Capture {
   // Logged statements have used these tables, and a catalog that is ahead of the stream showed no trigger or view.
   std::set<TableName> presumed_plain = {};
   std::shared_ptr<const std::string> foreign_keys = {};  // a JSON object that KeyTracker owns
+  std::string signal_cursor = {};                        // see debezium::TopicSignals
   cdc::EncodedTables encoded_tables = {};                // of `tables`
 };
 
@@ -157,8 +158,9 @@ struct Progress {
   State resume;  // as of the last checkpoint. Events carry it, so a crash never stores half of a step.
   State stored;
   cdc::Outbox<State> outbox;
-  bool caught_up = false;  // no event of an earlier instance is ahead of `state`
-  bool finished = false;   // a one-off job has read everything, and reads no more
+  bool reads_again = false;  // the next session requests a snapshot of every table
+  bool caught_up = false;    // no event of an earlier instance is ahead of `state`
+  bool finished = false;     // a one-off job has read everything, and reads no more
 
   // A position alone is stored only with the next event, unless `force` is set.
   void checkpoint(bool force = false) {

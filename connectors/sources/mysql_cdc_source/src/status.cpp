@@ -72,7 +72,9 @@ void add_unmatched_entries(CaptureStatus& status, const CaptureParts& parts) {
     if (status.tables.contains(entry) || any_table([&](const Definition& table) { return parts.selection.entry_selects(i, table.name); }))
       continue;
     const Problem problem{
-        "mysql.no_table", fmt::format("`{}` in `tables` matches no table that the user may read", entry),
+        "mysql.no_table",
+        fmt::format("`{}` in `tables` matches no table that the user may read{}", entry,
+                    parts.selection.has_filter() ? " and the include and exclude lists select" : ""),
         fmt::format("Check the name and its case, and that {} has SELECT on it. A view cannot be captured.", parts.server.account())};
     cdc::add_condition(status.conditions, entry, problem, Severity::kWarning);
     if (!pattern_of(entry).has_wildcard())

@@ -78,10 +78,12 @@ CaptureSession::CaptureSession(const CdcConfig& config, const Context& context, 
   for (const auto& [oid, table] : tables) {
     if (skips) tracker_.reread(oid, undecodable, /*requested=*/false, /*drops=*/true);
     const auto request = progress.latest.requests.find(oid);
-    if (request != progress.latest.requests.end() && request->second == UINT64_MAX)
+    if ((request != progress.latest.requests.end() && request->second == UINT64_MAX) ||
+        (progress.reads_again && table->step == TableState::Step::kStreaming))
       tracker_.reread(oid, "it was requested", /*requested=*/true);
   }
   progress.latest.requests.clear();
+  progress.reads_again = false;
   // The generation and the epoch must be stored before any event carries them. A deposed instance cannot store state, so its snapshot
   // events never follow its successor's.
   progress.outbox.checkpoint(state_);

@@ -17,6 +17,7 @@ struct CaptureProgress {
   CdcState stored = state;                                           // as of the last event in the log
   cdc::Outbox<CdcState> outbox;
   bool starts_over = false;  // consumers have the rows of an earlier slot
+  bool reads_again = false;  // the next session requests a snapshot of every table
   bool caught_up = false;    // no event of an earlier instance is ahead of `state`
   bool finished = false;     // a one-off job has read everything, and reads no more
   std::string undecodable;   // why the server cannot decode its backlog; the next session skips it and reads every table again

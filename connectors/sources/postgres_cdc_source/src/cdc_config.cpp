@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "connectors/lib/cdc/name_pattern.hpp"
+#include "connectors/lib/debezium/name_filter.hpp"
 
 namespace sluice::postgres {
 
@@ -42,6 +43,7 @@ void CdcConfig::validate() const {
   }
   if (!publication.empty() && !is_identifier(publication)) throw ConfigError("/publication", "a publication name has at most 63 bytes");
   validate_capture();
+  static_cast<void>(debezium::NameFilter(debezium));
 }
 
 void CdcConfig::set_default_names(std::string_view connector_key) {

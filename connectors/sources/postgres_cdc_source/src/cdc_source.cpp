@@ -39,6 +39,7 @@ void CdcSource::open(std::optional<std::string_view> state) {
   }
   progress_.stored = progress_.state;
   progress_.caught_up = progress_.stored.at_rest;
+  progress_.reads_again = config_.debezium.snapshot_always;
   check_connectivity(context_, config_.connect.policy(), [this] { check_server(); });
 }
 
@@ -61,13 +62,14 @@ void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
     return;
   }
   if (progress_.finished && progress_.outbox.empty()) context_.set_finished(true);
-  if (request.partitions > 1 && !session_) {
+  if (request.partitions > 1 && !session_ && !config_.debezium.partition_by_key) {
     context_.set_condition({.code = "postgres.partitions",
                             .text = "change events are written only to partition 0, to keep each table in order",
                             .hint = "Remove `partitions` from [[streams]]."});
   }
   draining_ = draining_ && !progress_.outbox.empty();
   const bool reads = !draining_ && !progress_.finished;
+  if (reads && session_ && heartbeat_.take_turn()) return send_heartbeat(writer);
   try {
     if (reads && !session_) {
       session_ = std::make_unique<CaptureSession>(config_, context_, progress_, status_);
@@ -84,6 +86,15 @@ void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
   progress_.outbox.send(writer);
 }
 
+void CdcSource::send_heartbeat(SourceWriter& writer) {
+  const auto execute = [this](const std::string& statement) {
+    Connection sql(config_, context_);
+    sql.query(fmt::format("SET statement_timeout = {}", debezium::kHeartbeatQueryTimeout.count()));
+    sql.query(statement);
+  };
+  progress_.outbox.send_alone(heartbeat_.beat(execute), writer);
+}
+
 void CdcSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
   if (one_time_) return one_time_->on_result(result);
   std::optional<CdcState> stored = progress_.outbox.settle(result);
@@ -95,6 +106,10 @@ void CdcSource::on_result(std::uint64_t /*batch_id*/, BatchResult result) {
 }
 
 std::string CdcSource::act(const ActionRequest& request) {
+  const bool has_signals = request.name == debezium::kTopicSignals.name;
+  const auto topic = has_signals ? debezium::TopicSignals::parse(config_, request.arguments) : debezium::TopicSignals();
+  if (has_signals && topic.cursor.empty())
+    return debezium::TopicSignals::response(config_, progress_.state.capture ? progress_.state.capture->signal_cursor : "");
   if (one_time_) return one_time_->act(request);
   try {
     // An action can arrive before the first poll.
@@ -105,6 +120,12 @@ std::string CdcSource::act(const ActionRequest& request) {
     if (!session_) throw ConnectorError("postgres.connection", "the connector is reconnecting", {.hint = "Try again."});
     if (request.name == "snapshot" && std::exchange(progress_.finished, false)) context_.set_finished(false);
     context_.wake();
+    if (has_signals) {
+      for (const debezium::Signal& signal : topic.signals) session_->tracker().follow(signal);
+      progress_.state.edit().signal_cursor = topic.cursor;
+      progress_.outbox.checkpoint(progress_.state);
+      return debezium::TopicSignals::response(config_, topic.cursor);
+    }
     return run_action(request, {.config = config_, .progress = progress_, .session = *session_, .status = status_});
   } catch (const ConnectorError&) {
     disconnect();

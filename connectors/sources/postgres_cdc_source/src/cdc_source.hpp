@@ -9,6 +9,7 @@
 #include "capture_session.hpp"
 #include "connectors/lib/cdc/one_time_read.hpp"
 #include "connectors/lib/cutover/actions.hpp"
+#include "connectors/lib/debezium/heartbeat.hpp"
 
 namespace sluice::postgres {
 
@@ -22,7 +23,7 @@ class CdcSource final : public Source {
                                           .bulk = true,
                                           .can_wait = true,
                                           .drains = true};
-  static constexpr auto kActions = cutover::kSourceActions;
+  static constexpr auto kActions = cutover::with_action(cutover::kSourceActions, debezium::kTopicSignals);
 
   CdcSource(Config config, Context& context);
 
@@ -37,12 +38,14 @@ class CdcSource final : public Source {
  private:
   void check_server();
   void disconnect();
+  void send_heartbeat(SourceWriter& writer);
 
   Config config_;
   Context& context_;
   Gauge lag_bytes_;
   CaptureProgress progress_;
   CaptureStatus status_{config_, context_};
+  debezium::Heartbeat heartbeat_{config_, context_};
   std::unique_ptr<CaptureSession> session_;
   std::optional<cdc::OneTimeRead> one_time_;  // with `snapshot_only`, it replaces the session
   bool draining_ = false;                     // read nothing until the outbox is acknowledged

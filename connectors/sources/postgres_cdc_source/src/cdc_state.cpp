@@ -10,6 +10,8 @@
 
 #include "connectors/lib/cdc/stored_key.hpp"
 
+#include "connectors/lib/debezium/signals.hpp"
+
 namespace sluice::postgres {
 namespace {
 
@@ -234,8 +236,8 @@ std::string CdcState::encode() const {
       R"("timeline":[{},{}],"unseen":[{}],"requests":[{}],"snapshots":{{)",
       cdc::json_quote(capture->slot), cdc::json_quote(capture->system_id), cdc::json_quote(capture->generation), position.lsn,
       position.index, capture->epoch, capture->fork, latest->timeline.id, latest->timeline.start, unseen, fmt::join(requests, ","));
-  const std::string tail =
-      fmt::format("}}{}{}{}}}", capture->encoded_excluded, capture->dropped.encode(), at_rest ? R"(,"at_rest":true)" : "");
+  const std::string tail = fmt::format("}}{}{}{}{}}}", capture->encoded_excluded, capture->dropped.encode(),
+                                       debezium::encode_signal_cursor(capture->signal_cursor), at_rest ? R"(,"at_rest":true)" : "");
   return capture->encoded_tables.between(head, capture->tables, tail);
 }
 
@@ -254,6 +256,7 @@ CdcState CdcState::decode(std::string_view text, Latest& latest) {
   stored.generation = state_text(root["generation"]);
   stored.epoch = optional_number(root["epoch"]);
   stored.fork = optional_number(root["fork"]);
+  stored.signal_cursor = root["signal_cursor"].text();
   state.at_rest = root["at_rest"].as_bool().value_or(false);
   for (const JsonValue table : root["snapshots"]) state.put(decode_table(table));
   Exclusions excluded;

@@ -111,6 +111,7 @@ struct Capture {
   cdc::DroppedTables dropped = {};
   Exclusions excluded = {};  // set by CdcState::set_excluded
   std::string encoded_excluded = {};
+  std::string signal_cursor = {};          // see debezium::TopicSignals
   cdc::EncodedTables encoded_tables = {};  // of `tables`
 };
 

@@ -91,6 +91,11 @@ void ChangeReader::operator()(pgoutput::Change& change) {
   keep_cells(change.after, table->mapping->kept);
   if (!change.after.empty()) parts_.tracker.saw_labels(change.relation, table->mapping->enums, change.after);
   parts_.tracker.precede({.change = &change, .stamp = stamp_, .is_from_successor = is_from_successor}, *table->mapping);
+  // Before the position advances, so that no stored state is past the signal without its effect.
+  if (const TableName& name = table->relation.name; change.kind == Kind::kInsert) {
+    if (const auto signal = debezium::Signal::of_insert(parts_.config.debezium, name.schema, name.name, change.after))
+      parts_.tracker.follow(*signal);
+  }
   send(*table, &change);
 }
 

@@ -81,6 +81,7 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
     if (document.parse(request.arguments)["tables"].as_bool().value_or(true)) list_selected(sql, config, selection, check);
     return check.json();
   }
+  debezium::refuse_filtered_comparison(config.debezium, "postgres.action");
   const auto open = [&](const std::string& schema, const std::string& name) {
     const Rows rows = published_columns(sql, config.publication, schema, name);
     if (rows.empty()) compare::reject_request(fmt::format("table {}.{} is not in publication {}", schema, name, config.publication));

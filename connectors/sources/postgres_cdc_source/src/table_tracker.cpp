@@ -70,7 +70,9 @@ void TableTracker::check() {
 }
 
 void TableTracker::receive(Observation observation) {
-  latest_ = std::make_shared<const Observation>(std::move(observation));
+  const auto previous = std::exchange(latest_, std::make_shared<const Observation>(std::move(observation)));
+  const bool streams_new_tables =
+      config_.debezium.publication_mode != cdc::PublicationMode::kFiltered && previous && previous->publishes_all && latest_->publishes_all;
   // The stream may still have changes of an excluded table that was dropped.
   Exclusions excluded = latest_->excluded;
   for (const auto& [oid, exclusion] : state_.capture->excluded) {
@@ -79,7 +81,8 @@ void TableTracker::receive(Observation observation) {
   state_.set_excluded(std::move(excluded));
   for (const auto& [oid, table] : latest_->tables) {
     const auto known = state_.table(oid);
-    if (!known || !known->shape) add_table(table, *latest_);
+    if (known && known->shape) continue;
+    add_table(table, *latest_, streams_new_tables && !previous->existing.contains(oid) && table->published && !table->partitioned);
   }
 }
 
@@ -88,7 +91,7 @@ void TableTracker::observe_again() {
   waiting_ = latest_;
 }
 
-void TableTracker::add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from) {
+void TableTracker::add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from, bool is_streamed) {
   const Oid oid = table->name.oid;
   const auto legacy = state_.table(oid);
   const bool complete = legacy && legacy->legacy_version == table->legacy_version && legacy->topic == table->name.topic(config_);
@@ -100,7 +103,7 @@ void TableTracker::add_table(const std::shared_ptr<const TableDefinition>& table
   state_.put({.name = table->name, .legacy_lsn = complete ? legacy->legacy_lsn : 0});
   adopt(table, from);
   if (complete && config_.whole_transactions) reread(oid, "`whole_transactions` changed");
-  if (complete || !config_.snapshot) return;
+  if (complete || !config_.snapshot || (is_streamed && !reload)) return;
   state_.update(oid, [&](TableState& t) {
     t.step = Step::kWaiting;
     t.reload = reload;
@@ -487,6 +490,16 @@ void TableTracker::reread(Oid table, const std::string& reason, bool requested, 
     state_.edit();
   }
   facts_[table].required_revision = state_.capture->revision;
+}
+
+void TableTracker::follow(const debezium::Signal& signal) {
+  std::vector<Oid> oids;
+  std::vector<debezium::TableId> names;
+  for (const auto& [oid, table] : state_.capture->tables) {
+    oids.push_back(oid);
+    names.push_back({table->name.schema, table->name.name});
+  }
+  for (const std::size_t i : signal.select(names, context_)) reread(oids[i], "it was requested", /*requested=*/true);
 }
 
 // The changes that were held back during the read are gone, so later ones would not find their rows. With whole transactions the stream

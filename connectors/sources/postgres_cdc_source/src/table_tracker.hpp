@@ -8,6 +8,7 @@
 
 #include "bulk_changes.hpp"
 #include "catalog/catalog.hpp"
+#include "connectors/lib/debezium/signals.hpp"
 
 namespace sluice::postgres {
 
@@ -77,6 +78,8 @@ class TableTracker {
   // Schedules a snapshot, or reports the need for one if `snapshot` is off and the user has not `requested` it. With `drops`, mirrors
   // get none of the table's changes until it begins.
   void reread(Oid table, const std::string& reason, bool requested = false, bool drops = false);
+  // Schedules the snapshots that the signal requests.
+  void follow(const debezium::Signal& signal);
   // Schedules the interrupted snapshot of a table without a key again.
   void restart_keyless(Oid table);
   // Schedules a read of single rows.
@@ -101,7 +104,8 @@ class TableTracker {
   [[nodiscard]] const Observation& observe_after(Transaction transaction);
   // Replaces the observations that were made before the state had an exclusion.
   void observe_again();
-  void add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from);
+  // `is_streamed` means that the stream has every row that the table has ever had.
+  void add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from, bool is_streamed);
   void apply(const Observation& observation);
   void compare(const TableState& known, const std::shared_ptr<const TableDefinition>& table, const Observation& from);
   [[nodiscard]] std::string unlogged_change(const TableState& known, const TableDefinition& observed);

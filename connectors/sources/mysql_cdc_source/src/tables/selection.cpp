@@ -17,7 +17,8 @@ bool is_bookkeeping(const TableName& name) {
 
 }  // namespace
 
-Selection::Selection(const Settings& settings, Server& server) : database_(server.fold(settings.database)) {
+Selection::Selection(const Settings& settings, Server& server)
+    : database_(server.fold(settings.database)), filter_(settings.debezium), lists_tables_(!settings.debezium.table_include_list.empty()) {
   for (const std::string& entry : settings.tables) tables_.push_back(pattern_of(server.fold(entry)));
   for (const std::string& entry : settings.exclude_tables) excluded_tables_.push_back(pattern_of(server.fold(entry)));
   for (const std::string& entry : settings.exclude_columns) excluded_columns_.push_back(pattern_of(lower_case(entry)));
@@ -26,7 +27,7 @@ Selection::Selection(const Settings& settings, Server& server) : database_(serve
 bool Selection::entry_selects(std::size_t entry, const TableName& name) const {
   const cdc::NamePattern& pattern = tables_[entry];
   return (pattern.size() > 1 || name.database == database_) && pattern.matches({name.database, name.table}) &&
-         !(pattern.has_wildcard() && is_bookkeeping(name));
+         !(pattern.has_wildcard() && is_bookkeeping(name)) && filter_.selects_table(name.database, name.table);
 }
 
 bool Selection::selects(const TableName& name) const {
@@ -49,6 +50,7 @@ bool Selection::withholds(const TableState& table) const {
 }
 
 bool Selection::selects_by_pattern(const TableName& name) const {
+  if (lists_tables_) return false;
   for (std::size_t entry = 0; entry < tables_.size(); ++entry) {
     const cdc::NamePattern& pattern = tables_[entry];
     if (pattern.part(pattern.size() - 1).find_first_of("*?") != std::string::npos && entry_selects(entry, name)) return selects(name);

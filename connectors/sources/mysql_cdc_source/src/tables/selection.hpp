@@ -4,11 +4,12 @@
 #include <set>
 
 #include "connectors/lib/cdc/name_pattern.hpp"
+#include "connectors/lib/debezium/name_filter.hpp"
 #include "server/server.hpp"
 
 namespace sluice::mysql_cdc {
 
-// Applies the settings `database`, `tables`, `exclude_tables` and `exclude_columns`.
+// Applies the settings `database`, `tables`, `exclude_tables` and `exclude_columns`, and Debezium's lists of databases and tables.
 class Selection {
  public:
   Selection(const Settings& settings, Server& server);
@@ -37,11 +38,14 @@ class Selection {
     return name.database == database_ ? name.table : name.database + '.' + name.table;
   }
   [[nodiscard]] const std::string& database() const { return database_; }
+  [[nodiscard]] bool has_filter() const { return filter_.filters_tables(); }
 
  private:
   [[nodiscard]] bool entry_applies(std::size_t entry, const TableState& table) const;
 
   std::string database_;
+  debezium::NameFilter filter_;
+  bool lists_tables_;  // by Debezium's include list
   std::vector<cdc::NamePattern> tables_;
   std::vector<cdc::NamePattern> excluded_tables_;
   std::vector<cdc::NamePattern> excluded_columns_;

@@ -209,6 +209,16 @@ void TableTracker::reread(const TableName& name, const std::string& reason, Caus
   facts_[name].required_revision = state_.capture->revision;
 }
 
+void TableTracker::follow(const debezium::Signal& signal) {
+  std::vector<debezium::TableId> names;
+  for (const TableName& name : tables_in()) names.push_back({name.database, name.table});
+  for (const std::size_t i : signal.select(names, parts_.context)) {
+    const TableName name{names[i].schema, names[i].name};
+    reread(name, "it was requested", Cause::kRequest);
+    parts_.definitions.invalidate(name);
+  }
+}
+
 void TableTracker::reread_all(const std::string& reason, Cause cause) {
   for (const TableName& name : tables_in()) reread(name, reason, cause);
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cascades/key_tracker.hpp"
+#include "connectors/lib/debezium/signals.hpp"
 #include "ddl/migration.hpp"
 #include "event_writer.hpp"
 #include "tables/exclusion_tracker.hpp"
@@ -42,6 +43,8 @@ class TableTracker {
   // Schedules a snapshot, or reports the need for one if `snapshot` is off.
   void reread(const TableName& name, const std::string& reason, Cause cause = Cause::kMissedChanges);
   void reread_all(const std::string& reason, Cause cause = Cause::kMissedChanges);
+  // Schedules the snapshots that the signal requests.
+  void follow(const debezium::Signal& signal);
   // A foreign key may have changed rows of `child`.
   void saw_cascade(const TableName& child, const TableName& parent);
 

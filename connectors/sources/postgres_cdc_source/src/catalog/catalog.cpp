@@ -47,13 +47,32 @@ Observation Catalog::observe(const CdcState& state) {
   return seen;
 }
 
+void Catalog::plan_publication(Publication& publication) const {
+  const cdc::PublicationMode mode = config_.debezium.publication_mode;
+  if (mode == cdc::PublicationMode::kDisabled)
+    throw_setup(fmt::format("publication {} does not exist", config_.publication), "Create it, or change `publication_autocreate_mode`.");
+  if (mode == cdc::PublicationMode::kFiltered && config_.tables.empty())
+    throw_setup(fmt::format("publication {} does not exist", config_.publication), "Create it, or list the tables in `tables`.");
+  publication.all_tables = mode == cdc::PublicationMode::kAllTables;
+  publication.via_root = config_.debezium.publish_via_partition_root;
+}
+
+void Catalog::create_publication() {
+  const bool generated = PQserverVersion(sql_.get()) >= kGeneratedColumnsVersion;
+  std::string statement = fmt::format("CREATE PUBLICATION {}{} WITH (publish_via_partition_root = {}{})", quote(config_.publication),
+                                      publication_.all_tables ? " FOR ALL TABLES" : "", publication_.via_root,
+                                      generated ? ", publish_generated_columns = stored" : "");
+  if (config_.debezium.publication_mode == cdc::PublicationMode::kFiltered)
+    statement += fmt::format("; COMMENT ON PUBLICATION {} IS '{} {}'", quote(config_.publication), kManagedComment, config_.slot);
+  sql_.query(statement);
+}
+
 Observation Catalog::describe(const CdcState& state) {
   Observation seen{.visibility = {}, .tables = {}, .existing = {}, .warnings = {}};
-  const CatalogListing listing(sql_, config_.publication);
+  CatalogListing listing(sql_, config_.publication);
+  if (!listing.publication.exists) plan_publication(listing.publication);
   publication_ = listing.publication;
-  if (!publication_.exists && config_.tables.empty()) {
-    throw_setup(fmt::format("publication {} does not exist", config_.publication), "Create it, or list the tables in `tables`.");
-  }
+  seen.publishes_all = publication_.exists && publication_.all_tables;
   TableSelection::Result selected = selection_.select(sql_, listing, state);
   std::vector<Oid> oids;
   oids.reserve(selected.tables.size());
@@ -182,16 +201,12 @@ bool Catalog::unpublish(const std::vector<TableName>& tables) {
 Observation Catalog::publish(const CdcState& state) {
   Observation seen = observe(state);
   join_publication();
-  bool changed = !publication_.exists || unpublish(seen.unwanted);
-  if (!publication_.exists) {
-    const bool generated = PQserverVersion(sql_.get()) >= kGeneratedColumnsVersion;
-    sql_.query(fmt::format("CREATE PUBLICATION {0} WITH (publish_via_partition_root{1}); COMMENT ON PUBLICATION {0} IS '{2} {3}'",
-                           quote(config_.publication), generated ? ", publish_generated_columns = stored" : "", kManagedComment,
-                           config_.slot));
-  }
+  const bool may_alter = config_.debezium.publication_mode == cdc::PublicationMode::kFiltered;
+  bool changed = !publication_.exists || (may_alter && unpublish(seen.unwanted));
+  if (!publication_.exists) create_publication();
   std::map<Oid, std::string> failures;
   for (const auto& [oid, table] : seen.tables) {
-    if (table->published || table->blocked) continue;
+    if (table->published || table->blocked || !may_alter) continue;
     try {
       run_briefly(fmt::format("ALTER PUBLICATION {} ADD TABLE ONLY {}", quote(config_.publication), table->name.sql()));
       changed = true;
@@ -206,7 +221,8 @@ Observation Catalog::publish(const CdcState& state) {
     failed->blocked = {"postgres.table",
                        fmt::format("table {} is not in publication {} yet{}{}", table->name.sql(), config_.publication,
                                    failures.contains(oid) ? ": " : "", failures[oid]),
-                       "The connector retries. If it may not change the publication, add the table as an administrator."};
+                       may_alter ? "The connector retries. If it may not change the publication, add the table as an administrator."
+                                 : "Add the table to the publication, or set `publication_autocreate_mode` to `filtered`."};
     table = std::move(failed);
   }
   return seen;

@@ -19,6 +19,7 @@ struct Observation {
   Exclusions excluded = {};
   std::vector<TableName> unwanted = {};    // are in the publication, and were excluded or taken out of `tables`
   std::vector<std::string> withheld = {};  // the labels of the tables that only an earlier name excludes, as probably intended
+  bool publishes_all = false;              // the publication is FOR ALL TABLES
 };
 
 // Finds the tables to capture, and keeps the publication in step with them.
@@ -43,6 +44,9 @@ class Catalog {
   [[nodiscard]] const TableSelection& selection() const { return selection_; }
 
  private:
+  // Gives a missing publication the options that it will be created with. Throws if the connector may not create it.
+  void plan_publication(Publication& publication) const;
+  void create_publication();
   void run_briefly(const std::string& statement);
   void find_unwanted(const TableDescriber& describer, const TableSelection::Result& selected, Observation& seen) const;
   // Adds the slot to the publication's comment, if the connector of another slot has created it.

@@ -40,7 +40,7 @@ void select_heirs(const CatalogListing& listing, const ListedTable& table, std::
 
 }  // namespace
 
-TableSelection::TableSelection(const CdcConfig& config) : config_(config) {
+TableSelection::TableSelection(const CdcConfig& config) : config_(config), filter_(config.debezium) {
   for (const std::string& entry : config.exclude_tables) excluded_tables_.push_back(*cdc::NamePattern::parse(entry));
   for (const std::string& entry : config.exclude_columns) excluded_columns_.push_back(*cdc::NamePattern::parse(entry));
 }
@@ -63,7 +63,8 @@ const std::string* TableSelection::excluding(const TableName& table, std::string
 
 bool TableSelection::selects_name(const TableName& name) const {
   const auto matches = [&](const std::string& entry) { return matches_table(*cdc::NamePattern::parse(entry), name); };
-  return excluding(name) == nullptr && !is_sink_table(name) && (config_.tables.empty() || std::ranges::any_of(config_.tables, matches));
+  return passes_filter(name) && excluding(name) == nullptr && !is_sink_table(name) &&
+         (config_.tables.empty() || std::ranges::any_of(config_.tables, matches));
 }
 
 TableSelection::Result TableSelection::select(Connection& sql, const CatalogListing& listing, const CdcState& state) const {
@@ -75,8 +76,31 @@ TableSelection::Result TableSelection::select(Connection& sql, const CatalogList
       if ((listing.publishes(table) || left) && !is_sink_table(table.name)) result.tables.try_emplace(oid);
     }
   }
+  apply_filter(listing, result);
   exclude(listing, state, result);
   return result;
+}
+
+void TableSelection::apply_filter(const CatalogListing& listing, Result& result) const {
+  if (!filter_.filters_tables()) return;
+  std::erase_if(result.tables, [&](const auto& entry) { return !passes_filter(listing.tables.at(entry.first).name); });
+  if (!result.tables.empty() || !result.unmatched.empty()) return;
+  result.unmatched["*"] = {"postgres.no_table", "the include and exclude lists select no table",
+                           "Check them. A regular expression must match the whole of schema.table."};
+}
+
+// A table that the lists select at the wrong level stays selected, so that its status names the publication's option.
+bool TableSelection::is_unit(const CatalogListing& listing, const ListedTable& table) const {
+  if (config_.debezium.publish_via_partition_root && !filter_.filters_tables()) return table.partition_of == 0;
+  if (listing.publication.via_root) {
+    for (const ListedTable* above = listing.parent(table); above != nullptr; above = listing.parent(*above)) {
+      if (passes_filter(above->name)) return false;
+    }
+    return true;
+  }
+  if (table.kind == 'r') return true;
+  const auto partitions = listing.partitions(table);
+  return !partitions.empty() && std::ranges::none_of(partitions, [this](const ListedTable* part) { return passes_filter(part->name); });
 }
 
 // A pattern also matches the working tables of migrations, so it releases a table that replaces a captured one.
@@ -119,7 +143,7 @@ void TableSelection::select_entry(Connection& sql, const CatalogListing& listing
   if (const auto pattern = cdc::NamePattern::parse(entry); pattern->has_wildcard()) {
     bool any = false;
     for (const auto& [oid, table] : listing.tables) {
-      if (!is_table(table) || table.partition_of != 0 || is_sink_table(table.name) || !matches_table(*pattern, table.name)) continue;
+      if (!is_table(table) || is_sink_table(table.name) || !matches_table(*pattern, table.name) || !is_unit(listing, table)) continue;
       result.tables.try_emplace(oid);
       any = true;
     }

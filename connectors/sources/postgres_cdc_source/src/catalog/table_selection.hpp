@@ -8,10 +8,11 @@
 #include "catalog/catalog_listing.hpp"
 #include "cdc_state.hpp"
 #include "connectors/lib/cdc/name_pattern.hpp"
+#include "connectors/lib/debezium/name_filter.hpp"
 
 namespace sluice::postgres {
 
-// Applies the settings `tables`, `exclude_tables` and `exclude_columns`.
+// Applies the settings `tables`, `exclude_tables` and `exclude_columns`, and Debezium's lists of schemas and tables.
 class TableSelection {
  public:
   struct Result {
@@ -35,10 +36,15 @@ class TableSelection {
  private:
   // The exclusion that the state has for the table, if it still applies.
   [[nodiscard]] std::optional<Exclusion> earlier_exclusion(const TableName& table, const CdcState& state, const Result& result) const;
+  [[nodiscard]] bool passes_filter(const TableName& name) const { return filter_.selects_table(name.schema, name.name); }
+  // Whether a pattern that matches the table selects it, and not its partitions or its root.
+  [[nodiscard]] bool is_unit(const CatalogListing& listing, const ListedTable& table) const;
+  void apply_filter(const CatalogListing& listing, Result& result) const;
   void exclude(const CatalogListing& listing, const CdcState& state, Result& result) const;
   void select_entry(Connection& sql, const CatalogListing& listing, const CdcState& state, const std::string& entry, Result& result) const;
 
   const CdcConfig& config_;
+  debezium::NameFilter filter_;
   std::vector<cdc::NamePattern> excluded_tables_;
   std::vector<cdc::NamePattern> excluded_columns_;
 };

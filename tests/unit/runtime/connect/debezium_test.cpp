@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gtest/gtest.h>
+
+#include "tests/unit/runtime/connect/translated.hpp"
+
+namespace sluice::connect {
+namespace {
+
+Translated debezium_postgres_job(Properties changes = {}) {
+  return Translated({{"connector.class", "io.debezium.connector.postgresql.PostgresConnector"},
+                     {"database.hostname", "db"},
+                     {"database.user", "u"},
+                     {"database.dbname", "shop"},
+                     {"topic.prefix", "shop"}},
+                    std::move(changes));
+}
+
+Translated debezium_1_mysql_job(Properties changes = {}) {
+  return Translated({{"connector.class", "io.debezium.connector.mysql.MySqlConnector"},
+                     {"database.hostname", "db"},
+                     {"database.user", "u"},
+                     {"database.server.name", "old"}},
+                    std::move(changes));
+}
+
+TEST(ConnectDebezium, UsesDebeziumsDefaultsForTheSlotAndThePublication) {
+  const Translated job = debezium_postgres_job();
+  EXPECT_EQ(job.at("/plugin_config/slot"), "debezium");
+  EXPECT_EQ(job.at("/plugin_config/publication"), "dbz_publication");
+  EXPECT_EQ(job.at("/plugin_config/debezium/publication_autocreate_mode"), "all_tables");
+  EXPECT_TRUE(job.warnings.empty());
+}
+
+TEST(ConnectDebezium, QuotesTheValuesOfTheConnectionString) {
+  EXPECT_EQ(debezium_postgres_job({{"database.dbname", R"(a' host='b\)"}}).at("/plugin_config/connection"),
+            R"(host='db' port='5432' dbname='a\' host=\'b\\')");
+}
+
+TEST(ConnectDebezium, TheStreamIsTheFirstPartOfThePrefix) {
+  const Translated dotted = debezium_postgres_job({{"topic.prefix", "cdc.eu"}});
+  EXPECT_EQ(dotted.at("/streams/0/stream"), "cdc");
+  EXPECT_EQ(dotted.at("/plugin_config/debezium/stream"), "cdc");
+  const Translated verbatim = debezium_postgres_job({{"topic.prefix", "kafka"}});
+  EXPECT_EQ(verbatim.at("/streams/0/stream"), "kafka");
+  EXPECT_EQ(verbatim.at("/plugin_config/debezium/stream"), "absent");
+}
+
+TEST(ConnectDebezium, SplitsListsOnlyAtCommasWithoutABackslash) {
+  EXPECT_EQ(debezium_postgres_job({{"table.include.list", R"(a\.b{1\,2}, c\\,,d)"}}).at("/plugin_config/debezium/table_include_list"),
+            R"(["a\\.b{1,2}","c\\\\","d"])");
+}
+
+TEST(ConnectDebezium, ReadsTheKeysOfVersion1) {
+  const Translated job =
+      debezium_1_mysql_job({{"database.whitelist", "shop"}, {"column.blacklist", "a.b.c"}, {"database.history.kafka.topic", "h"}});
+  EXPECT_EQ(job.at("/plugin_config/topic_prefix"), "old");
+  EXPECT_EQ(job.at("/plugin_config/debezium/schema_include_list"), R"(["shop"])");
+  EXPECT_EQ(job.at("/plugin_config/debezium/column_exclude_list"), R"(["a.b.c"])");
+  EXPECT_EQ(job.use("database.history.kafka.topic"), "harmless");
+}
+
+TEST(ConnectDebezium, RefusesWhatWouldChangeTheRecords) {
+  const Properties refused{{"column.mask.with.8.chars", "a.b.c"},
+                           {"column.mask.hash.SHA-256.with.salt.x", "a.b.c"},
+                           {"column.truncate.to.8.chars", "a.b.c"},
+                           {"message.key.columns", "a.b:c"},
+                           {"snapshot.select.statement.overrides", "a.b"},
+                           {"snapshot.mode", "initial_only"},
+                           {"provide.transaction.metadata", "true"},
+                           {"skipped.operations", "d"},
+                           {"table.include.list", "(?!a).*"},
+                           {"signal.enabled.channels", "jmx"},
+                           {"database.initial.statements", "SET x = 1"},
+                           {"topic.prefix", "_a"},
+                           {"message.prefix.include.list", "a"}};
+  for (const auto& [key, value] : refused) {
+    EXPECT_EQ(debezium_postgres_job({{key, value}}).use(key), "refused") << key;
+    EXPECT_EQ(debezium_1_mysql_job({{key, value}}).use(key), "refused") << key;
+  }
+  EXPECT_EQ(debezium_1_mysql_job({{"snapshot.mode", "never"}}).use("snapshot.mode"), "refused");
+  EXPECT_EQ(debezium_1_mysql_job({{"table.include.list", "a"}, {"table.blacklist", "b"}}).use("table.blacklist"), "refused");
+}
+
+}  // namespace
+}  // namespace sluice::connect
