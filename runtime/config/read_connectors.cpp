@@ -210,6 +210,7 @@ class ConnectorReader {
     settings_.merge(resolve_settings(tree, connector_schema()));
     fill_defaults(tree, connector_schema());
     check_relations(tree, reading_.findings);
+    check_routing_sink(tree, plugin_config_.json, reading_.findings);
     finish(read_chain());
     if (reading_.config) describe(*reading_.config, secret_files);
     if (!reading_.config || !plugin) return;
@@ -451,6 +452,21 @@ std::vector<ConnectorReading> read_connectors(const DaemonConfig& daemon, const 
   const KnownPlugins plugins = ask_plugins(wanted, schemas);
   for (ConnectorReader& reader : readers) reader.read(plugins, keys);
   std::ranges::move(strays, std::back_inserter(out));
+  return out;
+}
+
+ConnectorReading read_connector_text(const std::filesystem::path& file, const std::string& text, const DaemonConfig& daemon,
+                                     const SchemaSource& schemas) {
+  ConnectorReading out{.key = file.stem().string(), .file = file.string(), .tree = {}, .config = {}, .findings = {}, .text = text};
+  auto parsed = parse_toml(text, out.file);
+  if (!parsed) {
+    out.findings.push_back(std::move(parsed).error());
+    return out;
+  }
+  out.tree = *std::move(parsed);
+  const Environment environment = process_environment();
+  ConnectorReader reader(daemon, environment, out);
+  reader.read(ask_plugins(reader.lay_over({}, ReadFor::kValidation), schemas), {}, ReadFor::kValidation);
   return out;
 }
 

@@ -31,6 +31,10 @@ struct ConnectorReading {
                                                             const SchemaSource& schemas, std::vector<Finding>& folder_findings,
                                                             const std::set<std::string>& only_files = {});
 
+// Reads `text` as if it were the connector file `file`. SLUICE__CONNECTORS__ variables do not apply.
+[[nodiscard]] ConnectorReading read_connector_text(const std::filesystem::path& file, const std::string& text, const DaemonConfig& daemon,
+                                                   const SchemaSource& schemas);
+
 enum class ReadFor : std::uint8_t {
   kRunning,     // skips the settings of a connector that is pinned to another node
   kValidation,  // reads all settings, whichever node will run the connector

@@ -8,6 +8,7 @@
 #include <sluice/utf8.hpp>
 
 #include "runtime/base/files.hpp"
+#include "runtime/base/properties_file.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/restrictions/allow_list.hpp"
 #include "runtime/config/suggest.hpp"
@@ -39,6 +40,20 @@ std::expected<std::string, std::string> referenced_file(std::string_view path) {
   if (contents->ends_with('\r')) contents->pop_back();
   if (!is_utf8(*contents)) return std::unexpected(fmt::format("{} is not UTF-8", path));
   return *std::move(contents);
+}
+
+// `name` is PATH:KEY.
+std::expected<std::string, std::string> referenced_property(std::string_view name) {
+  const std::size_t colon = name.find(':');
+  if (colon == std::string_view::npos) return std::unexpected("write it as ${properties:/path:key}");
+  const std::string_view path = name.substr(0, colon);
+  auto text = referenced_file(path);
+  if (!text) return text;
+  const auto properties = parse_properties_file(*text);
+  if (!properties) return std::unexpected(fmt::format("{}: {}", path, properties.error().message()));
+  const auto found = properties->find(std::string(name.substr(colon + 1)));
+  if (found == properties->end()) return std::unexpected(fmt::format("{} does not have this key", path));
+  return found->second;
 }
 
 bool is_scheme(std::string_view text) {
@@ -93,16 +108,18 @@ class ReferenceText {
     const std::string shown = clean_text(rest_.substr(0, end + 1), kShownReferenceBytesMax);
     rest_.remove_prefix(end + 1);
     if (name.empty()) return std::unexpected(fmt::format("`{}` has an empty name", shown));
-    if (scheme != "env" && scheme != "file") {
-      const std::array<std::string, 2> schemes{"env", "file"};
+    if (scheme != "env" && scheme != "file" && scheme != "properties") {
+      const std::array<std::string, 3> schemes{"env", "file", "properties"};
       return std::unexpected(
           fmt::format("`{}` is an unknown kind of reference{} (write $${{ for a literal ${{)", shown, did_you_mean(scheme, schemes)));
     }
     if (allowed_ != nullptr) {
-      if (const Denial denial = (scheme == "env" ? check_variable : check_path)(*allowed_, std::string(name)))
+      const std::string_view target = scheme == "properties" ? name.substr(0, name.find(':')) : name;
+      if (const Denial denial = (scheme == "env" ? check_variable : check_path)(*allowed_, std::string(target)))
         return std::unexpected(fmt::format("`{}` cannot be used: {}", shown, *denial));
     }
-    auto value = scheme == "env" ? referenced_variable(name, environment_) : referenced_file(name);
+    auto value =
+        scheme == "env" ? referenced_variable(name, environment_) : (scheme == "file" ? referenced_file : referenced_property)(name);
     if (!value) return std::unexpected(fmt::format("`{}` cannot be resolved: {}", shown, value.error()));
     return *std::move(value);
   }

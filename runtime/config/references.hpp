@@ -8,8 +8,8 @@
 
 namespace sluice::config {
 
-// Replaces ${env:NAME} and ${file:/path} in every text of the tree, once: what comes in is not searched again. `$${` stands for `${`.
-// A final line break of a file is dropped. Missing variables and files, and schemes other than these two, are findings.
+// Replaces ${env:NAME}, ${file:/path} and ${properties:/path:key} in every text of the tree, once: what comes in is not searched again.
+// `$${` stands for `${`. A final line break of a file is dropped. Missing variables and files, and other schemes, are findings.
 // If `allowed` is set, a reference outside it is a finding and is not read.
 void resolve_references(Tree& tree, const Environment& environment, std::vector<Finding>& findings, const AllowList* allowed = nullptr);
 

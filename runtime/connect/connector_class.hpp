@@ -21,8 +21,8 @@ struct Converter {
 
 // Formats for Job::key_format and Job::value_format.
 [[nodiscard]] boost::json::value json_converter(bool schemas_enable);
-inline constexpr std::string_view kStringConverter = "StringConverter";
-inline constexpr std::string_view kByteArrayConverter = "ByteArrayConverter";
+inline constexpr const char* kStringConverter = "StringConverter";
+inline constexpr const char* kByteArrayConverter = "ByteArrayConverter";
 
 // Every string in a job is plain text. translate() escapes `${` afterwards, so a class must not.
 struct Job {

@@ -20,10 +20,14 @@ auto find_ignoring_case(const std::vector<std::string_view>& choices, std::strin
 
 std::string_view to_string(Use use) {
   switch (use) {
-    case Use::kHarmless: return "harmless";
-    case Use::kMapped: return "mapped";
-    case Use::kRefused: return "refused";
-    case Use::kUnknown: break;
+    case Use::kHarmless:
+      return "harmless";
+    case Use::kMapped:
+      return "mapped";
+    case Use::kRefused:
+      return "refused";
+    case Use::kUnknown:
+      break;
   }
   return "unknown";
 }

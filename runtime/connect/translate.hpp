@@ -39,4 +39,13 @@ struct Translation {
 // Turns the variables of Connect's container images, such as CONNECT_KEY_CONVERTER, into worker properties. Ignores other variables.
 [[nodiscard]] Properties worker_from_variables(const std::map<std::string, std::string>& variables);
 
+struct ConfigFile {
+  Properties config{};
+  bool is_running = true;  // false with an initial_state of PAUSED or STOPPED
+};
+// Reads a connector's file: JSON or Java properties.
+[[nodiscard]] std::expected<ConfigFile, std::string> read_config(std::string_view bytes);
+// Reads a worker's file: Java properties, JSON, or the variables in an env file or a Compose file.
+[[nodiscard]] std::expected<Properties, std::string> read_worker(std::string_view bytes);
+
 }  // namespace sluice::connect

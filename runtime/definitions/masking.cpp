@@ -62,7 +62,8 @@ bool hides_scalar(const Schema& schema) {
 }
 
 bool is_one_reference(std::string_view text) {
-  return (text.starts_with("${env:") || text.starts_with("${file:")) && text.find('}') == text.size() - 1;
+  return (text.starts_with("${env:") || text.starts_with("${file:") || text.starts_with("${properties:")) &&
+         text.find('}') == text.size() - 1;
 }
 
 json::value masked(json::value value, const Schema& schema) {

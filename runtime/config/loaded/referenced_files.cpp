@@ -96,16 +96,17 @@ std::string file_version(const std::filesystem::path& file) {
 }
 
 std::vector<std::string> secret_file_paths(const Tree& tree) {
-  constexpr std::string_view kOpening = "${file:";
   std::vector<std::string> paths;
   if (const auto* table = tree.get<Tree::Table>()) {
     for (const TreeMember& member : *table) std::ranges::move(secret_file_paths(member.value), std::back_inserter(paths));
   } else if (const auto* items = tree.get<Tree::Array>()) {
     for (const Tree& item : *items) std::ranges::move(secret_file_paths(item), std::back_inserter(paths));
   } else if (const auto* text = tree.get<std::string>()) {
-    for (auto at = text->find(kOpening); at != std::string::npos; at = text->find(kOpening, at + 1)) {
-      const std::size_t start = at + kOpening.size();
-      if (at == 0 || (*text)[at - 1] != '$') paths.push_back(text->substr(start, text->find('}', start) - start));
+    for (const auto& [opening, ends] : {std::pair<std::string_view, std::string_view>("${file:", "}"), {"${properties:", ":}"}}) {
+      for (auto at = text->find(opening); at != std::string::npos; at = text->find(opening, at + 1)) {
+        const std::size_t start = at + opening.size();
+        if (at == 0 || (*text)[at - 1] != '$') paths.push_back(text->substr(start, text->find_first_of(ends, start) - start));
+      }
     }
   }
   return paths;

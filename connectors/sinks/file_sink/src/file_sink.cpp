@@ -78,6 +78,8 @@ void FileSinkConfig::bind(Binding<FileSinkConfig>& b) {
   b.choices({LineFormat::kNdjson, LineFormat::kRaw, LineFormat::kCsv});
   b.optional("nested_payload", &FileSinkConfig::nested_payload, false,
              "Write a JSON payload as a nested value instead of an escaped string.");
+  b.optional("tombstone_text", &FileSinkConfig::tombstone_text, "", {.min = 0, .max = 1024},
+             "The line that `raw` writes for a tombstone. If it is empty, a tombstone fails.");
   b.optional("flush_interval", &FileSinkConfig::flush_interval, Duration(1000), {Duration(1), hours(1)},
              "Maximum time between syncs to disk while records arrive.");
   b.optional("flush_bytes", &FileSinkConfig::flush_bytes, 4 * kMiB, {Size{1}, 256 * kMiB},
@@ -185,6 +187,8 @@ void FileSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t
 void FileSink::encode(const Batch& batch, const Record& record, std::string& out) const {
   if (config_.format == LineFormat::kNdjson) {
     append_record_json(batch, record, config_.nested_payload, out);
+  } else if (record.is_tombstone() && config_.format == LineFormat::kRaw && !config_.tombstone_text.empty()) {
+    out.append(config_.tombstone_text);
   } else if (record.is_tombstone()) {
     throw RecordError("file.no_payload", "the record is a tombstone (it has no payload), which the raw and csv formats cannot write",
                       {.hint = "Use format = \"ndjson\", or keep tombstones out of the topic."});

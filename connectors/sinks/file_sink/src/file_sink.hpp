@@ -33,6 +33,7 @@ struct FileSinkConfig {
   RotateConfig rotate;
   CsvConfig csv;
   bool nested_payload = false;
+  std::string tombstone_text;
 
   static void bind(Binding<FileSinkConfig>& b);
   void validate() const;

@@ -28,6 +28,7 @@ struct FileSetOptions {
   std::size_t max_open_files = 1;
   readers::Compression compression = readers::Compression::kNone;
   bool start_at_end = false;  // applies to the files of the first scan
+  bool include_metadata = true;
   AllFolders* all = nullptr;  // if `paths` are of one folder, and others are read by others
 };
 

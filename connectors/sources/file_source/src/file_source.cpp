@@ -73,6 +73,7 @@ TailOptions tail_options(const FileSourceConfig& config) {
 
 FileSetOptions file_set_options(const FileSourceConfig& config, const Context& context) {
   FileSetOptions options{.paths = config.paths, .exclude = config.exclude, .tail = tail_options(config), .compression = config.compression};
+  options.include_metadata = config.include_metadata;
   options.tail.is_one_off = context.is_one_off();
   if (config.exclude == default_exclusions()) {
     std::erase_if(options.exclude,
@@ -111,6 +112,7 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
              "Maximum files kept open (per directory with split_by_folder). Other files are opened when they change.");
   b.optional("split_by_folder", &FileSourceConfig::split_by_folder, false,
              "Read each directory independently, so that several `workers` can share the work.");
+  b.optional("include_metadata", &FileSourceConfig::include_metadata, true, "Give each record the file's key and the header `file.path`.");
   b.section("multiline", &FileSourceConfig::multiline, "Joins related lines, such as a stack trace, into one record.");
   b.optional("format", &FileSourceConfig::format, readers::FileFormat::kLines,
              "How files are divided into records. `auto` chooses by each file's content and name, and reads `*.csv` and `*.tsv` as CSV.");

@@ -45,6 +45,7 @@ struct FileSourceConfig {
   Duration rotated_wait{0};
   std::uint32_t max_files = 0;
   bool split_by_folder = false;
+  bool include_metadata = true;
 
   static void bind(Binding<FileSourceConfig>& b);
   void validate() const;

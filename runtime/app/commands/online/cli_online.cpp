@@ -9,6 +9,7 @@
 
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/app/commands/cluster.hpp"
+#include "runtime/app/commands/import/import_connect.hpp"
 #include "runtime/app/commands/import/import_kafka.hpp"
 #include "runtime/app/commands/import/import_registry.hpp"
 #include "runtime/app/commands/mirror/mirror.hpp"
@@ -65,6 +66,18 @@ void add_top_command(CLI::App& app, CommandLine& line) {
   command->add_flag("--once", top.once, "Print one sample and exit; the default without a terminal");
 }
 
+void add_import_connect_command(CLI::App& group, CommandLine& line) {
+  auto& options = line.make<ImportConnectOptions>();
+  CLI::App* command = group.add_subcommand("connect", "Translate a Kafka Connect configuration into a connector file");
+  add_json_option(*command, line);
+  command->add_option("file", options.file, "The connector's JSON or properties; - reads standard input")->required();
+  command->add_option("--worker", options.worker, "The worker's properties or CONNECT_* variables, for its converters");
+  command->add_option("--name", options.name, "The connector's name, instead of the one in the file");
+  command->add_option("--config", options.config, "The daemon's configuration file")->capture_default_str();
+  command->add_flag("--dry-run", options.dry_run, "Print the connector file with its secrets masked, and write nothing");
+  command->callback([&] { line.run = [&](const Console& c) { return import_connect(c, options); }; });
+}
+
 void add_import_commands(CLI::App& app, CommandLine& line) {
   CLI::App& group = add_group(app, "import", "Move from another system to Sluice");
   auto& options = line.make<ImportKafkaOptions>();
@@ -87,6 +100,7 @@ void add_import_commands(CLI::App& app, CommandLine& line) {
   registry->add_option("--from-ca-file", schemas.ca_file, "PEM file with the CA of the old registry's certificate");
   registry->add_flag("--drop-unsupported", schemas.drop_unsupported, "Leave out contexts, rules and metadata instead of failing");
   registry->add_flag("--dry-run", schemas.dry_run, "Check for conflicts and change nothing");
+  add_import_connect_command(group, line);
 }
 
 void add_cluster_commands(CLI::App& app, CommandLine& line) {

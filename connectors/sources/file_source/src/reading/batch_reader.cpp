@@ -144,7 +144,10 @@ bool BatchReader::consume(const readers::Record& record) {
   if (!record.table_schema.empty()) headers_.emplace_back(cdc::kTableSchemaHeader, record.table_schema);
   Format format = Format::kJson;
   if (!record.json) format = is_utf8(record.text) ? Format::kText : Format::kRaw;
-  const AppendResult result = writer_->append({.key = file_->key(), .payload = record.text, .headers = headers_, .format = format}, route_);
+  const bool has_metadata = files_.options().include_metadata;
+  const auto key = has_metadata ? std::optional<std::string_view>(file_->key()) : std::nullopt;
+  const std::span<const Header> headers = std::span(headers_).subspan(has_metadata ? 0 : 1);
+  const AppendResult result = writer_->append({.key = key, .payload = record.text, .headers = headers, .format = format}, route_);
   while (headers_.size() > 1) headers_.pop_back();
   if (record.uncut_bytes > 0 && result == AppendResult::kOk) cut_lines_.add();
   if (record.continued && files_.options().tail.is_one_off) {
