@@ -8,7 +8,9 @@
 #include "connectors/lib/aws/responses.hpp"
 #include "connectors/lib/s3/responses.hpp"
 #include "connectors/sinks/s3_sink/src/announcement.hpp"
+#include "connectors/sinks/s3_sink/src/connect_value.hpp"
 #include "connectors/sinks/s3_sink/src/key_template.hpp"
+#include "connectors/sinks/s3_sink/src/object_template.hpp"
 #include "connectors/sources/s3_source/src/source_state.hpp"
 
 namespace {
@@ -42,6 +44,18 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     s3::PathTemplate path(text);
     if (!path.uses_content() && ('/' + path.directory({{"..", "a/../b", 0}, 0})).contains("/../")) std::abort();
     if (const std::string segment = s3::key_segment(text); segment.contains('/') || segment.starts_with('.')) std::abort();
+  });
+  may_reject([&] {
+    std::string stem;
+    s3::ObjectTemplate(text).render_stem({{"a", "b", 0}, 0}, {}, stem);
+    if (('/' + stem).contains("/../")) std::abort();
+  });
+  may_reject([&] {
+    s3::ConnectSchemaPtr schema;
+    sluice::JsonDocument document;
+    const sluice::JsonValue payload = document.parse(s3::open_connect_document(text, schema));
+    if (schema->fits(*schema)) (void)schema->project(payload);
+    (void)schema->columns();
   });
   may_reject([&] {
     const std::string encoded = s3::SourceState::decode(text).encode();

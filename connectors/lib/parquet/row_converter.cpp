@@ -133,6 +133,7 @@ void RowConverter::add(ColumnId id, JsonValue value, unsigned depth) {
     return;
   }
   if (type == TypeKind::kList && kind == JsonKind::kString && column(id).origin != Origin::kInferred) return add_array_text(id, value);
+  if (type == TypeKind::kStruct && kind == JsonKind::kArray && column(id).origin == Origin::kConnect) return add_pair(id, value, depth + 1);
   if (kind != (type == TypeKind::kList ? JsonKind::kArray : JsonKind::kObject)) reject(id, value);
   row_->cells.push_back({.column = id});
   if (type == TypeKind::kStruct) return add_members(id, value, depth + 1);
@@ -186,6 +187,15 @@ void RowConverter::add_entries(ColumnId id, JsonValue object, unsigned depth) {
     if (!keys.insert(value.key()).second) reject_fields(fmt::format("the map {:.200} has a key twice", schema_->path(id)));
     add_bytes(column(id).children.front(), value.key());
     add(column(id).children.back(), value, depth);
+  }
+}
+
+void RowConverter::add_pair(ColumnId id, JsonValue pair, unsigned depth) {
+  row_->cells.push_back({.column = id});
+  std::size_t position = 0;
+  for (const JsonValue half : pair) {
+    if (position == column(id).children.size()) reject(id, pair);
+    add(column(id).children[position++], half, depth);
   }
 }
 
@@ -265,6 +275,8 @@ bool RowConverter::add_inferred_integer(ColumnId id, std::string_view text) {
 
 bool RowConverter::add_time(ColumnId id, JsonKind kind, std::string_view text) {
   const Column& target = column(id);
+  if (target.origin == Origin::kConnect && (target.type == TypeKind::kDate || target.type == TypeKind::kTime))
+    return add_fixed(id, narrow_to_int32(exact::parse_integer(text)));
   if (target.type == TypeKind::kDate) return add_fixed(id, exact::parse_date(text));
   if (target.type == TypeKind::kTime) {
     const auto count = exact::parse_time(text, target.scale);

@@ -23,6 +23,7 @@ class RowConverter {
   void add_members(ColumnId id, JsonValue object, unsigned depth);
   void add_absent_names(std::uint64_t serial);
   void add_entries(ColumnId id, JsonValue object, unsigned depth);
+  void add_pair(ColumnId id, JsonValue pair, unsigned depth);
   void add_array_text(ColumnId id, JsonValue value);
   [[nodiscard]] bool add_scalar(ColumnId id, JsonKind kind, std::string_view text);
   [[nodiscard]] bool add_inferred_integer(ColumnId id, std::string_view text);

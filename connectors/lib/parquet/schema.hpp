@@ -17,7 +17,8 @@ inline constexpr unsigned kDepthMax = kTypeNestingMax;  // Arrow imports 64 leve
 inline constexpr int kDecimalDigitsMax = 38;
 
 // Where a column's type came from. It decides which JSON values the column accepts.
-enum class Origin : std::uint8_t { kInferred, kDeclared, kDatabase };
+// Kafka Connect writes a date or a time in milliseconds as a count, and a map's entry as a [key, value] pair.
+enum class Origin : std::uint8_t { kInferred, kDeclared, kDatabase, kConnect };
 
 struct Column {
   std::string name{};

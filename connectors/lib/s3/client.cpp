@@ -138,14 +138,24 @@ Upload Client::create_upload(const std::string& key, Fields headers) {
   return {key, parse_upload_id(send("POST", key, {{"uploads", ""}}, std::move(headers)).body)};
 }
 
-void Client::complete_upload(const Upload& upload, std::string_view body, std::size_t part_bytes) {
+void Client::complete_upload(const Upload& upload, std::string_view body, std::size_t part_bytes, bool only_new) {
   std::vector<std::string> etags;
   for (std::size_t at = 0; at < body.size(); at += part_bytes) {
     const Fields query{{"partNumber", std::to_string(etags.size() + 1)}, {"uploadId", upload.id}};
     etags.push_back(send("PUT", upload.key, query, {}, body.substr(at, part_bytes)).header("ETag"));
   }
   const std::string request = completion_request(etags);
-  check_completion(send("POST", upload.key, {{"uploadId", upload.id}}, {{"content-type", "application/xml"}}, request).body);
+  const auto complete = [&](Fields headers) {
+    headers["content-type"] = "application/xml";
+    check_completion(send("POST", upload.key, {{"uploadId", upload.id}}, std::move(headers), request).body);
+  };
+  if (!only_new) return complete({});
+  try {
+    complete({{"if-none-match", "*"}});
+  } catch (const S3Error& error) {
+    if (!error.is("NotImplemented")) throw;
+    complete({});
+  }
 }
 
 void Client::abort_upload(const Upload& upload) {

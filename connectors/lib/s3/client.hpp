@@ -48,8 +48,8 @@ class Client {
   void remove(const std::string& key);
 
   [[nodiscard]] Upload create_upload(const std::string& key, Fields headers);
-  // Sends the body in parts and makes the object visible.
-  void complete_upload(const Upload& upload, std::string_view body, std::size_t part_bytes);
+  // Sends the body in parts and makes the object visible. With `only_new`, a server that has conditional writes replaces no object.
+  void complete_upload(const Upload& upload, std::string_view body, std::size_t part_bytes, bool only_new = false);
   // Has no effect on an upload that is already completed or aborted.
   void abort_upload(const Upload& upload);
 

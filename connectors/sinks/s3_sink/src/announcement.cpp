@@ -21,6 +21,27 @@ Upload upload_of(JsonValue value) {
   return {std::string(value["key"].text()), std::string(value["upload_id"].text())};
 }
 
+void append_comparisons(std::string_view name, const std::vector<Comparison>& all, std::string& out) {
+  out += fmt::format(R"("{}":[)", name);
+  for (const Comparison& each : all) {
+    out += out.back() == '[' ? R"({"stem":)" : R"(,{"stem":)";
+    append_json_string(each.stem, out);
+    out += R"(,"key":)";
+    append_json_string(each.key, out);
+    out += fmt::format(R"(,"position":{}}})", each.position);
+  }
+  out += "],";
+}
+
+bool read_comparisons(JsonValue list, std::vector<Comparison>& all) {
+  for (const JsonValue each : list) {
+    const std::int64_t position = each["position"].as_int64().value_or(0);
+    if (position <= 0 || each["key"].text().empty()) return false;
+    all.push_back({std::string(each["stem"].text()), std::string(each["key"].text()), static_cast<std::uint64_t>(position)});
+  }
+  return true;
+}
+
 }  // namespace
 
 void OffsetList::add(std::uint64_t offset) {
@@ -53,8 +74,9 @@ OffsetList OffsetList::from_bytes(std::string bytes) {
 }
 
 std::string Announcement::encode() const {
-  const bool single = objects.size() == 1 && !objects.front().upload.id.empty();
-  std::string out = fmt::format(R"({{"version":{},"from":{},"next":{},)", single ? 1 : 2, from, next);
+  const bool single = !is_named && objects.size() == 1 && !objects.front().upload.id.empty();
+  const int list_version = is_named ? 3 : 2;
+  std::string out = fmt::format(R"({{"version":{},"from":{},"next":{},)", single ? 1 : list_version, from, next);
   for (const auto& [name, text] : {std::pair{"columns", &columns}, std::pair{"origin", &origin}}) {
     if (text->empty()) continue;
     out += fmt::format(R"("{}":)", name);
@@ -65,10 +87,18 @@ std::string Announcement::encode() const {
     append_upload(objects.front().upload, out);
     return out + "}\n";
   }
+  if (is_named) {
+    append_comparisons("compared_from", compared_from, out);
+    append_comparisons("compared_next", compared_next, out);
+  }
   out += R"("objects":[)";
   for (const AnnouncedObject& object : objects) {
     out += out.back() == '[' ? "{" : ",{";
     append_upload(object.upload, out);
+    if (is_named) {
+      out += fmt::format(R"(,"size":{},"stem":)", object.size);
+      append_json_string(object.stem, out);
+    }
     out += fmt::format(R"(,"offsets":"{}"}})", base64_encode(object.offsets.bytes()));
   }
   return out + "]}\n";
@@ -88,16 +118,20 @@ std::optional<Announcement> Announcement::decode(std::string_view json) {
   Announcement found{static_cast<std::uint64_t>(from), static_cast<std::uint64_t>(next)};
   found.columns = state["columns"].text();
   found.origin = state["origin"].text();
+  found.is_named = state["version"].as_int64() == 3;
+  if (!read_comparisons(state["compared_from"], found.compared_from) || !read_comparisons(state["compared_next"], found.compared_next))
+    return std::nullopt;
   if (const Upload single = upload_of(state); state["version"].as_int64() == 1 && !single.key.empty() && !single.id.empty()) {
     found.objects.push_back({single});
-  } else if (state["version"].as_int64() == 2) {
+  } else if (state["version"].as_int64() == 2 || found.is_named) {
     for (const JsonValue object : state["objects"]) {
       std::string offsets = base64_decode(object["offsets"].text()).value_or("");
       if (offsets.empty() || object["key"].text().empty()) return std::nullopt;
-      found.objects.push_back({upload_of(object), OffsetList::from_bytes(std::move(offsets))});
+      found.objects.push_back({upload_of(object), OffsetList::from_bytes(std::move(offsets)), std::string(object["stem"].text()),
+                               static_cast<std::uint64_t>(object["size"].as_int64().value_or(0))});
     }
   }
-  if (found.objects.empty()) return std::nullopt;
+  if (found.objects.empty() && !found.is_named) return std::nullopt;
   return found;
 }
 

@@ -31,6 +31,18 @@ class OffsetList {
 struct AnnouncedObject {
   Upload upload{};  // has no ID if the object is known to exist
   OffsetList offsets{};
+  // With `object_template`, another writer can use the same key. The size tells its object from this one.
+  std::string stem{};
+  std::uint64_t size = 0;
+};
+
+// How much of an existing object has been compared with the partition's records.
+struct Comparison {
+  std::string stem{};
+  std::string key{};
+  std::uint64_t position = 0;
+
+  friend bool operator==(const Comparison&, const Comparison&) = default;
 };
 
 // The content of a partition's state object: the objects that together hold the offsets from `from` up to `next`.
@@ -39,8 +51,11 @@ struct Announcement {
   std::uint64_t from = 0;
   std::uint64_t next = 0;
   std::vector<AnnouncedObject> objects{};
-  std::string columns{};  // for Parquet, the types that were inferred
-  std::string origin{};   // origin_of() the partition; release 0.2 stored none
+  std::string columns{};                    // for Parquet, the types that were inferred
+  std::string origin{};                     // origin_of() the partition; release 0.2 stored none
+  bool is_named = false;                    // written with `object_template`, as version 3, which may have no objects
+  std::vector<Comparison> compared_from{};  // the unfinished comparisons at the offset `from`
+  std::vector<Comparison> compared_next{};
 
   // A single object is stored without its offsets, as version 1, which earlier releases read.
   [[nodiscard]] std::string encode() const;

@@ -24,9 +24,13 @@ class BucketStore final : public ObjectStore {
   void put(const std::string& key, std::string_view body) override { client_.put(key, body, settings_.state_headers()); }
 
   bool exists(const std::string& key) override { return client_.exists(key); }
+  std::optional<std::uint64_t> size_of(const std::string& key) override {
+    const ListPage page = client_.list({.prefix = key, .max_keys = 1});
+    return page.objects.empty() || page.objects.front().key != key ? std::nullopt : std::optional(page.objects.front().size);
+  }
   Upload create_upload(const std::string& key) override { return client_.create_upload(key, settings_.object_headers()); }
   void complete_upload(const Upload& upload, std::string_view body) override {
-    client_.complete_upload(upload, body, settings_.part_size.bytes);
+    client_.complete_upload(upload, body, settings_.part_size.bytes, /*only_new=*/settings_.names_objects());
   }
   void abort_upload(const Upload& upload) override { client_.abort_upload(upload); }
 

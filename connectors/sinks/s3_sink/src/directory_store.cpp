@@ -104,6 +104,13 @@ class DirectoryStore final : public ObjectStore {
     return true;
   }
 
+  std::optional<std::uint64_t> size_of(const std::string& key) override {
+    if (!exists(key)) return std::nullopt;
+    struct stat status{};
+    if (::stat((root_ / key).c_str(), &status) != 0) throw_file_error("look for", root_ / key);
+    return status.st_size;
+  }
+
   Upload create_upload(const std::string& key) override { return {key, aws::sha256_hex(key)}; }
   void complete_upload(const Upload& upload, std::string_view body) override { replace(temporary(upload), root_ / upload.key, body); }
   void abort_upload(const Upload& upload) override {

@@ -23,6 +23,8 @@ class ObjectStore {
 
   // For data objects.
   [[nodiscard]] virtual bool exists(const std::string& key) = 0;
+  // Returns nothing if the object does not exist.
+  [[nodiscard]] virtual std::optional<std::uint64_t> size_of(const std::string& key) = 0;
   [[nodiscard]] virtual Upload create_upload(const std::string& key) = 0;
   virtual void complete_upload(const Upload& upload, std::string_view body) = 0;
   virtual void abort_upload(const Upload& upload) = 0;

@@ -52,7 +52,9 @@ PartitionWriter::PartitionWriter(const SinkSettings& settings, ObjectStore& stor
       state_key_(fmt::format("{}{}/{}.json", settings.state_directory(), key_segment(context.connector_key()), stem_)),
       origin_(origin_of(part)),
       durable_next_(part.committed_next()) {
-  if (settings.format == SinkFormat::kParquet) {
+  if (settings.names_objects()) {
+    named_ = std::make_unique<Named>(settings, store);
+  } else if (settings.format == SinkFormat::kParquet) {
     hive_path_.emplace(settings.path_template);
     tables_ = &rows.tables({part.stream(), part.topic()});
     shared_types_.emplace(settings, store, context, part, stem_);
@@ -73,25 +75,29 @@ void PartitionWriter::recover() {
   bool complete = true;
   for (const AnnouncedObject& object : state->objects) {
     const bool known = object.upload.id.empty() || durable_next_ >= state->next;
-    if (known || (abort_or_confirm(object.upload) && !upserter_)) {
-      written_.push_back({{object.upload.key}, object.offsets});
+    if (known || (abort_or_confirm(object.upload, object.size) && !upserter_)) {
+      written_.push_back({{object.upload.key}, object.offsets, object.stem});
     } else {
       if (upserter_) store_.remove(object.upload.key);
       complete = false;
     }
   }
   durable_next_ = std::max(durable_next_, complete ? state->next : state->from);
+  if (named_) {
+    named_->compared = complete ? state->compared_next : state->compared_from;
+    named_->existing.restore(named_->compared);
+  }
   std::erase_if(written_, [&](const AnnouncedObject& object) { return object.offsets.next() <= durable_next_; });
   for (const AnnouncedObject& object : written_) {
-    std::vector<std::uint64_t>& offsets = written_offsets_[object.upload.key.substr(0, object.upload.key.rfind('/') + 1)];
+    std::vector<std::uint64_t>& offsets = written_offsets_[object.stem.empty() ? directory_of_key(object.upload.key) : object.stem];
     std::ranges::copy(object.offsets.values(), std::back_inserter(offsets));
     std::ranges::sort(offsets);
   }
 }
 
-bool PartitionWriter::abort_or_confirm(const Upload& attempt) {
+bool PartitionWriter::abort_or_confirm(const Upload& attempt, std::uint64_t size) {
   store_.abort_upload(attempt);
-  return store_.exists(attempt.key);
+  return size == 0 ? store_.exists(attempt.key) : store_.size_of(attempt.key) == size;
 }
 
 bool PartitionWriter::is_written(const std::string& directory, std::uint64_t offset) const {
@@ -256,10 +262,34 @@ std::size_t PartitionWriter::encode(const Batch& batch, const Record& record, st
   return object.body.size();
 }
 
+void PartitionWriter::count_record(OpenObject& object, std::uint64_t offset, std::size_t size) {
+  object.last = offset;
+  const std::size_t before = object.offsets.bytes().size();
+  object.offsets.add(offset);
+  offset_bytes_ += object.offsets.bytes().size() - before;
+  const bool stores_offsets = named_ || objects_.size() + written_.size() > 1;
+  ++open_records_;
+  closed_ = closed_ || size >= settings_.object_size.bytes || (stores_offsets && offset_bytes_ >= kOffsetBytesMax) ||
+            open_records_ == settings_.object_records;
+}
+
 std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
   const std::uint64_t offset = batch[first].offset();
   std::uint32_t end = first;
   while (end < batch.size() && batch[end].offset() == offset) ++end;
+  if (uploading_offset_ != offset) named_ ? append_named(batch, first, end) : append_to_directories(batch, first, end);
+  accepted_next_ = offset + 1;
+  // The host repeats a failed write at once, but would repeat the upload of accepted records only at its next flush.
+  if (closed_ && (named_ || settings_.object_records > 0)) {
+    uploading_offset_ = offset;
+    upload();
+  }
+  uploading_offset_.reset();
+  return end;
+}
+
+void PartitionWriter::append_to_directories(const Batch& batch, std::uint32_t first, std::uint32_t end) {
+  const std::uint64_t offset = batch[first].offset();
   const bool ends_empty_table = apply_marker(batch, batch[first]);
   entries_.resize(end - first);
   prepare(batch, first, ends_empty_table);
@@ -271,16 +301,9 @@ std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
     if (entry.object == nullptr) entry.object = object_index_[entry.target] = &objects_[entry.target];
     OpenObject& object = *entry.object;
     if (object.offsets.bytes().empty()) object.first = offset;
-    const std::size_t size = encode(batch, batch[first + i], i, object);
-    object.last = offset;
+    count_record(object, offset, encode(batch, batch[first + i], i, object));
     if (upserter_ && entry.has_row) object.rows.push_back({.number = ++rows_added_, .is_delete = rows_.is_delete(i)});
-    const std::size_t before = object.offsets.bytes().size();
-    object.offsets.add(offset);
-    offset_bytes_ += object.offsets.bytes().size() - before;
-    closed_ = closed_ || size >= settings_.object_size.bytes || (objects_.size() + written_.size() > 1 && offset_bytes_ >= kOffsetBytesMax);
   }
-  accepted_next_ = offset + 1;
-  return end;
 }
 
 std::size_t PartitionWriter::buffered_bytes() const {
@@ -293,7 +316,7 @@ void PartitionWriter::seal(const Target& target, OpenObject& object) const {
   if (object.sealed) return;
   if (object.file) {
     context_.throw_if_cancelled();
-    if (object.file->accepts(target.table->schema)) object.file->extend(target.table->schema);
+    if (target.table && object.file->accepts(target.table->schema)) object.file->extend(target.table->schema);
     object.columns.schema = object.file->schema();
     object.body = object.file->finish();
     object.file.reset();
@@ -329,24 +352,38 @@ std::vector<SharedTypes::File> PartitionWriter::seal_all() {
   return files;
 }
 
+Upload PartitionWriter::create_upload(const Target& target, const OpenObject& object) {
+  if (named_) {
+    const std::string key = named_key(target.directory, object.first);
+    if (!store_.exists(key)) return store_.create_upload(key);
+    throw FatalError("s3.object_exists", "another writer has created the object " + key + " since the sink began it",
+                     {.hint = "stop the other writer, such as a Kafka Connect job; then restart this connector"});
+  }
+  // With both offsets in the key, a stale writer can never replace an object with a shorter one.
+  const std::string suffix = (upserter_ ? table_directory_->partition_suffix(scope_.partition) : "") + settings_.extension();
+  const std::string key = fmt::format("{}{}-{:020}-{}{}", target.directory, file_stem_, object.first, object.last, suffix);
+  return store_.create_upload(upserter_ ? upserter_->upload_key(scope_, key) : key);
+}
+
 void PartitionWriter::announce() {
   Announcement state{.from = durable_next_, .next = accepted_next_, .objects = written_, .origin = origin_};
   if (tables_ != nullptr) state.columns = tables_->inferred();
+  if (named_) {
+    state.is_named = true;
+    state.compared_from = named_->compared;
+    state.compared_next = named_->existing.progress();
+  }
   for (auto& [target, object] : objects_) {
+    const std::uint64_t size = named_ ? object.body.size() : 0;
     if (object.in_doubt) {
-      object.complete = abort_or_confirm(*object.attempt);
+      object.complete = abort_or_confirm(*object.attempt, size);
       if (!object.complete) object.attempt.reset();
       object.in_doubt = false;
     }
-    if (!object.attempt) {
-      // With both offsets in the key, a stale writer can never replace an object with a shorter one.
-      const std::string suffix = (upserter_ ? table_directory_->partition_suffix(scope_.partition) : "") + settings_.extension();
-      const std::string key = fmt::format("{}{}-{:020}-{}{}", target.directory, file_stem_, object.first, object.last, suffix);
-      object.attempt = store_.create_upload(upserter_ ? upserter_->upload_key(scope_, key) : key);
-    }
-    state.objects.push_back({*object.attempt, object.offsets});
+    if (!object.attempt) object.attempt = create_upload(target, object);
+    state.objects.push_back({*object.attempt, object.offsets, named_ ? target.directory : "", size});
   }
-  if (std::ranges::all_of(objects_, [](const auto& entry) { return entry.second.complete; })) return;
+  if (!objects_.empty() && std::ranges::all_of(objects_, [](const auto& entry) { return entry.second.complete; })) return;
   store_.put(state_key_, state.encode());
 }
 
@@ -403,12 +440,16 @@ void PartitionWriter::upload() {
       if (has_new_types) (void)shared_types_->exchange(files);
     }
     store_.wrote_data();
+  } else if (named_ && accepted_next_ > durable_next_ && named_->existing.progress() != named_->compared) {
+    announce();
   }
+  if (named_) named_->compared = named_->existing.progress();
   durable_next_ = std::max(durable_next_, accepted_next_);
   for (Entry& entry : entries_) entry.object = nullptr;
   object_index_.clear();
   objects_.clear();
   offset_bytes_ = 0;
+  open_records_ = 0;
   closed_ = has_last_rows_ = false;
   std::erase_if(written_, [&](const AnnouncedObject& object) { return object.offsets.next() <= durable_next_; });
   if (written_.empty()) written_offsets_.clear();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <map>
 #include <optional>
@@ -11,11 +12,15 @@
 #include <sluice/record.hpp>
 
 #include "announcement.hpp"
+#include "connect_value.hpp"
 #include "connectors/lib/parquet/file_writer.hpp"
+#include "existing_objects.hpp"
 #include "hive_path.hpp"
 #include "key_template.hpp"
 #include "object_store.hpp"
+#include "object_template.hpp"
 #include "parquet_rows.hpp"
+#include "path_clock.hpp"
 #include "shared_types.hpp"
 #include "table_directory.hpp"
 #include "upserter.hpp"
@@ -28,6 +33,8 @@ namespace sluice::s3 {
 // Every object is a multipart upload, announced in the partition's state object before any data is sent. Recovery aborts these uploads, so
 // a delayed request cannot complete one later. If an object is then missing, the offsets are read again, and the records that the other
 // objects hold are dropped. In upsert mode, recovery deletes those objects instead, unless the earlier rows of their keys were removed.
+//
+// With `object_template`, a key does not say where its object ends. No object is then replaced: ExistingObjects accounts for its records.
 class PartitionWriter {
  public:
   // Recovers the partition's position from the bucket.
@@ -35,6 +42,7 @@ class PartitionWriter {
 
   // Adds the record at index `first` and those that share its offset (a transform can split a record), or throws and adds none.
   // Uploads the open objects first if they are full. Returns the next index.
+  // At `object_records` it also uploads afterwards. If that throws, the records stay, and a repeated call only finishes the upload.
   [[nodiscard]] std::uint32_t append(const Batch& batch, std::uint32_t first);
   // Uploads the open objects, if any. After a failure, they take no more records and the call can be repeated.
   void upload();
@@ -46,7 +54,7 @@ class PartitionWriter {
 
  private:
   struct Target {
-    std::string directory{};
+    std::string directory{};    // with `object_template`, the key's stem
     parquet::TablePtr table{};  // null unless the format is Parquet
 
     friend auto operator<=>(const Target&, const Target&) = default;
@@ -68,6 +76,7 @@ class PartitionWriter {
     std::optional<Upload> attempt{};
     bool in_doubt = false;  // the attempt has failed, or may have
     bool complete = false;
+    ConnectSchemaPtr schema{};  // with an envelope
   };
   struct Entry {
     Target target{};
@@ -76,11 +85,38 @@ class PartitionWriter {
     DatasetPtr dataset{};
     bool has_row = true;  // false for the marker that ends an empty table
   };
+  struct NamedEntry {
+    Target target{};
+    bool skipped = false;
+    std::int64_t time_ms = 0;
+    std::string_view text{};  // what to write; it points into the batch or own_text
+    std::string own_text{};
+    ConnectSchemaPtr schema{};
+    JsonDocument document{};
+    JsonValue json{};  // missing unless a setting needs it
+    parquet::Row row{};
+  };
+  // What only `object_template` needs.
+  struct Named {
+    Named(const SinkSettings& settings, ObjectStore& store)
+        : keys(settings.object_template), clock(settings), existing(settings, store), converter(settings.parquet.max_columns) {}
+
+    ObjectTemplate keys;
+    PathClock clock;
+    ExistingObjects existing;
+    parquet::RowConverter converter;
+    std::vector<Comparison> compared;  // at durable_next_
+    std::deque<NamedEntry> entries;    // the records that share the current offset
+    ConnectSchemaPtr last_schema;
+    std::int64_t first_time_ms = 0;  // of the open objects
+    bool is_retry = false;           // the partition holds dead letters
+  };
 
   void recover();
   void set_scope(const NameTemplate::Input& input, JsonValue payload, bool is_first);
   void note_change_log();
-  [[nodiscard]] bool abort_or_confirm(const Upload& attempt);
+  // `size` is 0 if only this writer uses the key.
+  [[nodiscard]] bool abort_or_confirm(const Upload& attempt, std::uint64_t size);
   [[nodiscard]] bool is_written(const std::string& directory, std::uint64_t offset) const;
   [[nodiscard]] NameTemplate::Input input_of(const Batch& batch, const Record& record) const;
   void claim_directory(const NameTemplate::Input& input, JsonValue payload);
@@ -93,6 +129,17 @@ class PartitionWriter {
   [[nodiscard]] bool has_space_for_entries() const;
   // Returns the object's uncompressed size.
   std::size_t encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object);
+  void count_record(OpenObject& object, std::uint64_t offset, std::size_t size);
+  void append_to_directories(const Batch& batch, std::uint32_t first, std::uint32_t end);
+  void append_named(const Batch& batch, std::uint32_t first, std::uint32_t end);
+  void read_named(const Batch& batch, const Record& record, NamedEntry& entry);
+  [[nodiscard]] bool can_project(const ConnectSchema& from, const ConnectSchema& to) const;
+  [[nodiscard]] bool has_space_for_named(std::size_t count) const;
+  [[nodiscard]] std::string named_key(const std::string& stem, std::uint64_t offset) const;
+  void check_named_key(const std::string& key);
+  void prepare_named(NamedEntry& entry, std::uint64_t offset);
+  void add_named(const NamedEntry& entry, std::uint64_t offset);
+  [[nodiscard]] Upload create_upload(const Target& target, const OpenObject& object);
   void seal(const Target& target, OpenObject& object) const;
   void for_each_object(std::size_t threads, const std::function<void(const Target&, OpenObject&)>& work);
   [[nodiscard]] std::vector<SharedTypes::File> seal_all();
@@ -111,8 +158,11 @@ class PartitionWriter {
   std::optional<SharedTypes> shared_types_;
   std::optional<TableDirectory> table_directory_;  // if the settings manage tables
   std::optional<Upserter> upserter_;
-  Upserter::Scope scope_;        // of the open objects
-  Upserter::Scope entry_scope_;  // of entries_
+  std::unique_ptr<Named> named_;
+  std::uint64_t open_records_ = 0;
+  std::optional<std::uint64_t> uploading_offset_;  // it was added, but append() threw
+  Upserter::Scope scope_;                          // of the open objects
+  Upserter::Scope entry_scope_;                    // of entries_
   std::uint64_t rows_added_ = 0;
   bool has_last_rows_ = false;  // the open objects have one row for each key
   bool is_change_log_ = false;

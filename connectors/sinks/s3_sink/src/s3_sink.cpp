@@ -31,9 +31,10 @@ void S3Sink::write(const Batch& batch, WriteResult& result) {
   const std::uint64_t durable_before = writer.durable_next();
   while (result.accepted() < batch.size()) {
     if (settings_.mode == SinkMode::kUpsert) take_turn(batch, batch[result.accepted()]);
+    const std::uint64_t offset = batch[result.accepted()].offset();
     result.accept_until(writer.append(batch, result.accepted()));
     if (writer.has_ended_table()) writer.upload();
-    if (writer.durable_next() != durable_before) result.durable_until(writer.durable_next());
+    if (writer.durable_next() != durable_before || durable_before == offset + 1) result.durable_until(writer.durable_next());
   }
 }
 

@@ -5,15 +5,86 @@
 
 #include "connectors/lib/parquet/library.hpp"
 #include "key_template.hpp"
+#include "object_template.hpp"
+#include "path_clock.hpp"
 #include "table_directory.hpp"
 
 namespace sluice::s3 {
+namespace {
+
+constexpr const char* kDefaultPathTemplate = "{stream}/{topic}/{date}/{hour}";
+constexpr std::uint32_t kDefaultOffsetDigits = 20;
+constexpr Duration kTimeSpanMax = std::chrono::days(36'500);
+
+void bind_named_objects(Binding<SinkSettings>& b) {
+  b.optional("object_template", &SinkSettings::object_template, "", {.min = 0, .max = 1000},
+             "The whole key of each object, with `{offset}`, instead of `path_template`. The settings down to `skip_tombstones` need it.");
+  b.optional("offset_digits", &SinkSettings::offset_digits, kDefaultOffsetDigits, {1, 100}, "Pad `{offset}` with zeros to this width.");
+  b.optional("time_field", &SinkSettings::time_field, "", "Field with the time for `path_time = \"field\"`, such as `source.ts_ms`.");
+  b.optional("timezone", &SinkSettings::timezone, "UTC", {.min = 1, .max = 100}, "Zone of the times in keys: an IANA name or an offset.");
+  b.optional("time_step", &SinkSettings::time_step, Duration(0), {Duration(0), kTimeSpanMax},
+             "Round the times in keys down to a multiple of this, counted from 1970 in `timezone`.");
+  b.optional("rotate_interval", &SinkSettings::rotate_interval, Duration(0), {Duration(0), kTimeSpanMax},
+             "Upload before a record whose `path_time` is this much later than the first record's. 0 turns it off.");
+  b.optional("envelope", &SinkSettings::envelope, Envelope::kNone,
+             "`connect` reads JsonConverter's schema and payload, and writes the payload. Parquet gets the schema's types.");
+  b.optional("schema_changes", &SinkSettings::schema_changes, SchemaChanges::kSplit,
+             "`split` starts new objects at each change of the envelope's schema. `backward` converts older versions to the open object's "
+             "schema instead, and `forward` newer ones. Both drop the fields that it lacks.");
+  b.optional("separator", &SinkSettings::separator, "\n", {.min = 1, .max = 100}, "Text after each record, except in Parquet.");
+  b.optional("skip_tombstones", &SinkSettings::skip_tombstones, false, "Skip records without a value in the `raw` and `parquet` formats.");
+}
+
+void refuse_settings(std::initializer_list<std::pair<const char*, bool>> settings, const char* text) {
+  for (const auto& [pointer, is_set] : settings) {
+    if (is_set) throw ConfigError(pointer, text);
+  }
+}
+
+void validate_named_objects(const SinkSettings& s) {
+  if (!s.names_objects()) {
+    return refuse_settings({{"/path_time", s.path_time > PathTime::kOrigin},
+                            {"/offset_digits", s.offset_digits != kDefaultOffsetDigits},
+                            {"/time_field", !s.time_field.empty()},
+                            {"/timezone", s.timezone != "UTC"},
+                            {"/time_step", s.time_step.count() > 0},
+                            {"/rotate_interval", s.rotate_interval.count() > 0},
+                            {"/envelope", s.envelope != Envelope::kNone},
+                            {"/schema_changes", s.schema_changes != SchemaChanges::kSplit},
+                            {"/separator", s.separator != "\n"},
+                            {"/skip_tombstones", s.skip_tombstones}},
+                           "this value needs object_template");
+  }
+  refuse_settings({{"/path_template", s.path_template != kDefaultPathTemplate},
+                   {"/mode", s.mode != SinkMode::kAppend},
+                   {"/existing_files", s.existing_files != ExistingFiles::kKeep},
+                   {"/parquet/columns", !s.parquet.columns.empty()},
+                   {"/compression", s.compression == Compression::kZstd}},
+                  "this value cannot be combined with object_template");
+  const ObjectTemplate keys(s.object_template);
+  (void)PathClock(s);
+  if (keys.example_directory().starts_with(s.state_directory())) throw ConfigError("/object_template", "the keys are inside state_prefix");
+  if (s.path_time == PathTime::kWall && keys.uses_fields())
+    throw ConfigError("/path_time", "the wall clock cannot be combined with a field");
+  if ((s.path_time == PathTime::kField) == s.time_field.empty())
+    throw ConfigError("/time_field", R"(time_field and path_time = "field" need each other)");
+  if (s.envelope == Envelope::kConnect && s.format == SinkFormat::kNdjson)
+    throw ConfigError("/envelope", R"(an envelope needs format = "raw" or "parquet")");
+  if (s.envelope == Envelope::kNone) {
+    refuse_settings({{"/format", s.format == SinkFormat::kParquet}, {"/schema_changes", s.schema_changes != SchemaChanges::kSplit}},
+                    R"(with object_template, this value needs envelope = "connect")");
+  }
+}
+
+}  // namespace
 
 void SinkSettings::bind(Binding<SinkSettings>& b) {
-  b.optional("path_template", &SinkSettings::path_template, "{stream}/{topic}/{date}/{hour}", {.min = 0, .max = 400},
+  b.optional("path_template", &SinkSettings::path_template, kDefaultPathTemplate, {.min = 0, .max = 400},
              "Directory part of each object key.");
-  b.optional("path_time", &SinkSettings::path_time, PathTime::kLog,
-             "Timestamp for the path: the log append time, or the record's origin time if it has one.");
+  b.optional(
+      "path_time", &SinkSettings::path_time, PathTime::kLog,
+      "Timestamp for the path: the log append time, or the record's origin time if it has one. `wall` and `field` need `object_template`.");
+  bind_named_objects(b);
   b.optional("state_prefix", &SinkSettings::state_prefix, "_sluice", {.min = 1, .max = 400},
              "Directory in the bucket where the sink stores its offsets.");
   b.optional("format", &SinkSettings::format, SinkFormat::kNdjson,
@@ -29,6 +100,8 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
   b.optional("compression", &SinkSettings::compression, Compression::kNone, "Compression of each `ndjson` or `raw` object.");
   b.choices({Compression::kNone, Compression::kGzip, Compression::kZstd});
   b.optional("object_size", &SinkSettings::object_size, 64 * kMiB, {kKiB, kGiB}, "Start a new object after this many uncompressed bytes.");
+  b.optional("object_records", &SinkSettings::object_records, 0, {0, INT32_MAX},
+             "Upload a partition's objects once they have this many records together. 0 sets no limit.");
   b.optional("part_size", &SinkSettings::part_size, 8 * kMiB, {5 * kMiB, 128 * kMiB},
              "Size of a multipart upload part. Each part must upload within `timeout`.");
   b.optional("buffer_size", &SinkSettings::buffer_size, 128 * kMiB, {kKiB, 16 * kGiB},
@@ -73,6 +146,7 @@ void SinkSettings::validate() const {
     NameTemplate::refuse(pointer, value);
   }
   (void)state_directory();
+  validate_named_objects(*this);
   if (manages_tables()) (void)table_pattern(path_template);
   if (format != SinkFormat::kParquet) {
     if (mode == SinkMode::kSnapshot) throw ConfigError("/mode", R"(mode = "snapshot" needs format = "parquet")");

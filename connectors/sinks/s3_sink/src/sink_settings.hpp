@@ -29,10 +29,24 @@ constexpr auto enum_names(ExistingFiles /*unused*/) {
       {{"keep", ExistingFiles::kKeep}, {"fail", ExistingFiles::kFail}, {"replace", ExistingFiles::kReplace}});
 }
 
-enum class PathTime : std::uint8_t { kLog, kOrigin };
+enum class PathTime : std::uint8_t { kLog, kOrigin, kWall, kField };
 
 constexpr auto enum_names(PathTime) {
-  return std::to_array<EnumName<PathTime>>({{"log", PathTime::kLog}, {"origin", PathTime::kOrigin}});
+  return std::to_array<EnumName<PathTime>>(
+      {{"log", PathTime::kLog}, {"origin", PathTime::kOrigin}, {"wall", PathTime::kWall}, {"field", PathTime::kField}});
+}
+
+enum class Envelope : std::uint8_t { kNone, kConnect };
+
+constexpr auto enum_names(Envelope /*unused*/) {
+  return std::to_array<EnumName<Envelope>>({{"none", Envelope::kNone}, {"connect", Envelope::kConnect}});
+}
+
+enum class SchemaChanges : std::uint8_t { kSplit, kBackward, kForward };
+
+constexpr auto enum_names(SchemaChanges /*unused*/) {
+  return std::to_array<EnumName<SchemaChanges>>(
+      {{"split", SchemaChanges::kSplit}, {"backward", SchemaChanges::kBackward}, {"forward", SchemaChanges::kForward}});
 }
 
 enum class Encryption : std::uint8_t { kBucket, kS3, kKms, kKmsDualLayer };
@@ -48,6 +62,17 @@ struct SinkSettings : ClientSettings {
   std::string directory{};
   std::string path_template{};
   PathTime path_time = PathTime::kLog;
+  std::string object_template{};
+  std::uint32_t offset_digits = 0;
+  std::string time_field{};
+  std::string timezone{};
+  Duration time_step{};
+  Duration rotate_interval{};
+  Envelope envelope = Envelope::kNone;
+  SchemaChanges schema_changes = SchemaChanges::kSplit;
+  std::string separator{};
+  bool skip_tombstones = false;
+  std::uint32_t object_records = 0;
   std::string state_prefix{};
   SinkFormat format = SinkFormat::kNdjson;
   SinkMode mode = SinkMode::kAppend;
@@ -68,6 +93,8 @@ struct SinkSettings : ClientSettings {
   void validate() const;
   // True if the sink looks at, or deletes, the files in a table's directory.
   [[nodiscard]] bool manages_tables() const { return mode != SinkMode::kAppend || existing_files != ExistingFiles::kKeep; }
+  [[nodiscard]] bool names_objects() const { return !object_template.empty(); }
+  [[nodiscard]] bool skips_tombstones() const { return skip_tombstones || parquet.skip_tombstones; }
   [[nodiscard]] std::string state_directory() const;
   [[nodiscard]] std::string extension() const;
   [[nodiscard]] std::string content_type() const;

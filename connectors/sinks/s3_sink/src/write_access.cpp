@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "key_template.hpp"
+#include "object_template.hpp"
 
 namespace sluice::s3 {
 namespace {
@@ -45,7 +46,8 @@ void WriteAccess::check_at_open() {
     if (!error.is("AccessDenied")) throw;
     throw ConnectorError("s3.missing_permission", lacks(settings_, permission, state, error), {.hint = kGrantHint});
   }
-  const std::string data = PathTemplate(settings_.path_template).example();
+  const std::string data = settings_.names_objects() ? ObjectTemplate(settings_.object_template).example_directory()
+                                                     : PathTemplate(settings_.path_template).example();
   try {
     probe(data, settings_.object_headers());
   } catch (const S3Error& error) {
