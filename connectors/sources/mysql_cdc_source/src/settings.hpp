@@ -21,6 +21,7 @@ struct Settings : mysql::ConnectionConfig, cdc::CaptureSettings {
   std::int64_t generation = 0;
   CascadePolicy cascades = CascadePolicy::kHold;
   bool accept_unlogged_risk = false;
+  bool global_read_lock = false;
 
   static void bind(Binding<Settings>& b);
   void validate() const;

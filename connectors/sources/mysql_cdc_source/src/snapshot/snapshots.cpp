@@ -207,19 +207,34 @@ void Snapshots::read_chunk(Read& read) {
   if (known->step == Step::kWaiting) begin(read);
 }
 
+std::unique_ptr<Connection> Snapshots::lock_table(const TableName& table) {
+  const auto failure = [&](const mysql::ServerError& error, bool lacks_grant) {
+    return ConnectorError(
+        "mysql.snapshot", fmt::format("a busy table without a usable key needs a brief read lock: {}", error.what()),
+        {.hint = lacks_grant ? fmt::format("Run GRANT LOCK TABLES ON {}.* TO {}.", quote_name(table.database), parts_.server.account())
+                             : "The connector retries. End the long transactions that write the table."});
+  };
+  std::unique_ptr<Connection> lock = parts_.server.connect();
+  try {
+    lock->query(fmt::format("LOCK TABLES {} READ", table.sql()));
+    return lock;
+  } catch (const mysql::ServerError& error) {
+    if (error.number() != ER_DBACCESS_DENIED_ERROR || !may_lock_server_) throw failure(error, error.number() != ER_LOCK_WAIT_TIMEOUT);
+  }
+  try {
+    lock->query("FLUSH TABLES WITH READ LOCK");
+  } catch (const mysql::ServerError& error) {
+    // A flush that times out behind a long query blocks that query's tables until it ends, so it is not retried.
+    may_lock_server_ = false;
+    throw failure(error, /*lacks_grant=*/true);
+  }
+  return lock;
+}
+
 // Without a lock, MySQL cannot tell which of the last transactions the read sees. That matters only if one of them changes the table.
 void Snapshots::open_whole(Read& read) {
-  std::unique_ptr<Connection> lock;
   read.exact = read.locked = history_[read.table->name].needs_lock;
-  try {
-    if (read.locked) (lock = parts_.server.connect())->query(fmt::format("LOCK TABLES {} READ", read.table->name.sql()));
-  } catch (const mysql::ServerError& error) {
-    throw ConnectorError(
-        "mysql.snapshot", fmt::format("a busy table without a usable key needs a brief read lock: {}", error.what()),
-        {.hint = error.number() == ER_LOCK_WAIT_TIMEOUT ? "The connector retries. End the long transactions that write the table."
-                                                        : fmt::format("Run GRANT LOCK TABLES ON {}.* TO {}.",
-                                                                      quote_name(read.table->name.database), parts_.server.account())});
-  }
+  std::unique_ptr<Connection> lock = read.locked ? lock_table(read.table->name) : nullptr;
   const bool has_position = !read.locked && sql_->is_mariadb() && read.table->is_innodb;
   const std::string select = TableQuery(*sql_, *read.table, read.layout).all_rows();
   if (has_position) {

@@ -81,6 +81,8 @@ class Snapshots {
   // Returns false if another transaction has locked one of the rows.
   [[nodiscard]] bool lock_chunk(Read& read);
   void read_chunk(Read& read);
+  // Returns a connection that keeps writers away from the table until it is closed.
+  [[nodiscard]] std::unique_ptr<Connection> lock_table(const TableName& table);
   void open_whole(Read& read);
   void begin(Read& read);
   void send_chunk(Read& read);
@@ -94,6 +96,7 @@ class Snapshots {
   EventWriter& events_;
   cdc::Throttle throttle_{parts_.settings.snapshot_rows_per_second};
   bool is_paused_ = false;
+  bool may_lock_server_ = parts_.settings.global_read_lock;
   std::unique_ptr<Connection> sql_;
   std::optional<Read> read_;
   std::map<TableName, History> history_;
