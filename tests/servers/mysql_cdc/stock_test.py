@@ -226,6 +226,44 @@ class Setup(StockCase):
         job.complains("binlog_expire_logs_seconds is 60", "SET")
 
     @mysql_only
+    def test_a_busy_table_without_a_key_with_the_grants_of_debezium(self):
+        job = self.job("CREATE TABLE notes (n INT); INSERT INTO notes VALUES (0)")
+        job.source(f"CREATE USER {job.name} IDENTIFIED BY '{PASSWORD}';"
+                   f"GRANT SELECT, RELOAD, SHOW DATABASES, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO {job.name}")
+        job.capture |= {"username": job.name, "global_read_lock": True}
+        done = threading.Event()
+
+        def write():
+            with job.source.server.connect(job.name) as session:
+                while not done.is_set():
+                    session.query("INSERT INTO notes VALUES (RAND() * 1e9)")
+
+        def flushes():
+            return int(job.source("SHOW GLOBAL STATUS LIKE 'Com_flush'")[0][1])
+
+        def is_read_under_the_lock():
+            """A read needs no lock if no write happens to overlap its start."""
+            if job.state(job.source_key, "notes") != "streaming":
+                return False
+            if flushes() == before:
+                job.snapshot("notes")
+                return False
+            return True
+
+        before = flushes()
+        writers = [threading.Thread(target=write) for _ in range(2)]
+        for writer in writers:
+            writer.start()
+        try:
+            job.start().wait(is_read_under_the_lock, "a snapshot under the global lock")
+        finally:
+            done.set()
+            for writer in writers:
+                writer.join()
+        job.converges("notes")
+        self.assertEqual(job.complaints(), [])
+
+    @mysql_only
     def test_the_generated_certificate(self):
         job = self.job(THREE_ITEMS)
         server = job.source.server
