@@ -38,11 +38,12 @@ def pip_variables(post: Path, prefix: str) -> list[str]:
     return [f"{name}={value}" for name, value in (python_wheels.PIP_VARIABLES | {"PIP_FIND_LINKS": "/opt/sluice/share/sluice/wheels"}).items()]
 
 
-def lake_variables(post: Path) -> list[str]:
-    """A post that has a hidden `$START_LAKE` needs the installations of the suite `iceberg`."""
+def server_variables(post: Path) -> list[str]:
+    """A post that has a hidden `$START_LAKE` or `$START_DEBEZIUM` needs the installations of the suite `iceberg` or `connect`."""
+    modules = {"START_LAKE": "iceberg.start_lake", "START_DEBEZIUM": "connect.start_debezium"}
     cache = os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache"
-    start = f"env PYTHONPATH={Path(__file__).resolve().parents[2]} XDG_CACHE_HOME={cache} /usr/bin/python3 -m tests.servers.iceberg.start_lake"
-    return [f"START_LAKE={start}"] if "$START_LAKE" in post.read_text() else []
+    start = f"env PYTHONPATH={Path(__file__).resolve().parents[2]} XDG_CACHE_HOME={cache} /usr/bin/python3 -m tests.servers"
+    return [f"{name}={start}.{module}" for name, module in modules.items() if f"${name}" in post.read_text()]
 
 
 def play(path: str, build: str, screenshots: bool) -> tuple[int, int]:
@@ -50,5 +51,5 @@ def play(path: str, build: str, screenshots: bool) -> tuple[int, int]:
     with tempfile.TemporaryDirectory(prefix="sluice-tutorial-") as prefix:
         compiler = installation.install(build, prefix)
         camera = functools.partial(take_screenshot, Path(path).parent) if screenshots else None
-        variables = ([f"CXX={compiler}"] if compiler else []) + kafka_variables(Path(path)) + pip_variables(Path(path), prefix) + lake_variables(Path(path))
+        variables = ([f"CXX={compiler}"] if compiler else []) + kafka_variables(Path(path)) + pip_variables(Path(path), prefix) + server_variables(Path(path))
         return check_post.check(Path(path), check_post.Options(Path(prefix), variables=variables, camera=camera))
