@@ -93,6 +93,7 @@ void translate_debezium_postgres(Job& job) {
   translate_debezium_publication(job);
   keys.harmless("plugin.name", "Sluice always uses pgoutput, which gives the same events");
   keys.harmless("include.schema.changes", "Debezium writes no schema changes for PostgreSQL");
+  keys.harmless("database.server.id", "Debezium ignores it for PostgreSQL");
   for (const char* key :
        {"slot.max.retries", "slot.retry.delay.ms", "status.update.interval.ms", "lsn.flush.timeout.*", "schema.refresh.mode"})
     keys.harmless(key, "it tunes Debezium's own reading and reporting");

@@ -219,6 +219,15 @@ class SluiceAlone(unittest.TestCase):
         (record,) = self.sluice.records("shop.public.items", 1)
         self.assertEqual((record.key, event_of(record)["after"]), (b'{"id":1}', {"name": None}))
 
+    def test_the_slot_advances_while_only_an_unpublished_heartbeat_table_changes(self):
+        database = postgres(f"{ITEMS}; CREATE TABLE beats (id int)")
+        config = config_of(database, table_include_list="public.items", publication_autocreate_mode="filtered", heartbeat_interval_ms="100",
+                           heartbeat_action_query="INSERT INTO beats VALUES (1)")
+        self.start(config)
+        database.sql("CREATE TABLE mark AS SELECT pg_current_wal_insert_lsn() AS lsn")
+        passed = f"SELECT 'passed' FROM pg_replication_slots, mark WHERE slot_name = '{config['slot.name']}' AND confirmed_flush_lsn > lsn"
+        wait_for(lambda: "passed" in str(database.sql(passed)), "the slot to advance", 120, 0.3)
+
     def test_a_slot_that_debezium_left_is_continued(self):
         database = PostgresDatabase(ITEMS)
         config = config_of(database, snapshot_mode="no_data")

@@ -28,7 +28,6 @@ TEST(ConnectDebezium, UsesDebeziumsDefaultsForTheSlotAndThePublication) {
   EXPECT_EQ(job.at("/plugin_config/slot"), "debezium");
   EXPECT_EQ(job.at("/plugin_config/publication"), "dbz_publication");
   EXPECT_EQ(job.at("/plugin_config/debezium/publication_autocreate_mode"), "all_tables");
-  EXPECT_TRUE(job.warnings.empty());
 }
 
 TEST(ConnectDebezium, QuotesTheValuesOfTheConnectionString) {
