@@ -109,6 +109,8 @@ class Connection {
   void stream(std::string_view sql, const std::function<void(Values)>& receive);
   // Starts a SELECT whose rows next_row returns. The connection takes no other statement until the last row has been read.
   void open_cursor(std::string_view sql);
+  // The columns of that SELECT. Valid until its last row has been read.
+  [[nodiscard]] std::span<const MYSQL_FIELD> cursor_fields() const { return {mysql_fetch_fields(cursor_.get()), row_.size()}; }
   // Empty after the last row. Valid until the next call.
   [[nodiscard]] Values next_row();
 

@@ -2,3 +2,4 @@
 sluice_connector_library(sluice_sql sluice_cdc)
 file(GLOB mirror_sources CONFIGURE_DEPENDS mirror/*.cpp)
 target_sources(sluice_sql PRIVATE ${mirror_sources})
+add_subdirectory(polling)

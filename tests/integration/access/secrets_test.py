@@ -35,7 +35,8 @@ REQUIRED = {"url": HTTP, "address": "127.0.0.1:PORT", "brokers": ["127.0.0.1:POR
             "connection": "host=127.0.0.1 port=PORT user=u dbname=d", "topics": ["t"], "cursor_columns": ["id"],
             "command": ["/bin/sh", "-c", 'cat "$3" >&2; exit 1', "tap"]}
 BY_PLUGIN = {"mongodb_sink": {"url": "mongodb://127.0.0.1:PORT/?serverSelectionTimeoutMS=500"}, "mysql_sink": {"port": "PORT"},
-             "postgres_source": {"table": "t"}, "postgres_cdc_source": {"tables": ["public.t"]}, "influxdb_sink": {"bucket": "b", "org": "o"},
+             "postgres_source": {"table": "t", "cursor_columns": ["id"]}, "mysql_source": {"port": "PORT", "table": "t", "cursor_columns": ["id"]},
+             "postgres_cdc_source": {"tables": ["public.t"]}, "influxdb_sink": {"bucket": "b", "org": "o"},
              "s3_sink": {"url": HTTP, "bucket": "bucket", **AWS}, "s3_source": {"url": HTTP, **AWS},
              "mysql_cdc_source": {"port": "PORT"}, "kafka_sink": {"timeout": "1s"}, "kafka_source": {"timeout": "1s", "topics": ["t"]}}
 # What makes a plugin use a secret setting. Settings that the plugin lacks are left out.

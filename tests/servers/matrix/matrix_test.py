@@ -27,7 +27,7 @@ def into(destination, *further):
 
 GROUPS = {
     "postgres": into(to.Postgres, *POLLING, of.Airbyte),
-    "mysql": into(to.Mysql, *POLLING),
+    "mysql": into(to.Mysql, *POLLING, of.MysqlPolling),
     "clickhouse": into(to.Clickhouse, *POLLING),
     "mongodb": into(to.Mongodb, *POLLING),
     "opensearch": into(to.Elasticsearch, *POLLING),

@@ -139,6 +139,11 @@ class PostgresPolling(PostgresChanges):
         return [deleted]
 
 
+class MysqlPolling(PostgresPolling):
+    plugin, dialect = "mysql", "mysql"
+    columns = "id int PRIMARY KEY, text text, updated_at timestamp NOT NULL DEFAULT now()"
+
+
 class KeylessPolling(PostgresPolling):
     can_edit, columns = False, PostgresPolling.columns.replace("PRIMARY KEY", "NOT NULL")
 

@@ -4,7 +4,7 @@ sluice_server_gtest(mysql_sink sink_test.cpp)
 sluice_catalogue_test()
 
 # Only Debian's interpreter finds psycopg2.
-foreach(name mirror mirror_crash mirror_random verify)
+foreach(name mirror mirror_crash mirror_random polling verify)
   sluice_python_test(Mysql.${name} ${name}_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR})
   set_tests_properties(Mysql.${name} PROPERTIES LABELS integration TIMEOUT 900)
 endforeach()

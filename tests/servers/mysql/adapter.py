@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""mysql_sink against MariaDB, checked with the mariadb client."""
+"""mysql_sink and mysql_source against MariaDB, checked with the mariadb client."""
 import getpass
 import json
 
@@ -145,3 +145,17 @@ class Sink(catalogue.SinkCase):
         self.sql("ALTER TABLE items DROP extra")
         self.wait(lambda: ["new"] in self.select("added", "items"), "the added column")
         self.wait_for_error("ignores case")
+
+
+class Source(catalogue.SourceCase):
+    plugin, duplicates = "mysql_source", False
+    sql, with_tls = Sink.sql, Sink.with_tls
+
+    def create(self):
+        return Sink.create(self, "row_id BIGINT AUTO_INCREMENT PRIMARY KEY, id BIGINT, text TEXT") | {"cursor_columns": ["row_id"], "poll_interval": "50ms"}
+
+    def send(self, rows):
+        self.sql("INSERT INTO t (id, text) VALUES " + ", ".join(f"({row['id']}, X'{row['text'].encode().hex()}')" for row in rows))
+
+    def row(self, record):
+        return {name: value for name, value in super().row(record).items() if name != "row_id"}

@@ -6,10 +6,14 @@
 constexpr sluice::Code kPostgresSourceCodes[] = {
     {"postgres.coarse_cursor", sluice::CodeKind::kRetry,
      "The cursor is a date or a rounded timestamp. Later rows with the same value are skipped."},
+    {"postgres.connect_value", sluice::CodeKind::kGiveUp,
+     "A value does not fit its Connect type, as NaN in a numeric column does not. Correct or convert it, and restart the connector."},
     {"postgres.cursor_time_zone", sluice::CodeKind::kInvalidInput,
      "The cursor column has no time zone, so rows can be skipped. Set `cursor_time_zone`."},
     {"postgres.future_cursor", sluice::CodeKind::kRetry, "A cursor value is in the future. Such rows wait until their time."},
     {"postgres.nullable_cursor", sluice::CodeKind::kRetry, "Rows whose cursor column is NULL are never read. Make the column NOT NULL."},
+    {"postgres.omitted_columns", sluice::CodeKind::kInvalidInput,
+     "Records lack the columns for which Connect's format has no type. Cast them to text in a view or `query`."},
     {"postgres.open_transaction", sluice::CodeKind::kRetry,
      "New rows wait for an older transaction, which could still commit a lower cursor value."},
 };

@@ -1,22 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <string>
-#include <vector>
-
 #include "connectors/lib/postgres/connection.hpp"
+#include "connectors/lib/sql/polling/settings.hpp"
 
 namespace sluice::postgres {
 
-struct PollingConfig : ConnectionConfig {
-  std::string table;
-  std::string query;
-  std::vector<std::string> cursor_columns;
-  std::string cursor_time_zone{};
-  std::vector<std::string> key_columns;
-  Duration poll_interval{};
-  std::uint32_t page_rows = 0;
-  bool wait_for_transactions = true;
+enum class NumericMapping : std::uint8_t { kNone, kPrecisionOnly, kBestFit, kBestFitEagerDouble };
+constexpr auto enum_names(NumericMapping /*tag*/) {
+  return std::to_array<EnumName<NumericMapping>>({{"none", NumericMapping::kNone},
+                                                  {"precision_only", NumericMapping::kPrecisionOnly},
+                                                  {"best_fit", NumericMapping::kBestFit},
+                                                  {"best_fit_eager_double", NumericMapping::kBestFitEagerDouble}});
+}
+
+struct PollingConfig : ConnectionConfig, sql::PollingSettings {
+  NumericMapping numeric_mapping = NumericMapping::kNone;
 
   static void bind(Binding<PollingConfig>& b);
   void validate() const;

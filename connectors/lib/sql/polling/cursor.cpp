@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/polling/cursor.hpp"
+
+#include <fmt/format.h>
+
+#include <sluice/change/table_info.hpp>
+#include <sluice/json_document.hpp>
+#include <sluice/outcome.hpp>
+
+#include "connectors/lib/sql/text.hpp"
+
+namespace sluice::sql {
+namespace {
+
+std::string json_list(const std::vector<std::string>& items) {
+  std::string list;
+  for (const std::string& item : items) append_item(list, cdc::json_quote(item), ",");
+  return list;
+}
+
+std::vector<std::string> read_list(JsonValue array) {
+  std::vector<std::string> items;
+  for (const JsonValue item : array) items.emplace_back(item.text());
+  return items;
+}
+
+}  // namespace
+
+Cursors::Cursors(const PollingSettings& settings, std::optional<std::string_view> state, std::string_view error_code)
+    : settings_(&settings) {
+  const auto unusable = [&](const char* reason) {
+    return FatalError(std::string(error_code), reason,
+                      {.hint = "Restore the old settings, or give the connector a new key to read all rows again."});
+  };
+  const std::vector<std::string> names = settings.relations();
+  std::vector<CursorValues> all(names.size());
+  if (state) {
+    JsonDocument document;
+    JsonValue root;
+    try {
+      root = document.parse(*state);
+    } catch (const RecordError&) {
+      throw unusable("the stored state was not written by a polling source");
+    }
+    const bool has_list = !settings.tables.empty();
+    if (root["table"].text() != settings.table || root["tables"].exists() != has_list ||
+        read_list(root["columns"]) != settings.cursor_columns) {
+      throw unusable("the stored cursor belongs to a different `table` or different `cursor_columns`");
+    }
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      all[i] = read_list(has_list ? root["tables"][names[i]] : root["cursor"]);
+      if (!all[i].empty() && all[i].size() != settings.cursor_columns.size()) throw unusable("the stored cursor is corrupt");
+    }
+  }
+  values_ = all.front();
+  others_ = std::make_shared<const std::vector<CursorValues>>(std::move(all));
+}
+
+void Cursors::advance(std::size_t table, CursorValues values) {
+  if (table != current_) {
+    auto all = std::make_shared<std::vector<CursorValues>>(*others_);
+    (*all)[current_] = std::move(values_);
+    others_ = std::move(all);
+    current_ = table;
+  }
+  values_ = std::move(values);
+}
+
+std::string Cursors::encode() const {
+  const std::string columns = json_list(settings_->cursor_columns);
+  if (settings_->tables.empty())
+    return fmt::format(R"({{"table":{},"columns":[{}],"cursor":[{}]}})", cdc::json_quote(settings_->table), columns, json_list(values_));
+  std::string tables;
+  for (std::size_t i = 0; i < settings_->tables.size(); ++i)
+    append_item(tables, fmt::format("{}:[{}]", cdc::json_quote(settings_->tables[i]), json_list(of(i))), ",");
+  return fmt::format(R"({{"tables":{{{}}},"columns":[{}]}})", tables, columns);
+}
+
+}  // namespace sluice::sql

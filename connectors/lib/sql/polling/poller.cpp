@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/polling/poller.hpp"
+
+#include <algorithm>
+
+namespace sluice::sql {
+
+// A daemon retries a faulty statement, because a migration may be under way. A one-off job fails.
+void Poller::run_statements(const std::function<void()>& statements) const {
+  try {
+    statements();
+  } catch (const ConnectorError& error) {
+    if (!host_.is_one_off() || !is_faulty_statement(error)) throw;
+    const Outcome& outcome = error.outcome();
+    throw FatalError(outcome.code, outcome.text,
+                     {.hint = outcome.hint.empty() ? "Check `table` or `query`, and the user's privileges." : outcome.hint});
+  }
+}
+
+void Poller::open(std::optional<std::string_view> state) {
+  host_.set_finished(false);
+  cursors_.emplace(settings_, state, state_error_);
+  check_connectivity(host_, connect_retry_.policy(), [this] { run_statements([this] { readers_ = connect(); }); });
+}
+
+void Poller::poll(const PollRequest& request, SourceWriter& writer) {
+  host_.set_finished(false);
+  run_statements([&] {
+    // An exception destroys the readers, and the next poll reconnects.
+    Readers readers = readers_.empty() ? connect() : std::exchange(readers_, {});
+    // A reader without a row gets no second turn in this poll, in which it could start another round.
+    std::vector<bool> is_done(readers.size());
+    std::size_t done = 0;
+    while (done < readers.size() && !outbox_.fills(request)) {
+      if (!is_done[turn_] && !readers[turn_]->step(*cursors_, outbox_)) {
+        is_done[turn_] = true;
+        ++done;
+      }
+      if (!readers[turn_]->is_in_page()) turn_ = (turn_ + 1) % readers.size();
+    }
+    host_.set_finished(done == readers.size() && std::ranges::all_of(readers, &PageReader::is_between_rounds));
+    readers_ = std::move(readers);
+  });
+  outbox_.send(writer);
+}
+
+}  // namespace sluice::sql

@@ -1,0 +1,3 @@
+# SPDX-License-Identifier: Apache-2.0
+sluice_require_libraries(libmariadb)
+sluice_connector(mysql_source DEPS sluice_mysql sluice_sql_polling PACKAGE mysql)
