@@ -22,8 +22,9 @@ RowChange* RecordDecoder::decode(const Record& record, std::string_view topic, A
   row_.table = table_or(topic);
   row_.source_columns = header_or_empty(record, cdc::kColumnsHeader);
   row_.operation = settings_.mode == Mode::kInsert ? ChangeOperation::kInsert : ChangeOperation::kUpsert;
+  if (settings_.follow_description) follow_description(record);
   if (record.is_tombstone()) {
-    if (settings_.mode == Mode::kInsert) reject("a tombstone cannot be inserted");
+    if (settings_.mode == Mode::kInsert && !settings_.follow_description) reject("a tombstone cannot be inserted");
     row_.operation = ChangeOperation::kDelete;
   } else if (settings_.payload_column.empty()) {
     const JsonValue row = payload_.parse(record.payload_or_empty());
@@ -38,6 +39,21 @@ RowChange* RecordDecoder::decode(const Record& record, std::string_view topic, A
     row_.values.push_back({.name = settings_.payload_column, .bytes = record.payload_or_empty(), .is_payload = true});
   }
   return last_ = &row_;
+}
+
+void RecordDecoder::follow_description(const Record& record) {
+  description_ = descriptions_.read(record);
+  if (description_ == nullptr || description_->name.empty()) reject("the record has no description that names its table");
+  const std::string_view name = description_->name;
+  const std::size_t dot = name.find('.');
+  row_.schema = name.substr(0, dot == std::string_view::npos ? 0 : dot);
+  row_.table = name.substr(dot + 1);
+  row_.source_columns = {};
+  const bool needs_key = settings_.mode != Mode::kInsert || record.is_tombstone();
+  if (needs_key && std::ranges::none_of(description_->columns, &TableColumn::key)) reject("the record's description has no key");
+  if (settings_.mode != Mode::kUpdate) return;
+  row_.operation = ChangeOperation::kUpdate;
+  row_.row_may_be_missing = true;
 }
 
 void RecordDecoder::add_key(const Record& record, std::string_view name, bool is_whole_key, const Column* column) {

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include <sluice/change/table_schema.hpp>
 #include <sluice/mirror/row_change.hpp>
 
 #include "connectors/lib/sql/session.hpp"
@@ -46,13 +47,18 @@ class RecordDecoder {
   [[nodiscard]] RowChange* decode(const Record& record, std::string_view topic, AppliedChanges& applied);
   // Adds a key column to `match` of the last result, from its values or else from the record's key. `name` must outlive the result.
   void add_key(const Record& record, std::string_view name, bool is_whole_key, const Column* column = nullptr);
+  // With `follow_description`: the description of the last result.
+  [[nodiscard]] const TableSchema& description() const { return *description_; }
 
  private:
+  void follow_description(const Record& record);
   [[noreturn]] void reject(std::string reason) const { throw RecordError(std::string(dialect_.record_error), std::move(reason)); }
 
   const Dialect dialect_;
   const SinkSettings& settings_;
   mirror::ChangeDecoder events_;
+  TableSchemaReader descriptions_;
+  const TableSchema* description_ = nullptr;
   JsonDocument payload_;
   JsonDocument key_;
   JsonValue key_object_;       // parsed at its first use

@@ -11,9 +11,15 @@
 
 namespace sluice::sql {
 
-enum class Mode : std::uint8_t { kInsert, kUpsert, kCdc };
+enum class Mode : std::uint8_t { kInsert, kUpsert, kCdc, kUpdate };
 constexpr auto enum_names(Mode /*tag*/) {
-  return std::to_array<EnumName<Mode>>({{"insert", Mode::kInsert}, {"upsert", Mode::kUpsert}, {"cdc", Mode::kCdc}});
+  return std::to_array<EnumName<Mode>>(
+      {{"insert", Mode::kInsert}, {"upsert", Mode::kUpsert}, {"cdc", Mode::kCdc}, {"update", Mode::kUpdate}});
+}
+
+enum class Creation : std::uint8_t { kAll, kTables, kColumns };
+constexpr auto enum_names(Creation /*tag*/) {
+  return std::to_array<EnumName<Creation>>({{"all", Creation::kAll}, {"tables", Creation::kTables}, {"columns", Creation::kColumns}});
 }
 
 // The settings of every SQL sink. Each sink binds them itself, because limits and descriptions depend on the database.
@@ -29,8 +35,20 @@ struct SinkSettings {
   bool drop_columns = true;
   bool keep_existing_rows = false;
 
+  bool follow_description = false;
+  Creation create_scope = Creation::kAll;
+
   bool table_is_template = false;
 
+  template <typename C>
+  static void bind_description(Binding<C>& b) {
+    b.template optional<bool>("follow_description", &C::follow_description, false,
+                              "Take each record's table and key from its header `sluice.schema`. A tombstone then deletes in every mode.");
+    b.template optional<Creation>("create_scope", &C::create_scope, Creation::kAll,
+                                  "Limits `create_tables` to new tables, or to new columns of existing ones. Not for `cdc` mode.");
+  }
+  [[nodiscard]] bool may_create_table() const { return create_tables && create_scope != Creation::kColumns; }
+  [[nodiscard]] bool may_add_column() const { return create_tables && create_scope != Creation::kTables; }
   // Sets table_is_template.
   void find_placeholders();
   // The configured table, or else `fallback`, which is the rendered name if `table` is a template.
@@ -38,6 +56,11 @@ struct SinkSettings {
   void validate_names() const;
   void validate_mode() const {
     if (mode == Mode::kCdc && !payload_column.empty()) throw ConfigError("/payload_column", "`payload_column` does not apply in cdc mode");
+    if (mode == Mode::kCdc && create_scope != Creation::kAll)
+      throw ConfigError("/create_scope", "`create_scope` does not apply in cdc mode");
+    if (mode == Mode::kUpdate && !follow_description) throw ConfigError("/mode", "update mode needs `follow_description`");
+    if (follow_description && (mode == Mode::kCdc || !table.empty() || !key_columns.empty() || !payload_column.empty()))
+      throw ConfigError("/follow_description", "`follow_description` excludes cdc mode, `table`, `key_columns` and `payload_column`");
   }
 };
 

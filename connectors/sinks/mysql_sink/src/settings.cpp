@@ -11,13 +11,15 @@ void Settings::bind(Binding<Settings>& b) {
       "table", &Settings::table, "", {.min = 0, .max = 64},
       "Target table, unquoted. Defaults to the event's table in `cdc` mode, else to the topic name. A template, except in `cdc` mode.");
   b.normalize([](Settings& settings) { settings.find_placeholders(); });
-  b.optional<Mode>("mode", &Settings::mode, Mode::kInsert, "Insert each record, upsert it by key, or apply it as a change event.");
+  b.optional<Mode>("mode", &Settings::mode, Mode::kInsert,
+                   "Insert each record, upsert or update it by key, or apply it as a change event.");
   b.optional<std::vector<std::string>>("key_columns", &Settings::key_columns, {},
                                        "Columns of the unique index to upsert by. Defaults to the primary key.");
   b.optional<std::string>("payload_column", &Settings::payload_column, "",
                           "Store the whole payload in this column instead of mapping fields to columns.");
   b.optional<bool>("create_tables", &Settings::create_tables, false,
                    "Create missing tables and columns. In `cdc` mode, also follow the source's schema changes.");
+  bind_description(b);
   b.optional<bool>("drop_columns", &Settings::drop_columns, true, "With `create_tables`, drop a column that the source has dropped.");
   b.optional<bool>("ignore_unknown_fields", &Settings::ignore_unknown_fields, false, "Drop fields that have no column.");
   b.optional<bool>("apply_truncates", &Settings::apply_truncates, true,

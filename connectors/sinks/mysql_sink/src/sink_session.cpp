@@ -86,6 +86,7 @@ bool SinkSession::is_table_fault(const ConnectorError& error) const {
 }
 
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool /*first_attempt*/) {
+  if (settings_.follow_description) return apply_described(record, *decoder_.decode(record, topic, applied));
   const bool mirrors = settings_.mode == Mode::kCdc;
   // The table comes first, so that no record is dead-lettered while the table is missing.
   const Table* table = mirrors || settings_.create_tables ? nullptr : &writer_.table(decoder_.table_or(topic));
@@ -108,6 +109,20 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   writer_.prepare(*table, *change);
   if (settings_.mode == Mode::kUpsert && change->operation != ChangeOperation::kInsert) add_upsert_key(*table, record);
   writer_.write(*table, *change);
+}
+
+void SinkSession::apply_described(const Record& record, RowChange& change) {
+  if (!change.schema.empty() && change.schema != settings_.database)
+    reject_record(fmt::format("table {} is in the database {}, not in `database`", quote_name(change.table), quote_name(change.schema)));
+  const Table* const table = settings_.create_tables ? row_tables_.adapt(record, change) : &writer_.table(change.table);
+  if (table == nullptr) return;
+  writer_.prepare(*table, change);
+  for (const TableColumn& described : decoder_.description().columns) {
+    if (!described.key || change.operation == ChangeOperation::kInsert) continue;
+    const Column& column = table->require(described.name);
+    decoder_.add_key(record, column.name, /*is_whole_key=*/false, &column);
+  }
+  writer_.write(*table, change);
 }
 
 void SinkSession::add_upsert_key(const Table& table, const Record& record) {

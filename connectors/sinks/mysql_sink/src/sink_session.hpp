@@ -42,6 +42,7 @@ class SinkSession final : public sql::Session {
   [[nodiscard]] sql::MirrorTarget* mirror() override { return &mirror_; }
 
  private:
+  void apply_described(const Record& record, RowChange& change);
   void add_upsert_key(const Table& table, const Record& record);
 
   const Settings& settings_;

@@ -7,7 +7,8 @@ namespace sluice::postgres {
 
 void SinkConfig::bind(Binding<SinkConfig>& b) {
   bind_connection(b);
-  b.optional<Mode>("mode", &SinkConfig::mode, Mode::kInsert, "Insert each record, upsert it by key, or apply it as a change event.");
+  b.optional<Mode>("mode", &SinkConfig::mode, Mode::kInsert,
+                   "Insert each record, upsert or update it by key, or apply it as a change event.");
   b.optional("schema", &SinkConfig::schema, "",
              "Target schema, unquoted. Defaults to the event's schema in `cdc` mode, else to the current schema.");
   b.optional<std::string>("table", &SinkConfig::table, "",
@@ -21,6 +22,7 @@ void SinkConfig::bind(Binding<SinkConfig>& b) {
                           "Store the whole payload in this jsonb, text or bytea column instead of mapping fields to columns.");
   b.optional<bool>("create_tables", &SinkConfig::create_tables, false,
                    "Create missing schemas, tables and columns. In `cdc` mode, also follow the source's schema changes.");
+  bind_description(b);
   b.optional<bool>("drop_columns", &SinkConfig::drop_columns, true,
                    "With `create_tables` in `cdc` mode, drop a column that the source has dropped.");
   b.optional("allow_rounding", &SinkConfig::allow_rounding, false, "Accept target columns that are coarser than the source's.");

@@ -144,6 +144,7 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   RowChange* const change = debezium_tables_.decode(*this, decoder_, record, topic, applied);
   if (change == nullptr) return;
   if (!config_.schema.empty()) change->schema = config_.schema;
+  if (config_.follow_description) return apply_described(record, *change);
   if (!config_.payload_column.empty()) change->source_columns = {};
   if (config_.mode == Mode::kCdc) match_other_case(*change);
   check_is_not_source(*change);
@@ -159,6 +160,17 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
     widen_for_values(*change);
   if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) writer_.write(*removal, {});
   writer_.write(*change, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader), .described = described});
+}
+
+void SinkSession::apply_described(const Record& record, RowChange& change) {
+  const TableSchema* const described = names_.rename(change, &decoder_.description(), kFreeNames);
+  if (!config_.may_add_column()) match_cut_names(change);
+  // The key alone would create a table without its other columns.
+  if (record.is_tombstone() && config_.may_create_table() && !writer_.table(change.schema, change.table).exists()) return;
+  for (const TableColumn& column : described->columns) {
+    if (column.key && change.operation != ChangeOperation::kInsert) decoder_.add_key(record, column.name, /*is_whole_key=*/false);
+  }
+  writer_.write(change, {.described = described});
 }
 
 const TableSchema* SinkSession::description_of(const Record& record, const RowChange& change) {

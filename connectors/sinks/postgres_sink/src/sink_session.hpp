@@ -40,6 +40,7 @@ class SinkSession final : public sql::Session {
   [[nodiscard]] sql::MirrorTarget* mirror() override { return &mirror_; }
 
  private:
+  void apply_described(const Record& record, RowChange& change);
   // Null if the change's own source columns describe it, or if no column will be created from a description.
   [[nodiscard]] const TableSchema* description_of(const Record& record, const RowChange& change);
   // Makes the change an insert if neither its description nor its table has a key.

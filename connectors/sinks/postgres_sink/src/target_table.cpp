@@ -186,8 +186,9 @@ const Column* TargetTable::column_in_any_case(std::string_view name) const {
 
 void TargetTable::require_exists() const {
   if (exists_) return;
-  throw ConnectorError("postgres.setup", fmt::format("table {} does not exist", sql_name_),
-                       {.hint = "Create it, or set `create_tables = true`."});
+  throw ConnectorError(
+      "postgres.setup", fmt::format("table {} does not exist", sql_name_),
+      {.hint = config_.create_tables ? "Create it, or remove `create_scope`." : "Create it, or set `create_tables = true`."});
 }
 
 std::string TargetTable::choose_type(std::string_view name, const Type& type, bool has_database_text) {
@@ -255,7 +256,7 @@ void TargetTable::create(const RowChange& change, const std::vector<ColumnDescri
   std::string columns;
   std::string key;
   for (const std::string& name : config_.key_columns) append_item(key, quote(name));
-  const bool derive_key = key.empty() && config_.mode != Mode::kInsert;
+  const bool derive_key = key.empty() && (config_.mode != Mode::kInsert || config_.follow_description);
   if (described != nullptr) {
     std::vector<std::string> names = config_.key_columns;
     if (derive_key) names = source_key(source_columns, *described);
@@ -296,15 +297,16 @@ void TargetTable::adapt(const RowChange& change, const TableSchema* described, b
   // Workers that race to create a table would get a unique violation, which looks like a bad record.
   if (config_.create_tables) sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
   load();
-  if (!exists_ && config_.create_tables) create(change, source_columns, described, may_lack_key);
+  if (!exists_ && config_.may_create_table()) create(change, source_columns, described, may_lack_key);
   require_exists();
   for (const auto* fields : {&change.values, &change.match}) {
     for (const Field& field : *fields) {
       const bool essential = (fields == &change.match && !change.match_whole_row) || !field.value.exists();
       if (!missing(field) || (config_.ignore_unknown_fields && !essential)) continue;
-      if (!config_.create_tables) {
+      if (!config_.may_add_column()) {
         const std::string text = fmt::format("table {} has no column {}", sql_name_, checked_name(field.name));
-        const ErrorDetail detail{.hint = "Add the column, or set `create_tables` or `ignore_unknown_fields`."};
+        const ErrorDetail detail{.hint = config_.create_tables ? "Add the column, or remove `create_scope`."
+                                                               : "Add the column, or set `create_tables` or `ignore_unknown_fields`."};
         // After a schema change at the source, every following record would fail too.
         if (essential || !change.source_columns.empty() || config_.mode == Mode::kCdc) throw ConnectorError("postgres.setup", text, detail);
         throw RecordError("postgres.record", text, detail);

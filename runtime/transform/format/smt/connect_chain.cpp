@@ -18,6 +18,7 @@
 #include "runtime/transform/format/smt/avro/avro_converter.hpp"
 #include "runtime/transform/format/smt/converter.hpp"
 #include "runtime/transform/format/smt/smt.hpp"
+#include "runtime/transform/format/smt/table_row.hpp"
 #include "runtime/transform/json.hpp"
 
 namespace sluice::smt {
@@ -225,6 +226,12 @@ class ConnectChain final : public Chain {
       value_out_ = read("output_format", value_in_);
       return;
     }
+    if (member(*output, "type").text() == kTableRowFormat) {
+      Settings settings(*output, "/output_format", configuration_);
+      table_row_ = read_table_row_format(settings);
+      key_out_ = {};
+      return;
+    }
     // One of Sluice's formats gets the value as connect_json reads it.
     value_out_ = {.kind = Converter::Class::kJson, .use_default = false, .numeric_decimals = true};
     auto encoder = Chain::create(fmt::format(R"({{"input_format":"connect_json","output_format":{}}})", format::to_json(*output)), options);
@@ -263,6 +270,8 @@ class ConnectChain final : public Chain {
     }
     if (input.schema != message.value.schema || input.value.fields().data() != message.value.value.fields().data())
       std::erase_if(message.headers, [](const auto& header) { return std::ranges::count(kColumnHeaders, header.first) > 0; });
+    step_ = "output_format";
+    if (table_row_) table_row_(message);
   }
 
   transform::StepTrace traced(std::string_view step, const Message& message) {
@@ -319,6 +328,7 @@ class ConnectChain final : public Chain {
   Converter key_out_;
   Converter value_out_;
   std::vector<std::shared_ptr<AvroConverter>> avro_converters_;
+  std::function<void(Message&)> table_row_;
   std::unique_ptr<Chain> encoder_;  // for an output format that is no converter
   std::string stream_{kVerbatimStreamName};
   bool routes_ = false;

@@ -148,7 +148,7 @@ const RowTables::ChosenTypes* RowTables::read(std::string_view table) {
 
 std::string RowTables::create_statement(const RowChange& change, const TableSchema* described) const {
   std::vector<std::string> key = settings_.key_columns;
-  if (settings_.mode == Mode::kUpsert && key.empty()) {
+  if ((settings_.mode == Mode::kUpsert || settings_.follow_description) && key.empty()) {
     if (described == nullptr) throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
     for (const TableColumn& column : described->columns) {
       if (column.key) key.push_back(column.name);
@@ -182,7 +182,7 @@ std::string RowTables::alter_statement(const RowChange& change, const TableSchem
     if (found == present.end()) found = present.find(sql::lower_case(field.name));
     std::vector<TableColumn> columns;
     if (found == present.end()) {
-      if (settings_.ignore_unknown_fields) continue;
+      if (settings_.ignore_unknown_fields || !settings_.may_add_column()) continue;
       columns.push_back(new_column(field, described));
     } else {
       const std::optional<Type>& chosen = found->second;
@@ -204,7 +204,8 @@ std::string RowTables::alter_statement(const RowChange& change, const TableSchem
 
 std::string RowTables::statement(const RowChange& change, const TableSchema* described) {
   const ChosenTypes* const present = read(change.table);
-  return present == nullptr ? create_statement(change, described) : alter_statement(change, described, *present);
+  if (present != nullptr) return alter_statement(change, described, *present);
+  return settings_.may_create_table() ? create_statement(change, described) : "";
 }
 
 // The lock keeps another worker from narrowing a column again by an outdated definition.
@@ -239,7 +240,8 @@ const Table* RowTables::adapt(const Record& record, RowChange& change) {
   const bool is_envelope = header_or_empty(record, cdc::kTableSchemaHeader).empty() && has_field("op") && has_field("source");
   const TableSchema* described = is_envelope || !settings_.payload_column.empty() ? nullptr : schemas_.read(record);
   described = names_.rename(change, described, {.is_possible = is_possible_name});
-  if (change.operation == ChangeOperation::kDelete) return read(change.table) == nullptr ? nullptr : &writer_.table(change.table);
+  if (change.operation == ChangeOperation::kDelete)
+    return settings_.may_create_table() && read(change.table) == nullptr ? nullptr : &writer_.table(change.table);
   if (!statement(change, described).empty()) run_ddl(change, described);
   const Table& table = writer_.table(change.table);
   for (const Field& field : change.values) check_exact(table, field);
