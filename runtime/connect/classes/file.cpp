@@ -28,10 +28,15 @@ void translate_file_source(Job& job) {
                        {"encoding", "UTF-8"},
                        {"detect_format", false},
                        {"include_metadata", false},
+                       {"include_timestamp", true},
                        {"partial_line_wait", "never"},
                        {"max_line_bytes", "8MiB"},
                        {"long_line", "stop"}};
   job.streams.emplace_back(stream_entry(job.keys, "topic", job.keys.require("topic")));
+  // Only a transform can give a line a key.
+  constexpr std::string_view kPartitions = "topic.creation.default.partitions";
+  if (!job.transforms.empty() && job.keys.take_integer(kPartitions, -1).value_or(1) > 1)
+    job.keys.refuse(kPartitions, "Sluice writes a file's lines to one partition, whatever keys the transforms give them");
   job.keys.harmless("batch.size", "it tunes batches");
   job.value_format = required_value_format(job, job.value_converter, ConverterKind::kString);
   if (job.value_converter.kind == ConverterKind::kBytes && job.transforms.empty())

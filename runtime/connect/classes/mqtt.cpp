@@ -41,6 +41,7 @@ void translate_mqtt_source(Job& job) {
   const std::vector<std::string> filters = job.keys.take_list("mqtt.topics");
   if (filters.empty()) job.keys.refuse("mqtt.topics", "a value is required");
   job.plugin_config["topics"] = boost::json::array(filters.begin(), filters.end());
+  job.plugin_config["include_timestamp"] = true;
   job.streams.emplace_back(stream_entry(job.keys, "kafka.topic", job.keys.take("kafka.topic", "mqtt")));
   job.key_format = required_value_format(job, job.key_converter, ConverterKind::kString);
   job.value_format = required_value_format(job, job.value_converter, ConverterKind::kBytes);

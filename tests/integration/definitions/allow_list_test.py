@@ -49,6 +49,7 @@ class AllowList(StandaloneTest):
                   f"{self.files}/../files-private/x": "must not contain", f"{self.files}/link\0/x": "NUL"}
         for path, problem in cases.items():
             self.check(adding(f"${{file:{path}}}"), problem)
+            self.check(adding(f"${{properties:{path}:key}}"), problem)
             self.check(definition("c", "file_sink", path=path), problem)
             self.check(definition("c", "file_source", paths=[path]), problem)
             self.check(definition("c", top={"input_format": {"type": "avro", "schema": path}}), problem)

@@ -29,6 +29,7 @@ struct FileSetOptions {
   readers::Compression compression = readers::Compression::kNone;
   bool start_at_end = false;  // applies to the files of the first scan
   bool include_metadata = true;
+  bool include_timestamp = false;
   AllFolders* all = nullptr;  // if `paths` are of one folder, and others are read by others
 };
 

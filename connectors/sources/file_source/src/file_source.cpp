@@ -74,6 +74,7 @@ TailOptions tail_options(const FileSourceConfig& config) {
 FileSetOptions file_set_options(const FileSourceConfig& config, const Context& context) {
   FileSetOptions options{.paths = config.paths, .exclude = config.exclude, .tail = tail_options(config), .compression = config.compression};
   options.include_metadata = config.include_metadata;
+  options.include_timestamp = config.include_timestamp;
   options.tail.is_one_off = context.is_one_off();
   if (config.exclude == default_exclusions()) {
     std::erase_if(options.exclude,
@@ -113,6 +114,7 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.optional("split_by_folder", &FileSourceConfig::split_by_folder, false,
              "Read each directory independently, so that several `workers` can share the work.");
   b.optional("include_metadata", &FileSourceConfig::include_metadata, true, "Give each record the file's key and the header `file.path`.");
+  b.optional("include_timestamp", &FileSourceConfig::include_timestamp, false, "Use the time of reading as the origin timestamp.");
   b.section("multiline", &FileSourceConfig::multiline, "Joins related lines, such as a stack trace, into one record.");
   b.optional("format", &FileSourceConfig::format, readers::FileFormat::kLines,
              "How files are divided into records. `auto` chooses by each file's content and name, and reads `*.csv` and `*.tsv` as CSV.");

@@ -46,6 +46,7 @@ struct FileSourceConfig {
   std::uint32_t max_files = 0;
   bool split_by_folder = false;
   bool include_metadata = true;
+  bool include_timestamp = false;
 
   static void bind(Binding<FileSourceConfig>& b);
   void validate() const;

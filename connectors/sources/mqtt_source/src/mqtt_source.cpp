@@ -24,6 +24,7 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.optional("broker_queue_size", &SourceSettings::broker_queue_size, 1000, {0, 1'000'000'000},
              "How many messages the broker queues for a session. 0 means no limit, and turns the overflow warning off.");
   b.optional("format", &SourceSettings::format, MessageFormat::kRaw, "Format label for the payloads, which are not parsed.");
+  b.optional("include_timestamp", &SourceSettings::include_timestamp, false, "Use the time of arrival as the origin timestamp.");
   bind_gaps(b);
   bind_client(b);
 }
@@ -87,6 +88,9 @@ void MqttSource::fetch(std::uint32_t count, Duration wait, std::vector<QueueMess
   const std::size_t before = out.size();
   const std::uint64_t began_ns = context().monotonic_ns();
   client_->receive(draining_ ? kDrainCountMax : count, wait, settings_.format, out);
+  if (settings_.include_timestamp) {
+    for (QueueMessage& message : std::span(out).subspan(before)) message.timestamp_us = context().wall_us();
+  }
   const std::chrono::nanoseconds waited(context().monotonic_ns() - began_ns);
   if (std::string risk = queue_.received(std::span(out).subspan(before), waited); !risk.empty()) overflows_.add(std::move(risk));
 }

@@ -19,6 +19,7 @@ struct SourceSettings : ClientSettings, GapSettings {
   Duration session_expiry{};
   std::uint32_t broker_queue_size = 0;
   MessageFormat format = MessageFormat::kRaw;
+  bool include_timestamp = false;
 
   static void bind(Binding<SourceSettings>& b);
   void validate() const;

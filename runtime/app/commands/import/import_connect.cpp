@@ -53,10 +53,10 @@ Result<connect::Translation> translate_connect_file(const ImportConnectOptions& 
   }
   if (!input.config.contains("connector.class")) {
     return fail(sluice::Errc::kInvalidArgument,
-                fmt::format("{} has no connector.class; give the JSON or the properties of one Kafka Connect connector", options.file));
+                "the configuration has no connector.class; give the JSON or the properties of one Kafka Connect connector");
   }
   if (!options.name.empty()) input.config["name"] = options.name;
-  if (!input.config.contains("name")) return fail(sluice::Errc::kInvalidArgument, options.file + " has no name; give one with --name");
+  if (!input.config.contains("name")) return fail(sluice::Errc::kInvalidArgument, "the configuration has no name; give one with --name");
   connect::Translation translation = connect::translate(input.config, worker);
   if (translation.accepted() && !input.is_running) translation.definition["enabled"] = false;
   return translation;

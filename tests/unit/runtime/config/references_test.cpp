@@ -44,6 +44,14 @@ TEST(References, BringInFilesWithoutTheirLastLineBreak) {
   EXPECT_EQ(resolved("${file:" + world.write("secret", "") + "}"), "");
 }
 
+TEST(References, BringInOneValueOfAPropertiesFile) {
+  const ConfigWorld world;
+  const std::string file = world.write("secrets", "user=ann\ndb\\:password = s3\\u0063ret\n");
+  EXPECT_EQ(resolved("${properties:" + file + ":db:password}"), "s3cret");
+  EXPECT_THAT(refused("${properties:" + file + ":none}"), HasSubstr("does not have this key"));
+  EXPECT_THAT(refused("${properties:" + file + "}"), HasSubstr("${properties:/path:key}"));
+}
+
 TEST(References, SayWhatIsMissingAndWhere) {
   EXPECT_EQ(refused("${env:NONE}"), "f.toml:3:7: error: `${env:NONE}` cannot be resolved: environment variable NONE is not set");
   EXPECT_EQ(refused("${file:/none}"), "f.toml:3:7: error: `${file:/none}` cannot be resolved: open /none: No such file or directory");

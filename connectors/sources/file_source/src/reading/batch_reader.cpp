@@ -147,7 +147,9 @@ bool BatchReader::consume(const readers::Record& record) {
   const bool has_metadata = files_.options().include_metadata;
   const auto key = has_metadata ? std::optional<std::string_view>(file_->key()) : std::nullopt;
   const std::span<const Header> headers = std::span(headers_).subspan(has_metadata ? 0 : 1);
-  const AppendResult result = writer_->append({.key = key, .payload = record.text, .headers = headers, .format = format}, route_);
+  const std::int64_t time_us = files_.options().include_timestamp ? context_.wall_us() : 0;
+  const AppendResult result =
+      writer_->append({.key = key, .payload = record.text, .headers = headers, .origin_timestamp_us = time_us, .format = format}, route_);
   while (headers_.size() > 1) headers_.pop_back();
   if (record.uncut_bytes > 0 && result == AppendResult::kOk) cut_lines_.add();
   if (record.continued && files_.options().tail.is_one_off) {

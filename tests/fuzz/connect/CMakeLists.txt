@@ -1,0 +1,2 @@
+# SPDX-License-Identifier: Apache-2.0
+sluice_fuzzer(connect_config_fuzz DEPS sluice::runtime_connect)

@@ -1,0 +1,87 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Kafka's file connectors beside a real worker, and the configurations of Confluent's MQTT connectors on Mosquitto."""
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+from tests.servers.connect.rig import JSON, STRING, Connect, Sluice
+from tests.support.command_line import BUILD, main
+from tests.support.server import Server
+from tests.support.waiting import wait_for
+
+BYTES = "org.apache.kafka.connect.converters.ByteArrayConverter"
+SMT = "org.apache.kafka.connect.transforms."
+LINES = b'plain\n\n{"a": 1}\r\n "quoted" \\ \t\n' + "é 😀\n".encode() + b"last\nno line end"
+SCHEMALESS = {"value.converter": JSON, "value.converter.schemas.enable": False}
+SOURCES = {
+    "inherited": {"value.converter.schemas.enable": False},
+    "schemaless": SCHEMALESS,
+    "text": {"value.converter": STRING},
+    "keyed": {"transforms": "wrap,key", "transforms.wrap.type": SMT + "HoistField$Value", "transforms.wrap.field": "line",
+              "transforms.key.type": SMT + "ValueToKey", "transforms.key.fields": "line", "transforms.unlisted.type": SMT + "Filter",
+              "topic.creation.default.partitions": 1, "topic.creation.default.replication.factor": 1},
+    "wrapped": {"transforms": "wrap", "transforms.wrap.type": SMT + "HoistField$Value", "transforms.wrap.field": "line"},
+}
+DOCUMENTS = [(None, b'{"b": [1, 2.5, null], "a": {"c": true}}'), (None, b"not JSON"), (None, None), (None, b'"last"')]
+SINKS = {  # with the number of lines
+    "struct": ({"topics": "wrapped"}, 6),
+    "raw": ({"topics.regex": "docu.*", "value.converter": STRING}, 4),
+    "tolerant": ({"topics": "documents", "errors.tolerance": "all", **SCHEMALESS}, 3),
+}
+
+
+class Mosquitto(Server):
+    def command(self):
+        return ["/usr/sbin/mosquitto", "-p", self.port]
+
+    def client(self, tool, *options):
+        words = [f"mosquitto_{tool}", "-h", "127.0.0.1", "-p", str(self.port), "-q", "1", *options]
+        return subprocess.run(words, capture_output=True, check=True, timeout=300).stdout
+
+
+class FileAndMqtt(unittest.TestCase):
+    def run_files(self, stack):
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "in").write_bytes(LINES)
+        for name, config in SOURCES.items():
+            stack.post(name, {"connector.class": "FileStreamSource", "file": str(folder / "in"), "topic": name, **config})
+        found = {name: stack.records(name, 6) for name in SOURCES}
+        self.assertGreater(found["text"][0].timestamp, 0)
+        stack.produce("documents", DOCUMENTS)
+        for name, (config, _) in SINKS.items():
+            stack.post(name, {"connector.class": "FileStreamSink", "file": str(folder / name), **config})
+        for name, (_, count) in SINKS.items():
+            file = folder / name
+            wait_for(lambda file=file, count=count: file.exists() and file.read_bytes().count(b"\n") >= count, name, seconds=300)
+            found[name] = file.read_bytes()
+        return found
+
+    def test_the_file_connectors_give_the_records_and_lines_of_a_real_worker(self):
+        with Sluice(BUILD) as sluice:
+            found = self.run_files(sluice)
+        with Connect() as connect:
+            expected = self.run_files(connect)
+        for name in expected:
+            with self.subTest(name):
+                self.assertEqual(found[name], expected[name])
+
+    def test_messages_pass_from_mqtt_through_a_topic_back_to_mqtt(self):
+        broker = Mosquitto(Path(self.enterContext(tempfile.TemporaryDirectory())))
+        self.addCleanup(broker.stop)
+        broker.start()
+        broker.client("pub", "-t", "plant/1", "-r", "-m", "21.5")
+        sluice = self.enterContext(Sluice(BUILD))
+        common = {"mqtt.server.uri": f"tcp://127.0.0.1:{broker.port}", "value.converter": BYTES}
+        sluice.run("in", {"connector.class": "MqttSource", "mqtt.topics": "plant/#", "kafka.topic": "plant.readings", **common})
+        (record,) = sluice.records("plant.readings", 1)
+        self.assertEqual((record.key, record.value), (b'{"schema":{"type":"string","optional":false},"payload":"plant/1"}', b"21.5"))
+        self.assertGreater(record.timestamp, 0)
+        sluice.run("out", {"connector.class": "MqttSink", "topics": "plant.readings", "transforms": "route", **common,
+                           "transforms.route.type": SMT + "RegexRouter", "transforms.route.regex": r"plant\.(.*)",
+                           "transforms.route.replacement": "copy/$1"})
+        self.assertEqual(broker.client("sub", "-t", "copy/#", "-v", "-C", "1"), b"copy/readings 21.5\n")
+
+
+if __name__ == "__main__":
+    main()
