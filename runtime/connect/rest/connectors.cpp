@@ -46,6 +46,15 @@ void StoredConnector::set_stopped(bool stopped) {
   if (stopped) document.values["enabled"] = false;
 }
 
+Translation Connectors::translate_here(const Properties& config, const std::string& node) const {
+  Translation translation = translate(config, worker_);
+  // A connector with local files cannot move, and Connect has no key that names a node.
+  const auto loaded = definitions_.loaded();
+  if (loaded->daemon.cluster && text_at(translation.definition, "/plugin").starts_with("file_"))
+    translation.definition["node"] = node.empty() ? loaded->daemon.cluster->node : node;
+  return translation;
+}
+
 Result<std::optional<StoredConnector>> Connectors::read(const std::string& key) const {
   SLUICE_TRY(definitions::Active active, definitions_.active(key));
   auto submitted = decode_submitted(active.note);
@@ -73,7 +82,7 @@ Result<std::optional<StoredConnector>> Connectors::find(const std::string& name)
 Result<std::vector<KeyResult>> Connectors::validate(Properties config) const {
   SLUICE_TRY(const auto stored, find(config["name"]));
   SLUICE_CHECK(restore_config(config, stored ? stored->submitted.config : Properties()));
-  Translation translation = translate(config, worker_);
+  Translation translation = translate_here(config, stored ? stored->document.text("node") : "");
   if (!translation.accepted()) return std::move(translation.keys);
   const auto document = definitions::parse_document(translation.definition);
   SLUICE_TRY(const auto findings, document ? definitions_.validate(*document) : std::vector{document.error()});
@@ -86,7 +95,7 @@ Result<std::vector<KeyResult>> Connectors::validate(Properties config) const {
 
 Result<void> Connectors::configure(StoredConnector& connector, Properties config) const {
   SLUICE_CHECK(restore_config(config, connector.submitted.config));
-  const Translation translation = translate(config, worker_);
+  const Translation translation = translate_here(config, connector.document.text("node"));
   if (!translation.accepted()) return invalid_configuration(translation.refusals());
   const logging::Logger log(translation.key);
   for (const std::string& warning : translation.warnings) log.warn("{}", warning);

@@ -62,6 +62,8 @@ class Connectors {
   [[nodiscard]] Result<void> remove(const StoredConnector& connector);
 
  private:
+  // `node` is where the connector is pinned so far, or empty.
+  [[nodiscard]] Translation translate_here(const Properties& config, const std::string& node) const;
   [[nodiscard]] Result<std::optional<StoredConnector>> read(const std::string& key) const;
 
   definitions::Service& definitions_;

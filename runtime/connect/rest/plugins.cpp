@@ -28,6 +28,15 @@ json::object key_definition_json(std::string_view key) {
           {"order", -1}};
 }
 
+std::vector<std::string_view> listed_keys(const ConnectorClass& type) {
+  std::vector<std::string_view> keys = type.known_keys;
+  std::erase_if(keys, [](std::string_view key) { return key.contains('*'); });
+  keys.insert(keys.end(),
+              {"name", "connector.class", "tasks.max", "key.converter", "value.converter", "transforms", "predicates", "errors.tolerance"});
+  if (!type.is_source) keys.insert(keys.end(), {"topics", "topics.regex"});
+  return keys;
+}
+
 }  // namespace
 
 json::array plugin_list_json(std::string_view version) {
@@ -41,17 +50,13 @@ json::array plugin_list_json(std::string_view version) {
 
 json::array plugin_config_json(const ConnectorClass& type) {
   json::array keys;
-  for (const std::string_view key : type.known_keys) {
-    if (!key.contains('*')) keys.emplace_back(key_definition_json(key));
-  }
+  for (const std::string_view key : listed_keys(type)) keys.emplace_back(key_definition_json(key));
   return keys;
 }
 
 json::object validation_json(const ConnectorClass& type, const Properties& config, const std::vector<KeyResult>& results) {
   std::map<std::string, json::array> errors;
-  for (const std::string_view key : type.known_keys) {
-    if (!key.contains('*')) errors.try_emplace(std::string(key));
-  }
+  for (const std::string_view key : listed_keys(type)) errors.try_emplace(std::string(key));
   for (const KeyResult& result : results) {
     if (result.use != Use::kUnknown) errors.try_emplace(result.key);
     if (result.use == Use::kRefused) errors[result.key].emplace_back(result.reason);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/connect/rest/status.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
@@ -14,6 +16,14 @@ std::string trace_of(const json::value& problem) {
   return fmt::format("{}{}{}{}{}", code, code.empty() ? "" : ": ", text_at(problem, "/text"), hint.empty() ? "" : "\n", hint);
 }
 
+// The connector list has the sum, and a connector's own status has the parts.
+bool has_delivered(const json::object& reported) {
+  if (reported.contains("out")) return reported.at("out") != 0;
+  if (reported.at("source").is_object()) return reported.at("source").at("appended") != 0;
+  const auto delivered = [](const json::value& partition) { return partition.at("accounting").at("delivered") != 0; };
+  return std::ranges::any_of(reported.at("partitions").as_array(), delivered);
+}
+
 // Returns why the connector cannot make progress, or an empty string.
 std::string failure_trace(const json::value& reported) {
   if (std::string rejected = text_at(reported, "/config_rejected"); !rejected.empty()) return rejected;
@@ -21,7 +31,8 @@ std::string failure_trace(const json::value& reported) {
   const std::string state = text_at(reported, "/state");
   // The last error may be older than this state. The times have a fixed width.
   const std::string failed_at = text_at(reported, "/last_error/at");
-  const bool is_current = state == "error" || (state == "connecting" && failed_at >= text_at(reported, "/since"));
+  const bool never_worked = state == "retrying" && !has_delivered(reported.as_object());
+  const bool is_current = state == "error" || never_worked || (state == "connecting" && failed_at >= text_at(reported, "/since"));
   return is_current && !failed_at.empty() ? trace_of(reported.at("last_error")) : std::string();
 }
 
