@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "object_template.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 
@@ -82,7 +84,7 @@ void ObjectTemplate::render_stem(const NameTemplate::Input& input, JsonValue pay
     if (piece.field.empty()) continue;
     const JsonValue value = nested_field(payload, piece.field);
     if (value.kind() >= JsonKind::kArray)
-      throw RecordError("record.invalid_name", "the field " + piece.field + " is an object or an array");
+      throw RecordError("record.invalid_name", fmt::format("the field {} is an object or an array", piece.field));
     out += value.kind() <= JsonKind::kNull ? "null" : value.text();
   }
   if (!is_valid_object_key(out + '0'))

@@ -32,7 +32,9 @@ std::int64_t floor_quotient(std::int64_t value, std::int64_t divisor) {
 
 std::optional<std::int64_t> field_milliseconds(JsonValue value) {
   const std::string_view text = value.text();
-  if (double count = 0; !text.empty() && std::from_chars(text.data(), text.data() + text.size(), count).ptr == text.data() + text.size())
+  double count = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), count);
+  if (error == std::errc() && end == text.data() + text.size())
     return std::abs(count) < kFieldMillisecondsMax ? std::optional(static_cast<std::int64_t>(count)) : std::nullopt;
   for (const char* rest : {"", "Z", ":00Z", "T00:00:00Z"}) {
     if (const auto time = parse_rfc3339_time(std::string(text) + rest)) return (time->seconds * 1000) + (time->nanoseconds / 1'000'000);
