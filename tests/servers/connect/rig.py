@@ -248,7 +248,7 @@ class Sluice(Stack):
 
     def is_running(self, name: str) -> bool:
         status = self.status(name)
-        assert status["state"] != "failed", status
+        assert status["state"] != "error", status
         return bool(status["state"] == "running")
 
     def delete(self, name: str) -> None:
