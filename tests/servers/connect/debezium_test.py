@@ -168,7 +168,9 @@ class SluiceAlone(unittest.TestCase):
         self.sluice.daemon.start()
 
     def changes(self, schema, count):
-        return [f"{event['op']}{event['after']['id']}" for event in map(event_of, self.sluice.records(f"shop.{schema}.items", count))]
+        records = self.sluice.records(f"shop.{schema}.items", count)
+        self.assertGreater(min(record.timestamp for record in records), 0)
+        return [f"{event['op']}{event['after']['id']}" for event in map(event_of, records)]
 
     def on_both_servers(self, check):
         for database in postgres(ITEMS), MysqlDatabase(ITEMS):
