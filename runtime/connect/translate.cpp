@@ -80,7 +80,8 @@ void check_mapped_values(Keys& keys, const Providers& providers, bool is_complet
   for (const KeyResult& result : keys.results()) {
     if (result.use != Use::kMapped) continue;
     const std::string value = keys.peek(result.key).value_or("");
-    if (is_complete && !providers.is_written(value))
+    // A converter is not in the definition if its keys or values pass unconverted.
+    if (is_complete && !matches_pattern("*.converter.*", result.key) && !providers.is_written(value))
       keys.refuse(result.key, "this value cannot come from a config provider; write the value here");
     if (!has_shell_variable(value)) continue;
     if (std::ranges::any_of(kFilterKeyEndings, [&](const char* ending) { return result.key.ends_with(ending); })) {
@@ -148,7 +149,6 @@ Translation translate(const Properties& config, const Properties& worker) {
   }
   out.warnings = std::move(job.warnings);
   check_mapped_values(keys, providers, !keys.has_refusal() && !worker_keys.has_refusal(), "", out.warnings);
-  // A worker's converter is not in the definition if the records pass unconverted.
   check_mapped_values(worker_keys, providers, false, "the worker's ", out.warnings);
 
   out.keys = keys.results();

@@ -78,6 +78,11 @@ TEST(ConnectConverters, ReadAvroWithItsLogin) {
   EXPECT_EQ(Translated(plain_file_sink(), avro).use("value.converter.use.schema.id"), "refused");
 }
 
+TEST(ConnectConverters, MayHaveAReferenceThatTheConnectorDoesNotNeed) {
+  const Translated job(plain_file_sink(), {{"key.converter", "AvroConverter"}, {"key.converter.schema.registry.url", "${env:URL}"}});
+  EXPECT_EQ(job.at("/input_key_format"), "absent");
+}
+
 TEST(ConnectTransforms, KeepTheirOrderAndPredicates) {
   const Translated job(plain_file_sink(), {{"transforms", "z, a"},
                                            {"transforms.z.type", "org.apache.kafka.connect.transforms.Filter"},
