@@ -14,8 +14,11 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.UnaryOperator;
+import org.apache.kafka.common.record.TimestampType;
+import org.apache.kafka.connect.connector.ConnectRecord;
 import org.apache.kafka.connect.data.SchemaAndValue;
 import org.apache.kafka.connect.header.Header;
+import org.apache.kafka.connect.sink.SinkRecord;
 import org.apache.kafka.connect.source.SourceRecord;
 import org.apache.kafka.connect.storage.Converter;
 import org.apache.kafka.connect.storage.SimpleHeaderConverter;
@@ -43,11 +46,12 @@ public class Transforms {
     return converter;
   }
 
-  static UnaryOperator<SourceRecord> stage(JsonNode table) throws Exception {
-    Transformation<SourceRecord> transform = create(table);
+  @SuppressWarnings({"rawtypes", "unchecked"})
+  static UnaryOperator<ConnectRecord> stage(JsonNode table) throws Exception {
+    Transformation transform = create(table);
     transform.configure(options(table));
     if (!table.has("predicate")) return transform::apply;
-    Predicate<SourceRecord> predicate = create(table.get("predicate"));
+    Predicate predicate = create(table.get("predicate"));
     predicate.configure(options(table.get("predicate")));
     return record -> predicate.test(record) != table.path("negate").asBoolean() ? transform.apply(record) : record;
   }
@@ -60,27 +64,30 @@ public class Transforms {
     return bytes == null ? null : new String(bytes, StandardCharsets.UTF_8);
   }
 
+  @SuppressWarnings("rawtypes")
   static ArrayNode run(JsonNode job) throws Exception {
     JsonNode connector = job.get("connector");
     String topic = job.get("topic").asText();
     Converter keyIn = converter(connector, "input_key_format"), valueIn = converter(connector, "input_format");
     Converter keyOut = converter(connector, "output_key_format"), valueOut = converter(connector, "output_format");
-    List<UnaryOperator<SourceRecord>> stages = new ArrayList<>();
+    List<UnaryOperator<ConnectRecord>> stages = new ArrayList<>();
     for (JsonNode table : connector.get("transforms")) stages.add(stage(table));
     ArrayNode results = JSON.createArrayNode();
     for (JsonNode input : job.get("records")) {
       try {
         SchemaAndValue key = keyIn.toConnectData(topic, bytes(input.path("key")));
         SchemaAndValue value = valueIn.toConnectData(topic, bytes(input.path("payload")));
-        SourceRecord record = new SourceRecord(null, null, topic, null, key.schema(), key.value(), value.schema(), value.value(),
-                                               input.get("origin_timestamp_us").asLong() / 1000);
+        long time = input.get("origin_timestamp_us").asLong() / 1000;
+        ConnectRecord<?> record = connector.path("type").asText().equals("sink")
+            ? new SinkRecord(topic, 0, key.schema(), key.value(), value.schema(), value.value(), 0, time, TimestampType.CREATE_TIME)
+            : new SourceRecord(null, null, topic, null, key.schema(), key.value(), value.schema(), value.value(), time);
         for (JsonNode header : input.get("headers")) record.headers().addString(header.get("name").asText(), header.get("value").asText());
         for (var stage : stages) record = record == null ? null : stage.apply(record);
         if (record == null) {
           results.add("filtered");
           continue;
         }
-        ObjectNode out = JSON.createObjectNode().put("topic", record.topic());
+        ObjectNode out = JSON.createObjectNode().put("topic", record.topic()).put("timestamp", record.timestamp());
         out.put("key", text(keyOut.fromConnectData(topic, record.keySchema(), record.key())));
         out.put("payload", text(valueOut.fromConnectData(topic, record.valueSchema(), record.value())));
         ArrayNode headers = out.putArray("headers");

@@ -148,6 +148,62 @@ def make_job(rng, debezium, is_old=False):
     return {"connector": connector | {"transforms": steps}, "topic": TOPIC, "records": [record() for _ in range(12)]}
 
 
+def make_sink_job(rng):
+    job = make_job(rng, False)
+    insert = {"type": CONNECT + "transforms.InsertField$" + rng.choice(["Key", "Value"]), "topic.field": "topic",
+              "partition.field": rng.choice(["part", "part!"]), "offset.field": "offset?", "timestamp.field": "ts"}
+    router = {"type": CONNECT + "transforms.RegexRouter", "regex": r"shop\.(.*)", "replacement": "Any name/$1"}
+    job["connector"] |= {"type": "sink", "plugin": "null_sink", "transforms": rng.sample([insert, router], 2)}
+    return job
+
+
+def outbox_payload(rng, depth=0):
+    """Objects in an array have one shape, because Debezium merges different ones in an order that changes from run to run."""
+    scalars = ["Zoë 😀", "", 7, 2**40, 1.10, 1e21, -0.0, True, None]
+    choices = [*scalars, [], [1, None, 2], [1, 2.5], [1, "a"], [None], [[1], [2, 3]], [[]], {}]
+    if depth < 2:
+        inner = outbox_payload(rng, depth + 1)
+        choices += [inner, inner, [inner, None, inner], [[{"x": {"y": 1}}]]]
+    return {name: rng.choice(choices) for name in rng.sample(["id", "total", "a b", "items"], rng.randint(0, 4))}
+
+
+def make_outbox_job(rng):
+    times = {f"at{unit}": field("int64", f"io.debezium.time.{unit}Timestamp") for unit in ("", "Micro", "Nano")}
+    row_schema = struct({"id": field("string", "io.debezium.data.Uuid"), "aggregatetype": field("string"), "aggregateid": field("string"),
+                         "number": field("int64", default=4), "version": field("int32"), "zoned": field("string"), **times,
+                         "payload": field("string", "io.debezium.data.Json")}, TOPIC + ".Value")
+    envelope = struct({"before": row_schema, "after": row_schema, "source": struct({"connector": field("string")}), "op": field("string"),
+                       "ts_ms": field("int64")}, TOPIC + ".Envelope", optional=False)
+    choices = {"table.field.event.id": ["number", "aggregateid", "missing"], "table.field.event.key": ["number", "id"],
+               "table.field.event.type": ["missing"], "table.field.event.timestamp": [*times, "zoned"],
+               "table.fields.additional.placement": ["number:header", "version:header:v, aggregateid:envelope:aggregate", "missing:header"],
+               "table.field.additional.missing": ["ignore"], "table.field.event.schema.version": ["version"],
+               "route.topic.replacement": ["${routedByValue}", "shop.$1.events"], "route.topic.regex": [r"(?<routedByValue>O.+)er"],
+               "route.tombstone.on.empty.payload": [True], "table.op.invalid.behavior": ["error", "fatal"],
+               "table.json.payload.null.behavior": ["optional_bytes"], "table.json.payload.empty.array.behavior": ["optional_string"]}
+    router = {"type": "io.debezium.transforms.outbox.EventRouter", "table.expand.json.payload": rng.random() < 0.7}
+    router |= {key: rng.choice(values) for key, values in choices.items() if rng.random() < 0.3}
+    # Debezium keeps an envelope's first schema for later routes, and for later payloads of the same version.
+    has_envelope = "envelope" in router.get("table.fields.additional.placement", "")
+    if has_envelope and "table.field.event.schema.version" in router:
+        router["table.expand.json.payload"] = False
+
+    def record():
+        payload = rng.choice([json.dumps(outbox_payload(rng))] * 12 + [None, "", " ", "text", '{"a": ', ' {"a": 1}', "7"])
+        row = {"id": "5f0c", "aggregatetype": rng.choice(["Order"] if has_envelope else ["Order", "Order", "Other", "a.b", None]),
+               "aggregateid": rng.choice(["42", None]), "number": rng.choice([9, None]), "version": rng.choice([1, 2]),
+               "zoned": rng.choice(["2024-01-01T00:00:00Z", None]), "payload": payload,
+               **{name: rng.choice([1704067199123, None]) for name in times}}
+        op = rng.choice("cccccrudt")
+        change = {"before": None, "after": row if op in "cru" else None, "source": {"connector": "postgresql"}, "op": op, "ts_ms": 5000}
+        value = rng.choice([{"schema": envelope, "payload": change}] * 15 + [{"schema": struct({}, "Heartbeat"), "payload": {}}, None])
+        return {"origin_timestamp_us": 1735516800123456, "headers": [], **({"payload": json.dumps(value)} if value else {})}
+
+    connector = {f"input{side}_format": json_converter(rng, True) for side in ("", "_key")}
+    connector |= {f"output{side}_format": rng.choice([STRING, json_converter(rng, False), json_converter(rng, True)]) for side in ("", "_key")}
+    return {"connector": connector | {"transforms": [router]}, "topic": TOPIC, "records": [record() for _ in range(20)]}
+
+
 def comparable(result):
     """Before version 19, Java spells some large floats with a needless digit, such as 2.14748365E9."""
     return re.sub(r"\d\.\d{1,8}E\d+", lambda number: repr(c_float(float(number[0])).value), json.dumps(result, sort_keys=True))
@@ -173,7 +229,8 @@ class SameResults(unittest.TestCase):
                 yield "filtered" if result["filtered"] else f"failed: {result['error']}"
                 continue
             output = result["outputs"][0]
-            yield {"topic": result["steps"][-1]["records"][0]["topic"], **{key: output.get(key) for key in ("key", "payload", "headers")}}
+            yield {"topic": result["steps"][-1]["records"][0]["topic"], "timestamp": output["origin_timestamp_us"] // 1000,
+                   **{key: output.get(key) for key in ("key", "payload", "headers")}}
 
     def compare(self, jobs, first_jar=None):
         command = java("Transforms.java")
@@ -198,6 +255,12 @@ class SameResults(unittest.TestCase):
 
     def test_debezium_transforms(self):
         self.compare([make_job(self.rng, True) for _ in range(100)])
+
+    def test_sinks_insert_positions_and_route_to_any_name(self):
+        self.compare([make_sink_job(self.rng) for _ in range(20)])
+
+    def test_outbox_event_router(self):
+        self.compare([make_outbox_job(self.rng) for _ in range(150)])
 
     def test_debezium_2_options(self):
         self.compare([make_job(self.rng, True, is_old=True) for _ in range(60)], f"{CACHE}/debezium-2/debezium-core-2.7.3.Final.jar")

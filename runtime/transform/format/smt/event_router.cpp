@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "runtime/changes/records.hpp"
 #include "runtime/transform/format/smt/expanded_json.hpp"
 #include "runtime/transform/format/smt/smt.hpp"
 
@@ -55,7 +56,8 @@ struct EventRouter {
 
   void set_timestamp(const Datum& envelope, const Datum& row, Message& message) const {
     std::optional<std::int64_t> time = envelope.get("ts_ms", true).to_int64();
-    if (const Datum given = time_column ? outbox_column(row, *time_column) : Datum(); !is_null(given.value)) {
+    const Datum given = time_column ? outbox_column(row, *time_column) : Datum();
+    if (time_column && (!is_null(given.value) || given.schema->type != Type::kInt64)) {
       const std::string_view type = given.schema->name.value_or("");
       std::int64_t per_ms = type == "io.debezium.time.Timestamp" ? 1 : 0;
       if (type == "io.debezium.time.MicroTimestamp") per_ms = 1000;
@@ -110,6 +112,9 @@ struct EventRouter {
     row.require_fields();
     Datum payload = outbox_column(row, payload_column);
     set_timestamp(target, row, message);
+    // The message is no change event.
+    std::erase_if(message.headers,
+                  [](const auto& header) { return header.first.starts_with("sluice.") && changes::is_protocol_header(header.first); });
     message.add_header("id", outbox_column(row, id_column));
     for (const PlacedColumn& entry : placed) {
       if (entry.is_header && !is_skipped(entry, row)) message.add_header(entry.alias, outbox_column(row, entry.column));

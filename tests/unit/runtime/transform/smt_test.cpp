@@ -65,9 +65,26 @@ TEST(ConnectTransforms, RoutersUseKafkaNames) {
   EXPECT_TRUE(route("(.*)", "$2").starts_with("/transforms/0/replacement"));
 }
 
+TEST(ConnectTransforms, AnOutboxPayloadLosesNoNestedField) {
+  const auto routed = [](const std::string& payload) {
+    return smt_result(
+        "{`type`:`EventRouter`,`table.expand.json.payload`:true,`table.field.event.key`:`id`,`route.by.field`:`id`}",
+        "{`schema`:{`type`:`struct`,`name`:`a.Envelope`,`fields`:[{`type`:`string`,`field`:`op`},{`type`:`int64`,`optional`:true,"
+        "`field`:`ts_ms`},{`type`:`struct`,`field`:`after`,`fields`:[{`type`:`string`,`field`:`id`},{`type`:`string`,`field`:`payload`}]}]}"
+        ","
+        "`payload`:{`op`:`c`,`after`:{`id`:`x`,`payload`:`" +
+            payload + "`}}}",
+        "`input_format`:`JsonConverter`,`output_format`:`StringConverter`,`output_key_format`:`StringConverter`");
+  };
+  EXPECT_TRUE(
+      routed(R"({\`a\`:[{\`b\`:{\`c\`:1}},{\`b\`:{\`d\`:2}}]})").starts_with("Struct{a=[Struct{b=Struct{c=1}}, Struct{b=Struct{d=2}}]}"));
+  EXPECT_TRUE(routed(R"({\`a\`:[{\`b\`:1},{\`b\`:true}]})").starts_with("{`a`:[{`b`:1},{`b`:true}]}"));
+  EXPECT_TRUE(routed("[1]").starts_with("[1]"));
+}
+
 TEST(ConnectTransforms, WhatIsNotImplementedIsRefusedByName) {
   for (const auto& [step, expected] : std::initializer_list<std::pair<std::string, std::string>>{
-           {"{`type`:`InsertField$Value`,`offset`:{`field`:`o`}}", "/transforms/0/offset/field: `offset.field` is not supported"},
+           {"{`type`:`InsertField$Value`,`offset`:{`field`:`o`}}", "/transforms/0/offset/field: `offset.field` is only for sinks"},
            {"{`type`:`ExtractNewRecordState`,`drop.fields.from.key`:true}", "`drop.fields.from.key` is not supported"},
            {"{`type`:`com.example.Custom`}", "cannot be `com.example.Custom`"},
            {"{`type`:`mask`,`fields`:`a`}", "cannot be `mask`"},
