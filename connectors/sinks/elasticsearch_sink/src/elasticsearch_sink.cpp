@@ -20,6 +20,14 @@ std::string timestamp_text(std::int64_t time_us) {
   return text.substr(0, text.size() - 4) + 'Z';
 }
 
+std::string kafka_document_id(const Batch& batch, const Record& record) {
+  const sluice_record& abi = record.abi();
+  std::string id = fmt::format("{}+{}+{}", kafka_topic_of(batch, record), batch.origin_of(record).partition,
+                               abi.origin != nullptr ? abi.origin->offset : abi.offset);
+  if ((abi.flags & SLUICE_RECORD_IS_PART) != 0) id += fmt::format("+{}", abi.part_index);
+  return id;
+}
+
 }  // namespace
 
 ElasticsearchSink::ElasticsearchSink(Config config, Context& context)
@@ -106,27 +114,71 @@ bool ElasticsearchSink::is_row_without_key(const Record& record) {
   return table != nullptr && std::ranges::none_of(table->columns, &TableColumn::key);
 }
 
-void ElasticsearchSink::encode_document(const Batch& batch, const Record& record, std::string& out) {
-  select_index(batch, record);
+bool ElasticsearchSink::select_id(const Batch& batch, const Record& record) {
   if (settings_.id.empty() || (settings_.id == "{key}" && is_row_without_key(record))) {
-    id_.clear();
-    append_dedup_key(batch, record, id_);
-  } else {
-    id_template_.render(batch, record, id_);
-    if (record.is_tombstone() && settings_.mode != Mode::kDataStream) return begin_item("delete", out);
+    id_ = settings_.default_id == DefaultId::kKafka ? kafka_document_id(batch, record) : dedup_key(batch, record);
+    return false;
   }
-  const JsonValue document = payload_.read(record);
+  id_template_.render(batch, record, id_);
+  if (settings_.key_format == KeyFormat::kText) return true;
+  const JsonValue key = key_.parse(id_);
+  if ((key.kind() != JsonKind::kString && !key.as_int64()) || key.text().empty()) {
+    throw RecordError("record.invalid_name", "the key is the document ID, so it must be an integer or a string that is not empty",
+                      {.hint = "select a field of the key with the transform ExtractField$Key"});
+  }
+  id_ = key.text();
+  return true;
+}
+
+void ElasticsearchSink::encode_tombstone(const Batch& batch, const Record& record, std::string& out) {
+  if (settings_.on_tombstone == OnTombstone::kFail) {
+    throw RecordError("record.invalid_payload", "the record's value is null",
+                      {.hint = "set on_tombstone (behavior.on.null.values in Kafka Connect) to ignore or delete"});
+  }
+  const bool has_key = record.has_key() && (settings_.key_format == KeyFormat::kText || record.key() != "null");
+  if (settings_.on_tombstone == OnTombstone::kIgnore || !has_key) return;
+  select_index(batch, record);
+  if (select_id(batch, record)) begin_item("delete", out);
+}
+
+void ElasticsearchSink::append_source(JsonValue document, std::string& out) const {
+  if (settings_.mapping == Mapping::kDynamic) return payload_.append_to(out);
+  append_connect_document(document["schema"], document["payload"], out);
+}
+
+void ElasticsearchSink::encode_document(const Batch& batch, const Record& record, std::string& out) {
+  const bool is_explicit = settings_.on_tombstone != OnTombstone::kAuto;
+  const std::string_view text = record.payload_or_empty();
+  if (is_explicit && (record.is_tombstone() || (settings_.text_field.empty() && (text.empty() || text == "null")))) {
+    return encode_tombstone(batch, record, out);
+  }
+  const JsonValue document = record.is_tombstone() ? JsonValue() : payload_.read(record);
+  const bool has_schema = settings_.mapping == Mapping::kConnectSchema;
+  if (is_explicit && has_schema && document["payload"].is_null()) return encode_tombstone(batch, record, out);
+  select_index(batch, record);
+  const bool has_own_id = select_id(batch, record);
+  if (record.is_tombstone()) {
+    if (has_own_id && settings_.mode != Mode::kDataStream) return begin_item("delete", out);
+    throw RecordError("record.invalid_payload", "the record is a tombstone, which has no payload to store");
+  }
+  if (has_schema) {
+    if (!document["schema"].exists() || document["payload"].kind() != JsonKind::kObject) {
+      throw RecordError("record.invalid_payload",
+                        R"(the payload needs the members "schema" and "payload", and the latter must be an object)");
+    }
+    mappings_.ensure(index_, document["schema"]);
+  }
   if (settings_.mode == Mode::kUpsert) {
     begin_item("update", out);
     out += kMergePrefix;
-    payload_.append_to(out);
+    append_source(document, out);
     out += '}';
   } else if (settings_.mode == Mode::kDataStream) {
     begin_item("create", out);
     payload_.append_to(out, document["@timestamp"].exists() ? "" : "@timestamp", timestamp_text(record.event_time_us()));
   } else {
     begin_item("index", out);
-    payload_.append_to(out);
+    append_source(document, out);
   }
   out += '\n';
 }

@@ -14,6 +14,7 @@
 
 #include "bulk_api.hpp"
 #include "index_target.hpp"
+#include "schema_mapping.hpp"
 
 namespace sluice::elasticsearch_sink {
 
@@ -39,6 +40,10 @@ class ElasticsearchSink : public Sink {
 
  private:
   void encode_document(const Batch& batch, const Record& record, std::string& out);
+  void encode_tombstone(const Batch& batch, const Record& record, std::string& out);
+  void append_source(JsonValue document, std::string& out) const;
+  // Returns false if the ID is the record's position.
+  bool select_id(const Batch& batch, const Record& record);
   [[nodiscard]] bool is_row_without_key(const Record& record);
   void refuse_shared_indexes(std::span<const Assignment> parts);
   void select_index(const Batch& batch, const Record& record);
@@ -52,6 +57,8 @@ class ElasticsearchSink : public Sink {
   NameTemplate id_template_;
   PayloadObject payload_;
   TableSchemaReader schemas_;
+  SchemaMappings mappings_{cluster_};
+  JsonDocument key_;
   BulkBody body_;
   std::string index_;  // of the record being encoded
   std::string id_;

@@ -18,6 +18,15 @@ void Settings::bind(Binding<Settings>& b) {
   b.value_alias("mode", "index", "insert");
   b.optional("id", &Settings::id, "", {.min = 0, .max = 1024},
              "Name template of the document ID, such as `{key}`. Empty means the record's position in the log.");
+  b.optional("default_id", &Settings::default_id, DefaultId::kPosition,
+             "The ID without `id`. `kafka` is `TOPIC+PARTITION+OFFSET`, which repeats if the topic is created again.");
+  b.optional("key_format", &Settings::key_format, KeyFormat::kText,
+             R"(With `json` and `id = "{key}"`, the key is a JSON string or integer, whose value is the ID.)");
+  b.optional("on_tombstone", &Settings::on_tombstone, OnTombstone::kAuto,
+             "What a tombstone does. Except with `auto`, an empty or `null` payload is one too, and `delete` ignores one without a key.");
+  b.optional(
+      "mapping", &Settings::mapping, Mapping::kDynamic,
+      "With `connect_schema`, payloads are JsonConverter's `schema` and `payload`, and an index without a mapping gets the schema's.");
   b.optional("pipeline", &Settings::pipeline, "", {.min = 0, .max = 255}, "Ingest pipeline, in `insert` and `data_stream` mode.");
   b.optional("apply_truncates", &Settings::apply_truncates, false, "In `cdc` mode, truncate events and snapshots remove documents.");
   b.optional("follow_migrations", &Settings::follow_migrations, false,
@@ -62,6 +71,15 @@ void Settings::validate() const {
                       "use insert mode, or replace the pipeline with transforms");
   }
   if (mode == Mode::kCdc && !(id.empty() && text_field.empty())) throw ConfigError("/mode", "cdc mode allows neither id nor payload_field");
+  if (key_format == KeyFormat::kJson && id != "{key}") throw ConfigError("/key_format", R"(key_format = "json" requires id = "{key}")");
+  if (mapping != Mapping::kDynamic && !text_field.empty()) throw ConfigError("/mapping", "a schema's mapping does not allow payload_field");
+  if (mode == Mode::kCdc && default_id != DefaultId::kPosition) throw ConfigError("/default_id", "cdc mode does not allow default_id");
+  if (mode == Mode::kCdc && on_tombstone != OnTombstone::kAuto) throw ConfigError("/on_tombstone", "cdc mode ignores all tombstones");
+  if (mode == Mode::kDataStream && on_tombstone == OnTombstone::kDelete)
+    throw ConfigError("/on_tombstone", "a data stream allows no deletes");
+  if ((mode == Mode::kCdc || mode == Mode::kDataStream) && mapping != Mapping::kDynamic) {
+    throw ConfigError("/mapping", "a schema's mapping requires insert or upsert mode");
+  }
   if (mode == Mode::kCdc) mirror::validate_table_template("/index", index);
   if (mode != Mode::kCdc && apply_truncates) throw ConfigError("/apply_truncates", "apply_truncates requires cdc mode");
 }

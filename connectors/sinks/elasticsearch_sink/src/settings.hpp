@@ -18,11 +18,36 @@ constexpr auto enum_names(Mode) {
       {{"insert", Mode::kInsert}, {"upsert", Mode::kUpsert}, {"data_stream", Mode::kDataStream}, {"cdc", Mode::kCdc}});
 }
 
+enum class DefaultId : std::uint8_t { kPosition, kKafka };
+constexpr auto enum_names(DefaultId /*tag*/) {
+  return std::to_array<EnumName<DefaultId>>({{"position", DefaultId::kPosition}, {"kafka", DefaultId::kKafka}});
+}
+
+enum class KeyFormat : std::uint8_t { kText, kJson };
+constexpr auto enum_names(KeyFormat /*tag*/) {
+  return std::to_array<EnumName<KeyFormat>>({{"text", KeyFormat::kText}, {"json", KeyFormat::kJson}});
+}
+
+enum class OnTombstone : std::uint8_t { kAuto, kIgnore, kDelete, kFail };
+constexpr auto enum_names(OnTombstone /*tag*/) {
+  return std::to_array<EnumName<OnTombstone>>(
+      {{"auto", OnTombstone::kAuto}, {"ignore", OnTombstone::kIgnore}, {"delete", OnTombstone::kDelete}, {"fail", OnTombstone::kFail}});
+}
+
+enum class Mapping : std::uint8_t { kDynamic, kConnectSchema };
+constexpr auto enum_names(Mapping /*tag*/) {
+  return std::to_array<EnumName<Mapping>>({{"dynamic", Mapping::kDynamic}, {"connect_schema", Mapping::kConnectSchema}});
+}
+
 struct Settings : BulkSettings, GapSettings {
   std::vector<std::string> failover_urls{};
   std::string index{};
   Mode mode = Mode::kInsert;
   std::string id{};
+  DefaultId default_id = DefaultId::kPosition;
+  KeyFormat key_format = KeyFormat::kText;
+  OnTombstone on_tombstone = OnTombstone::kAuto;
+  Mapping mapping = Mapping::kDynamic;
   std::string pipeline{};
   bool apply_truncates = false;
   bool follow_migrations = false;
