@@ -126,6 +126,7 @@ class Cases:
         fields, values = zip(*self.SOURCE_FIELDS, strict=True)
         self.assertEqual(record.json()[1], json.loads(struct(fields, {each["field"]: value for each, value in zip(fields, values, strict=True)}, name="t")))
         self.assertEqual((record.key, record.headers), (None, []))
+        self.assertGreater(record.timestamp, 0)
 
     def test_source_follows_timestamps_of_two_tables_through_transforms(self):
         for table in "a", "b":

@@ -84,6 +84,7 @@ std::optional<PageReader::Encoded> PageReader::read_row() {
     json->append_row(row_.cells, row.event.payload.emplace());
   } else {
     row.event.payload = std::get<ConnectRow>(*format_).encode(row_.cells);
+    row.event.timestamp_us = host_.wall_us();
   }
   return row;
 }
