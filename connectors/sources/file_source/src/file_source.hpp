@@ -45,6 +45,8 @@ struct FileSourceConfig {
   Duration rotated_wait{0};
   std::uint32_t max_files = 0;
   bool split_by_folder = false;
+  bool include_metadata = true;
+  bool include_timestamp = false;
 
   static void bind(Binding<FileSourceConfig>& b);
   void validate() const;

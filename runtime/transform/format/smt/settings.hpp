@@ -27,6 +27,7 @@ class Settings {
   // Leaves out the key `nested`, which the caller reads itself.
   Settings(const Value& table, std::string pointer, Arena& arena, std::string_view nested = {});
 
+  void default_to(std::string_view key, std::string_view text) { entries_.try_emplace(std::string(key), Entry{text, pointer_}); }
   [[nodiscard]] std::optional<std::string_view> find(std::string_view key);
   [[nodiscard]] std::string_view require(std::string_view key);
   [[nodiscard]] std::string_view text(std::string_view key, std::string_view fallback = {}) { return find(key).value_or(fallback); }
@@ -55,6 +56,9 @@ class Settings {
   std::map<std::string, Entry, std::less<>> entries_;
   std::vector<std::string> asked_;
 };
+
+// Rewrites the named groups of a Java regular expression. Empty for syntax that RE2 accepts with another meaning.
+[[nodiscard]] std::optional<std::string> in_re2_syntax(std::string_view java);
 
 // A Java regular expression that RE2 reads in the same way, with an optional replacement in Java's syntax.
 class JavaPattern {
