@@ -41,7 +41,7 @@ class Listener::Impl {
         broker_{.client = client,
                 .log = log,
                 .topics = std::make_shared<Topics>(log),
-                .options = std::move(options.broker),
+                .options = options.broker,
                 .run_blocking = [this](Task task) { run_blocking(std::move(task)); },
                 .stop = stop_.get_token()},
         admin_(std::move(options.router), stop_.get_token()),

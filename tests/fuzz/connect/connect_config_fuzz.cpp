@@ -9,6 +9,7 @@
 
 #include "runtime/connect/translate.hpp"
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace sluice::connect;
   const std::string_view text(reinterpret_cast<const char*>(data), size);

@@ -6,12 +6,13 @@
 #include "runtime/app/commands/import/java_properties.hpp"
 #include "runtime/app/commands/import/key_store.hpp"
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace sluice::app;
   const std::string text(reinterpret_cast<const char*>(data), size);
-  static_cast<void>(parse_java_properties(text));
-  static_cast<void>(parse_jaas_login(text));
+  std::ignore = parse_java_properties(text);
+  std::ignore = parse_jaas_login(text);
   for (const KeyStoreUse use : {KeyStoreUse::kTrust, KeyStoreUse::kIdentity})
-    static_cast<void>(read_key_store("\xFE\xED\xFE\xED" + text, use, "changeit", ""));
+    std::ignore = read_key_store("\xFE\xED\xFE\xED" + text, use, "changeit", "");
   return 0;
 }

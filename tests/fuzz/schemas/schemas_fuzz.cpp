@@ -38,7 +38,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto stored = parse(type, (*schema)->text(), dependencies, false, Origin::stored);
   if (!stored || (*stored)->text() != (*schema)->text() || (*stored)->identity() != (*schema)->identity()) std::abort();
   if (!(*schema)->cannot_read(**stored).empty() && type == Type::protobuf) std::abort();
-  (void)parse(type, (*schema)->serialized(), dependencies, false, Origin::stored);
+  std::ignore = parse(type, (*schema)->serialized(), dependencies, false, Origin::stored);
   if (const auto other = parse(type, other_text, dependencies, normalize, origin)) {
     (void)(*schema)->cannot_read(**other);
     (void)(*other)->cannot_read(**schema);

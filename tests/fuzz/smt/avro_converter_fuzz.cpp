@@ -3,6 +3,7 @@
 #include "runtime/transform/format/smt/avro/mapping.hpp"
 #include "runtime/transform/format/smt/bson.hpp"
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace sluice::smt;
   const std::string_view text(reinterpret_cast<const char*>(data), size);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
+#include "connectors/sinks/influxdb_sink/src/settings.hpp"
 #include "connectors/sinks/clickhouse_sink/src/clickhouse_sink.hpp"
 #include "connectors/sinks/elasticsearch_sink/src/elasticsearch_sink.hpp"
-#include "connectors/sinks/influxdb_sink/src/settings.hpp"
 #include "connectors/sources/http_source/src/settings.hpp"
 #include "proxied_server.hpp"
 

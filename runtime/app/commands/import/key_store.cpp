@@ -55,7 +55,7 @@ Result<std::string> decrypt_jks_key(Bytes stored, const std::string& password) {
   std::string pad(data.substr(0, kJksDigestBytes));
   std::string key(data.substr(kJksDigestBytes, data.size() - 2 * kJksDigestBytes));
   for (std::size_t i = 0; i < key.size(); ++i) {
-    if (i % kJksDigestBytes == 0) pad = jks_digest(secret + pad);
+    if (i % kJksDigestBytes == 0) pad = jks_digest(std::string(secret).append(pad));
     key[i] = static_cast<char>(key[i] ^ pad[i % kJksDigestBytes]);
   }
   if (!data.ends_with(jks_digest(secret + key))) return fail(ImportErrc::kSettings, "the password of its key is wrong");

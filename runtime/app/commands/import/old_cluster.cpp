@@ -62,7 +62,7 @@ Result<std::vector<std::int64_t>> list_old_offsets(const store::kafka::Client& c
   if (!code) return offsets;
   auto failure = old_failure(client, "list the offsets of the old cluster", code);
   // The client would keep its old list of partitions and leaders for half a minute.
-  static_cast<void>(client.metadata(nullptr));
+  std::ignore = client.metadata(nullptr);
   return failure;
 }
 

@@ -91,7 +91,8 @@ Result<void> add_imported_block(ImportedEntries& entries, const std::string& enc
   const auto block = partition::decode_block(body ? as_bytes(*body) : Bytes());
   if (!block) return fail(http::Errc::kBadRequest, "the field 'records' is not a base64 block of records: " + block.error().message());
   for (const entry::PositionedRecord& found : block->records) {
-    if ((inflated += partition::block_bytes(found.record)) > kImportInflatedBytesMax)
+    inflated += partition::block_bytes(found.record);
+    if (inflated > kImportInflatedBytesMax)
       return fail(http::Errc::kBadRequest, fmt::format("the request decompresses to more than {} bytes", kImportInflatedBytesMax));
     SLUICE_CHECK(entries.add(found));
   }

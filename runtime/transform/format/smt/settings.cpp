@@ -136,7 +136,8 @@ void JavaPattern::read_replacement(Settings& settings, std::string_view key) {
   const auto digit = [&](std::size_t at) { return at < text.size() && text[at] >= '0' && text[at] <= '9' ? text[at] - '0' : -1; };
   for (std::size_t at = 0; at < text.size(); ++at) {
     if (text[at] != '$') {
-      if (text[at] == '\\' && ++at == text.size()) settings.reject(key, "ends with a backslash");
+      if (text[at] == '\\') ++at;
+      if (at == text.size()) settings.reject(key, "ends with a backslash");
       replacement_.emplace_back(text[at], -1);
       continue;
     }
