@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Real Kafka clients produce to and consume from one daemon."""
 import random
+import time
 import unittest
 
 from confluent_kafka import TIMESTAMP_LOG_APPEND_TIME, Consumer, KafkaError, Producer, TopicPartition
@@ -10,7 +11,7 @@ from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector
 from tests.support.daemon import Daemon
 from tests.support.kafka_listener import LISTENER, bootstrap, kcat
-from tests.support.kafka_wire import Wire
+from tests.support.kafka_wire import Wire, batch, records as encode_records
 from tests.support.waiting import wait_for
 
 
@@ -81,6 +82,17 @@ class Records(unittest.TestCase):
         self.produce("exact", records)
         found = [{"key": it.key(), "value": it.value(), "timestamp": it.timestamp()[1], "headers": it.headers()} for it in self.consume("exact", 3)]
         self.assertEqual(found, records)
+
+    def test_a_record_without_an_origin_time_has_its_time_of_arrival(self):
+        self.create("undated")
+        before = int(time.time() * 1000)
+        self.daemon.command("produce", "kafka/undated", "--lines", stdin="one\n")
+        with Wire(self.daemon.port("kafka")) as wire:
+            self.assertEqual(wire.produce("undated", batch(encode_records([b"two"]), 1, timestamp=0))[0], 0)
+        arrival, epoch = (message.timestamp()[1] for message in self.consume("undated", 2))
+        self.assertTrue(before <= arrival <= time.time() * 1000, arrival)
+        self.assertEqual(epoch, 0)
+        self.assertEqual(self.consumer().offsets_for_times([TopicPartition("undated", 0, before)], 10)[0].offset, 0)
 
     def test_log_append_time_is_the_same_for_producer_and_consumer(self):
         self.create("stamped", message_timestamp_type="LogAppendTime")

@@ -36,7 +36,7 @@ Result<TimeSearch::Scan> TimeSearch::scan(const Query& query, Range& range, bool
     if (!read) return fail(read.error());
     for (const client::LogRecord& record : read->records) {
       if (record.offset >= range.to) break;
-      const Match here{record.offset, to_millis(query.log_append_time ? record.timestamp : record.record.origin_timestamp)};
+      const Match here{record.offset, client_millis(record, query.log_append_time)};
       if (!out.match && here.millis >= query.millis) out.match = here;
       if (!out.highest || here.millis > out.highest->millis) out.highest = here;
     }

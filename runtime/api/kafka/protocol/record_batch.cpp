@@ -83,7 +83,7 @@ std::optional<TimestampUs> record_time(std::int64_t first, std::int64_t delta, T
   std::int64_t millis = 0;
   std::int64_t micros = 0;
   if (__builtin_add_overflow(first, delta, &millis) || __builtin_mul_overflow(millis, 1000, &micros)) return std::nullopt;
-  return millis == kNoTimestamp ? now : TimestampUs(micros);
+  return millis == kNoTimestamp ? now : known_origin(micros);
 }
 
 Outcome<void> check_record_time(std::uint32_t index, TimestampUs time, const DecodeOptions& options) {
@@ -249,9 +249,7 @@ Outcome<ProducedBatch> decode_batch(Bytes bytes, const DecodeOptions& options) {
 }
 
 Offset encode_batches(ByteVector& out, Offset from, const client::ReadResult& read, const EncodeOptions& options) {
-  const auto time_of = [&](const client::LogRecord& record) {
-    return to_millis(options.log_append_time ? record.timestamp : record.record.origin_timestamp);
-  };
+  const auto time_of = [&](const client::LogRecord& record) { return client_millis(record, options.log_append_time); };
   Offset next = from;
   for (std::size_t i = 0; i < read.records.size();) {
     OpenBatch batch(out, read.records[i].offset, time_of(read.records[i]));

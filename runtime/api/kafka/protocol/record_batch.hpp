@@ -14,6 +14,17 @@ inline constexpr std::size_t kInflatedBytesMax = 32U << 20;  // of one batch
   return time.value() / 1000 - (time.value() % 1000 < 0 ? 1 : 0);
 }
 
+// The timestamp that Kafka clients see. An origin timestamp of 0 means unknown, so the time of arrival stands in for it.
+[[nodiscard]] constexpr std::int64_t client_millis(const client::LogRecord& stored, bool log_append_time) {
+  const TimestampUs origin = stored.record.origin_timestamp;
+  return to_millis(log_append_time || origin == TimestampUs(0) ? stored.timestamp : origin);
+}
+
+// Stores Kafka's timestamp 0 as one microsecond, which reads back as 0 and does not mean unknown.
+[[nodiscard]] constexpr TimestampUs known_origin(std::int64_t micros) {
+  return TimestampUs(micros == 0 ? 1 : micros);
+}
+
 struct DecodeOptions {
   U128 first_id{};    // the records get consecutive ids
   TimestampUs now{};  // for records without a timestamp

@@ -8,6 +8,7 @@
 
 #include "core/base/clock.hpp"
 #include "core/partition/compacted_block.hpp"
+#include "runtime/api/kafka/protocol/record_batch.hpp"
 #include "runtime/app/commands/import/import_state.hpp"
 
 namespace sluice::app {
@@ -102,7 +103,7 @@ class PartitionCopy final : public OldPartitionVisitor {
     RecordView view = record.view;
     std::int64_t micros = 0;
     const bool overflows = __builtin_mul_overflow(record.millis, 1000, &micros);
-    view.origin_timestamp = record.millis == -1 ? system_clock().wall() : TimestampUs(micros);
+    view.origin_timestamp = record.millis == -1 ? system_clock().wall() : kafka_api::known_origin(micros);
     const Result<void> added = overflows ? fail(Errc::kLimit, fmt::format("its timestamp {} is not in milliseconds", record.millis))
                                          : block_.add({Offset(narrow<std::uint64_t>(record.offset)), {}, view});
     if (!added)

@@ -45,7 +45,7 @@ Result<bool> reconfigure_imported(client::Client& client, const metadata::Topic&
 
 RecordDigest stored_digest(const ImportPartition& partition, const client::LogRecord& stored) {
   const bool log_time = partition.topic->options.timestamp_type == metadata::TimestampType::kLogAppendTime;
-  const std::int64_t millis = kafka_api::to_millis(log_time ? stored.timestamp : stored.record.origin_timestamp);
+  const std::int64_t millis = kafka_api::client_millis(stored, log_time);
   RecordDigest digest = RecordDigest::of(static_cast<std::int64_t>(stored.offset.value()), millis, stored.record);
   const auto source = static_cast<std::uint32_t>(stored.record.id.high >> 32);
   if (stored.record.id == partition.record_id(stored.offset, stored.record.origin_timestamp, source)) digest.source = source;
