@@ -77,6 +77,7 @@ class Tutorial(unittest.TestCase):
         daemon.start()
         self.expect((75, "c", None, (75, "Mio", "E5")), (76, "c", None, (76, "F6", "Noor")))
         self.assertEqual([record.json()[1]["payload"]["after"]["name"] for record in self.stack.read(READERS)[-2:]], ["Mio", "Noor"])
+        self.assertGreater(min(record.timestamp for record in self.stack.read(READERS)), 0)
         (connector,) = daemon.get("connectors")["connectors"]
         self.assertEqual([found for found in daemon.status(connector["key"])["conditions"] if found["severity"] != "info"], [])
 
