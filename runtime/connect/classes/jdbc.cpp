@@ -27,6 +27,7 @@ JdbcDatabase read_confluent_jdbc(Job& job) {
   require_jdbc_utc(keys, "db.timezone");
   keys.only("date.calendar.system", {"PROLEPTIC_GREGORIAN"}, "Sluice uses the Gregorian calendar for all dates");
   for (const char* const key : {"connection.attempts", "connection.backoff.ms"}) keys.harmless(key, "Sluice reconnects until it succeeds");
+  keys.harmless("connection.ds.*", "Sluice keeps one connection for each worker");
   return database;
 }
 
@@ -136,6 +137,9 @@ void read_jdbc_tables(Job& job, const JdbcDatabase& database) {
     keys.refuse("table.whitelist", "Sluice does not search for tables; list them here");
   }
   keys.only("catalog.pattern", {"", database.name}, "the tables must be in the database of connection.url");
+  const std::vector<std::string> types = keys.take_list("table.types");
+  if (query.empty() && !types.empty() && std::ranges::count(types, "TABLE") == 0)
+    keys.refuse("table.types", "Sluice does not filter by type; remove this key, and list only what to read in table.whitelist");
   // MySQL has no schemas.
   const std::string default_schema = keys.take("schema.pattern", "");
   if (!database.is_mysql && default_schema.contains('%')) keys.refuse("schema.pattern", "name one schema, without a wildcard");
@@ -147,6 +151,8 @@ void read_jdbc_tables(Job& job, const JdbcDatabase& database) {
     const std::string schema = dot != std::string::npos ? entry.substr(0, dot) : database.is_mysql ? "" : default_schema;
     if (database.is_mysql ? !schema.empty() && schema != database.name : schema.contains('.'))
       keys.refuse("table.whitelist", "write TABLE or SCHEMA.TABLE, in the database of connection.url");
+    if (!database.is_mysql && !default_schema.empty() && schema != default_schema)
+      keys.refuse("schema.pattern", "it excludes a table of table.whitelist; remove this key or that table");
     tables.emplace_back(database.is_mysql ? name : (schema.empty() ? "" : postgres_jdbc_name(schema) + '.') + postgres_jdbc_name(name));
     const boost::json::value stream = stream_entry(keys, "table.whitelist", prefix + name);
     if (std::ranges::count(job.streams, stream) > 0) keys.refuse("table.whitelist", "two tables have the same name; use two connectors");
@@ -202,7 +208,7 @@ void translate_jdbc_source(Job& job) {
   }
   keys.harmless("validate.non.null", "Sluice shows a warning for a cursor column that allows NULL");
   for (const char* const key : {"batch.max.rows", "max.buffer.size", "poll.linger.ms"}) keys.harmless(key, "Sluice sizes its own batches");
-  for (const char* const key : {"table.poll.interval.ms", "table.monitoring.startup.polling.limit.ms", "table.types"})
+  for (const char* const key : {"table.poll.interval.ms", "table.monitoring.startup.polling.limit.ms"})
     keys.harmless(key, "Sluice reads the listed tables or views, and waits for a missing one");
   keys.harmless("query.retry.attempts", "Sluice retries until the database is available");
   keys.only("timestamp.granularity", {"connect_logical"}, "Sluice writes timestamps as Connect's Timestamp");
@@ -218,9 +224,8 @@ void translate_jdbc_source(Job& job) {
 }  // namespace
 
 std::vector<ConnectorClass> jdbc_classes() {
-  // Confluent's connectors pass each key connection.NAME on to the driver, so the keys that could protect a connection are refused.
-  const std::vector<std::string_view> shared{"connection.ssl*",          "connection.*SSL*",   "connection.*KeyStore*",
-                                             "connection.currentSchema", "connection.options", "jdbc.credentials.provider.*"};
+  // Confluent's connectors pass each key connection.NAME on to the driver, where it can change the results.
+  const std::vector<std::string_view> shared{"connection.*", "jdbc.credentials.provider.*"};
   const auto with = [&](std::vector<std::string_view> keys) {
     keys.insert(keys.end(), shared.begin(), shared.end());
     return keys;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <set>
 
 #include <fmt/format.h>
 #include <sluice/utf8.hpp>
@@ -28,6 +29,11 @@ std::vector<std::string_view> jdbc_url_parts(std::string_view text, char separat
     text.remove_prefix(std::min(text.size(), part.size() + 1));
   }
   return parts;
+}
+
+std::string jdbc_lower_case(std::string text) {
+  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return text;
 }
 
 // As Java's URLDecoder.
@@ -62,10 +68,19 @@ class JdbcUrl {
       throw JdbcUrlError("write the URL as jdbc:DRIVER://HOST:PORT/DATABASE");
     for (const std::string_view host : jdbc_url_parts(path.substr(2, slash - 2), ',')) add_host(host, default_port);
     if (hosts.empty()) throw JdbcUrlError("the URL has no host");
+    if (path.find_first_of(";&=@", slash) != std::string_view::npos)
+      throw JdbcUrlError("the URL's database has one of ;&=@ without a % escape; write parameters as ?NAME=VALUE&NAME=VALUE");
     database = jdbc_url_decoded(path.substr(slash + 1));
+    bool follows_password = false;
     for (const std::string_view item : jdbc_url_parts(text.substr(std::min(text.size(), path.size() + 1)), '&')) {
       const std::size_t equals = std::min(item.find('='), item.size());
-      parameters_[std::string(item.substr(0, equals))] = jdbc_url_decoded(item.substr(std::min(equals + 1, item.size())));
+      const std::string name(item.substr(0, equals));
+      const bool is_password = jdbc_lower_case(name).contains("password");
+      if ((is_password ? std::string_view(name) : item).find_first_of(";?") != std::string_view::npos)
+        throw JdbcUrlError("separate the URL's parameters with &, and write ; as %3B and ? as %3F");
+      parameters_[name] = jdbc_url_decoded(item.substr(std::min(equals + 1, item.size())));
+      if (follows_password) after_password_.insert(name);
+      follows_password = follows_password || is_password;
     }
   }
 
@@ -75,9 +90,13 @@ class JdbcUrl {
   }
   // In lower case.
   std::string take_word(std::string_view name, std::string_view fallback = {}) {
-    std::string word = take(name).value_or(std::string(fallback));
-    for (char& c : word) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    return word;
+    return jdbc_lower_case(take(name).value_or(std::string(fallback)));
+  }
+  // As MySQL's driver reads a boolean.
+  std::optional<bool> take_flag(std::string_view name) {
+    if (!parameters_.contains(name)) return std::nullopt;
+    const std::string word = take_one_of(name, "true false yes no");
+    return word == "true" || word == "yes";
   }
   // `allowed` is separated by spaces. Returns the first one for a missing parameter.
   std::string take_one_of(std::string_view name, std::string_view allowed) {
@@ -92,6 +111,8 @@ class JdbcUrl {
     if (parameters_.empty()) return;
     // The rest of a password with an unescaped & looks like a name.
     const auto& [name, value] = *parameters_.begin();
+    if (after_password_.contains(name))
+      throw JdbcUrlError("the URL has an unsupported parameter after a password; write & in a password as %26, or put the password last");
     throw JdbcUrlError(value.empty() ? "the URL has a parameter without a value; write & in a password as %26"
                                      : fmt::format("Sluice does not support the URL parameter {}", clean_text(name, 60)));
   }
@@ -112,6 +133,7 @@ class JdbcUrl {
   }
 
   Properties parameters_;
+  std::set<std::string> after_password_;
 };
 
 void add_libpq_option(std::string& connection, std::string_view name, std::string_view value) {
@@ -160,10 +182,10 @@ void map_postgres_url(Job& job, JdbcUrl& url) {
 }
 
 void map_mysql_tls(Job& job, JdbcUrl& url) {
-  const std::string uses_tls = url.take_word("useSSL");
-  const bool requires_tls = url.take_word("requireSSL") == "true";
-  std::string mode = uses_tls == "false" ? "disabled" : requires_tls || uses_tls == "true" ? "required" : "preferred";
-  if (url.take_word("verifyServerCertificate") == "true" && uses_tls != "false") mode = "verify_ca";
+  const std::optional<bool> uses_tls = url.take_flag("useSSL");
+  const bool requires_tls = url.take_flag("requireSSL").value_or(false);
+  std::string mode = uses_tls == false ? "disabled" : requires_tls || uses_tls == true ? "required" : "preferred";
+  if (url.take_flag("verifyServerCertificate") == true && uses_tls != false) mode = "verify_ca";
   mode = url.take_word("sslMode", mode);
   if (mode == "disabled" || mode == "disable") return;
   if (mode == "preferred") {

@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::int64_t kS3HourMs = 3'600'000;  // also the longest batching.flush_interval
 constexpr std::int64_t kS3SpanMsMax = kS3HourMs * 24 * 36'500;
+constexpr std::int64_t kS3ObjectRecordsMax = 1 << 20;  // s3_sink's state object has a byte for each
 constexpr std::string_view kS3Partitioners = "io.confluent.connect.storage.partitioner.";
 
 std::string s3_literal(std::string_view text) {
@@ -189,6 +190,8 @@ void translate_s3_rotation(Job& job) {
   if (!keys.has("flush.size")) keys.refuse("flush.size", "this key is required");
   const std::int64_t records = keys.take_integer("flush.size", 1, INT32_MAX).value_or(1);
   config["object_records"] = records;
+  if (records > kS3ObjectRecordsMax)
+    job.warnings.push_back(fmt::format("flush.size is above {0}; Sluice ends an object after at most {0} records", kS3ObjectRecordsMax));
   config["object_size"] = "1GiB";
   const std::int64_t open_files = keys.take_integer("partitioner.max.open.files", -1, INT32_MAX).value_or(-1);
   config["max_open_objects"] = open_files < 1 ? 1000 : std::min<std::int64_t>(open_files, 1000);

@@ -147,6 +147,11 @@ class Cases:
         for record in self.sluice.records(self.name, 2):
             self.assertEqual((record.json()[1]["payload"], record.json()[1]["schema"].get("name")), ({"a": "x"}, None))
 
+    def test_an_outer_join_gives_optional_fields(self):
+        self.db.sql("CREATE TABLE a (id int NOT NULL); CREATE TABLE b (n int NOT NULL); INSERT INTO a VALUES (1)")
+        self.start(SOURCE, mode="bulk", query="SELECT n FROM a LEFT JOIN b ON n = id", topic_prefix=self.name, poll_interval_ms=60_000)
+        self.assertEqual(self.sluice.records(self.name, 1)[0].json()[1], json.loads(struct([field("n", "int32")], {"n": None})))
+
     def test_source_stops_at_a_value_without_a_connect_form(self):
         self.db.sql(self.IMPOSSIBLE_VALUE)
         self.start(SOURCE, mode="bulk", table_whitelist="t", topic_prefix=self.name)

@@ -178,6 +178,21 @@ class S3Sink(unittest.TestCase):
         self.assertEqual({key: body.count(b"\n") for key, body in self.objects(3).items()},
                          {name(0, "city=São Paulo/at.floor=1"): 2, name(1, "city=null/at.floor=1"): 1, name(4, "city=a/b/at.floor=1"): 1})
 
+    def test_a_missing_partition_field_fails(self):
+        self.produce([typed(struct(n="int32"), n=0)])
+        self.post(1, {"partitioner.class": PARTITIONER + "FieldPartitioner", "partition.field.name": "city"})
+        self.wait_for_failure("record.invalid_name")
+        self.assertEqual(self.objects(), {})
+
+    def test_projected_records_of_an_earlier_job_are_recognized(self):
+        old, new = struct(1, n="int32"), struct(2, n="int32", added="string")
+        self.put(name(0), lines(0, 1))
+        self.put(name(3), b'{"other":3}\n')
+        self.produce([typed(old, n=0), typed(new, n=1, added="a"), typed(old, n=2), typed(old, n=3)])
+        self.post(1, {"schema.compatibility": "FORWARD"})
+        self.wait_for_failure("in the place of offset 3")
+        self.assertEqual(self.objects(), {name(0): lines(0, 1), name(2): lines(2), name(3): b'{"other":3}\n'})
+
     def test_record_times_rotate_by_interval_and_directory(self):
         start = milliseconds("2024-03-01T10:59:00Z")
         self.produce(numbers(*range(6)), [start + seconds * 1000 for seconds in (0, 29, 30, 59, 60, 45)])

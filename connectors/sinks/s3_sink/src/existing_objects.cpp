@@ -55,10 +55,18 @@ struct JsonMatcher {
     if (stored.kind() != JsonKind::kObject) return false;
     std::map<std::string_view, JsonValue> members;
     for (const JsonValue member : stored) members[member.key()] = member;
+    bool has_common = false;
+    bool has_dropped = false;
     for (const JsonValue member : wanted) {
-      if (!same(members[member.key()], member)) return false;
-      members.erase(member.key());
+      if (const auto found = members.extract(member.key())) {
+        if (!same(found.mapped(), member)) return false;
+        has_common = true;
+      } else {
+        has_dropped = has_dropped || !member.is_null();
+      }
     }
+    // Projection to the object's schema drops and adds members. Without one in common, nothing shows that the record is the same.
+    if (has_dropped && !(is_projected && has_common)) return false;
     return is_projected || std::ranges::all_of(members, [](const auto& member) { return member.second.is_null(); });
   }
 };

@@ -83,6 +83,8 @@ void ObjectTemplate::render_stem(const NameTemplate::Input& input, JsonValue pay
     out += scratch_;
     if (piece.field.empty()) continue;
     const JsonValue value = nested_field(payload, piece.field);
+    if (payload.exists() && !value.exists())
+      throw RecordError("record.invalid_name", fmt::format("the record has no field {}", piece.field));
     if (value.kind() >= JsonKind::kArray)
       throw RecordError("record.invalid_name", fmt::format("the field {} is an object or an array", piece.field));
     out += value.kind() <= JsonKind::kNull ? "null" : value.text();

@@ -107,7 +107,8 @@ sql::ConnectRow PageReader::connect_format(const std::string& name, const Rows& 
     if (!field && !sql_->query("SELECT FROM pg_type WHERE oid = $1 AND typtype = 'e'", {std::to_string(column.type)}).empty())
       field = connect_column(column, /*is_enum=*/true, config_.numeric_mapping);
     if (field) {
-      field->nullable = !has_attribute(*sql_, shape, fields.size(), "attnotnull");
+      // An outer join or a grouping set gives NULL in a column that is NOT NULL in its table.
+      field->nullable = table().empty() || !has_attribute(*sql_, shape, fields.size(), "attnotnull");
     } else {
       append_item(omitted, quote(column.name));
     }

@@ -34,7 +34,8 @@ TEST(JdbcUrl, EscapesValuesForLibpq) {
 }
 
 TEST(JdbcUrl, NeverWeakensRequiredTls) {
-  for (const std::string query : {"sslMode=REQUIRED", "useSSL=true", "requireSSL=true", "sslMode=VERIFY_IDENTITY&useSSL=false"})
+  for (const std::string query : {"sslMode=REQUIRED", "useSSL=true", "requireSSL=true", "useSSL=yes&requireSSL=yes", "requireSSL=YES",
+                                  "verifyServerCertificate=yes", "sslMode=VERIFY_IDENTITY&useSSL=false"})
     EXPECT_EQ(jdbc_sink_with({{"connection.url", "jdbc:mysql://db/shop?" + query}}).at("/plugin_config/tls/enabled"), "true") << query;
   EXPECT_EQ(jdbc_sink_with({{"connection.url", "jdbc:mariadb://db/shop?useSSL=false"}}).at("/plugin_config/tls"), "absent");
   EXPECT_EQ(jdbc_sink_with({{"connection.sslmode", "require"}}).use("connection.sslmode"), "refused");
@@ -44,7 +45,17 @@ TEST(JdbcUrl, RefusesByNameWithoutShowingThePassword) {
   const std::map<std::string, std::string> cases = {{"jdbc:sqlserver://db;password=hunter2", "database sqlserver"},
                                                     {"jdbc:oracle:thin:app/hunter2@db", "database oracle"},
                                                     {"jdbc:mysql://app:hunter2@db/shop", "HOST:PORT"},
-                                                    {"jdbc:mysql://db/shop?password=hunter2&tinyInt1isBit=false", "tinyInt1isBit"},
+                                                    {"jdbc:mysql://db/shop?tinyInt1isBit=false&password=hunter2", "tinyInt1isBit"},
+                                                    {"jdbc:mysql://db/shop;user=x;password=hunter2", "URL's database"},
+                                                    {"jdbc:mysql://db/shop&password=hunter2", "URL's database"},
+                                                    {"jdbc:mysql://app:1/hunter2@db/shop", "URL's database"},
+                                                    {"jdbc:mysql://db/shop?user=x;password=hunter2", "separate"},
+                                                    {"jdbc:mysql://db/shop?password=ab&hunter2=x", "%26"},
+                                                    {"jdbc:mysql://db/shop?trustStorePassword=ab&hunter2=x", "%26"},
+                                                    {"jdbc:postgresql://db/shop?sslpassword=ab&z=1&hunter2=x", "%26"},
+                                                    {"jdbc:mysql://db/shop?useSSL=1", "useSSL"},
+                                                    {"jdbc:mysql://db/shop?requireSSL=on", "requireSSL"},
+                                                    {"jdbc:mysql://db/shop?verifyServerCertificate=", "verifyServerCertificate"},
                                                     {"jdbc:mysql://db/shop?serverTimezone=Europe/Paris", "serverTimezone"},
                                                     {"jdbc:postgresql://db/shop?password=a&hunter2", "%26"},
                                                     {"jdbc:postgresql://db/shop?password=hunter2%2", "escape"},
@@ -57,6 +68,14 @@ TEST(JdbcUrl, RefusesByNameWithoutShowingThePassword) {
     const std::string refusals = jdbc_sink_with({{"connection.url", url}}).refusals();
     EXPECT_THAT(refusals, ::testing::AllOf(::testing::HasSubstr(reason), ::testing::Not(::testing::HasSubstr("hunter2")))) << url;
   }
+}
+
+TEST(JdbcUrl, RefusesDriverOptionsOutsideTheUrl) {
+  for (const char* const key : {"connection.serverTimezone", "connection.sessionVariables", "connection.channelBinding"}) {
+    EXPECT_EQ(jdbc_sink_with({{key, "x"}}).use(key), "refused") << key;
+    EXPECT_EQ(jdbc_source_with({{key, "x"}}).use(key), "refused") << key;
+  }
+  EXPECT_EQ(jdbc_sink_with({{"connection.ds.pool.size", "5"}, {"connection.attempts", "3"}}).refusals(), "");
 }
 
 TEST(JdbcSink, RefusesWhatTheOriginalCannotRun) {
@@ -77,6 +96,9 @@ TEST(JdbcSource, GivesEachTableItsTopic) {
 TEST(JdbcSource, RefusesFiltersThatItCannotApply) {
   for (const char* const key : {"table.blacklist", "table.exclude.list", "query.suffix", "timestamp.initial"})
     EXPECT_EQ(jdbc_source_with({{key, "1"}}).use(key), "refused") << key;
+  EXPECT_EQ(jdbc_source_with({{"schema.pattern", "other"}}).use("schema.pattern"), "refused");
+  EXPECT_EQ(jdbc_source_with({{"table.types", "VIEW"}}).use("table.types"), "refused");
+  EXPECT_EQ(jdbc_source_with({{"schema.pattern", "sales"}, {"table.types", "TABLE,VIEW"}}).refusals(), "");
   EXPECT_EQ(jdbc_source_with({{"table.whitelist", ""}}).use("table.whitelist"), "refused");
   EXPECT_EQ(jdbc_source_with({{"mode", "incrementing"}}).use("incrementing.column.name"), "refused");
 }

@@ -46,6 +46,11 @@ TEST(ConnectS3, TheRotationIntervalFollowsTheExtractor) {
   EXPECT_EQ(job.at("/batching/flush_interval"), "3600000ms");
 }
 
+TEST(ConnectS3, WarnsOfAFlushSizeThatItCannotReach) {
+  EXPECT_EQ(s3_job({{"flush.size", "1048576"}}).warnings, s3_job().warnings);
+  EXPECT_EQ(s3_job({{"flush.size", "1048577"}}).warnings.size(), s3_job().warnings.size() + 1);
+}
+
 TEST(ConnectS3, MapsARoleAndEncryption) {
   const Translated job = s3_job({{"s3.credentials.provider.class", "io.confluent.connect.s3.auth.AwsAssumeRoleCredentialsProvider"},
                                  {"s3.credentials.provider.sts.role.arn", "arn:role"},
