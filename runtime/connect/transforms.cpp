@@ -12,7 +12,7 @@ namespace sluice::connect {
 namespace {
 
 constexpr std::size_t kTransformsMax = 100;
-constexpr int kRefusalsPerTransformMax = 5;
+constexpr int kRefusedBuildsMax = 10;  // of all steps, because compiling a regular expression can be slow
 constexpr std::size_t kShownProblemBytesMax = 400;
 
 std::vector<std::string> distinct_aliases(Keys& keys, std::string_view key) {
@@ -44,11 +44,13 @@ boost::json::object take_step_options(Keys& keys, std::string_view group, const 
 }
 
 // Builds the step as the daemon will, and refuses each key that it rejects.
-void check_step(Keys& keys, boost::json::object step, const std::string& prefix, const std::string& predicate_prefix, bool is_source) {
-  for (int round = 0; round < kRefusalsPerTransformMax && !keys.is_refused(prefix + "type"); ++round) {
+void check_step(Keys& keys, boost::json::object step, const std::string& prefix, const std::string& predicate_prefix, bool is_source,
+                int& refused_builds) {
+  for (int round = 0; refused_builds < kRefusedBuildsMax && !keys.is_refused(prefix + "type"); ++round) {
     const boost::json::object config{{"input_format", "JsonConverter"}, {"transforms", boost::json::array(1, step)}};
     const auto chain = smt::create_chain(boost::json::serialize(config), {}, {}, !is_source);
     if (chain) return;
+    ++refused_builds;
     std::string_view option = chain.error().pointer;
     option.remove_prefix(std::min(option.size(), std::string_view("/transforms/0/").size()));
     const std::string problem = clean_text(chain.error().message, kShownProblemBytesMax);
@@ -76,6 +78,7 @@ void read_transforms(Job& job, bool is_source) {
   Keys& keys = job.keys;
   const std::vector<std::string> aliases = distinct_aliases(keys, "transforms");
   const std::vector<std::string> predicates = distinct_aliases(keys, "predicates");
+  int refused_builds = 0;
   for (const std::string& alias : aliases) {
     const std::string prefix = fmt::format("transforms.{}.", alias);
     boost::json::object step = take_step_options(keys, "transforms", alias, aliases);
@@ -89,7 +92,7 @@ void read_transforms(Job& job, bool is_source) {
       keys.refuse(prefix + "predicate", "the list in `predicates` does not have this name");
       step.erase("negate");
     }
-    check_step(keys, step, prefix, fmt::format("predicates.{}.", predicate), is_source);
+    check_step(keys, step, prefix, fmt::format("predicates.{}.", predicate), is_source, refused_builds);
     job.transforms.emplace_back(std::move(step));
   }
   for (const std::string& key : keys.matching("transforms.*.type")) {
