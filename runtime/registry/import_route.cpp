@@ -28,17 +28,25 @@ void import_item(const State& state, Change& change, const boost::json::object& 
   import_version(state, change, wanted, flag_field(item, "deleted").value_or(false));
 }
 
+std::optional<std::string> imported_parse_error(const State& state, const boost::json::object& item) try {
+  if (item.contains("schema")) std::ignore = state.parse(read_content(item), false);
+  return std::nullopt;
+} catch (const Refusal& refusal) {
+  return refusal.what();
+}
+
 Result<http::Response> import_schema(Store* store, const http::Request& request) try {
   SLUICE_TRY(const boost::json::object item, http::body_object(request, {"subject", "version", "id", "schema", "schemaType", "references",
                                                                          "deleted", "compatibility", "normalize", "dry_run"}));
   if (store == nullptr) return fail(Errc::kDisabled, "this node has no schema registry");
-  bool changed = false;
+  boost::json::object response;
   store->write([&](const State& state, Change& change) {
     import_item(state, change, item);
-    changed = !change.empty();
+    response = {{"changed", !change.empty()}};
+    if (const auto error = imported_parse_error(state, item)) response["parse_error"] = *error;
     if (flag_field(item, "dry_run").value_or(false)) change = {};
   });
-  return http::json_response(boost::json::object{{"changed", changed}});
+  return http::json_response(response);
 } catch (const Refusal& refusal) {
   if (refusal.code == Code::kStore) return fail(Errc::kUnavailable, refusal.what());
   if (refusal.code == Code::kNotPermitted) return fail(Errc::kConflict, refusal.what());

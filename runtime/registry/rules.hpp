@@ -12,7 +12,7 @@ namespace sluice::registry {
 
 inline constexpr std::size_t kSchemaTextBytesMax = 1U << 20;
 
-// After a restore, ids continue at a clock that advances by one per tick.
+// After a restore or an import, ids continue at a clock that advances by one per tick.
 inline constexpr std::chrono::milliseconds kIdTick{250};
 [[nodiscard]] std::int64_t id_clock();
 

@@ -20,16 +20,21 @@ const boost::json::value* given_field(const boost::json::object& from, std::stri
 
 class DependencyList {
  public:
-  explicit DependencyList(const State& state) : state_(state) {}
+  DependencyList(const State& state, schemas::Origin origin) : state_(state), origin_(origin) {}
 
   void add(const std::vector<Reference>& references) {
     for (const Reference& reference : references) {
-      if (!names_.insert(reference.name).second) continue;
       const Version* version = state_.find(reference.subject, reference.version);
       if (version == nullptr) {
         throw Refusal(Code::kInvalidSchema, fmt::format("The reference '{}' names version {} of subject '{}', which does not exist",
                                                         reference.name, reference.version, reference.subject));
       }
+      const auto [known, is_new] = names_.emplace(reference.name, version->id);
+      if (known->second != version->id && origin_ == schemas::Origin::submitted) {
+        throw Refusal(Code::kInvalidSchema, fmt::format("The reference '{}' names two schemas, directly or indirectly: the ids {} and {}",
+                                                        reference.name, known->second, version->id));
+      }
+      if (!is_new) continue;
       const Content& content = state_.content(version->id);
       bytes_ += content.text.size();
       if (names_.size() > kDependenciesMax || bytes_ > kDependencyBytesMax)
@@ -42,7 +47,8 @@ class DependencyList {
 
  private:
   const State& state_;
-  std::set<std::string> names_;
+  schemas::Origin origin_;
+  std::map<std::string, Id> names_;
   std::size_t bytes_ = 0;
   std::vector<schemas::Dependency> items_;
 };
@@ -53,7 +59,8 @@ void apply_registry_operation(const boost::json::object& operation, State& state
   const Id id = integer_field(operation, "id").value_or(0);
   if (kind == "schema") {
     state.schemas.emplace(id, StoredSchema{.content = read_content(operation)});
-    if (flag_field(operation, "allocated").value_or(false)) state.owes_id_gap = false;
+    // The registry that chose an imported id may have handed out higher ones, and deleted them permanently.
+    state.owes_id_gap = !flag_field(operation, "allocated").value_or(false);
   } else if (kind == "version" || kind == "remove") {
     const VersionNumber number = integer_field(operation, "version").value_or(0);
     if (const Version* old = state.find(subject, number)) --state.schemas.at(old->id).uses;
@@ -229,7 +236,7 @@ std::string State::setting(std::string_view subject, std::string_view name) cons
 }
 
 std::shared_ptr<const schemas::Schema> State::parse(const Content& content, bool normalize, schemas::Origin origin) const {
-  DependencyList dependencies(*this);
+  DependencyList dependencies(*this, origin);
   dependencies.add(content.references);
   auto parsed = schemas::parse(content.type, content.text, dependencies.items(), normalize, origin);
   if (!parsed) throw Refusal(Code::kInvalidSchema, "Invalid schema: " + parsed.error().message());
@@ -248,9 +255,11 @@ const std::string& State::identity(Id id) const {
   static const std::string kUnknown;
   const StoredSchema& stored = schemas.at(id);
   if (stored.identity) return *stored.identity;
-  // An import may still add a missing reference, so that result is not cached.
-  if (!std::ranges::all_of(stored.content.references, [&](const Reference& to) { return find(to.subject, to.version) != nullptr; }))
-    return kUnknown;
+  try {
+    DependencyList(*this, schemas::Origin::stored).add(stored.content.references);
+  } catch (const Refusal&) {
+    return kUnknown;  // not cached, because an import may still add a missing reference, at any depth
+  }
   try {
     return stored.identity.emplace(identity(stored.content, *parse(stored.content, false)));
   } catch (const Refusal&) {

@@ -72,7 +72,7 @@ class Change {
 struct State {
   std::uint64_t revision = 0;  // the number of applied records
   std::string cluster{};       // the cluster id in the last applied record
-  bool owes_id_gap = false;    // the log was restored, and no id has been allocated since
+  bool owes_id_gap = false;    // the log was restored or an id imported, and no id has been allocated since
   std::map<Id, StoredSchema> schemas{};
   std::map<std::string, Versions, std::less<>> subjects{};  // none is empty
   std::map<std::string, Settings, std::less<>> settings{};

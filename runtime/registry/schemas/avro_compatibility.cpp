@@ -49,6 +49,8 @@ class AvroProof final : public Proof<AvroGoal> {
       examine_symbols(goal);
     } else if (reader.size != writer.size) {
       object(goal, "FIXED_SIZE_MISMATCH", "{} has {} bytes in the reader and {} in the writer", reader.full_name, reader.size, writer.size);
+    } else if (reader.logical == format::AvroLogical::kDecimal && writer.logical == reader.logical && reader.scale != writer.scale) {
+      object(goal, "DECIMAL_SCALE_MISMATCH", "the decimal has the scale {} in the reader and {} in the writer", reader.scale, writer.scale);
     } else if (!reader.children.empty()) {
       require({reader.children.front(), writer.children.front(), goal.record, goal.field});
     }
@@ -86,7 +88,11 @@ class AvroProof final : public Proof<AvroGoal> {
         candidates.push_back({branch, &writer, goal.record, goal.field});
     };
     for (const AvroType* branch : branches.unnamed) consider(branch);
-    for (auto [named, end] = branches.named.equal_range(writer.name); named != end; ++named) consider(named->second);
+    for (auto [named, end] = branches.named.equal_range(writer.name); named != end; ++named) {
+      // A decoder takes the branch with the same full name, even if another would fit.
+      if (named->second->full_name == writer.full_name) return require({named->second, &writer, goal.record, goal.field});
+      consider(named->second);
+    }
     if (!require_one(candidates))
       object(goal, "MISSING_UNION_BRANCH", "no branch of the reader's union can read the writer's type {}", writer.branch_name());
   }

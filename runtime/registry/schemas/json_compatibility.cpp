@@ -31,7 +31,7 @@ std::string json_types_text(unsigned types) {
 
 class JsonProof final : public Proof<JsonGoal> {
  public:
-  JsonProof() { anything_.rules = &no_rules_; }
+  explicit JsonProof(bool trusts_defaults = true) : trusts_defaults_(trusts_defaults) { anything_.rules = &no_rules_; }
 
  private:
   using Form = JsonNode::Form;
@@ -214,7 +214,7 @@ class JsonProof final : public Proof<JsonGoal> {
     const JsonRules& read = *reader.rules;
     for (const std::string_view name : read.required) {
       const JsonNode* const property = find(read.properties, name);
-      if (!written.required.contains(name) && (property == nullptr || !property->has_default))
+      if (!written.required.contains(name) && (property == nullptr || !property->has_default || !trusts_defaults_))
         object(reader, "REQUIRED_ATTRIBUTE_ADDED", "only the reader requires the property '{}', and it has no default", name);
     }
     for (const auto& pair : read.dependent_required) {
@@ -343,18 +343,25 @@ class JsonProof final : public Proof<JsonGoal> {
     require({schema, written});
   }
 
+  // No default is filled in for `not` or `if`. A proof remembers its results, so these goals need their own.
+  bool holds_without_defaults(const JsonGoal& goal) {
+    if (!trusts_defaults_) return holds(goal);
+    if (!without_defaults_) without_defaults_ = std::make_unique<JsonProof>(false);
+    return without_defaults_->holds(goal);
+  }
+
   void examine_conditions(const JsonNode& reader, const JsonRules& written) {
     const JsonNodes& read = reader.rules->subschemas;
     if (read.empty()) return;
     if (const JsonNode* const excluded = find(read, "not"); excluded != nullptr && excluded->types != 0) {
       const JsonNode* const was_excluded = find(written.subschemas, "not");
-      if (was_excluded == nullptr || !holds({was_excluded, excluded}))
+      if (was_excluded == nullptr || !holds_without_defaults({was_excluded, excluded}))
         object(reader, "NOT_TYPE_EXTENDED", "the reader's `not` may exclude more than the writer's");
     }
     const JsonNode* const condition = find(read, "if");
     if (condition == nullptr || (!read.contains("then") && !read.contains("else"))) return;
     const JsonNode* const same = find(written.subschemas, "if");
-    if (same == nullptr || !holds({condition, same}) || !holds({same, condition}))
+    if (same == nullptr || !holds_without_defaults({condition, same}) || !holds_without_defaults({same, condition}))
       return object(reader, "CONDITION_CHANGED", "the writer does not have the reader's `if`");
     for (const std::string_view branch : {"then", "else"}) require_schema(find(read, branch), find(written.subschemas, branch));
   }
@@ -364,6 +371,8 @@ class JsonProof final : public Proof<JsonGoal> {
     refute([&] { return fmt::format("{}: {}: {}", code, place.path(), fmt::format(fmt::runtime(reason), args...)); });
   }
 
+  bool trusts_defaults_;
+  std::unique_ptr<JsonProof> without_defaults_;
   JsonRules no_rules_;
   JsonNode anything_;
   std::map<std::pair<const JsonNode*, unsigned>, JsonNode> narrowed_;

@@ -70,8 +70,13 @@ class ProtoProof final : public Proof<ProtoGoal> {
       }
     }
     for (int i = 0; i < reader.field_count(); ++i) {
-      if (reader.field(i)->is_required() && writer.FindFieldByNumber(reader.field(i)->number()) == nullptr)
+      if (!reader.field(i)->is_required()) continue;
+      const ProtoField* const written = writer.FindFieldByNumber(reader.field(i)->number());
+      if (written == nullptr) {
         object("REQUIRED_FIELD_ADDED", *reader.field(i), "the writer lacks this required field");
+      } else if (!written->is_required()) {
+        object("REQUIRED_FIELD_ADDED", *reader.field(i), "the writer may omit this required field");
+      }
     }
     for (int i = 0; i < writer.real_oneof_decl_count(); ++i) examine_written_oneof(reader, *writer.oneof_decl(i));
     for (int i = 0; i < reader.real_oneof_decl_count(); ++i) examine_read_oneof(*reader.oneof_decl(i), writer);

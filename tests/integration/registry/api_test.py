@@ -20,6 +20,15 @@ TO_ORDER = [{"name": "Order", "subject": "order", "version": 1}]
 PROTO = 'syntax = "proto3";\nimport "google/protobuf/timestamp.proto";\nmessage Click { google.protobuf.Timestamp at = 1; }\n'
 
 
+def reference(name, subject):
+    return {"name": name, "subject": subject, "version": 1}
+
+
+def import_version(daemon, subject, schema_id, schema, *references):
+    body = {"subject": subject, "version": 1, "id": schema_id, "schema": schema, "references": [reference(name, name) for name in references]}
+    daemon.request("POST", "/api/v1/import/schemas", json.dumps(body))
+
+
 class RegistryTest(unittest.TestCase):
     def daemon(self, connectors=None):
         daemon = self.enterContext(Daemon(BUILD, connectors))
@@ -98,7 +107,18 @@ class Api(RegistryTest):
                     (add, {"schema": BREAKING}, 42205), (add, {"schema": BREAKING, "id": 1, "version": 7}, 42205),
                     (add, {"schema": BREAKING, "id": 50, "version": 1}, 42205), *[(add, {"schema": BREAKING, "id": 50, "version": 7}, {"id": 50})] * 2,
                     ("DELETE /mode/order", {"mode": "IMPORT"}), ("PUT /mode", {"mode": "READWRITE"}, {"mode": "READWRITE"}),
-                    (add, {"schema": ORDER.replace("long", "double")}, {"id": 51}), ("GET /subjects/order/versions", [1, 7, 8]))
+                    ("GET /subjects/order/versions", [1, 7]))
+        self.assertGreater(register(daemon, "order", ORDER.replace("long", "double")), 1_000_000)
+        self.expect(daemon, ("GET /subjects/order/versions", [1, 7, 8]))
+
+    def test_a_reference_name_means_one_existing_schema(self):
+        daemon = self.daemon().start()
+        for subject, kind in ("number", "integer"), ("alias", "integer"), ("text", "string"):
+            register(daemon, subject, json.dumps({"type": kind}), schemaType="JSON")
+        register(daemon, "middle", '{"$ref": "d.json"}', schemaType="JSON", references=[reference("d.json", "number")])
+        top = {"schema": json.dumps({"properties": {"m": {"$ref": "m.json"}, "d": {"$ref": "d.json"}}}), "schemaType": "JSON"}
+        for subject, expected in ("text", 42201), ("absent", 42201), ("alias", {"id": 4}), ("text", 42201):
+            self.expect(daemon, ("POST /subjects/top/versions", top | {"references": [reference("m.json", "middle"), reference("d.json", subject)]}, expected))
 
     def test_refuses_what_is_malformed_oversized_or_unsupported(self):
         daemon = self.daemon().start()
@@ -175,12 +195,33 @@ class Uses(RegistryTest):
         self.assertNotIn("admin:", old.log()[log_start:].replace("admin: PUT /config/order", ""))
         for route in "GET /schemas?deleted=true", "GET /config/order":
             self.assertEqual(call(new, route), call(old, route))
-        self.assertEqual([register(new, "again", INVOICE, references=TO_ORDER), register(new, "next", '"int"')], [3, 5])
+        self.assertEqual(register(new, "again", INVOICE, references=TO_ORDER), 3)
         register(used, "mine", '"int"')
         code, _, error = used.run(*command)
         self.assertNotEqual(code, 0)
         self.assertIn("The id 1 belongs to another schema", error)
         self.expect(used, ("GET /subjects?deleted=true", ["mine"]))
+
+    def test_a_schema_works_once_its_indirect_reference_is_imported(self):
+        daemon = self.daemon().start()
+        import_version(daemon, "A", 3, record("A", b="B"), "B")
+        import_version(daemon, "B", 2, record("B", c="C"), "C")
+        register(daemon, "other", '"int"')
+        import_version(daemon, "C", 1, record("C", f="int"))
+        self.assertEqual(register(daemon, "A", record("A", b="B"), references=[reference("B", "B")]), 3)
+
+    def test_import_leaves_an_id_gap_and_lists_what_does_not_parse(self):
+        old, new = (self.daemon().start() for _ in range(2))
+        self.assertEqual([register(old, "order", ORDER), register(old, "invoice", INVOICE, references=TO_ORDER)], [1, 2])
+        command = ("import", "registry", "--from", registry_url(old))
+        self.assertEqual([new.run_json(*command, *more)["unparsable"] for more in (["--dry-run"], [])], [[], []])
+        import_version(old, "bad", 3, "{not json")
+        self.assertRegex(new.cli(*command), r'cannot be parsed: version 1 of subject "bad": Invalid schema[^\n]*\n$')
+        self.expect(new, ("GET /schemas/ids/3", {"schema": "{not json"}))
+        new.stop()
+        first = register(new.start(), "next", '"int"')
+        self.assertGreater(first, 1_000_000)
+        self.assertEqual(register(new, "last", '"long"'), first + 1)
 
     def test_transforms_and_the_console_use_it_without_a_url(self):
         output = 'output_format = { type = "avro", registry = "builtin", schema = "any.avsc", subject = "numbers" }\n' \

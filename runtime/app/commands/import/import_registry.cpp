@@ -156,6 +156,20 @@ Result<std::vector<const RegistryItem*>> check_registry_items(const Remote& remo
   return fail(registry::Errc::kConflict, "nothing was imported, because of these conflicts:" + registry_problem_list(std::move(problems)));
 }
 
+// Runs last, because a schema parses only once its references are there. A dry run therefore skips schemas with references.
+Result<std::vector<std::string>> unparsable_registry_items(const Remote& remote, const std::vector<RegistryItem>& items, bool dry_run) {
+  std::vector<std::string> problems;
+  for (const RegistryItem& item : items) {
+    boost::json::object body = item.body;
+    if (!body.contains("schema") || (dry_run && is_set_in_registry(body["references"]))) continue;
+    body["dry_run"] = true;
+    SLUICE_TRY(const boost::json::value checked, remote.post("/api/v1/import/schemas", body));
+    if (const boost::json::value* error = checked.as_object().if_contains("parse_error"))
+      problems.push_back(fmt::format("{}: {}", item.label, clean_text(error->as_string(), 300)));
+  }
+  return problems;
+}
+
 }  // namespace
 
 Result<ExitCode> import_registry(const Console& console, const ServerOptions& server, const ImportRegistryOptions& options) {
@@ -173,7 +187,7 @@ Result<ExitCode> import_registry(const Console& console, const ServerOptions& se
     return fail(sluice::Errc::kInvalidArgument, "nothing was imported; --drop-unsupported leaves out what Sluice does not support:" +
                                                     registry_problem_list(old.unsupported));
   }
-  if (!old.unsupported.empty()) console.warn("left out:" + registry_problem_list(old.unsupported));
+  for (const std::string& item : old.unsupported) console.warn("left out: " + item);
   SLUICE_TRY(std::vector<const RegistryItem*> missing, check_registry_items(remote, old.items));
   // The highest id goes first, so that a client that registers meanwhile gets none of the others.
   std::ranges::sort(missing, std::greater(),
@@ -181,11 +195,15 @@ Result<ExitCode> import_registry(const Console& console, const ServerOptions& se
   for (const RegistryItem* item : missing) {
     if (!options.dry_run) SLUICE_CHECK(remote.post("/api/v1/import/schemas", item->body));
   }
-  console.print_result(
-      boost::json::object{
-          {"subjects", old.subjects}, {"versions", old.versions}, {"changes", missing.size()}, {"dry_run", options.dry_run}},
-      fmt::format("Read {} version(s) of {} subject(s). {} {} version(s) and setting(s).\n", old.versions, old.subjects,
-                  options.dry_run ? "Would import" : "Imported", missing.size()));
+  SLUICE_TRY(const std::vector<std::string> unparsable, unparsable_registry_items(remote, old.items, options.dry_run));
+  console.print_result(boost::json::object{{"subjects", old.subjects},
+                                           {"versions", old.versions},
+                                           {"changes", missing.size()},
+                                           {"dry_run", options.dry_run},
+                                           {"unparsable", boost::json::array(unparsable.begin(), unparsable.end())}},
+                       fmt::format("Read {} version(s) of {} subject(s). {} {} version(s) and setting(s).\n", old.versions, old.subjects,
+                                   options.dry_run ? "Would import" : "Imported", missing.size()));
+  for (const std::string& problem : unparsable) console.warn("keeps its id, but cannot be parsed: " + problem);
   return ExitCode::kOk;
 }
 

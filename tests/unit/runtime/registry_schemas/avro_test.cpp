@@ -75,6 +75,26 @@ TEST(RegistryAvro, TypesResolveAsInTheSpecification) {
                          {avro_record("", "a.R"), "{`type`:`record`,`name`:`b.S`,`aliases`:[`R`],`fields`:[]}", "NAME_MISMATCH"}});
 }
 
+TEST(RegistryAvro, TheBranchWithTheWritersFullNameMustReadIt) {
+  const std::string number = "{`name`:`f`,`type`:`int`}";
+  const std::string flag = "{`name`:`f`,`type`:`boolean`}";
+  expect_changes(kAvro,
+                 {{avro_record(number, "a.X"), avro_record(number, "b.X") + "," + avro_record(flag, "a.X"), "TYPE_MISMATCH"},
+                  {avro_record(number, "a.X"), avro_record(flag, "b.X") + "," + avro_record(number, "a.X")},
+                  {avro_record(number, "a.X"), avro_record(flag, "b.X") + "," + avro_record(number, "c.X")}},
+                 "[", "]");
+}
+
+TEST(RegistryAvro, ADecimalKeepsItsScale) {
+  for (const std::string type : {"`bytes`", "`fixed`,`name`:`F`,`size`:8"}) {
+    expect_changes(kAvro,
+                   {{"9,`scale`:2", "9,`scale`:4", "DECIMAL_SCALE_MISMATCH"},
+                    {"9,`scale`:2", "9", "DECIMAL_SCALE_MISMATCH"},
+                    {"9,`scale`:2", "12,`scale`:2"}},
+                   "[`null`,{`type`:" + type + ",`logicalType`:`decimal`,`precision`:", "}]");
+  }
+}
+
 TEST(RegistryAvro, FieldsMatchByNameOrByTheReadersAlias) {
   const std::string next = "{`name`:`next`,`type`:[`null`,`R`]},";
   expect_changes(kAvro,

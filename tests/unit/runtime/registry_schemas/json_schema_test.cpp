@@ -72,6 +72,14 @@ TEST(RegistryJsonSchema, PropertiesDependOnTheContentModel) {
                  "{", "}");
 }
 
+TEST(RegistryJsonSchema, ADefaultExcusesNothingInsideNotOrIf) {
+  const std::string optional = "{`type`:`object`,`properties`:{`a`:{`default`:1}}}";
+  const std::string required = "{`type`:`object`,`properties`:{`a`:{`default`:1}},`required`:[`a`]}";
+  expect_changes(kJson, {{required, optional, "NOT_TYPE_EXTENDED"}, {optional, required}}, "{`not`:", "}");
+  expect_changes(kJson, {{required, optional, "CONDITION_CHANGED"}, {optional, required, "CONDITION_CHANGED"}},
+                 "{`if`:", ",`then`:{`maxProperties`:1}}");
+}
+
 TEST(RegistryJsonSchema, UnionsMayGainBranchesAndConjunctionsMayLoseParts) {
   expect_changes(kJson,
                  {{"`type`:`string`", "`oneOf`:[{`type`:`null`},{`type`:`string`}]"},

@@ -111,6 +111,15 @@ TEST(RegistryProtobuf, FieldsMatchByNumberAndEncoding) {
                           {"message M { required int32 a = 1; }", "message M {}", "REQUIRED_FIELD_REMOVED"}});
 }
 
+TEST(RegistryProtobuf, AFieldMayNotBecomeRequired) {
+  expect_changes(kProto,
+                 {{"optional string", "required string", "REQUIRED_FIELD_ADDED"},
+                  {"repeated bytes", "required bytes", "REQUIRED_FIELD_ADDED"},
+                  {"optional N", "required N", "REQUIRED_FIELD_ADDED"},
+                  {"required string", "optional string"}},
+                 "message N {} message M { ", " a = 1; }");
+}
+
 TEST(RegistryProtobuf, AOneofMayNotLoseAMemberOrJoinIndependentFields) {
   const std::string both = "oneof o { int32 a = 1; int32 b = 2; }";
   expect_changes(kProto,
