@@ -26,7 +26,7 @@ constexpr auto kMissingClasses = std::to_array<MissingClass>({
     {"com.datastax.*", "Sluice has no Cassandra connector"},
     {"*BigQuery*", "Sluice has no BigQuery connector"},
     {"*Snowflake*", "Sluice has no Snowflake connector"},
-    {"*Mqtt*", "Sluice translates only Confluent's MQTT connectors; its own are mqtt_source and mqtt_sink"},
+    {"*Mqtt*", "Sluice translates only Confluent's MQTT connectors and Lenses' source; its own are mqtt_source and mqtt_sink"},
     {"*ClickHouse*", "Sluice does not translate this class; its own connector is clickhouse_sink"},
     {"*Redis*", "Sluice does not translate this class; its own connectors are redis_source and redis_sink"},
     {"*Http*", "Sluice does not translate this class; its own connectors are http_source and http_sink"},

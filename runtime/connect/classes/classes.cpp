@@ -9,7 +9,7 @@ const std::vector<ConnectorClass>& connector_classes() {
   static const std::vector<ConnectorClass> kClasses = [] {
     std::vector<ConnectorClass> all;
     for (const auto family :
-         {debezium_classes, jdbc_classes, s3_classes, elasticsearch_classes, mongodb_classes, mqtt_classes, file_classes}) {
+         {debezium_classes, jdbc_classes, s3_classes, elasticsearch_classes, mongodb_classes, mqtt_classes, lenses_classes, file_classes}) {
       for (ConnectorClass& member : family()) all.push_back(std::move(member));
     }
     return all;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The first line is a list of Kafka Connect's transforms. The rest is a record's key and value, read with and without schemas.
+// The first line is a list of Kafka Connect's transforms. The rest is a record's key and value, read by each JSON converter.
 #include <fmt/format.h>
 
 #include "runtime/transform/format/smt/connect_chain.hpp"
@@ -10,11 +10,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (end == std::string_view::npos) return 0;
   sluice::RecordView record;
   record.key = record.payload = sluice::as_bytes(text.substr(end + 1));
-  for (const bool has_schemas : {true, false}) {
-    const std::string input = fmt::format(R"({{"type":"JsonConverter","schemas.enable":{}}})", has_schemas);
-    const std::string config =
-        fmt::format(R"({{"transforms":[{1}],"input_format":{0},"input_key_format":{0},"output_key_format":"StringConverter"}})", input,
-                    text.substr(0, end));
+  for (const std::string_view input :
+       {R"("JsonConverter")", R"({"type":"JsonConverter","schemas.enable":false})", R"("JsonSimpleConverter")"}) {
+    const std::string_view output = input.contains("Simple") ? R"("JsonConverter")" : input;
+    const std::string config = fmt::format(R"({{"transforms":[{1}],"input_format":{0},"input_key_format":{0},"output_format":{2},)"
+                                           R"("output_key_format":"StringConverter"}})",
+                                           input, text.substr(0, end), output);
     const auto chain = sluice::smt::create_chain(config, {}, {"shop"});
     for (int i = 0; chain && i < 2; ++i) (*chain)->run({&record, 1}, {.topic = "orders", .trace = true}, [](std::size_t, const auto&) {});
   }

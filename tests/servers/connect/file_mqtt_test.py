@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Kafka's file connectors beside a real worker, and the configurations of Confluent's MQTT connectors on Mosquitto."""
+"""Kafka's file connectors beside a real worker, and the configurations of Confluent's and Lenses' MQTT connectors on Mosquitto."""
 import subprocess
 import tempfile
 import unittest
@@ -81,6 +81,33 @@ class FileAndMqtt(unittest.TestCase):
                            "transforms.route.type": SMT + "RegexRouter", "transforms.route.regex": r"plant\.(.*)",
                            "transforms.route.replacement": "copy/$1"})
         self.assertEqual(broker.client("sub", "-t", "copy/#", "-v", "-C", "1"), b"copy/readings 21.5\n")
+
+    def test_the_lenses_source_infers_a_schema_for_each_message(self):
+        broker = Mosquitto(Path(self.enterContext(tempfile.TemporaryDirectory())))
+        self.addCleanup(broker.stop)
+        broker.start()
+        message = '{"z":1,"in":{"r":[2.5]},"n":null}'
+        broker.client("pub", "-t", "plant/1", "-r", "-m", message)
+        sluice = self.enterContext(Sluice(BUILD))
+        package = "com.datamountaineer.streamreactor."
+        common = {"connector.class": package + "connect.mqtt.source.MqttSourceConnector", "connect.mqtt.hosts": f"tcp://127.0.0.1:{broker.port}"}
+        sluice.run("raw", {**common, "connect.mqtt.kcql": "INSERT INTO raw SELECT * FROM plant/+", "value.converter": BYTES})
+        sluice.run("typed", {**common, "connect.mqtt.kcql": "INSERT INTO typed SELECT * FROM plant/+ "
+                             f"WITHCONVERTER=`{package}connect.converters.source.JsonSimpleConverter`"})
+        (raw,), (typed,) = sluice.records("raw", 1), sluice.records("typed", 1)
+        key = ('{"schema":{"type":"struct","fields":[{"type":"string","optional":false,"field":"topic"},'
+               '{"type":"string","optional":false,"field":"id"}],"optional":false,'
+               '"name":"' + package + 'common.converters.MsgKey"},"payload":{"topic":"plant/1","id":"0"}}').encode()
+        self.assertEqual((raw.key, raw.value, typed.key), (key, message.encode(), key))
+        self.assertEqual(typed.value.decode(),
+                         '{"schema":{"type":"struct","fields":[{"type":"int64","optional":true,"field":"z"},{"type":"struct","fields":['
+                         '{"type":"array","items":{"type":"double","optional":true},"optional":true,"field":"r"}],"optional":false,'
+                         '"name":"in","field":"in"},{"type":"string","optional":true,"field":"n"}],"optional":false,"name":"plant_1"},'
+                         '"payload":' + message + "}")
+        for text in "not JSON", '{"z":"last"}':
+            broker.client("pub", "-t", "plant/2", "-m", text)
+        last = sluice.records("typed", 2)[1].json()[1]
+        self.assertEqual((last["schema"]["name"], last["payload"]), ("plant_2", {"z": "last"}))
 
 
 if __name__ == "__main__":

@@ -213,7 +213,12 @@ class ConnectChain final : public Chain {
 
   void read_formats(const Value& config, const transform::ChainOptions& options) {
     const auto read = [&](std::string_view key, const Converter& fallback) {
-      return config.find(key) == nullptr ? fallback : read_converter(key, member(config, key), options);
+      const bool is_given = config.find(key) != nullptr;
+      Converter converter = is_given ? read_converter(key, member(config, key), options) : fallback;
+      if (key.starts_with("output") && (converter.kind == Converter::Class::kJsonSimple || converter.kind == Converter::Class::kMsgKey))
+        throw SettingError(is_given ? fmt::format("/{}", key) : "",
+                           fmt::format("JsonSimpleConverter and MsgKeyConverter only read; set {} to another converter", key));
+      return converter;
     };
     if (config.find("input_format") == nullptr)
       throw SettingError(stages_.empty() ? "" : "/transforms",
@@ -240,14 +245,14 @@ class ConnectChain final : public Chain {
   }
 
   // Removes the header that holds the schema id, because it is wrong for the output.
-  Datum decode(const Converter& converter, std::optional<Bytes> bytes, HeaderList& headers) {
+  Datum decode(const Converter& converter, std::optional<Bytes> bytes, HeaderList& headers, Bytes record_key = {}) {
     std::string_view id_header;
     if (converter.avro) {
       const auto holds_id = [&](const auto& header) { return header.first == converter.avro->id_header(); };
       if (const auto last = std::find_if(headers.rbegin(), headers.rend(), holds_id); last != headers.rend()) id_header = last->second;
       std::erase_if(headers, holds_id);
     }
-    return converter.decode(bytes ? std::optional(as_text(*bytes)) : std::nullopt, arena_, schemas_, id_header);
+    return converter.decode(bytes ? std::optional(as_text(*bytes)) : std::nullopt, arena_, schemas_, id_header, as_text(record_key));
   }
 
   void transform_record(const RecordView& record, Message& message, std::vector<transform::StepTrace>* trace) {
@@ -256,7 +261,7 @@ class ConnectChain final : public Chain {
       throw DataError(
           R"(Connect's transforms cannot read Sluice's change markers or split events; set envelope = "debezium" on the source)");
     for (const HeaderView header : record.headers) message.headers.emplace_back(header.name, as_text(header.value));
-    const Datum input = message.value = decode(value_in_, record.payload, message.headers);
+    const Datum input = message.value = decode(value_in_, record.payload, message.headers, record.key.value_or(Bytes()));
     step_ = "input_key_format";
     message.key = decode(key_in_, record.key, message.headers);
     if (trace != nullptr) trace->push_back(traced("input_format", message));

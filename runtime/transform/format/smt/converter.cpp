@@ -11,6 +11,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/transform/format/smt/avro/avro_converter.hpp"
 #include "runtime/transform/format/smt/bson.hpp"
+#include "runtime/transform/format/smt/lenses.hpp"
 #include "runtime/transform/format/unscaled.hpp"
 #include "runtime/transform/json.hpp"
 
@@ -250,6 +251,8 @@ std::optional<Converter::Class> Converter::class_named(std::string_view type) {
   if (type == "ByteArrayConverter" || type == "org.apache.kafka.connect.converters.ByteArrayConverter") return Class::kByteArray;
   if (type == "AvroConverter" || type == "io.confluent.connect.avro.AvroConverter") return Class::kAvro;
   if (type == "BsonConverter") return Class::kBson;
+  if (type == "JsonSimpleConverter") return Class::kJsonSimple;
+  if (type == "MsgKeyConverter") return Class::kMsgKey;
   return std::nullopt;
 }
 
@@ -260,6 +263,7 @@ Converter Converter::read(Settings& settings) {
   Converter out{.kind = *kind};
   if (kind == Class::kString) (void)settings.choice("converter.encoding", {"UTF-8", "UTF8"});
   if (kind == Class::kString || kind == Class::kByteArray) out.is_optional = settings.flag("schema.optional", true);
+  if (kind == Class::kMsgKey) out.schema_name = settings.require("schema.name");
   if (kind == Class::kJson) {
     out.has_schemas = settings.flag("schemas.enable", true);
     out.use_default = settings.use_default();
@@ -269,7 +273,8 @@ Converter Converter::read(Settings& settings) {
   return out;
 }
 
-Datum Converter::decode(std::optional<std::string_view> bytes, Arena& arena, SchemaCache& schemas, std::string_view id_header) const {
+Datum Converter::decode(std::optional<std::string_view> bytes, Arena& arena, SchemaCache& schemas, std::string_view id_header,
+                        std::string_view record_key) const {
   static const Schema kOptionalBytes{.type = Type::kBytes, .optional = true};
   static const Schema kOptionalString{.type = Type::kString, .optional = true};
   static const Schema kRequiredBytes{.type = Type::kBytes};
@@ -279,6 +284,11 @@ Datum Converter::decode(std::optional<std::string_view> bytes, Arena& arena, Sch
   if (kind == Class::kByteArray)
     return {is_required ? &kRequiredBytes : &kOptionalBytes, bytes ? tagged(Type::kBytes, Value::bytes(*bytes)) : Value()};
   if (bytes && !is_utf8(*bytes)) throw DataError("the text is not UTF-8; use ByteArrayConverter");
+  if (kind == Class::kMsgKey) return bytes ? message_key(*bytes, schema_name, arena, schemas) : Datum();
+  if (kind == Class::kJsonSimple) {
+    if (!is_utf8(record_key)) throw DataError("JsonSimpleConverter names its schema after the key, which is not UTF-8");
+    return bytes ? simple_json(*bytes, record_key, arena, schemas) : Datum();
+  }
   if (kind == Class::kString) return {is_required ? &kRequiredString : &kOptionalString, bytes ? string_value(*bytes) : Value()};
   if (!bytes || (bytes->empty() && !has_schemas)) return {};
   const Datum json = has_schemas ? open_envelope(*bytes, use_default, arena, schemas) : Datum{nullptr, parsed_json(*bytes, arena)};

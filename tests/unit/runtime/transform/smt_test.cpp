@@ -50,6 +50,16 @@ TEST(ConnectTransforms, AValueThatDoesNotFitItsTypeFails) {
     EXPECT_TRUE(smt_result("", order_with(payload), "`input_format`:`JsonConverter`").starts_with("FAILED input_format: id: ")) << payload;
 }
 
+TEST(ConnectTransforms, JsonSimpleConverterTypesAnArrayByItsFirstElement) {
+  const auto read = [](const std::string& payload) {
+    return smt_result("", payload, "`input_format`:`JsonSimpleConverter`,`output_format`:{`type`:`JsonConverter`,`schemas.enable`:false}");
+  };
+  EXPECT_EQ(read("{`z`:[[1],[null]],`a`:[{`b`:null},{`b`:`c`}],`r`:1e7}"), "{`z`:[[1],[null]],`a`:[{`b`:null},{`b`:`c`}],`r`:1.0E7}");
+  for (const char* const payload : {"[]", "[1,1.5]", "[null,1]", "[{`a`:1},null]", "[{`a`:1},{`b`:1}]", "[9223372036854775808]"})
+    EXPECT_TRUE(read(payload).contains("has no schema for")) << payload;
+  EXPECT_TRUE(smt_result("", "1", "`input_format`:`JsonSimpleConverter`").contains("only read; set output_format"));
+}
+
 TEST(ConnectTransforms, RoutersUseKafkaNames) {
   const auto route = [](const std::string& regex, const std::string& replacement) {
     return smt_result("{`type`:`RegexRouter`,`regex`:`" + regex + "`,`replacement`:`" + replacement + "`}", "1");
