@@ -127,7 +127,9 @@ void write_conversion(const Job& job, bool is_source, boost::json::object& defin
     definition[output] = is_source ? converter.format : plugin;
   };
   const bool converts_key = differs(job.key_format, job.key_converter);
-  if (differs(job.value_format, job.value_converter)) {
+  // JsonConverter's options do not describe the stored text: it reads both decimal formats, and fills in defaults.
+  const bool reads_envelope = !is_source && job.value_converter.kind == ConverterKind::kJson && job.value_converter.has_schema;
+  if (differs(job.value_format, job.value_converter) || (reads_envelope && !job.value_format.is_null())) {
     write("input_format", "output_format", job.value_format, job.value_converter);
   } else if (converts_key) {
     definition["input_format"] = kByteArrayConverter;

@@ -75,6 +75,11 @@ boost::json::object take_mongo_strategies(Job& job) {
   boost::json::object bson{{"id", id == "uuid" && is_binary ? "binary_uuid" : id}, {"write", write.setting}};
   if (id.ends_with("_fields")) bson["id_fields"] = take_mongo_id_fields(keys, id.substr(0, id.find('_')));
   if (keys.take_bool("document.id.strategy.overwrite.existing", false)) bson["overwrite_id"] = true;
+  if (id == "position") {
+    job.warnings.emplace_back(
+        "document.id.strategy: a topic whose offsets start again at 0 overwrites the collection's documents; "
+        "import the Kafka topic with its offsets, or use a new collection");
+  }
   if (write.is_business_key) bson["business_key"] = true;
   if (id.starts_with("key")) job.key_format = "BsonConverter";
   if (keys.take_bool("delete.on.null.values", false)) {

@@ -155,11 +155,32 @@ class Mongodb(unittest.TestCase):
         self.compare(config, [({"id": 1, "x": 1}, {"a": 1}), ({"id": 1, "x": 2}, {"b": 1}), ({"id": 2}, {"a": 1}), ({"id": 2, "x": 1}, None),
                               ({"id": 3, "tags": [{"a": 1, "b": 2}, 5]}, {"end": 1})])
 
+    def test_a_partial_id_drops_an_unlisted_id(self):
+        rows = [{"_id": 1, "no": 1}, {"no": 1, "_id": 2}, {"_id": 3, "no": {"_id": 4}}, {"_id": {"a": 1}, "no": 2, "end": 1}]
+        for side in "Key", "Value":
+            self.name, prefix = f"partial_id_{side.lower()}", f"document.id.strategy.partial.{side.lower()}.projection"
+            config = strategies(f"Partial{side}", document_id_strategy_overwrite_existing="true") | {f"{prefix}.type": "AllowList", f"{prefix}.list": "no"}
+            self.assertEqual(len(self.compare(config, [(row, row) for row in rows])[f"shop.{self.name}"]), 3)
+
     def test_inserts(self):
         config = strategies("ProvidedInValue", "InsertOneDefault", errors_tolerance="all", max_batch_size="1")
         found = self.compare(config, [(None, {"_id": 1, "v": 1}), (None, {"_id": 1, "v": 2}), (None, {"v": 3}), ({"k": 1}, None), (None, [1]),
                                       (None, {"_id": 3, "end": 1})])
         self.assertEqual(found["shop.inserts"], [{"_id": 1, "v": 1}, {"_id": 3, "end": 1}])
+
+    def test_a_rejection_repeats_no_insert(self):
+        sluice = self.stacks["sluice"]
+        config = strategies("ProvidedInValue", "InsertOneDefault", errors_tolerance="all", collection="by_key")
+        self.start("sluice", config, {self.name: [(b"b", {"_id": 0})]})
+        wait_for(lambda: self.documents("sluice").get("by_key"), "the first document")
+        key = sluice.keys[self.name]
+        file = sluice.daemon.root / f"connectors.d/{key}.toml"
+        file.write_text(file.read_text().replace("by_key", "{key}"))
+        sluice.daemon.command("reload")
+        sluice.produce(self.name, [(name, encoded({"_id": n})) for name, n in ((b"b", 1), (b"b", 1), (b"a", 2), (b"b", 3))])
+        wait_for(lambda: {"_id": 3} in self.documents("sluice").get("b", []), "the last document")
+        letters = wait_for(lambda: sluice.daemon.get(f"connectors/{key}/dead-letters")["dead_letters"], "the dead letter")
+        self.assertEqual((len(letters), self.documents("sluice")["a"]), (1, [{"_id": 2}]), letters)
 
     def test_a_replay_adds_no_documents(self):
         sluice = self.stacks["sluice"]

@@ -53,9 +53,11 @@ void append_update_many(const BulkHandle& bulk, const Document& filter, const Do
   }
 }
 
-// After a rejection, the later operations of other collections are repeated. A time series would store them twice.
+// After a rejection, the later operations of other collections are repeated. A time series would store them twice,
+// and kInsertOnly would reject them as duplicates.
 void BulkWriter::add(const Collection& collection, Action action, Document document) {
   if ((collection.is_time_series || is_time_series_) && !operations_.contains(collection.name)) flush();
+  if (action == Action::kInsertOnly && operations_.size() > operations_.count(collection.name)) flush();
   is_time_series_ = collection.is_time_series;
   operations_[collection.name].push_back({action, std::move(document), record_});
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // tests/servers/connect/elasticsearch_test.py runs the translations.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "tests/unit/runtime/connect/translated.hpp"
@@ -19,6 +20,21 @@ Translated search_sink(Properties changes) {
 TEST(ConnectElasticsearch, FurtherUrlsAreForFailover) {
   EXPECT_EQ(search_sink({}).at("/plugin_config/url"), "http://one:9200");
   EXPECT_EQ(search_sink({}).at("/plugin_config/failover_urls"), R"(["https://two:9200"])");
+}
+
+TEST(ConnectElasticsearch, SslAppliesToAUrlWithoutAScheme) {
+  EXPECT_EQ(search_sink({{"elastic.security.protocol", "SSL"}}).at("/plugin_config/url"), "https://one:9200");
+}
+
+TEST(ConnectElasticsearch, AnEqualDecimalFormatIsStillConverted) {
+  EXPECT_EQ(search_sink({{"value.converter.decimal.format", "NUMERIC"}}).at("/output_format/decimal.format"), "NUMERIC");
+}
+
+TEST(ConnectElasticsearch, IdsFromOffsetsAreWarnedOf) {
+  const auto warns = testing::Contains(testing::HasSubstr("offsets start again"));
+  EXPECT_THAT(search_sink({{"key.ignore", "true"}}).warnings, warns);
+  EXPECT_THAT(search_sink({{"key.ignore", "true"}, {"connector.class", "OpensearchSinkConnector"}}).warnings, warns);
+  EXPECT_THAT(search_sink({}).warnings, testing::Not(warns));
 }
 
 TEST(ConnectElasticsearch, AListOfAllTopicsIgnoresKeys) {

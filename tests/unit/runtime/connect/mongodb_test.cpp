@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // tests/servers/connect/mongodb_test.py compares the documents with the original connector's.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "tests/unit/runtime/connect/translated.hpp"
@@ -25,6 +26,13 @@ TEST(MongoSinkClass, ATopicOverridesOnlyItsCollection) {
   const std::string key = "topic.override.shop.orders.database";
   EXPECT_EQ(mongo_sink({{key, "shop"}}).use(key), "harmless");
   EXPECT_EQ(mongo_sink({{key, "other"}}).use(key), "refused");
+}
+
+TEST(MongoSinkClass, IdsFromOffsetsAreWarnedOf) {
+  const auto warns = testing::Contains(testing::HasSubstr("offsets start again"));
+  const std::string strategy = "com.mongodb.kafka.connect.sink.processor.id.strategy.KafkaMetaDataStrategy";
+  EXPECT_THAT(mongo_sink({{"document.id.strategy", strategy}}).warnings, warns);
+  EXPECT_THAT(mongo_sink().warnings, testing::Not(warns));
 }
 
 TEST(MongoSinkClass, RefusesWhatWouldChangeTheDocuments) {

@@ -25,6 +25,11 @@ Translated s3_time_job(Properties changes) {
   return s3_job(changes);
 }
 
+TEST(ConnectS3, AnEqualDecimalFormatIsStillConverted) {
+  const Translated job = s3_job({{"value.converter.decimal.format", "NUMERIC"}, {"json.decimal.format", "NUMERIC"}});
+  EXPECT_EQ(job.at("/output_format/decimal.format"), "NUMERIC");
+}
+
 TEST(ConnectS3, HasTheOriginalsDefaults) {
   const Translated job = s3_job();
   EXPECT_EQ(job.at("/plugin_config/object_template"), "topics/{kafka_topic}/partition={partition}/{kafka_topic}+{partition}+{offset}.json");
