@@ -67,6 +67,7 @@ std::optional<std::string> topic_drift(const StreamConfig& stream, const client:
   std::set<std::string> remedies;
   for (const auto& [key, text] : wanted) {
     if (text == found.at(key) || (owner == TopicOwner::kKafka && !kafka_keeps_option(key))) continue;
+    if (key == "partitioner" && actual.partitions == 1) continue;  // every key has the same partition
     differences.push_back(fmt::format("{} = {} (not {})", key, found.at(key), text));
     remedies.insert(remedy_for_option(key, topic));
   }

@@ -143,8 +143,12 @@ void read_topic_creation(Job& job, Keys& worker) {
   boost::json::object options;
   if (worker.take_bool("topic.creation.enable", true)) options = created_topic_options(job.keys);
   job.keys.harmless("topic.creation.*", "Connect does not apply it either");
-  options["partitioner"] = "murmur2";
-  for (boost::json::value& entry : job.streams) entry.as_object().insert(options.begin(), options.end());
+  for (boost::json::value& value : job.streams) {
+    boost::json::object& entry = value.as_object();
+    entry.insert(options.begin(), options.end());
+    // A `kafka_topic` is created with murmur2 too, but accepts an existing topic with another partitioner.
+    if (!entry.contains("kafka_topic")) entry["partitioner"] = "murmur2";
+  }
 }
 
 boost::json::object read_framework_keys(Job& job, Keys& worker, bool is_source) {

@@ -31,6 +31,12 @@ std::string escaped_literal(std::string_view text) {
   return out;
 }
 
+// A name in upper case, or a hyphen after the colon, is the shell's ${NAME:-default}.
+bool looks_like_provider(std::string_view name, std::string_view rest) {
+  static const RE2 kName(R"(([A-Z][A-Z0-9_.-]*)?[a-z][\w.-]*)");
+  return !rest.starts_with('-') && RE2::FullMatch({name.data(), name.size()}, kName);
+}
+
 }  // namespace
 
 std::string Providers::reference_for(std::string_view provider, std::string_view rest, std::string& problem) const {
@@ -60,8 +66,7 @@ std::string Providers::reference_for(std::string_view provider, std::string_view
 }
 
 std::string Providers::mark_text(std::string_view text, std::string& problem) {
-  // A name in upper case, or a hyphen after the colon, is the shell's ${NAME:-default}.
-  static const RE2 kReference(R"(\$\{([a-z][\w.-]*):([^-}][^}]*)\})");
+  static const RE2 kReference(R"(\$\{([^${}:]+):([^}]+)\})");
   if (text.contains(kReferenceStart) || text.contains(kReferenceEnd)) {
     problem = "the value contains U+FDD0 or U+FDD1, which are not characters";
     return {};
@@ -70,10 +75,17 @@ std::string Providers::mark_text(std::string_view text, std::string& problem) {
   std::array<re2::StringPiece, 3> parts;
   while (kReference.Match({text.data(), text.size()}, 0, text.size(), RE2::UNANCHORED, parts.data(), 3)) {
     const auto start = static_cast<std::size_t>(parts[0].data() - text.data());
+    const std::string_view name(parts[1].data(), parts[1].size());
+    const std::string_view rest(parts[2].data(), parts[2].size());
+    if (!worker_.contains(fmt::format("config.providers.{}.class", name)) && !looks_like_provider(name, rest)) {
+      out += text.substr(0, start + 2);
+      text.remove_prefix(start + 2);
+      continue;
+    }
     out += text.substr(0, start);
     if (out.ends_with('$')) problem = "a reference to a config provider cannot follow a dollar sign";
     const std::string token = fmt::format("{}{}{}", kReferenceStart, references_.size(), kReferenceEnd);
-    references_[token] = reference_for({parts[1].data(), parts[1].size()}, {parts[2].data(), parts[2].size()}, problem);
+    references_[token] = reference_for(name, rest, problem);
     out += token;
     text.remove_prefix(start + parts[0].size());
   }

@@ -10,6 +10,7 @@
 
 #include "runtime/base/properties_file.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/connect/json_numbers.hpp"
 #include "runtime/connect/translate.hpp"
 
 namespace sluice::connect {
@@ -41,7 +42,10 @@ std::expected<boost::json::value, std::string> parse_config_json(std::string_vie
   boost::json::parser parser({}, options);
   boost::system::error_code error;
   const std::string_view accepted = text.substr(0, parser.write(text, error));
-  if (!error) return parser.release();
+  if (!error) {
+    boost::json::value parsed = boost::json::parse(with_quoted_numbers(text), error, {}, options);
+    if (!error) return parsed;
+  }
   return std::unexpected(fmt::format("line {} is not valid JSON: {}", std::ranges::count(accepted, '\n') + 1, error.message()));
 }
 
@@ -81,7 +85,29 @@ std::expected<std::map<std::string, std::string>, std::string> find_worker_varia
   return variables;
 }
 
+// Returns the size of the string, comment or single character at the start of `json`.
+std::size_t json_token_size(std::string_view json) {
+  if (json.starts_with("//")) return std::min(json.find('\n'), json.size());
+  if (json.starts_with("/*")) return std::min(json.find("*/", 2), json.size() - 2) + 2;
+  if (!json.starts_with('"')) return 1;
+  std::size_t at = 1;
+  while (at < json.size() && json[at] != '"') at += json[at] == '\\' ? 2U : 1U;
+  return std::min(at + 1, json.size());
+}
+
 }  // namespace
+
+std::string with_quoted_numbers(std::string_view json) {
+  std::string out;
+  while (!json.empty()) {
+    const bool is_number = std::string_view("-0123456789").contains(json.front());
+    const std::string_view token = json.substr(0, is_number ? json.find_first_not_of("+-.0123456789Ee") : json_token_size(json));
+    const std::string_view quote = is_number ? "\"" : "";
+    out.append(quote).append(token).append(quote);
+    json.remove_prefix(token.size());
+  }
+  return out;
+}
 
 std::expected<Properties, std::string> properties_from_json(const boost::json::value& json) {
   if (!json.is_object()) return std::unexpected("a configuration must be one JSON object");

@@ -24,7 +24,7 @@ bool names_topic(const config::ConnectorConfig& config, const client::TopicName&
 }
 
 bool topic_matches(const client::TopicName& pattern, const client::TopicName& topic) {
-  if (pattern.stream == config::kRegexStream) return topic.stream != kDeadLetterStream && config::matches_kafka_regex(pattern.topic, topic);
+  if (pattern.stream == config::kRegexStream) return config::matches_kafka_regex(pattern.topic, topic);
   // Kafka tools keep their own state in topics such as `_schemas`.
   if (topic.topic.starts_with('_') && !pattern.topic.starts_with('_')) return false;
   return pattern.stream == topic.stream && ::fnmatch(pattern.topic.c_str(), topic.topic.c_str(), 0) == 0;
@@ -33,8 +33,10 @@ bool topic_matches(const client::TopicName& pattern, const client::TopicName& to
 }  // namespace
 
 bool is_read_by_pattern(const config::ConnectorConfig& config, const client::TopicName& topic) {
-  const auto matches = [&](const config::StreamConfig& stream) { return topic_matches(stream.name, topic); };
-  return topic.stream != kDeadLetterStream && !names_topic(config, topic) && std::ranges::any_of(config.streams, matches);
+  const auto matches = [&](const config::StreamConfig& stream) {
+    return stream.name.stream != kDeadLetterStream && topic_matches(stream.name, topic);
+  };
+  return !names_topic(config, topic) && std::ranges::any_of(config.streams, matches);
 }
 
 bool KnownSink::reads(const client::TopicName& topic) const {

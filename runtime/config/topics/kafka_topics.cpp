@@ -50,7 +50,8 @@ std::optional<std::string> kafka_regex_fault(std::string_view regex) {
 
 bool matches_kafka_regex(const std::string& regex, const client::TopicName& topic) {
   const std::string name = topic.stream == client::kKafkaStream ? topic.topic : topic.stream + '.' + topic.topic;
-  if ((name.starts_with('_') && !regex.starts_with('_') && !regex.starts_with("^_")) || from_kafka_name(name) != topic) return false;
+  // These hold the connectors' dead letters and secret state.
+  if (name.starts_with("dlq.dlq.") || name.starts_with("dlq.secrets.") || from_kafka_name(name) != topic) return false;
   thread_local std::map<std::string, smt::JavaPattern> compiled;
   auto found = compiled.find(regex);
   if (found == compiled.end()) {

@@ -20,8 +20,8 @@ inline constexpr std::string_view kRegexStream = "*";
 
 // Says why `regex` is not a Java regular expression that Sluice supports, as the rest of a sentence about the setting.
 [[nodiscard]] std::optional<std::string> kafka_regex_fault(std::string_view regex);
-// Whether `regex` matches the whole Kafka name of `topic`. A topic that Kafka clients cannot see never matches, and a name that begins
-// with '_' matches only an expression that does too. [any thread]
+// Whether `regex` matches the whole Kafka name of `topic`. A topic that Kafka clients cannot see never matches, nor does a connector's
+// topic of dead letters or of secret state. [any thread]
 [[nodiscard]] bool matches_kafka_regex(const std::string& regex, const client::TopicName& topic);
 
 }  // namespace sluice::config

@@ -251,6 +251,8 @@ void translate_debezium_capture(Job& job, std::string_view container) {
   translate_debezium_lists(job, "table", "table");
   translate_debezium_lists(job, "column", "column");
   translate_debezium_encodings(job);
+  if (job.keys.peek("database.hostname").value_or("").contains('@'))
+    job.keys.refuse("database.hostname", "the value cannot contain a login; set database.user and database.password");
   translate_debezium_snapshots(job, container == "database");
   translate_debezium_signals(job, prefix);
   accept_debezium_tuning(keys);

@@ -32,7 +32,11 @@ void translate_file_source(Job& job) {
                        {"partial_line_wait", "never"},
                        {"max_line_bytes", "8MiB"},
                        {"long_line", "stop"}};
-  job.streams.emplace_back(stream_entry(job.keys, "topic", job.keys.require("topic")));
+  const std::string topic = job.keys.require("topic");
+  boost::json::object entry = stream_entry(job.keys, "topic", topic);
+  // Only a transform gives a line a key. Without one, the partitioner of an existing topic does not matter.
+  if (job.transforms.empty()) entry = boost::json::object{{"kafka_topic", topic}};
+  job.streams.emplace_back(std::move(entry));
   // Only a transform can give a line a key.
   constexpr std::string_view kPartitions = "topic.creation.default.partitions";
   if (!job.transforms.empty() && job.keys.take_integer(kPartitions, -1).value_or(1) > 1)

@@ -10,7 +10,9 @@ void translate_mqtt_client(Job& job) {
   Keys& keys = job.keys;
   const std::string uri = keys.take_verbatim("mqtt.server.uri").value_or("");
   const bool uses_tls = uri.starts_with("ssl://");
-  if (uri.contains(',')) {
+  if (uri.contains('@')) {
+    keys.refuse("mqtt.server.uri", "the value cannot contain a login; set mqtt.username and mqtt.password");
+  } else if (uri.contains(',')) {
     keys.refuse("mqtt.server.uri", "Sluice connects to one broker");
   } else if (uses_tls || uri.starts_with("tcp://")) {
     job.plugin_config["address"] = uri.substr(6, uri.find('/', 6) - 6);

@@ -256,6 +256,7 @@ void translate_s3_bucket(Job& job) {
   config["bucket"] = bucket;
   const bool has_path_style = keys.take_bool("s3.path.style.access.enabled", true);
   if (const std::string url = keys.take_verbatim("store.url").value_or(""); !url.empty()) {
+    if (url.contains('@')) keys.refuse("store.url", "the value cannot contain a login; set aws.access.key.id and aws.secret.access.key");
     config["url"] = url.contains("://") || has_reference(url) ? url : "https://" + url;
     if (!has_path_style) config["addressing"] = "virtual";
   } else if (keys.has("s3.endpoint")) {

@@ -48,6 +48,13 @@ void StoredConnector::set_stopped(bool stopped) {
 
 Translation Connectors::translate_here(const Properties& config, const std::string& node) const {
   Translation translation = translate(config, worker_);
+  // find() derives the key from the name as it was submitted.
+  if (translation.accepted() && translation.key != connector_key(config.at("name"))) {
+    translation.definition.clear();
+    std::erase_if(translation.keys, [](const KeyResult& result) { return result.key == "name"; });
+    translation.keys.push_back({"name", Use::kRefused, "a name cannot begin or end with white space, or come from a config provider"});
+    return translation;
+  }
   // A connector with local files cannot move, and Connect has no key that names a node.
   const auto loaded = definitions_.loaded();
   if (loaded->daemon.cluster && text_at(translation.definition, "/plugin").starts_with("file_"))

@@ -9,6 +9,7 @@
 #include "runtime/api/http/errc.hpp"
 #include "runtime/base/parse_number.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/config/topics/kafka_topics.hpp"
 #include "runtime/definitions/errc.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/store/kafka/names.hpp"
@@ -110,8 +111,21 @@ Result<void> delete_old_group(const Connectors& connectors, const StoredConnecto
 }
 
 bool subscribes_to(const Properties& config, const client::TopicName& topic) {
-  const std::vector<std::string> named = Keys(config).take_list("topics");
-  return named.empty() || std::ranges::count(named, store::kafka::to_kafka_name(topic, "").value_or("")) > 0;
+  Keys keys(config);
+  const std::vector<std::string> named = keys.take_list("topics");
+  if (named.empty()) return sluice::config::matches_kafka_regex(keys.take("topics.regex", ""), topic);
+  return std::ranges::count(named, store::kafka::to_kafka_name(topic, "").value_or("")) > 0;
+}
+
+// Fails unless Submitted::start names the partition of this source, as it is configured now.
+Result<void> check_source_partition(const StoredConnector& connector) {
+  if (connector.document.text("plugin") != "mysql_cdc_source")
+    return invalid_offsets("only the offset of a Debezium MySQL source can be set; send DELETE to make this source start over");
+  const Keys keys(connector.submitted.config);
+  const std::string server = keys.peek("topic.prefix").value_or(keys.peek("database.server.name").value_or(""));
+  if (text_at(json::value(connector.submitted.start), "/partition/server") != trimmed(server))
+    return invalid_offsets(fmt::format("the partition of the source's offset must be {{\"server\": \"{}\"}}", clean_text(server, 200)));
+  return {};
 }
 
 Result<std::vector<client::TopicName>> listed_topics(const Connectors& connectors, const std::string& key, const std::stop_token& stop) {
@@ -153,6 +167,7 @@ Result<void> alter_offsets(Connectors& connectors, StoredConnector connector, co
     // The position of another partition would not be this source's.
     StoredConnector checked = connector;
     checked.submitted.start = offsets.front().get_object();
+    SLUICE_CHECK(check_source_partition(checked));
     SLUICE_CHECK(apply_source_start(checked));
     return restart_source_at(connectors, std::move(connector), forgets_offset(offsets.front()) ? json::object() : checked.submitted.start);
   }
@@ -200,14 +215,9 @@ Result<PartitionOffsets> offsets_of_old_group(const Connectors& connectors, cons
 }
 
 Result<void> apply_source_start(StoredConnector& connector) {
-  if (connector.submitted.start.empty()) return {};
+  // As in Connect, the offset of a former topic.prefix stays stored and has no effect.
+  if (connector.submitted.start.empty() || !check_source_partition(connector)) return {};
   const json::value start = connector.submitted.start;
-  if (connector.document.text("plugin") != "mysql_cdc_source")
-    return invalid_offsets("only the offset of a Debezium MySQL source can be set; send DELETE to make this source start over");
-  const Keys keys(connector.submitted.config);
-  const std::string server = keys.peek("topic.prefix").value_or(keys.peek("database.server.name").value_or(""));
-  if (text_at(start, "/partition/server") != trimmed(server))
-    return invalid_offsets(fmt::format("the partition of the source's offset must be {{\"server\": \"{}\"}}", clean_text(server, 200)));
   if (forgets_offset(start)) return {};
   const json::object* offset = start.at("offset").if_object();
   const std::string file = text_at(start, "/offset/file");
@@ -220,6 +230,7 @@ Result<void> apply_source_start(StoredConnector& connector) {
   };
   if ((is_set("snapshot") && !is_set("snapshot_completed")) || is_set("incremental_snapshot_collections"))
     return invalid_offsets("the offset is from an unfinished snapshot; let the old connector finish it, or start without an offset");
+  if (Keys(connector.submitted.config).take_choice("snapshot.mode", {"initial", "always"}) == "always") return {};
   json::object& settings = subtable(connector.document.values, "plugin_config");
   settings["start_position"] = gtids.empty() ? fmt::format("{}:{}", file, *position) : gtids;
   settings["snapshot"] = false;

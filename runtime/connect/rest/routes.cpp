@@ -11,6 +11,7 @@
 #include "runtime/api/http/api_json.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/connect/json_numbers.hpp"
 #include "runtime/connect/rest/offsets.hpp"
 #include "runtime/connect/rest/plugins.hpp"
 #include "runtime/connect/rest/status.hpp"
@@ -29,6 +30,8 @@ constexpr std::size_t kShownNameBytesMax = 300;
 constexpr std::string_view kNotFoundText = "Connector {} not found";
 constexpr std::string_view kUnknownText = "Unknown connector {}";
 constexpr std::string_view kUnknownColonText = "Unknown connector: {}";
+constexpr std::string_view kRepeatedTransactionText =
+    " Sluice ignores `event` and `row` and starts at the beginning of the transaction, so the last transaction can repeat.";
 
 http::Response connect_json(const json::value& body, unsigned status = 200) {
   return {.status = status, .body = json::serialize(body)};
@@ -54,11 +57,12 @@ bool query_flag(const http::Request& request, const std::string& name) {
   return request.query.contains(name) && equals_lowered(request.query.at(name), "true");
 }
 
-Result<json::object> request_object(const http::Request& request) {
+Result<json::object> request_object(const http::Request& request, bool numbers_as_text = true) {
   boost::system::error_code error;
   std::string_view text = request.body;
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
   json::value parsed = json::parse(text, error);
+  if (!error && numbers_as_text) parsed = json::parse(with_quoted_numbers(text), error);
   if (error) return bad_connect_request("the body is not JSON: " + error.message());
   if (!parsed.is_object()) return bad_connect_request("the body must be a JSON object");
   return std::move(parsed.get_object());
@@ -116,12 +120,12 @@ http::Response created_response(const StoredConnector& connector) {
 }
 
 // Some sinks store offsets in their destination, and a change source has a slot on its server.
-http::Response offsets_changed(std::string_view done) {
+http::Response offsets_changed(std::string_view done, std::string_view remark = "") {
   json::object body;
   body["message"] = fmt::format(
       "The Connect framework-managed offsets for this connector have been {0} successfully. However, if this connector manages offsets "
-      "externally, they will need to be manually {0} in the system that the connector uses.",
-      done);
+      "externally, they will need to be manually {0} in the system that the connector uses.{1}",
+      done, remark);
   return connect_json(body);
 }
 
@@ -157,7 +161,7 @@ class ConnectRoutes {
     SLUICE_TRY(json::object body, request_object(request));
     SLUICE_TRY(const TargetState state, initial_state(body));
     if (!body["config"].is_object()) return bad_connect_request(R"(the body must be {"name": ..., "config": {...}})");
-    const std::string name(trimmed(body["name"].is_number() ? json::serialize(body["name"]) : text_at(body["name"], "")));
+    const std::string name(trimmed(text_at(body["name"], "")));
     SLUICE_TRY(Properties config, named_config(body["config"].get_object(), name));
     const auto lock = connectors_.lock();
     SLUICE_TRY(const auto existing, connectors_.find(name));
@@ -287,14 +291,16 @@ class ConnectRoutes {
   }
 
   Reply patch_offsets(const http::Request& request) {
-    SLUICE_TRY(json::object body, request_object(request));
+    SLUICE_TRY(json::object body, request_object(request, /*numbers_as_text=*/false));
     const json::array* offsets = body["offsets"].if_array();
     if (offsets == nullptr || offsets->empty())
       return bad_connect_request("Partitions / offsets need to be provided for an alter offsets request");
     const auto lock = connectors_.lock();
     SLUICE_TRY(StoredConnector connector, require(request, kNotFoundText));
+    const bool is_source = connector.submitted.is_source;
     SLUICE_CHECK(alter_offsets(connectors_, std::move(connector), *offsets, request.stop));
-    return offsets_changed("altered");
+    const bool has_position = is_source && !text_at(offsets->front(), "/offset/file").empty();
+    return offsets_changed("altered", has_position ? kRepeatedTransactionText : "");
   }
 
   Reply delete_offsets(const http::Request& request) {

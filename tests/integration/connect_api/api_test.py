@@ -118,7 +118,10 @@ class Lifecycle(ConnectTest):
         original = settings()
         self.refused(400, "unfinished snapshot", "PATCH /connectors/shop/offsets", offsets(snapshot="INITIAL", snapshot_completed=False))
         self.refused(400, '{"server": "shop"}', "PATCH /connectors/shop/offsets", offsets("other"))
-        self.call("PATCH /connectors/shop/offsets", offsets())
+        self.assertIn("the last transaction can repeat", self.call("PATCH /connectors/shop/offsets", offsets())["message"])
+        for change in {"snapshot.mode": "always"}, {"topic.prefix": "other"}:
+            self.call("PUT /connectors/shop/config", {**MYSQL, **change})
+            self.assertEqual(settings().keys() & {"start_position", "snapshot"}, set())
         self.call("PUT /connectors/shop/config", MYSQL)
         self.assertEqual(self.call("GET /connectors/shop/offsets"), offsets())
         self.assertEqual(settings(), {**original, "start_position": "binlog.000003:157", "snapshot": False})
@@ -183,8 +186,48 @@ class Lifecycle(ConnectTest):
         for name, encoded in names.items():
             self.assertEqual(self.call(f"GET /connectors/{encoded}")["name"], name)
 
+    def test_a_name_that_no_route_would_find_is_refused(self):
+        self.daemon.start()
+        for name in "x%20", "%20x", "%24%7Benv%3AA%7D":
+            self.refused(400, "name: ", f"PUT /connectors/{name}/config", self.sink)
+        self.assertEqual(self.call("GET /connectors"), [])
+
+    def test_an_unquoted_number_keeps_its_spelling(self):
+        self.daemon.start()
+        body = json.dumps({**self.sink, "topics": "NUMBER"}).replace('"NUMBER"', "1.0").encode()
+        self.assertEqual(self.call("PUT /connectors/out/config", body)["config"]["topics"], "1.0")
+
+    def test_the_partitioner_is_reported_only_where_it_moves_keys(self):
+        self.daemon.start()
+        keyed = {"transforms": "wrap,key", "transforms.wrap.type": "org.apache.kafka.connect.transforms.HoistField$Value", "transforms.wrap.field": "f",
+                 "transforms.key.type": "org.apache.kafka.connect.transforms.ValueToKey", "transforms.key.fields": "f"}
+        self.append("a\n")
+        for name, partitions, more in ("keyless", 2, {}), ("single", 1, keyed), ("moved", 2, keyed):
+            self.daemon.cli("topic", "create", f"old/{name}", "--partitions", str(partitions))
+            self.create(name, {**file_source(self.files / "in.txt", f"old.{name}"), **more})
+        wait_for(lambda: "old/moved exists and keeps partitioner" in self.daemon.log(), "the warning")
+        self.assertNotRegex(self.daemon.log(), "old/(keyless|single) exists")
+
+    def test_a_login_in_an_address_is_never_shown(self):
+        self.daemon.start()
+        login = f"u:{SECRET}@127.0.0.1:1"
+        mqtt = {**self.sink, "connector.class": "io.confluent.connect.mqtt.MqttSinkConnector"}
+        s3 = {**self.sink, "connector.class": "io.confluent.connect.s3.S3SinkConnector"}
+        for config, key, value in (mqtt, "mqtt.server.uri", f"tcp://{login}"), (s3, "store.url", login), (MYSQL, "database.hostname", login):
+            _, error = self.request("POST /connectors", {"name": "a", "config": {**config, key: value}, "initial_state": "STOPPED"})
+            self.assertIn(f"{key}: the value cannot contain a login", error["message"])
+            self.assertNotIn(SECRET, error["message"])
+
 
 class Groups(ConnectTest):
+    def test_a_regex_sink_inherits_only_the_offsets_of_its_topics(self):
+        self.start_source()
+        self.daemon.post("groups/connect-out/reset", topic="kafka/lines", offset=1)
+        for regex, expected in ("other.*", {"offsets": []}), ("l.*", sink_offsets("lines", 1)):
+            self.create("out", {**self.sink, "topics": "", "topics.regex": regex}, "STOPPED")
+            self.assertEqual(self.call("GET /connectors/out/offsets"), expected)
+            self.call("DELETE /connectors/out")
+
     def test_a_sink_continues_the_group_of_connect_and_shows_its_offsets_there(self):
         self.start_source("a\nb\nc\n")
         self.daemon.post("groups/connect-Out/reset", topic="kafka/lines", offset=1)

@@ -53,12 +53,15 @@ class KafkaNames(unittest.TestCase):
         self.sink([{"kafka_topic_regex": ".*orders"}])
         self.daemon.start()
         self.assertEqual(wait_for(lambda: self.daemon.status("out")["conditions"], "a condition")[0]["text"], ".*orders matches no topic")
-        for topic in "shop/orders.v2", "kafka/_orders", "dlq/dlq.orders", "a.b/orders", "shop/orders":
+        for topic in "shop/orders.v2", "dlq/dlq.orders", "a.b/orders", "shop/orders":
             self.produce(topic, topic)
         self.assertEqual(self.requests(1), [("shop.orders", "shop/orders")])
         self.produce("kafka/orders", 2)
         self.assertEqual(self.requests(2), [("orders", 2), ("shop.orders", "shop/orders")])
-        self.assertEqual({part["topic"] for part in self.daemon.status("out")["partitions"]}, {"shop/orders", "kafka/orders"})
+        for topic in "dlq/secrets.orders", "kafka/_orders", "dlq/orders":
+            self.produce(topic, 3)
+        self.assertEqual(self.requests(4)[:2], [("_orders", 3), ("dlq.orders", 3)])
+        self.assertEqual({part["topic"] for part in self.daemon.status("out")["partitions"]}, {"shop/orders", "kafka/orders", "kafka/_orders", "dlq/orders"})
 
     def test_a_router_renames_and_a_dead_letter_keeps_its_topic_and_offset(self):
         insert = {"type": "InsertField$Value", "topic.field": "t", "partition.field": "p", "offset.field": "o"}

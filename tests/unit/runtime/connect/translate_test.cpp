@@ -164,6 +164,23 @@ TEST(ConnectProviders, BecomeReferencesAndOtherTextStaysText) {
   EXPECT_EQ(Translated(plain_mqtt_source(), {{"mqtt.topics", "${env:A}"}}).use("mqtt.topics"), "refused");
 }
 
+TEST(ConnectProviders, HaveAnyNameThatTheWorkerDeclares) {
+  for (const std::string name : {"Secrets", "SECRETS", "1pw"}) {
+    const Properties worker{{"config.providers." + name + ".class", "org.apache.kafka.common.config.provider.FileConfigProvider"}};
+    const Translated job(plain_mqtt_source(), {{"mqtt.password", "${" + name + ":/p:k}"}}, worker);
+    EXPECT_EQ(job.at("/plugin_config/password"), "${properties:/p:k}") << name;
+  }
+  EXPECT_EQ(Translated(plain_mqtt_source(), {{"mqtt.password", "${Secrets:/p:k}"}}).use("mqtt.password"), "refused");
+  EXPECT_EQ(Translated(plain_mqtt_source(), {{"mqtt.password", "${A:-b}${env:C}"}}).at("/plugin_config/password"), "${A:-b}${env:C}");
+}
+
+TEST(ConnectFiles, KeepTheSpellingOfNumbers) {
+  const Properties expected{{"a", "1.0"}, {"b", "-1.50E+3"}, {"c", "123456789012345678901"}, {"d", "\"2"}, {"e", "true"}};
+  const char* text = R"({"a":1.0, /* " */ "b":-1.50E+3, // "
+                         "c":123456789012345678901, "d":"\"2", "e":true})";
+  EXPECT_EQ(read_config(text).value_or(ConfigFile()).config, expected);
+}
+
 TEST(ConnectClasses, RefuseOnlyTheLeftoverKeysThatTheOriginalKnows) {
   EXPECT_EQ(Translated(plain_mqtt_source(), {{"mqtt.will.topic", "x"}}).use("mqtt.will.topic"), "refused");
   EXPECT_EQ(Translated(plain_mqtt_source(), {{"comment", "x"}}).use("comment"), "unknown");
