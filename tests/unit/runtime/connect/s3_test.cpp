@@ -25,6 +25,11 @@ Translated s3_time_job(Properties changes) {
   return s3_job(changes);
 }
 
+TEST(ConnectS3, AnEqualDecimalFormatIsStillConverted) {
+  const Translated job = s3_job({{"value.converter.decimal.format", "NUMERIC"}, {"json.decimal.format", "NUMERIC"}});
+  EXPECT_EQ(job.at("/output_format/decimal.format"), "NUMERIC");
+}
+
 TEST(ConnectS3, HasTheOriginalsDefaults) {
   const Translated job = s3_job();
   EXPECT_EQ(job.at("/plugin_config/object_template"), "topics/{kafka_topic}/partition={partition}/{kafka_topic}+{partition}+{offset}.json");
@@ -44,6 +49,11 @@ TEST(ConnectS3, TheRotationIntervalFollowsTheExtractor) {
   const Translated job = s3_time_job({{"rotate.interval.ms", "500"}, {"timestamp.extractor", "Record"}});
   EXPECT_EQ(job.at("/plugin_config/rotate_interval"), "500ms");
   EXPECT_EQ(job.at("/batching/flush_interval"), "3600000ms");
+}
+
+TEST(ConnectS3, WarnsOfAFlushSizeThatItCannotReach) {
+  EXPECT_EQ(s3_job({{"flush.size", "1048576"}}).warnings, s3_job().warnings);
+  EXPECT_EQ(s3_job({{"flush.size", "1048577"}}).warnings.size(), s3_job().warnings.size() + 1);
 }
 
 TEST(ConnectS3, MapsARoleAndEncryption) {
