@@ -78,4 +78,23 @@ std::optional<TableIdentity> decode_table(std::string_view header) {
                        .has_markers = !has_field(info, "markers")};  // the member is present only if it is false
 }
 
+bool has_topic_position(const RecordView& record) {
+  const auto position = record.headers.find(cdc::kPositionHeader);
+  return position && !as_text(*position).contains('@');
+}
+
+Result<Headers> with_partition_position(HeadersView headers, std::size_t partition, std::size_t count) {
+  Headers marked;
+  for (HeaderView header : headers) {
+    std::string text;
+    if (header.name == cdc::kPositionHeader) {
+      text = as_text(header.value);
+      text.insert(std::min(text.find(' '), text.size()), fmt::format("@{}/{}", partition, count));
+      header.value = as_bytes(text);
+    }
+    SLUICE_CHECK(marked.add(header));
+  }
+  return marked;
+}
+
 }  // namespace sluice::changes

@@ -47,4 +47,10 @@ struct TableIdentity {
 };
 [[nodiscard]] std::optional<TableIdentity> decode_table(std::string_view header);
 
+// Whether the record is a change event whose position still counts on the order of its whole topic.
+[[nodiscard]] bool has_topic_position(const RecordView& record);
+// Adds "@PARTITION/COUNT" to the position's generation. Sinks then apply the halves of a key change separately, and do not compare
+// positions across a change of the count, which moves keys.
+[[nodiscard]] Result<Headers> with_partition_position(HeadersView headers, std::size_t partition, std::size_t count);
+
 }  // namespace sluice::changes

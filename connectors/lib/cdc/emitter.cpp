@@ -73,10 +73,9 @@ void Emitter::describe(EventTable& table, Description description) const {
   info.marks_ends = description.snapshot.reading ? description.snapshot.marks_end && !settings_.is_debezium() : settings_.marks_ends();
   // One partition, because truncates and key changes must stay in order with every other event of the table.
   Destination destination{.topic = table.topic, .route = {.partition = 0}};
-  if (settings_.debezium.partition_by_key) {
-    // Without the headers, sinks do not expect that order, and treat the events as Debezium's own.
-    destination.route = {};
-  } else if (settings_.is_debezium()) {
+  // If the topic has several partitions, the host notes that in the position, and sinks do not expect that order.
+  if (settings_.debezium.partition_by_key) destination.route = {};
+  if (settings_.is_debezium()) {
     info.has_column_ids = false;
     destination.headers = {{kCaptureHeader, info.encode()}};
   } else {

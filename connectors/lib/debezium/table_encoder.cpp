@@ -215,8 +215,7 @@ cdc::Event TableEncoder::event(const cdc::Change& change) {
 
   cdc::Event record{.prefix = value_start_, .payload = std::move(out), .timestamp_us = change.time_us};
   if (const cdc::Tuple* row = rows.after != nullptr ? rows.after : rows.before; row != nullptr && !key_.empty()) record.key = key(*row);
-  if (!settings_.partition_by_key)
-    record.headers.emplace_back(cdc::kPositionHeader, fmt::format("{} {} {}", table_.generation, change.commit, change.index));
+  record.headers.emplace_back(cdc::kPositionHeader, fmt::format("{} {} {}", table_.generation, change.commit, change.index));
   return record;
 }
 

@@ -27,9 +27,8 @@ void translate_debezium_login(Job& job) {
 void append_debezium_libpq_option(std::string& connection, std::string_view name, std::string_view value) {
   if (value.empty()) return;
   connection += fmt::format("{}{}='", connection.empty() ? "" : " ", name);
-  const bool is_reference = has_reference(value);
   for (const char c : value) {
-    if (!is_reference && (c == '\'' || c == '\\')) connection += '\\';
+    if (c == '\'' || c == '\\') connection += '\\';
     connection += c;
   }
   connection += '\'';
@@ -49,6 +48,10 @@ void translate_debezium_postgres_connection(Job& job) {
     add("sslmode", keys.take_choice("database.sslmode", {"prefer", "disable", "allow", "require", "verify-ca", "verify-full"}));
   for (const char* name : {"sslrootcert", "sslcert", "sslkey", "sslpassword"})
     add(name, keys.take_verbatim(fmt::format("database.{}", name)).value_or(""));
+  if (has_reference(keys.peek("database.sslpassword").value_or(""))) {
+    keys.refuse("database.sslpassword",
+                "a config provider's value cannot be quoted in the connection string; write the value here, or use an unencrypted key");
+  }
   job.plugin_config["connection"] = connection;
   translate_debezium_login(job);
   for (const char* key : {"database.include.list", "database.whitelist"}) {

@@ -42,15 +42,16 @@ std::string take_debezium_prefix(Job& job) {
 }
 
 void translate_debezium_topics(Job& job, const std::string& prefix) {
-  Keys& keys = job.keys;
   job.plugin_config["topic_prefix"] = prefix;
   const auto own = store::kafka::from_kafka_name(prefix + ".sluice-position", "");
   if (!own) return;
   job.streams.push_back(boost::json::object{{"stream", own->stream}, {"topic", own->topic}});
   if (own->stream != store::kafka::kVerbatimStream) debezium_options(job)["stream"] = own->stream;
-  for (const std::string& key : keys.matching("topic.creation.*.partitions")) {
-    if (keys.peek(key) != "1" && keys.peek(key) != "-1") debezium_options(job)["partition_by_key"] = true;
-  }
+}
+
+bool creates_partitioned_topics(Keys& keys) {
+  return std::ranges::any_of(keys.matching("topic.creation.*.partitions"),
+                             [&](const std::string& key) { return keys.peek(key) != "1" && keys.peek(key) != "-1"; });
 }
 
 void translate_debezium_heartbeats(Job& job, const std::string& prefix) {
@@ -127,9 +128,12 @@ void translate_debezium_encodings(Job& job) {
   const bool includes = keys.take_choice("truncate.handling.mode", {"skip", "include"}) == "include";
   if (keys.take_choice("skipped.operations", {"t", "none"}) == "none" || includes) {
     debezium_options(job)["skipped_operations"] = "none";
-    job.warnings.emplace_back("a truncate event also precedes each snapshot of a table");
-    if (debezium_options(job).contains("partition_by_key"))
+    job.warnings.emplace_back("a truncate event also precedes each snapshot of a table, and all events use partition 0");
+    if (creates_partitioned_topics(keys))
       keys.refuse(includes ? "truncate.handling.mode" : "skipped.operations", "truncate events need topics with one partition");
+  } else {
+    // Whatever topic.creation says, a table's topic may exist with several partitions.
+    debezium_options(job)["partition_by_key"] = true;
   }
 
   // The plugin writes both of JsonConverter's forms itself.

@@ -8,6 +8,7 @@
 #include "core/base/clock.hpp"
 #include "core/entry/limits.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/changes/records.hpp"
 #include "runtime/pipeline/failure.hpp"
 
 namespace sluice::pipeline {
@@ -111,6 +112,14 @@ plugin::AppendAnswer SourceBatch::append(const RecordView& record, std::uint32_t
   if (partition) {
     index = partition->value();
     if (index >= to.partitions.size()) return plugin::AppendAnswer::kInvalid;
+  } else if (to.partitions.size() > 1 && changes::has_topic_position(record)) {
+    // A repeat must reach the partition of the original, so events without a key do not take turns.
+    index = record.key ? to.layout.partition_of(*record.key) : 0;
+    if (const auto headers = changes::with_partition_position(record.headers, index, to.partitions.size())) {
+      RecordView marked = record;
+      marked.headers = headers->view();
+      return append(marked, output, PartitionIndex(narrow<std::uint32_t>(index)));
+    }
   } else if (record.key && to.partitions.size() > 1) {
     index = to.layout.partition_of(*record.key);
   }

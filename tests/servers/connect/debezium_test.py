@@ -6,6 +6,7 @@ import unittest
 from tests.servers.connect.rig import JSON, Connect, Sluice
 from tests.servers.debezium.databases import NUMBERS, MysqlDatabase, PostgresDatabase
 from tests.support.command_line import BUILD, main
+from tests.support.daemon import ApiError
 from tests.support.waiting import wait_for
 
 TIMES = ["ts_ms", "ts_us", "ts_ns"]
@@ -215,6 +216,60 @@ class SluiceAlone(unittest.TestCase):
             self.assertEqual(self.changes(schema, 3), ["r1", "c2", "c3"])
 
         self.on_both_servers(check)
+
+    def test_an_existing_topic_is_partitioned_by_key_and_events_keep_their_positions(self):
+        database = postgres("""CREATE TABLE many (id int PRIMARY KEY); INSERT INTO many SELECT generate_series(1, 30);
+                               CREATE TABLE keyless AS TABLE many;""" + ITEMS)
+        for table in "many", "keyless":
+            self.sluice.daemon.command("topic", "create", f"shop/public.{table}", "--partitions", "3")
+        self.start(config_of(database))
+        for table, count, partitions in ("many", 30, "012"), ("keyless", 30, "0"), ("items", 1, "0"):
+            self.sluice.records(f"shop.public.{table}", count)
+            lines = self.sluice.kcat("-C", "-e", "-t", f"shop.public.{table}", "-f", "%p %h\n").decode().splitlines()
+            self.assertEqual({line[0] for line in lines}, set(partitions))
+            for line in lines:
+                mark = "" if table == "items" else f"@{line[0]}/3"
+                self.assertRegex(line, rf"sluice.capture=.*sluice.position=\w+-0{mark} ")
+
+    def test_a_listed_table_is_not_taken_for_a_migrations(self):
+        database = MysqlDatabase(f"{ITEMS}; CREATE TABLE _prices_new LIKE items; CREATE TABLE _items_gho LIKE items")
+        self.start(config_of(database, table_include_list=rf"{database.name}\..*items.*,{database.name}._prices_new"))
+        self.assertEqual({table["name"].split(".")[1] for table in self.sluice.status("job")["tables"]}, {"items", "_prices_new"})
+
+    def test_a_pattern_warns_of_a_grant_on_single_tables(self):
+        database = MysqlDatabase(ITEMS)
+        database.sql("""CREATE USER narrow IDENTIFIED BY 'narrow'; GRANT SELECT ON items TO narrow;
+                        GRANT RELOAD, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO narrow""")
+        for entry, warns in ("items", False), ("item.*", True):
+            with Sluice(BUILD) as self.sluice:
+                self.start(config_of(database, database_user="narrow", database_password="narrow",
+                                     table_include_list=rf"{database.name}\.{entry}"))
+                self.assertEqual(bool(warnings_of(self.sluice, "job")), warns)
+
+    def test_a_comparison_refuses_a_table_that_the_lists_exclude(self):
+        self.start(config_of(postgres(f"{ITEMS}; CREATE TABLE secrets (id int PRIMARY KEY)"), table_exclude_list="public.secrets"))
+        describe = f"connectors/{self.sluice.keys['job']}/actions/compare_describe"
+        self.sluice.daemon.post(describe, schema="public", name="items")
+        with self.assertRaisesRegex(ApiError, "is not captured"):
+            self.sluice.daemon.post(describe, schema="public", name="secrets")
+
+    def test_an_empty_database_does_not_blame_the_lists(self):
+        self.sluice.run("job", config_of(postgres("SELECT 1"), topic_prefix="shop", heartbeat_interval_ms="200"))
+        self.sluice.kcat("-C", "-t", "__debezium-heartbeat.shop", "-c", "2")
+        self.assertNotIn("lists select no table", str(warnings_of(self.sluice, "job")))
+
+    def test_a_new_slot_does_not_repeat_signals(self):
+        database = postgres(ITEMS)
+        self.start(config_of(database, signal_enabled_channels="kafka"))
+        send_signal(self.sluice, "shop-signal", "shop", snapshot_signal("public.items"))
+        self.changes("public", 2)
+        self.sluice.delete("job")
+        self.start(config_of(database, signal_enabled_channels="kafka", snapshot_mode="no_data"))
+        send_signal(self.sluice, "shop-signal", "shop", snapshot_signal("public.missing"))
+        wait_for(lambda: "debezium.signal" in warnings_of(self.sluice, "job"), "the second signal", 120, 0.1)
+        wait_until_streaming(self.sluice, "job")
+        database.sql("INSERT INTO items VALUES (2)")
+        self.assertEqual(self.changes("public", 3), ["r1", "r1", "c2"])
 
     def test_a_key_keeps_the_column_that_a_list_leaves_out(self):
         self.start(config_of(postgres(f"{ITEMS}; ALTER TABLE items ADD name text"), column_include_list=".*name") | PLAIN)

@@ -16,11 +16,12 @@ struct CaptureProgress {
   CdcState state{.capture = {}, .position = {}, .latest = &latest};  // as of the last event read
   CdcState stored = state;                                           // as of the last event in the log
   cdc::Outbox<CdcState> outbox;
-  bool starts_over = false;  // consumers have the rows of an earlier slot
-  bool reads_again = false;  // the next session requests a snapshot of every table
-  bool caught_up = false;    // no event of an earlier instance is ahead of `state`
-  bool finished = false;     // a one-off job has read everything, and reads no more
-  std::string undecodable;   // why the server cannot decode its backlog; the next session skips it and reads every table again
+  bool starts_over = false;   // consumers have the rows of an earlier slot
+  std::string signal_cursor;  // of the state that starting over has discarded
+  bool reads_again = false;   // the next session requests a snapshot of every table
+  bool caught_up = false;     // no event of an earlier instance is ahead of `state`
+  bool finished = false;      // a one-off job has read everything, and reads no more
+  std::string undecodable;    // why the server cannot decode its backlog; the next session skips it and reads every table again
 };
 
 // One connected run of a capture. It interleaves the stream with snapshots and catalog checks. After an exception it is unusable.

@@ -33,6 +33,7 @@ void CdcSource::open(std::optional<std::string_view> state) {
   if (state && progress_.state.capture->slot != config_.slot) {
     context_.log(LogLevel::kWarn, fmt::format("starting over with slot {}; drop the old slot {} to release its WAL", config_.slot,
                                               progress_.state.capture->slot));
+    progress_.signal_cursor = progress_.state.capture->signal_cursor;
     progress_.latest = {};
     progress_.state = progress_.stored;
     progress_.starts_over = true;
@@ -109,7 +110,8 @@ std::string CdcSource::act(const ActionRequest& request) {
   const bool has_signals = request.name == debezium::kTopicSignals.name;
   const auto topic = has_signals ? debezium::TopicSignals::parse(config_, request.arguments) : debezium::TopicSignals();
   if (has_signals && topic.cursor.empty())
-    return debezium::TopicSignals::response(config_, progress_.state.capture ? progress_.state.capture->signal_cursor : "");
+    return debezium::TopicSignals::response(config_,
+                                            progress_.state.capture ? progress_.state.capture->signal_cursor : progress_.signal_cursor);
   if (one_time_) return one_time_->act(request);
   try {
     // An action can arrive before the first poll.

@@ -82,7 +82,9 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
     return check.json();
   }
   debezium::refuse_filtered_comparison(config.debezium, "postgres.action");
+  const debezium::NameFilter lists(config.debezium);
   const auto open = [&](const std::string& schema, const std::string& name) {
+    if (!lists.selects_table(schema, name)) compare::reject_request(fmt::format("table {}.{} is not captured", schema, name));
     const Rows rows = published_columns(sql, config.publication, schema, name);
     if (rows.empty()) compare::reject_request(fmt::format("table {}.{} is not in publication {}", schema, name, config.publication));
     const TableName table{.oid = static_cast<Oid>(rows.number(0, 0)), .schema = schema, .name = name};

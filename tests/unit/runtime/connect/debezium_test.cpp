@@ -35,6 +35,12 @@ TEST(ConnectDebezium, QuotesTheValuesOfTheConnectionString) {
             R"(host='db' port='5432' dbname='a\' host=\'b\\')");
 }
 
+TEST(ConnectDebezium, QuotesTheTextAroundAReference) {
+  EXPECT_EQ(debezium_postgres_job({{"database.dbname", "${env:DB}' host='b"}}).at("/plugin_config/connection"),
+            R"(host='db' port='5432' dbname='${env:DB}\' host=\'b')");
+  EXPECT_EQ(debezium_postgres_job({{"database.sslpassword", "${env:KEY}"}}).use("database.sslpassword"), "refused");
+}
+
 TEST(ConnectDebezium, TheStreamIsTheFirstPartOfThePrefix) {
   const Translated dotted = debezium_postgres_job({{"topic.prefix", "cdc.eu"}});
   EXPECT_EQ(dotted.at("/streams/0/stream"), "cdc");

@@ -6,19 +6,38 @@
 namespace sluice::mysql_cdc {
 namespace {
 
-// The tables of the server, of a Sluice sink, and of gh-ost and pt-online-schema-change.
+// The tables of the server and of a Sluice sink.
 bool is_bookkeeping(const TableName& name) {
   const std::string& table = name.table;
   if (name.database == "mysql" || name.database == "sys") return true;
-  if (table == "sluice_offsets" || table == "sluice_tables" || table == "sluice_held" || table.starts_with("sluice_reload_")) return true;
+  return table == "sluice_offsets" || table == "sluice_tables" || table == "sluice_held" || table.starts_with("sluice_reload_");
+}
+
+// The working tables of gh-ost and pt-online-schema-change.
+bool has_migration_name(const std::string& table) {
   constexpr std::array kSuffixes{"_gho", "_ghc", "_del", "_new", "_old"};
   return table.starts_with('_') && std::ranges::any_of(kSuffixes, [&](const char* suffix) { return table.ends_with(suffix); });
+}
+
+// The entries of the include list whose table part has a wildcard, or those whose table part has none. A bare dot is a separator.
+debezium::RegexList included_tables(const Settings& settings, bool with_wildcard) {
+  std::vector<std::string> entries = settings.debezium.table_include_list;
+  std::erase_if(entries, [&](std::string_view entry) {
+    if (const std::size_t dot = entry.find("\\."); dot != std::string_view::npos) entry.remove_prefix(dot);
+    constexpr std::array kWildcards{"*", "+", "?", "[", "{", "\\d", "\\w"};
+    const bool has_wildcard = std::ranges::any_of(kWildcards, [&](const char* text) { return entry.find(text) != std::string_view::npos; });
+    return has_wildcard != with_wildcard;
+  });
+  return {entries, "/debezium/table_include_list"};
 }
 
 }  // namespace
 
 Selection::Selection(const Settings& settings, Server& server)
-    : database_(server.fold(settings.database)), filter_(settings.debezium), lists_tables_(!settings.debezium.table_include_list.empty()) {
+    : database_(server.fold(settings.database)),
+      filter_(settings.debezium),
+      listed_names_(included_tables(settings, /*with_wildcard=*/false)),
+      listed_patterns_(included_tables(settings, /*with_wildcard=*/true)) {
   for (const std::string& entry : settings.tables) tables_.push_back(pattern_of(server.fold(entry)));
   for (const std::string& entry : settings.exclude_tables) excluded_tables_.push_back(pattern_of(server.fold(entry)));
   for (const std::string& entry : settings.exclude_columns) excluded_columns_.push_back(pattern_of(lower_case(entry)));
@@ -26,8 +45,9 @@ Selection::Selection(const Settings& settings, Server& server)
 
 bool Selection::entry_selects(std::size_t entry, const TableName& name) const {
   const cdc::NamePattern& pattern = tables_[entry];
+  const auto needs_name = [&] { return is_bookkeeping(name) || (has_migration_name(name.table) && !is_listed_by_name(name)); };
   return (pattern.size() > 1 || name.database == database_) && pattern.matches({name.database, name.table}) &&
-         !(pattern.has_wildcard() && is_bookkeeping(name)) && filter_.selects_table(name.database, name.table);
+         !(pattern.has_wildcard() && needs_name()) && filter_.selects_table(name.database, name.table);
 }
 
 bool Selection::selects(const TableName& name) const {
@@ -50,7 +70,8 @@ bool Selection::withholds(const TableState& table) const {
 }
 
 bool Selection::selects_by_pattern(const TableName& name) const {
-  if (lists_tables_) return false;
+  const bool has_list = !listed_names_.empty() || !listed_patterns_.empty();
+  if (has_list && !listed_patterns_.matches(name.database + '.' + name.table)) return false;
   for (std::size_t entry = 0; entry < tables_.size(); ++entry) {
     const cdc::NamePattern& pattern = tables_[entry];
     if (pattern.part(pattern.size() - 1).find_first_of("*?") != std::string::npos && entry_selects(entry, name)) return selects(name);

@@ -41,11 +41,13 @@ class Selection {
   [[nodiscard]] bool has_filter() const { return filter_.filters_tables(); }
 
  private:
+  [[nodiscard]] bool is_listed_by_name(const TableName& name) const { return listed_names_.matches(name.database + '.' + name.table); }
   [[nodiscard]] bool entry_applies(std::size_t entry, const TableState& table) const;
 
   std::string database_;
   debezium::NameFilter filter_;
-  bool lists_tables_;  // by Debezium's include list
+  debezium::RegexList listed_names_;     // the entries of Debezium's include list whose table part has no wildcard
+  debezium::RegexList listed_patterns_;  // its other entries
   std::vector<cdc::NamePattern> tables_;
   std::vector<cdc::NamePattern> excluded_tables_;
   std::vector<cdc::NamePattern> excluded_columns_;

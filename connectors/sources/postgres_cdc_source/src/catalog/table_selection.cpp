@@ -83,8 +83,12 @@ TableSelection::Result TableSelection::select(Connection& sql, const CatalogList
 
 void TableSelection::apply_filter(const CatalogListing& listing, Result& result) const {
   if (!filter_.filters_tables()) return;
+  // Exclusions are not at fault in a database that has no table yet, or only the one that comes with PostGIS.
+  const bool expects_tables =
+      !config_.debezium.schema_include_list.empty() || !config_.debezium.table_include_list.empty() ||
+      std::ranges::any_of(result.tables, [&](const auto& entry) { return listing.tables.at(entry.first).name.name != "spatial_ref_sys"; });
   std::erase_if(result.tables, [&](const auto& entry) { return !passes_filter(listing.tables.at(entry.first).name); });
-  if (!result.tables.empty() || !result.unmatched.empty()) return;
+  if (!expects_tables || !result.tables.empty() || !result.unmatched.empty()) return;
   result.unmatched["*"] = {"postgres.no_table", "the include and exclude lists select no table",
                            "Check them. A regular expression must match the whole of schema.table."};
 }
