@@ -81,7 +81,10 @@ std::vector<std::string> split_debezium_list(std::string_view text) {
       items.emplace_back();
       continue;
     }
-    if (text[at] == '\\' && at + 1 < text.size() && text[++at] != ',') items.back() += '\\';
+    if (text[at] == '\\' && at + 1 < text.size()) {
+      ++at;
+      if (text[at] != ',') items.back() += '\\';
+    }
     items.back() += text[at];
   }
   for (std::string& item : items) item = std::string(trimmed(item));

@@ -30,6 +30,16 @@ TEST(ConnectDebezium, UsesDebeziumsDefaultsForTheSlotAndThePublication) {
   EXPECT_EQ(job.at("/plugin_config/debezium/publication_autocreate_mode"), "all_tables");
 }
 
+TEST(ConnectDebezium, WarnsWhenARemoteMysqlGetsNoTlsByDefault) {
+  const auto warns = [](Properties changes) {
+    const Translated job = debezium_1_mysql_job(std::move(changes));
+    return std::ranges::any_of(job.warnings, [](const std::string& warning) { return warning.contains("without TLS"); });
+  };
+  EXPECT_TRUE(warns({}));
+  EXPECT_FALSE(warns({{"database.ssl.mode", "disabled"}}));
+  EXPECT_FALSE(warns({{"database.hostname", "localhost"}}));
+}
+
 TEST(ConnectDebezium, QuotesTheValuesOfTheConnectionString) {
   EXPECT_EQ(debezium_postgres_job({{"database.dbname", R"(a' host='b\)"}}).at("/plugin_config/connection"),
             R"(host='db' port='5432' dbname='a\' host=\'b\\')");
