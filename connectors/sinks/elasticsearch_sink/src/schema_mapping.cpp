@@ -76,7 +76,8 @@ void append_schema_mapping(JsonValue schema, std::string& out) {
 
 void append_map_entry(JsonValue schema, JsonValue pair, std::string& out) {
   auto part = pair.begin();
-  if (part == pair.end() || ++part == pair.end()) throw RecordError("record.invalid_payload", "an entry of a map is not a pair");
+  if (part != pair.end()) ++part;
+  if (part == pair.end()) throw RecordError("record.invalid_payload", "an entry of a map is not a pair");
   out += R"({"key":)";
   append_connect_document(schema["keys"], *pair.begin(), out);
   out += R"(,"value":)";
