@@ -96,6 +96,8 @@ class TargetsOwnData(MirrorCase):
     def test_dropped_column_returns_without_its_values(self):
         job = self.mirror(THREE_ITEMS, target=ITEMS)
         job.source("ALTER TABLE items DROP v")
+        # A start checks the catalog. A source that sees both migrations in one check takes a snapshot itself.
+        job.crash()
         job.settle()
         job.source("ALTER TABLE items ADD v text")
         job.follow_snapshots(job.holds("items", "old values", "snapshot"))

@@ -170,7 +170,7 @@ Document business_key_filter(const BsonSettings& settings, const Document& id) {
   return filter;
 }
 
-Document update_of(Document fields, bool adds_timestamps) {
+Document update_of(Document& fields, bool adds_timestamps) {
   if (!adds_timestamps) return single("$set", fields);
   const auto now = std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch()).count();
   bson_append_date_time(fields.get(), "_modifiedTS", -1, now);
