@@ -38,13 +38,13 @@ class Selection(unittest.TestCase):
         self.assertLessEqual({"postgres", "mysql_sink"}, self.selected("connectors/lib/sql/CMakeLists.txt"))
 
     def test_a_connector_selects_its_suite_and_the_pins(self):
-        self.assertEqual(self.selected("connectors/sinks/mongodb_sink/src/plugin.cpp"), {"mongodb", "upgrade"})
+        self.assertEqual(self.selected("connectors/sinks/mongodb_sink/src/plugin.cpp"), {"connect", "mongodb", "upgrade"})
 
     def test_a_test_module_selects_the_suites_that_import_it(self):
         self.assertLessEqual({"postgres", "debezium", "iceberg"}, self.selected("tests/support/postgres_server.py"))
 
     def test_an_installer_selects_the_suites_that_run_it(self):
-        self.assertEqual(self.selected("tests/servers/s3/install.sh"), {"s3", "iceberg", "parquet", "copy"})
+        self.assertEqual(self.selected("tests/servers/s3/install.sh"), {"s3", "iceberg", "parquet", "copy", "connect"})
 
     def test_a_page_selects_only_the_suite_that_runs_it(self):
         self.assertEqual(self.selected("connectors/sinks/kafka_sink/README.md"), set())
