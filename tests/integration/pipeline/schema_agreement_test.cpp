@@ -232,7 +232,8 @@ class Judged {
   [[nodiscard]] std::optional<json::object> smallest() const {
     std::vector<const Property*> required;
     for (const Property& property : properties_) {
-      if (property.is_required) required.push_back(&property);
+      // A polling source needs its cursor unless `read_all` is set.
+      if (property.is_required || property.path.back() == "cursor_columns") required.push_back(&property);
     }
     if (auto filled = fill(required, {})) return filled;
     // Some connectors require one of several optional keys.
