@@ -230,32 +230,42 @@ class Judged {
 
   // A configuration that all take, with the required keys alone.
   [[nodiscard]] std::optional<json::object> smallest() const {
+    // The search is exponential in the number of keys, so a plain name is tried for all of them first.
+    if (auto found = smallest(std::span(kTexts).first(1))) return found;
+    return smallest(kTexts);
+  }
+
+ private:
+  static constexpr std::array kTexts = {"events",      "/nowhere/at/all", "http://127.0.0.1:1/",
+                                        "127.0.0.1:0", "host=127.0.0.1",  "mongodb://127.0.0.1:1"};
+
+  [[nodiscard]] std::optional<json::object> smallest(std::span<const char* const> texts) const {
     std::vector<const Property*> required;
     for (const Property& property : properties_) {
-      // A polling source needs its cursor unless `read_all` is set.
-      if (property.is_required || property.path.back() == "cursor_columns") required.push_back(&property);
+      // The schema cannot require a key that has an older name, or a polling source's cursor, which `read_all` replaces.
+      const bool is_needed = property.schema.contains("x-sluice-required") || property.path.back() == "cursor_columns";
+      if (property.is_required || is_needed) required.push_back(&property);
     }
-    if (auto filled = fill(required, {})) return filled;
+    if (auto filled = fill(required, {}, texts)) return filled;
     // Some connectors require one of several optional keys.
     required.emplace_back();
     for (const Property& property : properties_) {
       required.back() = &property;
-      if (auto filled = fill(required, {})) return filled;
+      if (auto filled = fill(required, {}, texts)) return filled;
     }
     return std::nullopt;
   }
 
- private:
-  std::optional<json::object> fill(std::span<const Property* const> left, const json::object& config) const {
+  std::optional<json::object> fill(std::span<const Property* const> left, const json::object& config,
+                                   std::span<const char* const> texts) const {
     if (left.empty()) return refused_by_binding(config) ? std::nullopt : std::optional(config);
-    for (const char* text :
-         {"events", "/nowhere/at/all", "http://127.0.0.1:1/", "127.0.0.1:0", "host=127.0.0.1", "mongodb://127.0.0.1:1"}) {
+    for (const char* text : texts) {
       json::object next = config;
       const std::string type = text_at(left[0]->schema, "type");
       json::value value = type == "integer" ? left[0]->schema.at("minimum") : json_text(text);
       if (type == "array") value = json::array{text};
       put_at(next, left[0]->path, std::move(value));
-      if (auto filled = fill(left.subspan(1), next)) return filled;
+      if (auto filled = fill(left.subspan(1), next, texts)) return filled;
     }
     return std::nullopt;
   }
