@@ -203,7 +203,11 @@ void add_bson_record(const BsonSettings& settings, const Batch& batch, const Rec
   if (fields.get()->len > kDocumentBytesMax) reject_record("the document exceeds MongoDB's limit of 16 MiB");
   if (filter) {
     Document operation = single("filter", *filter);
-    operation.add("change", updates ? update_of(fields, settings.write == Write::kUpdateWithTimestamps) : std::move(fields));
+    if (updates) {
+      operation.add("change", update_of(fields, settings.write == Write::kUpdateWithTimestamps));
+    } else {
+      operation.add("change", fields);
+    }
     return writer.add(collection, updates ? Action::kUpdateMatch : Action::kReplaceMatch, std::move(operation));
   }
   const bool is_from_position = !keeps_id && settings.id <= IdSource::kPosition;  // so only a replay repeats it
