@@ -5,6 +5,7 @@
 #include <boost/json.hpp>
 #include <sluice/utf8.hpp>
 
+#include "runtime/api/http/errc.hpp"
 #include "runtime/api/http/record_json.hpp"
 #include "runtime/registry/routes.hpp"
 #include "runtime/registry/state.hpp"
@@ -83,11 +84,14 @@ std::string with_decoded_fields(Store& store, const std::string& lines) try {
 
 void add_record_decoding(http::Router& router, Store* store) {
   router.for_each_route([store](http::Route& route) {
-    if (store == nullptr || route.method != "GET" || route.pattern != "/api/v1/topics/{stream}/{topic}/records") return;
+    if (route.method != "GET" || route.pattern != "/api/v1/topics/{stream}/{topic}/records") return;
     route.handler = [store, inner = std::move(route.handler)](const http::Request& request) {
-      http::Response response = inner(request);
       const auto decode = request.query.find("decode");
-      if (response.status == 200 && !response.body.empty() && decode != request.query.end() && decode->second == "true")
+      const bool decodes = decode != request.query.end() && decode->second == "true";
+      if (decode != request.query.end() && !decodes && decode->second != "false")
+        return http::problem(Error(http::Errc::kBadRequest, "the parameter 'decode' must be true or false"));
+      http::Response response = inner(request);
+      if (decodes && store != nullptr && response.status == 200 && !response.body.empty())
         response.body = with_decoded_fields(*store, response.body);
       return response;
     };

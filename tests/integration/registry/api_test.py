@@ -233,7 +233,7 @@ class Uses(RegistryTest):
         wait_for(lambda: daemon.serving(["drain"]) and daemon.delivered("drain") == 2, "two decoded records")
         self.expect(daemon, ("GET /subjects", ["numbers"]))
         daemon.request("POST", "/api/v1/topics/s/t/records", json.dumps({"payload": "\0\0\0\0\x09?"}))
-        for query, expected in ("?decode=true", ['{"id":7}', '{"id":7}', None]), ("", [None] * 3):
+        for query, expected in ("?decode=true", ['{"id":7}', '{"id":7}', None]), ("?decode=false", [None] * 3), ("", [None] * 3):
             lines = daemon.request("GET", "topics/s/t/records" + query).splitlines()
             self.assertEqual([json.loads(line).get("payload_decoded") for line in lines], expected)
         self.assertEqual(daemon.stop(), 0, daemon.log())
