@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
 #include <boost/json.hpp>
 
 #include "runtime/api/http/api_json.hpp"
