@@ -35,7 +35,7 @@ plugins:
 markdown_extensions:
   - md_in_html
   - mdx_truly_sane_lists
-  - pymdownx.highlight
+  - pymdownx.highlight: {line_spans: __line}
   - pymdownx.quotes: {callouts: true}
   - pymdownx.superfences
   - toc:
