@@ -36,8 +36,8 @@ def plugin_settings(facts):
 
 def configuration_keys(facts):
     """Reads the key tables of the reference. config_doc_test.cpp keeps them equal to the schemas that the loader uses."""
-    reference = Path(SOURCE, "docs/reference/config.md").read_text()
-    for file in "daemon", "connector":
+    manual, defaults = Path(SOURCE, "docs/reference/config.md").read_text(), Path(__file__).with_name("defaults.md").read_text()
+    for file, reference in ("daemon", manual), ("daemon", defaults), ("connector", manual):
         table = ""
         for line in reference.partition(f"<!-- begin {file} -->")[2].partition(f"<!-- end {file} -->")[0].splitlines():
             if heading := re.fullmatch(r"### `\[+([\w.]+)\]+`", line):

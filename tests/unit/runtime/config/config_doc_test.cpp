@@ -15,9 +15,9 @@ namespace {
 
 const std::string kDocument = SLUICE_SOURCE_DIR "/docs/reference/config.md";
 
-std::string document() {
+std::string document(const std::string& path = kDocument) {
   std::ostringstream out;
-  out << std::ifstream(kDocument).rdbuf();
+  out << std::ifstream(path).rdbuf();
   return out.str();
 }
 
@@ -35,6 +35,17 @@ TEST(ConfigReference, HasExactlyTheTablesOfTheSchema) {
   EXPECT_EQ(document(), expected);
   EXPECT_THAT(expected, testing::HasSubstr("| `data_dir` | string | **required** |"));
   EXPECT_THAT(expected, testing::HasSubstr("| `retention.hard_bytes` | size | `\"10GiB\"` |"));
+}
+
+// The reference omits the keys of [defaults], so the compatibility test reads them from this file.
+TEST(ConfigReference, HasExactlyTheTablesOfTheDefaultsForTheCompatibilityTest) {
+  const std::string path = SLUICE_SOURCE_DIR "/tests/compat/observe/defaults.md";
+  Schema daemon = daemon_schema();
+  std::erase_if(daemon.members, [](const Schema& member) { return member.name != "defaults"; });
+  const std::string expected = with_section(document(path), "daemon", markdown_tables(daemon));
+  if (std::getenv("SLUICE_UPDATE_DOCS") != nullptr) std::ofstream(path) << expected;
+  EXPECT_EQ(document(path), expected);
+  EXPECT_THAT(expected, testing::HasSubstr("| `batching.max_records` | integer | `1000` |"));
 }
 
 // The schema of each file the document shows; the plugins of the examples are not known here.
