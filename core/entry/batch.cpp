@@ -164,6 +164,7 @@ Result<BatchView> BatchView::parse(const EntryView& entry, Buffer (*allocate)(st
   std::uint64_t delta_min = 0;
   const std::uint64_t offsets = header.next_offset - header.base_offset;
   for (std::uint32_t i = 0; i < header.message_count; ++i) {
+    frame::prefetch_ahead(frames, at);
     SLUICE_TRY(const Message message, decode_message(frames.subspan(at)));
     // The deltas ascend, and the last record has the entry's last offset.
     const std::uint64_t delta_max = offsets - (header.message_count - i);
@@ -185,6 +186,7 @@ PositionedRecord BatchView::Iterator::operator*() const {
 }
 
 BatchView::Iterator& BatchView::Iterator::operator++() {
+  frame::prefetch_ahead(batch_->frames_, at_);
   at_ += frame::load_sizes(batch_->frames_.data() + at_).frame();
   ++index_;
   return *this;

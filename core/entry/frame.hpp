@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 
 #include "core/base/bytes.hpp"
 #include "core/entry/limits.hpp"
@@ -33,6 +34,21 @@ struct Sizes {
   [[nodiscard]] std::size_t record() const { return std::size_t{key} + payload + headers; }
   [[nodiscard]] std::size_t frame() const { return kMessageHeaderBytes + record(); }
 };
+// Returns the end of the copy. With libstdc++ 12, std::ranges::copy is a loop over the bytes.
+inline std::byte* put(std::byte* to, Bytes bytes) {
+  if (!bytes.empty()) std::memcpy(to, bytes.data(), bytes.size());
+  return to + bytes.size();
+}
+
+// Each frame gives the position of the next, so a walk over a large batch would otherwise wait for memory at every step.
+inline void prefetch_ahead(Bytes frames, std::size_t at) {
+  constexpr std::size_t kDistance = 2048;
+  constexpr std::size_t kLineBytes = 64;
+  constexpr std::size_t kLines = 4;
+  if (at + kDistance + kLines * kLineBytes > frames.size()) return;
+  for (std::size_t line = 0; line < kLines; ++line) __builtin_prefetch(frames.data() + at + kDistance + line * kLineBytes);
+}
+
 [[nodiscard]] inline Sizes load_sizes(const std::byte* at) {
   return {load_le<std::uint32_t>(at + kKeySize), load_le<std::uint32_t>(at + kPayloadSize), load_le<std::uint32_t>(at + kHeadersSize)};
 }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/entry/message.hpp"
 
-#include <algorithm>
-
 #include <fmt/format.h>
 
 #include "core/base/mutation.hpp"
@@ -25,9 +23,7 @@ Result<void> append_message(ByteVector& out, const RecordView& record, FrameDelt
   const Bytes headers = record.headers.encoded();
 
   const std::size_t begin = out.size();
-  // Grows once, so that the parts of a large record do not double the capacity.
-  if (const std::size_t end = begin + kMessageHeaderBytes + size; end > out.capacity()) out.reserve(std::max(end, 2 * begin));
-  out.resize(begin + kMessageHeaderBytes);
+  out.resize(begin + kMessageHeaderBytes + size);
   std::byte* const at = out.data() + begin;
   store_le(at + frame::kOffsetDelta, deltas.offset);
   store_le(at + frame::kSchemaId, record.schema_id);
@@ -42,7 +38,7 @@ Result<void> append_message(ByteVector& out, const RecordView& record, FrameDelt
   store_le(at + frame::kFlags, static_cast<std::uint8_t>(flags));
   store_le(at + frame::kReserved, std::uint8_t{0});
 
-  for (const Bytes part : {key, payload, headers}) out.insert(out.end(), part.begin(), part.end());
+  frame::put(frame::put(frame::put(at + kMessageHeaderBytes, key), payload), headers);
   return {};
 }
 

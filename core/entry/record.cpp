@@ -1,16 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/entry/record.hpp"
 
-#include <array>
-
 #include <fmt/format.h>
 #include <sluice/utf8.hpp>
 
 #include "core/entry/errc.hpp"
+#include "core/entry/frame.hpp"
 #include "core/entry/limits.hpp"
 
 namespace sluice {
 namespace {
+
+// The usual name. This test is inlined, and saves most calls of check_header_name().
+bool is_short_ascii_name(std::string_view name) {
+  constexpr std::size_t kWordBytes = sizeof(std::uint64_t);
+  if (name.size() < kWordBytes || name.size() > 3 * kWordBytes) return false;
+  const auto word_at = [&](std::size_t at) { return load_le<std::uint64_t>(as_bytes(name).data() + at); };
+  return ((word_at(0) | word_at((name.size() - kWordBytes) / 2) | word_at(name.size() - kWordBytes)) & 0x8080808080808080ULL) == 0;
+}
 
 Result<void> check_header_name(std::string_view name) {
   if (name.empty() || name.size() > entry::kHeaderNameBytesMax) {
@@ -35,7 +42,7 @@ Result<HeadersView> HeadersView::parse(Bytes encoded) {
     const auto name = reader.get_bytes(*name_size);
     if (!name || !reader.get_bytes(*value_size == kNullValue ? 0 : *value_size))
       return fail(entry::Errc::kBadRecord, "a header extends beyond the record's header section");
-    SLUICE_CHECK(check_header_name(as_text(*name)));
+    if (!is_short_ascii_name(as_text(*name))) SLUICE_CHECK(check_header_name(as_text(*name)));
   }
   return HeadersView(encoded);
 }
@@ -50,19 +57,19 @@ std::optional<Bytes> HeadersView::find(std::string_view name) const {
 Result<void> Headers::add(const HeaderView& header) {
   const std::string_view name = header.name;
   const Bytes value = header.is_null ? Bytes() : header.value;
-  SLUICE_CHECK(check_header_name(name));
+  if (!is_short_ascii_name(name)) SLUICE_CHECK(check_header_name(name));
   if (count_ == entry::kHeadersMax)
     return fail(entry::Errc::kBadRecord, fmt::format("the record has more than {} headers", entry::kHeadersMax));
   if (value.size() > entry::kRecordBytesMax - name.size() - HeadersView::kPrefixBytes) {
     return fail(entry::Errc::kBadRecord,
                 fmt::format("header {} has {} bytes; a record has at most {}", name, value.size(), entry::kRecordBytesMax));
   }
-  std::array<std::byte, HeadersView::kPrefixBytes> prefix;
-  store_le(prefix.data(), narrow<std::uint16_t>(name.size()));
-  store_le(prefix.data() + 2, header.is_null ? HeadersView::kNullValue : narrow<std::uint32_t>(value.size()));
-  encoded_.insert(encoded_.end(), prefix.begin(), prefix.end());
-  encoded_.insert(encoded_.end(), as_bytes(name).begin(), as_bytes(name).end());
-  encoded_.insert(encoded_.end(), value.begin(), value.end());
+  const std::size_t begin = encoded_.size();
+  encoded_.resize(begin + HeadersView::kPrefixBytes + name.size() + value.size());
+  std::byte* const at = encoded_.data() + begin;
+  store_le(at, narrow<std::uint16_t>(name.size()));
+  store_le(at + 2, header.is_null ? HeadersView::kNullValue : narrow<std::uint32_t>(value.size()));
+  entry::frame::put(entry::frame::put(at + HeadersView::kPrefixBytes, as_bytes(name)), value);
   ++count_;
   return {};
 }

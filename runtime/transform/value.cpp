@@ -43,7 +43,7 @@ bool may_repeat_names(std::span<const Field> fields) {
 std::string_view Arena::copy(std::string_view text) {
   if (text.empty()) return "";
   auto* const start = static_cast<char*>(allocate(text.size()));
-  std::ranges::copy(text, start);
+  text.copy(start, text.size());
   return {start, text.size()};
 }
 

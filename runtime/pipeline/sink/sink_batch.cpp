@@ -23,6 +23,10 @@ const sluice_batch& SinkBatch::fill(const plugin::Assignment& to, const LaneBatc
   for (std::size_t i = 0; i < batch.items.size(); ++i) {
     const client::LogRecord& from = *batch.items[i].record;
     if (batch.outputs.empty()) {
+      // The headers follow the payload, which nothing has read lately.
+      constexpr std::size_t kPrefetchDistance = 8;
+      const std::size_t ahead = std::min(i + kPrefetchDistance, batch.items.size() - 1);
+      __builtin_prefetch(batch.items[ahead].record->record.headers.encoded().data());
       add_record(from, from.record);
       continue;
     }
@@ -71,7 +75,9 @@ void SinkBatch::add_record(const client::LogRecord& from, const RecordView& cont
   std::string_view last_name;
   for (const HeaderView header : content.headers) {
     last_name = header.name;
-    headers_.push_back({abi_text(header.name), abi_bytes(header.value)});
+    sluice_header& added = headers_.emplace_back();  // copying a temporary would stall on its stores
+    added.name = abi_text(header.name);
+    added.value = abi_bytes(header.value);
     ++record.header_count;
   }
   // A producer must not be able to choose the table or index by sending this header.

@@ -75,13 +75,16 @@ class FieldWalker {
 
   Result<void> enter_fields(Value& object, Path::Segments rest, bool in_array) {
     std::size_t kept = 0;
+    // The first byte rules out most fields.
+    const std::string_view first = rest.front().type == Path::Segment::Type::kName ? std::string_view(rest.front().name) : "";
     for (Field& field : object.fields()) {
-      if (const std::size_t used = segments_in_name(field.name, rest, flattened_); used > 0) {
+      const bool differs = !first.empty() && !field.name.starts_with(first.front());
+      if (const std::size_t used = differs ? 0 : segments_in_name(field.name, rest, flattened_); used > 0) {
         FieldMatch match{.value = field.value, .parent = &object, .field = &field, .in_array = in_array};
         SLUICE_CHECK(enter(match, rest.subspan(used)));
         if (match.remove) continue;
       }
-      if (edits_) object.fields()[kept++] = field;
+      if (edits_ && &object.fields()[kept++] != &field) object.fields()[kept - 1] = field;
     }
     if (edits_) object.truncate(kept);
     return {};
