@@ -18,7 +18,7 @@ namespace {
 
 constexpr std::size_t kBootThreadsMax = 8;
 constexpr std::uint64_t kCatalogSegmentBytes = 16ULL << 20;
-constexpr std::uint64_t kHotBytesOfTopic = 64ULL << 20;  // newest entries kept in memory, over all partitions of a topic
+constexpr std::uint64_t kHotBytesOfTopic = 16ULL << 20;  // newest entries kept in memory, over all partitions of a topic
 constexpr std::uint64_t kHotBytesMin = 64ULL << 10;      // … but at least this per partition
 
 // A partition and what its opening gave.
