@@ -29,6 +29,39 @@ std::size_t fetch_limit(std::int32_t bytes) {
   return std::min<std::size_t>(static_cast<std::size_t>(std::max(bytes, 0)), kFetchBytesMax);
 }
 
+// A thread's large record buffers between fetches. The allocator would return them to the system, and each fetch would fault them in again.
+class SpareFetchBuffers {
+ public:
+  static SpareFetchBuffers& of_this_thread() {
+    thread_local SpareFetchBuffers spare;
+    return spare;
+  }
+
+  [[nodiscard]] ByteVector take(std::size_t capacity) {
+    ByteVector buffer;
+    if (capacity >= kBytesMin && !buffers_.empty()) {
+      buffer = std::move(buffers_.back());
+      buffers_.pop_back();
+      bytes_ -= buffer.capacity();
+    }
+    buffer.reserve(capacity);
+    return buffer;
+  }
+
+  void keep(ByteVector buffer) {
+    if (buffer.capacity() < kBytesMin || bytes_ + buffer.capacity() > kBytesMax) return;
+    bytes_ += buffer.capacity();
+    buffers_.emplace_back(std::move(buffer)).clear();
+  }
+
+ private:
+  static constexpr std::size_t kBytesMin = 256U << 10;
+  static constexpr std::size_t kBytesMax = 4U << 20;
+
+  std::vector<ByteVector> buffers_;
+  std::size_t bytes_ = 0;
+};
+
 // One Fetch request. Each round asks all partitions for their bounds, and then reads those with records, a few at a time so that memory
 // stays near the response's limit. Between rounds it waits for a commit. Runs on the connection's thread.
 class Fetch : public std::enable_shared_from_this<Fetch> {
@@ -211,7 +244,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
                                 .leader_epoch = leader_epoch(part.view)};
     std::size_t decoded = 0;
     for (const client::LogRecord& record : read.records) decoded += entry::frame_bytes(record.record);
-    if (before == 0) part.records.reserve(std::min(decoded, options.bytes_max));
+    if (before == 0) part.records = SpareFetchBuffers::of_this_thread().take(std::min(decoded, options.bytes_max));
     const Offset next = encode_batches(part.records, part.from, read, options);
     bytes_ += part.records.size() - before;
     part.bounds->next = std::max(part.bounds->next, read.high_watermark);
@@ -248,6 +281,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
       part.out->records = part.records;
     }
     call_.respond(response_, bytes_ + parts_.size() * kBytesPerPartition);
+    for (Part& part : parts_) SpareFetchBuffers::of_this_thread().keep(std::move(part.records));
   }
 
   static std::size_t left_of(std::size_t limit, std::size_t used) { return limit - std::min(limit, used); }

@@ -35,9 +35,12 @@ struct Progress {
 // Calls `step(input, output)`, which returns nothing on an error, until the input is used up.
 template <typename Step>
 Outcome<std::string> inflate_stream(std::string_view codec, Bytes input, std::size_t bytes_max, Step step) {
-  std::string out(std::min(bytes_max + 1, std::max<std::size_t>(4 * input.size(), 4096)), '\0');
+  // Growing copies the output, so the first size is generous. Pages that are not written do not become resident.
+  std::string out;
+  const auto grow = [&](std::size_t size) { out.resize_and_overwrite(std::min(bytes_max + 1, size), [](char*, std::size_t all) { return all; }); };
+  grow(std::max<std::size_t>(8 * input.size(), 4096));
   for (std::size_t size = 0;;) {
-    if (size == out.size()) out.resize(std::min(bytes_max + 1, 2 * size));
+    if (size == out.size()) grow(2 * size);
     const std::optional<Progress> progress = step(input, std::span(out).subspan(size));
     if (!progress) return not_compressed_with(codec);
     input = input.subspan(progress->consumed);
