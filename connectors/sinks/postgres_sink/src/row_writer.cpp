@@ -10,7 +10,7 @@ namespace sluice::postgres {
 namespace {
 
 constexpr std::size_t kRunBeforeCopy = 16;  // COPY costs two round trips
-constexpr std::size_t kCopyChunkBytes = 16'384;
+constexpr std::size_t kCopyChunkBytes = 65'536;
 
 // The loop has no branch, so that the compiler can vectorize it.
 bool may_need_copy_escapes(std::string_view text) {

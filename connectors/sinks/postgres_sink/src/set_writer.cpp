@@ -9,7 +9,8 @@ namespace {
 
 constexpr std::size_t kChangesBeforeSets = 64;  // reading the catalog costs about as much as these
 constexpr std::size_t kSetRowsMin = 16;         // and planning a set as much as these
-constexpr std::size_t kSetRowsAim = 1024;       // the server applies one set while the next is collected
+constexpr std::size_t kSetRowsAim = 256;        // the server applies one set while the next is collected
+constexpr std::size_t kNewRowsAim = 4096;       // these go by COPY, which first waits for the sets before it
 constexpr std::size_t kSetRowBytesMax = 64U << 10U;
 constexpr std::size_t kCollectedBytesMax = 4U << 20U;
 constexpr std::int32_t kTextOid = 25;
@@ -72,7 +73,7 @@ bool SetWriter::add(const Change& change) {
   collected.entries.push_back(entry);
   collected.bytes += bytes;
   bytes_ += bytes;
-  if (++collected.writes >= kSetRowsAim) send(table);
+  if (++collected.writes >= (entry.is_new ? kNewRowsAim : kSetRowsAim)) send(table);
   if (bytes_ >= kCollectedBytesMax) send();
   return true;
 }
