@@ -21,7 +21,7 @@ from tests.bench.job_runs import Running
 from tests.support.connector_files import connector
 from tests.support.daemon import Daemon
 
-AIM_RATIO = 0.5
+AIM_RATIO = 0.6
 AIM_MIB = 256
 DIGEST = "count(*), sum(hash(id, placed::timestamptz, shop::bigint, price, status, customer, tags, note))"
 
