@@ -23,7 +23,7 @@ class CsvDecoder final : public Decoder {
     while (!rows_.has_header()) {
       const std::optional<DecodedLine> line = header_lines_.next();
       if (!line) return true;
-      (void)rows_.add_line(line->text);
+      (void)rows_.add_line(line->text, line->crlf);
     }
     return false;
   }
@@ -62,7 +62,7 @@ class CsvDecoder final : public Decoder {
         stop("continues a row that was delivered after partial_line_wait; set csv.keep_bad_rows to read on");
       }
       const bool had_header = rows_.has_header();
-      row_ = input_.mid_line() && line.full_bytes == 0 ? CsvRows::Step::kSkip : rows_.add_line(line.text);
+      row_ = input_.mid_line() && line.full_bytes == 0 ? CsvRows::Step::kSkip : rows_.add_line(line.text, line.crlf);
       line_end_ = line.end_offset;
       ++lines_read_;
       if (!had_header && rows_.has_header() && rows_.last_title_line() > 0) {

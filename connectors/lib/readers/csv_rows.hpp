@@ -33,8 +33,8 @@ class CsvRows {
   // Both must outlive this object. With a `table`, values are typed, and each row widens its types.
   explicit CsvRows(const CsvOptions& options, CsvTable* table = nullptr);
 
-  // Throws CsvError if the header is missing or ambiguous.
-  [[nodiscard]] Step add_line(std::string_view line);
+  // Throws CsvError if the header is missing or ambiguous. `crlf` says that the line ended in CRLF.
+  [[nodiscard]] Step add_line(std::string_view line, bool crlf = false);
   // Ends a row whose quote is still open as a bad row.
   [[nodiscard]] Step abandon_row();
   // Throws CsvError if there was text, but no header.
@@ -82,6 +82,7 @@ class CsvRows {
   std::uint64_t lines_ = 0;
   std::uint32_t lines_searched_ = 0;
   bool open_ = false;
+  bool header_ends_in_lf_ = false;  // a CRLF inside a cell is then data
   bool padded_ = false;
   std::uint64_t last_title_line_ = 0;
   bool title_has_comma_ = false;

@@ -44,6 +44,8 @@ class CsvParser {
       text.remove_prefix(1);
     }
   }
+  // After kOpenQuote, makes the line break in the field a CRLF.
+  void keep_return() { fields_.back() += '\r'; }
   [[nodiscard]] const std::vector<std::string>& fields() const { return fields_; }
   [[nodiscard]] bool is_null(std::size_t field) const { return nulls_[field]; }
   // Tells one cause of kMalformed from the others.

@@ -49,6 +49,7 @@ struct DecodedLine {
   std::uint64_t end_offset = 0;  // input offset of the next line
   bool cut = false;
   bool terminated = true;  // false for a last line without a newline
+  bool crlf = false;       // it ends in CRLF; always false if lone CRs end lines
 };
 
 namespace detail {

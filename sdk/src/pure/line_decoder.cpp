@@ -189,7 +189,8 @@ DecodedLine LineDecoder::make_line(std::string_view kept, std::uint64_t length, 
           .full_bytes = length,
           .end_offset = offset_,
           .cut = cut,
-          .terminated = terminated};
+          .terminated = terminated,
+          .crlf = ends_with_return && !splits_at_return()};
 }
 
 void LineDecoder::throw_too_long(std::string_view what) const {

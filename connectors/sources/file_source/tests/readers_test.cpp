@@ -160,6 +160,11 @@ TEST(Readers, LinesOfACsvFileKeepTheirQuotedLineBreaks) {
   expect_read("id,note\n1,\"a\n\"\"b\"\n2,5\" disk\n3,\"x\n", {}, {"id,note", "1,\"a\n\"\"b\"", "2,5\" disk", "3,\"x"}, "", "a.CSV.gz");
 }
 
+TEST(Readers, ACellKeepsItsCrlfIfTheHeaderEndsInLf) {
+  expect_read("id,note\n1,\"a\r\n\r\nb\nc\"\n2,\"d\r\n\"\r\n", {.format = FileFormat::kCsv},
+              {R"({"id":"1","note":"a\r\n\r\nb\nc"})", R"({"id":"2","note":"d\r\n"})"});
+}
+
 TEST(Readers, AutoReadsTablesByTheirName) {
   const readers::Options options{.format = FileFormat::kAuto};
   const Texts rows{R"({"id":"1","name":"tea"})", R"({"id":"2","name":"a\nb"})"};
