@@ -20,7 +20,7 @@ from tests.bench.jobs import Figures, medians, print_ratio
 from tests.support import kafka_wire
 from tests.support.daemon import Daemon
 from tests.support.kafka_listener import LISTENER
-from tests.support.ports import listens, reserve_port
+from tests.support.ports import listens
 from tests.support.waiting import wait_for
 
 MESSAGE = bytes(range(100))
@@ -64,7 +64,8 @@ def iggy_call(connection: socket.socket, code: int, payload: bytes) -> bytes:
 
 @contextlib.contextmanager
 def iggy(options: argparse.Namespace, directory: Path) -> Iterator[Peer]:
-    port = reserve_port()
+    with socket.create_server(("127.0.0.1", 0)) as probe:  # reserve_port() needs SO_REUSEADDR, which Iggy does not set
+        port = probe.getsockname()[1]
     settings = {"TCP_ADDRESS": f"127.0.0.1:{port}", "HTTP_ENABLED": "false", "QUIC_ENABLED": "false", "WEBSOCKET_ENABLED": "false",
                 "ROOT_USERNAME": "bench", "ROOT_PASSWORD": "bench", "SYSTEM_PARTITION_ENFORCE_FSYNC": "true",
                 "SYSTEM_PARTITION_MESSAGES_REQUIRED_TO_SAVE": "1"}
@@ -77,7 +78,7 @@ def iggy(options: argparse.Namespace, directory: Path) -> Iterator[Peer]:
     with subprocess.Popen([options.iggy], cwd=directory, stdout=subprocess.DEVNULL,
                           env=os.environ | {f"IGGY_{name}": value for name, value in settings.items()}) as process:
         try:
-            wait_for(lambda: listens(port), "Iggy to listen")
+            wait_for(lambda: listens(port), "Iggy to listen", 20)
             with connect() as admin:
                 iggy_call(admin, IGGY_CREATE_STREAM, IGGY_NAME)
                 iggy_call(admin, IGGY_CREATE_TOPIC, IGGY_ID + struct.pack("<IBQQB", 1, 1, 0, 0, 1) + IGGY_NAME)

@@ -37,7 +37,7 @@ def create_pgbench(server: Postgres, accounts: int) -> None:
 
 @contextlib.contextmanager
 def load(server: Postgres, rate: int) -> Iterator[None]:
-    with subprocess.Popen([program("pgbench"), "-n", "-c", "2", "-R", str(rate), "-T", "3600", "shop"], env=server.env,
+    with subprocess.Popen([program("pgbench"), "-n", "-c", "2", "-R", str(rate), "-T", "86400", "shop"], env=server.env,
                           stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
         try:
             yield
