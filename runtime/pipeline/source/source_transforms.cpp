@@ -12,8 +12,8 @@
 namespace sluice::pipeline {
 namespace {
 
-// A sink holds a whole entry in memory.
-constexpr std::uint64_t kGrownPollBytes = 2ULL << 20;
+// The source holds a poll as input and as output, and a sink holds a whole entry in memory.
+constexpr std::uint64_t kGrownPollBytes = 1ULL << 20;
 
 }  // namespace
 
