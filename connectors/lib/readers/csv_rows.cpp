@@ -69,13 +69,13 @@ CsvRows::Step CsvRows::add_line(std::string_view line, bool crlf) {
     row_.assign(line);
   }
   if (!has_header()) {
-    header_ends_in_lf_ = !crlf;
+    keeps_crlf_ = !crlf;
     return find_header();
   }
   if (!open_ && split_simple_row()) return convert();
   const CsvParser::Row row = parser_->parse(line);
   open_ = row == CsvParser::Row::kOpenQuote;
-  if (open_ && crlf && header_ends_in_lf_) parser_->keep_return();
+  if (open_ && crlf && keeps_crlf_) parser_->keep_return();
   if (open_) return Step::kPending;
   if (parser_->has_too_many_fields()) return reject("has more fields than the limit of 16384");
   if (row == CsvParser::Row::kMalformed) return reject(fmt::format("has a misplaced quote{}", kQuoteAdvice));

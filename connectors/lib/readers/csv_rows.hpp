@@ -82,7 +82,7 @@ class CsvRows {
   std::uint64_t lines_ = 0;
   std::uint32_t lines_searched_ = 0;
   bool open_ = false;
-  bool header_ends_in_lf_ = false;  // a CRLF inside a cell is then data
+  bool keeps_crlf_ = true;  // inside cells; false if the header shows that CRLF is the file's line end
   bool padded_ = false;
   std::uint64_t last_title_line_ = 0;
   bool title_has_comma_ = false;

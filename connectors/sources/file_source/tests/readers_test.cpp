@@ -160,7 +160,8 @@ TEST(Readers, LinesOfACsvFileKeepTheirQuotedLineBreaks) {
   expect_read("id,note\n1,\"a\n\"\"b\"\n2,5\" disk\n3,\"x\n", {}, {"id,note", "1,\"a\n\"\"b\"", "2,5\" disk", "3,\"x"}, "", "a.CSV.gz");
 }
 
-TEST(Readers, ACellKeepsItsCrlfIfTheHeaderEndsInLf) {
+TEST(Readers, ACellKeepsItsCrlfUnlessTheHeaderEndsInOne) {
+  expect_read("1,\"a\r\nb\"\n", {.format = FileFormat::kCsv, .csv = {.columns = {"id", "note"}}}, {R"({"id":"1","note":"a\r\nb"})"});
   expect_read("id,note\n1,\"a\r\n\r\nb\nc\"\n2,\"d\r\n\"\r\n", {.format = FileFormat::kCsv},
               {R"({"id":"1","note":"a\r\n\r\nb\nc"})", R"({"id":"2","note":"d\r\n"})"});
 }
