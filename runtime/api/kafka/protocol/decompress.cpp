@@ -37,7 +37,10 @@ template <typename Step>
 Outcome<std::string> inflate_stream(std::string_view codec, Bytes input, std::size_t bytes_max, Step step) {
   // Growing copies the output, so the first size is generous. Pages that are not written do not become resident.
   std::string out;
-  const auto grow = [&](std::size_t size) { out.resize_and_overwrite(std::min(bytes_max + 1, size), [](char*, std::size_t all) { return all; }); };
+  const auto grow = [&](std::size_t wanted) {
+    const std::size_t size = std::min(bytes_max + 1, wanted);
+    out.resize_and_overwrite(size, [size](char*, std::size_t) { return size; });
+  };
   grow(std::max<std::size_t>(8 * input.size(), 4096));
   for (std::size_t size = 0;;) {
     if (size == out.size()) grow(2 * size);
