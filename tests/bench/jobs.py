@@ -109,10 +109,10 @@ def copy(copier: Copier, source: Path, lines: int, directory: Path) -> Figures:
     return figures | {"stored MiB": stored / 2**20, "stored/input": stored / total} if stored else figures
 
 
-def dd(source: Path, lines: int, directory: Path) -> Figures:
+def dd(source: Path, directory: Path) -> Figures:
     started = time.monotonic()
     subprocess.run(["dd", f"if={source}", f"of={directory}/output", "bs=1M", "conv=fdatasync", "status=none"], check=True)
-    return {"lines/s": lines / (time.monotonic() - started)}
+    return {"seconds": time.monotonic() - started}
 
 
 def write_lines(path: Path, sample: list[bytes], first: int, count: int) -> None:
@@ -126,9 +126,9 @@ def file_job(options: argparse.Namespace) -> None:
         print(f"File to file, {options.lines:,} lines, {size(source / 'app.log') / 1e6:.0f} MB "
               "(aims: peak < 64 MiB, stored/input <= 0.35, writes/input <= 1.6)")
         cases = {name: functools.partial(copy, copier, source, options.lines) for name, copier in options.copiers.items()}
-        results = medians(options.rounds, {**cases, "dd": functools.partial(dd, source / "app.log", options.lines)})
+        results = medians(options.rounds, {**cases, "dd": functools.partial(dd, source / "app.log")})
     print_ratio(results, "lines/s", ("Sluice", "Fluent Bit"), ">= 3")
-    print_ratio(results, "lines/s", ("Sluice", "dd"), ">= 0.35")
+    print_ratio(results, "seconds", ("dd", "Sluice"), ">= 0.35")
 
 
 def canonical(event: Event, with_time: bool) -> str:
