@@ -18,7 +18,7 @@ namespace {
 // What an entry must still have room for when a record has been added: the state, which is never split from the records it stands for.
 constexpr std::size_t kEntryRoom = entry::kEntryBytesMax - entry::kStateSectionBytesMax;
 constexpr std::size_t kRouteErrorBytesMax = 1024;
-constexpr std::size_t kGrownBytesMax = 2ULL << 20;
+constexpr std::size_t kGrownBytesMax = 1536ULL << 10;
 constexpr std::size_t kGrownBytesPerTopic = 32ULL << 20;
 
 std::size_t stored_bytes(const RecordView& record) {

@@ -62,8 +62,8 @@ class SourceBatch final : public plugin::RecordSink {
   // Outputs in the order of the configuration, each with at least one partition.
   void add_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions, client::Partitioner partitioner);
 
-  // Beyond `records`, a partition's batch is full at 2 MiB or its share of 32 MiB, because a sink holds a whole entry of every partition in
-  // memory.
+  // Beyond `records`, a partition's batch is full at 1.5 MiB or its share of 32 MiB, because a sink holds a whole entry of every partition
+  // in memory.
   void limit_growth_beyond(std::size_t records) { ungrown_records_ = records; }
 
   [[nodiscard]] bool has_partition(std::uint32_t output, PartitionIndex partition) const {
