@@ -116,6 +116,7 @@ def main() -> None:
         eventually(lambda: min(size(archive), size(consumed)) >= size(lines), "the file job and the consumer")
         assert filecmp.cmp(lines, archive, shallow=False), "the file job's output differs from its input"
         assert unordered_digest([consumed]) == unordered_digest([lines]), "the consumer's records differ from the producer's"
+        consumer.kill()
         cluster.stop()
         print("every output equals its input")
     raise SystemExit(0 if is_level else "a measure grows")
