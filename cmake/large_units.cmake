@@ -12,10 +12,11 @@ function(sluice_large_unit name)
   add_library(${unit} STATIC)
   set_target_properties(${unit} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
   if(arg_UNOPTIMISED AND CMAKE_BUILD_TYPE STREQUAL Release)
-    target_compile_options(${unit} PRIVATE -O0)  # the precompiled header is valid only with optimisation
+    target_compile_options(${unit} PRIVATE -O0)
+    sluice_use_pch(${unit} sluice_unoptimised_pch)
   else()
     sluice_use_pch(${unit} sluice_pch)
-    set_property(GLOBAL APPEND PROPERTY SLUICE_OPTIMISED_UNITS ${unit})
+    set_property(GLOBAL APPEND PROPERTY SLUICE_OPTIMISED_LIBRARIES ${unit})
   endif()
 
   get_property(libraries GLOBAL PROPERTY SLUICE_LIBRARIES)
@@ -43,32 +44,41 @@ function(sluice_large_unit name)
   endforeach()
 endfunction()
 
-sluice_large_unit(transform PATHS runtime/transform/ runtime/changes/ EXCEPT runtime/transform/format/)
+sluice_large_unit(transform PATHS codec/value/ runtime/transform/ runtime/changes/)
 sluice_large_unit(core PATHS "core/(backup|bus|client|log|node|storage)/")
 sluice_large_unit(plugin PATHS runtime/plugin/)
 sluice_large_unit(pipeline PATHS runtime/pipeline/ runtime/store/)
 sluice_large_unit(config UNOPTIMISED PATHS runtime/config/)
-# Code that runs once for each record, or inside a benchmark's timed section, belongs in EXCEPT.
+# Code that runs once for each record belongs in EXCEPT.
 sluice_large_unit(control UNOPTIMISED
-  PATHS runtime/app/ runtime/definitions/ runtime/placement/ runtime/api/kafka/groups/admin/
-        "runtime/api/http/(api_(actions|authoring|connectors|definitions|problems|reload|topics)|console_routes|openapi/|preview_json|topics/topic_changes)"
-        "runtime/api/kafka/handlers/(alter_|create_|delete_|describe_|topic_)"
-  EXCEPT runtime/app/mirror/ runtime/app/commands/mirror/remote_table runtime/app/commands/offline/log_dump
-         "runtime/app/commands/online/(json_text|online_records|text_input)" runtime/placement/kafka/migration
-         "runtime/app/bench/(counting_storage|http_answerer|large_log|log_floor|log_run|pipe_bench|pipeline_run|raw_pair|samples|transform_bench|warm_memory)")
-sluice_large_unit(api PATHS runtime/api/ runtime/app/ runtime/placement/)
+  PATHS runtime/app/ runtime/definitions/ runtime/placement/
+        "runtime/api/http/(api_(actions|authoring|connectors|definitions|problems|reload|topics)|console_routes|openapi/|preview_json|topic_changes)"
+  EXCEPT runtime/app/commands/offline/log_dump "runtime/app/commands/online/(json_text|online_records|text_input)")
+sluice_large_unit(api PATHS runtime/api/ runtime/app/)
+
+get_property(modules GLOBAL PROPERTY SLUICE_ALL_MODULES)
+foreach(name IN LISTS modules)
+  foreach(property UNOPTIMISED EXCEPT)
+    get_property(paths TARGET sluice_module_${name} PROPERTY SLUICE_${property})
+    list(TRANSFORM paths PREPEND runtime/modules/${name}/ OUTPUT_VARIABLE paths_${property})
+  endforeach()
+  if(paths_UNOPTIMISED)
+    sluice_large_unit(${name}_control UNOPTIMISED PATHS ${paths_UNOPTIMISED} EXCEPT ${paths_EXCEPT})
+    set_target_properties(sluice_unit_${name}_control PROPERTIES SLUICE_MODULE ${name})
+  endif()
+  sluice_large_unit(${name} PATHS runtime/modules/${name}/)
+  set_target_properties(sluice_unit_${name} PROPERTIES SLUICE_MODULE ${name})
+endforeach()
 
 # This code works mostly on whole batches. A third of clang's inlining threshold compiles it a quarter faster.
 if(CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_ID MATCHES Clang)
-  foreach(name unit_core unit_pipeline unit_api core_metadata core_partition core_vsr runtime_base sdk_http)
+  foreach(name unit_core unit_pipeline unit_api unit_kafka_api unit_kafka_backend unit_mirror unit_bench
+               core_metadata core_partition core_vsr runtime_base sdk_http)
     target_compile_options(sluice_${name} PRIVATE -mllvm=-inline-threshold=75)
   endforeach()
 endif()
 set_target_properties(sluice_sdk PROPERTIES UNITY_BUILD_BATCH_SIZE 0)
 
-# The linker keeps the first copy of an inline function or template. Objects precede archives, so the optimised copies win.
+# sluice_program() links these first.
 get_property(libraries GLOBAL PROPERTY SLUICE_LIBRARIES)
-get_property(units GLOBAL PROPERTY SLUICE_OPTIMISED_UNITS)
-foreach(library IN LISTS units libraries ITEMS sluice_sdk_pure sluice_sdk_http)
-  target_sources(sluice PRIVATE $<TARGET_OBJECTS:${library}>)
-endforeach()
+set_property(GLOBAL APPEND PROPERTY SLUICE_OPTIMISED_LIBRARIES ${libraries} sluice_sdk_pure sluice_sdk_http)

@@ -13,6 +13,12 @@ add_library(sluice_pch OBJECT ${CMAKE_SOURCE_DIR}/cmake/pch.cpp)
 target_precompile_headers(sluice_pch PRIVATE ${SLUICE_PCH_HEADERS} <fmt/format.h>)
 target_link_libraries(sluice_pch PRIVATE fmt::fmt)
 
+# A precompiled header that was made with optimisation is invalid without it.
+add_library(sluice_unoptimised_pch OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/cmake/pch.cpp)
+target_precompile_headers(sluice_unoptimised_pch PRIVATE ${SLUICE_PCH_HEADERS} <fmt/format.h>)
+target_link_libraries(sluice_unoptimised_pch PRIVATE fmt::fmt)
+target_compile_options(sluice_unoptimised_pch PRIVATE -O0)
+
 add_library(sluice_test_pch OBJECT ${CMAKE_SOURCE_DIR}/cmake/pch.cpp)
 target_precompile_headers(sluice_test_pch PRIVATE ${SLUICE_PCH_HEADERS} <fmt/format.h> <gtest/gtest.h> <gmock/gmock.h>)
 target_link_libraries(sluice_test_pch PRIVATE fmt::fmt GTest::gtest)
@@ -26,12 +32,12 @@ set_target_properties(sluice_plugin_pch PROPERTIES CXX_STANDARD 20 CXX_VISIBILIT
 # made of for its content (CCACHE_PCH_EXTSUM, a file .sum beside it): then a clone can use what was compiled in another one.
 # With gcc, the .sum file saves hashing a header of over 100 MB for each source.
 if(SLUICE_CCACHE)
-  set_target_properties(sluice_pch sluice_test_pch sluice_plugin_pch PROPERTIES CXX_COMPILER_LAUNCHER "")
+  set_target_properties(sluice_pch sluice_unoptimised_pch sluice_test_pch sluice_plugin_pch PROPERTIES CXX_COMPILER_LAUNCHER "")
   if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
     # As CMake has it, but for the header itself, which is in there and whose path the cache would count.
     set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
   endif()
-  foreach(name sluice_pch sluice_test_pch sluice_plugin_pch)
+  foreach(name sluice_pch sluice_unoptimised_pch sluice_test_pch sluice_plugin_pch)
     set(header ${CMAKE_BINARY_DIR}/CMakeFiles/${name}.dir/cmake_pch.hxx)
     set(pch ${header}${CMAKE_PCH_EXTENSION})
     add_custom_command(OUTPUT ${pch}.sum DEPENDS ${pch} VERBATIM

@@ -1,5 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 # `cmake --install BUILD --component daemon`: programs, plugins and the unit; `--component sdk` is in sdk/ and templates/.
+get_property(absent_modules TARGET sluice PROPERTY SLUICE_ABSENT_MODULES)
+if(absent_modules)
+  install(CODE "message(FATAL_ERROR \"An installation needs every module, but this build leaves some out. \"
+    \"Run scripts/setup.sh --build && cmake --preset release && cmake --build --preset release --target product\")" COMPONENT daemon)
+endif()
 install(TARGETS sluice sluice-plugin-host sluice-jq RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT daemon)
 # A library in lib/sluice/lib replaces the system's. Unlike RUNPATH, a program's RPATH also applies to its plugins.
 foreach(program sluice sluice-plugin-host)

@@ -31,21 +31,24 @@ stop_daemon() {  # pid file
   rm -f "$1"
 }
 
-# Installs and builds only what the daemon and these connectors need.
-build_with() {  # connector folders
+# Installs and builds only what the daemon, these modules and these connectors need. An existing build keeps its modules.
+build_with() {  # modules, separated by semicolons; connector folders
+  local modules=$1 cache=build/release/CMakeCache.txt
+  shift
+  if [ -f $cache ]; then modules+=";$(grep -oP '^SLUICE_MODULES:\w+\K=.*' $cache | cut -c2- || echo all)"; fi
   scripts/setup.sh --build "$@"
-  cmake --preset release -DSLUICE_ALL_CONNECTORS=OFF >/dev/null
+  cmake --preset release -DSLUICE_ALL_CONNECTORS=OFF "-DSLUICE_MODULES=$(tr ';' '\n' <<<"$modules" | sed '/^$/d' | sort -u | paste -sd ';')" >/dev/null
   cmake --build --preset release --target sluice sluice-plugin-host "${@##*/}"
 }
 
 if [ "${1:-}" = --postgres ]; then
   scripts/setup.sh --build tests/integration/postgres
-  build_with connectors/sources/postgres_cdc_source connectors/sinks/postgres_sink
+  build_with mirror connectors/sources/postgres_cdc_source connectors/sinks/postgres_sink
   exec python3 -m tests.support.postgres_mirror build/release
 fi
 
 if [ "${1:-}" = --cluster ]; then
-  build_with connectors/sources/random_source connectors/sinks/null_sink
+  build_with "" connectors/sources/random_source connectors/sinks/null_sink
   exec scripts/lib/quickstart_cluster.sh build/release "$work"
 fi
 
@@ -68,7 +71,7 @@ if [ ! -f "$input" ] || [ ! -r "$input" ]; then
 fi
 input=$(realpath "$input")
 
-build_with connectors/sources/file_source connectors/sinks/file_sink
+build_with "" connectors/sources/file_source connectors/sinks/file_sink
 sluice=$root/build/release/bin/sluice
 
 # Each input file has a workspace of its own (snapshot, configuration, data, output), and so has each new file of the same name after a rotation.

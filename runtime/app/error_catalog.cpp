@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "core/base/error_codes.hpp"
 #include "core/bus/errc.hpp"
 #include "core/client/client.hpp"
 #include "core/entry/errc.hpp"
@@ -13,10 +12,8 @@
 #include "core/partition/errc.hpp"
 #include "core/storage/errc.hpp"
 #include "runtime/api/http/errc.hpp"
-#include "runtime/api/kafka/groups/admin/errc.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
-#include "runtime/app/commands/import/errc.hpp"
-#include "runtime/app/mirror/errc.hpp"
+#include "runtime/app/module.hpp"
 #include "runtime/app/outcome_codes.hpp"
 #include "runtime/config/encryption/secret_keys.hpp"
 #include "runtime/config/loader.hpp"
@@ -24,17 +21,11 @@
 #include "runtime/definitions/errc.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/plugin/plugin.hpp"
-#include "runtime/registry/errc.hpp"
 #include "runtime/store/kafka/errc.hpp"
 
 namespace sluice::app {
 
 namespace {
-
-template <ErrorEnum E>
-void append_codes(std::vector<const ErrorInfo*>& out) {
-  for (std::size_t code = 0; code < count_codes<E>(); ++code) out.push_back(&error_info(static_cast<E>(code)));
-}
 
 std::vector<const ErrorInfo*> collect() {
   std::vector<const ErrorInfo*> out;
@@ -49,16 +40,16 @@ std::vector<const ErrorInfo*> collect() {
   append_codes<client::Errc>(out);
   append_codes<config::Errc>(out);
   append_codes<config::SecretErrc>(out);
+  append_codes<config::ModuleErrc>(out);
   append_codes<plugin::Errc>(out);
   append_codes<pipeline::Errc>(out);
   append_codes<definitions::Errc>(out);
   append_codes<http::Errc>(out);
-  append_codes<kafka_api::GroupErrc>(out);
-  append_codes<mirror::Errc>(out);
   append_codes<CopyErrc>(out);
-  append_codes<ImportErrc>(out);
-  append_codes<registry::Errc>(out);
   append_codes<store::kafka::Errc>(out);
+  for (const Module& each : modules()) {
+    if (each.add_codes != nullptr) each.add_codes(out);
+  }
   for (const ErrorInfo& info : outcome_codes()) out.push_back(&info);
   // core/client hands on the rows of the libraries below it.
   std::ranges::sort(out, {}, [](const ErrorInfo* info) { return info->name; });

@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <string>
 
-#include "runtime/base/parse_number.hpp"
+#include "core/base/parse_number.hpp"
 
 namespace sluice {
 

@@ -10,9 +10,9 @@
 #include <sluice/size.hpp>
 
 #include "runtime/base/time_format.hpp"
+#include "runtime/config/kafka_topics.hpp"
 #include "runtime/config/schemas.hpp"
 #include "runtime/config/topic_drift.hpp"
-#include "runtime/config/topics/kafka_topics.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::config {

@@ -10,7 +10,7 @@
 #include <unistd.h>
 #include <sluice/utf8.hpp>
 
-#include "runtime/base/parse_number.hpp"
+#include "core/base/parse_number.hpp"
 #include "runtime/config/suggest.hpp"
 #include "runtime/config/validate.hpp"
 

@@ -20,18 +20,19 @@
 #include "runtime/config/keys/backend_schema.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
 #include "runtime/config/known_plugins.hpp"
-#include "runtime/config/loaded/referenced_files.hpp"
-#include "runtime/config/loaded/resolved_settings.hpp"
+#include "runtime/config/module_support.hpp"
 #include "runtime/config/plugin_config.hpp"
 #include "runtime/config/plugin_paths.hpp"
 #include "runtime/config/reading.hpp"
+#include "runtime/config/referenced_files.hpp"
 #include "runtime/config/references.hpp"
+#include "runtime/config/resolved_settings.hpp"
 #include "runtime/config/restrictions/restrictions.hpp"
 #include "runtime/config/schemas.hpp"
 #include "runtime/config/secrets.hpp"
 #include "runtime/config/suggest.hpp"
 #include "runtime/config/toml/toml_reader.hpp"
-#include "runtime/config/transforms/transform_config.hpp"
+#include "runtime/config/transform_config.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::config {
@@ -211,6 +212,7 @@ class ConnectorReader {
     fill_defaults(tree, connector_schema());
     check_relations(tree, reading_.findings);
     check_routing_sink(tree, plugin_config_.json, reading_.findings);
+    check_mirror_module(tree, reading_.findings);
     finish(read_chain());
     if (reading_.config) describe(*reading_.config, secret_files);
     if (!reading_.config || !plugin) return;

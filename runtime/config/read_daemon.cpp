@@ -16,9 +16,10 @@
 #include "runtime/config/keys/foreign_api_schema.hpp"
 #include "runtime/config/keys/http_schema.hpp"
 #include "runtime/config/keys/kafka_api_schema.hpp"
-#include "runtime/config/loaded/resolved_settings.hpp"
+#include "runtime/config/module_support.hpp"
 #include "runtime/config/reading.hpp"
 #include "runtime/config/references.hpp"
+#include "runtime/config/resolved_settings.hpp"
 #include "runtime/config/schemas.hpp"
 #include "runtime/config/secrets.hpp"
 #include "runtime/config/toml/toml_reader.hpp"
@@ -114,6 +115,7 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
   if (!for_client) out.config.kafka_api = read_kafka_api(out.config, tree, out.findings);
   if (!for_client) check_foreign_api(out.config, tree, "registry_api", out.findings);
   if (!for_client) check_foreign_api(out.config, tree, "connect_api", out.findings);
+  if (!for_client) check_daemon_modules(out.config, tree, out.findings);
   Secrets secrets;
   collect_secrets(tree, daemon_schema(), "", secrets);
   const SecretMasker masker(secrets.values);

@@ -9,7 +9,7 @@
 #include <sluice/duration.hpp>
 #include <sluice/size.hpp>
 
-#include "runtime/base/parse_number.hpp"
+#include "core/base/parse_number.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/suggest.hpp"
 #include "runtime/config/toml/toml_reader.hpp"

@@ -3,7 +3,7 @@
 
 #include <filesystem>
 
-#include "runtime/config/loaded/referenced_files.hpp"
+#include "runtime/config/referenced_files.hpp"
 
 namespace sluice::definitions {
 

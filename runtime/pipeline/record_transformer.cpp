@@ -11,7 +11,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/changes/outbox_update.hpp"
 #include "runtime/changes/records.hpp"
-#include "runtime/config/transforms/transform_config.hpp"
+#include "runtime/config/transform_config.hpp"
 #include "runtime/pipeline/sink/lane.hpp"
 #include "runtime/pipeline/transforms/transform_status.hpp"
 #include "runtime/transform/parallel/helper_pool.hpp"

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "runtime/config/topics/kafka_topics.hpp"
+#include "runtime/config/kafka_topics.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 
 namespace sluice::pipeline {

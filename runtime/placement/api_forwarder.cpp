@@ -7,7 +7,7 @@
 
 #include "runtime/api/http/api_json.hpp"
 #include "runtime/api/http/errc.hpp"
-#include "runtime/api/http/health/health_json.hpp"
+#include "runtime/api/http/health_json.hpp"
 #include "runtime/api/http/status_json.hpp"
 #include "runtime/api/metrics/exposition.hpp"
 #include "runtime/pipeline/failure.hpp"

@@ -1,5 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-# Only the header is used: kafka/ loads librdkafka at run time.
-find_path(RDKAFKA_INCLUDE_DIR librdkafka/rdkafka.h REQUIRED)
-sluice_library(runtime_store DEPS sluice::core_client PRIVATE_DEPS sluice::runtime_base sluice::runtime_config ${CMAKE_DL_LIBS})
-target_include_directories(sluice_runtime_store SYSTEM PUBLIC ${RDKAFKA_INCLUDE_DIR})
+sluice_library(runtime_store DEPS sluice::core_client PRIVATE_DEPS sluice::runtime_base sluice::runtime_config)

@@ -13,8 +13,8 @@
 #include "core/base/clock.hpp"
 #include "core/entry/limits.hpp"
 
+#include "codec/value/json.hpp"
 #include "runtime/changes/records.hpp"
-#include "runtime/transform/json.hpp"
 #include "runtime/transform/plan.hpp"
 #include "runtime/transform/row_schema.hpp"
 #include "runtime/transform/unchanged.hpp"

@@ -6,7 +6,7 @@
 
 #include <sluice/utf8.hpp>
 
-#include "runtime/transform/json.hpp"
+#include "codec/value/json.hpp"
 
 namespace sluice::transform {
 namespace {

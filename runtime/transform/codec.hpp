@@ -2,6 +2,7 @@
 // Converts between payload bytes and values.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -9,9 +10,9 @@
 #include <string>
 #include <string_view>
 
+#include "codec/value/value.hpp"
 #include "core/entry/record.hpp"
 #include "runtime/transform/options.hpp"
-#include "runtime/transform/value.hpp"
 
 namespace sluice::transform {
 
@@ -60,6 +61,8 @@ enum class Direction : std::uint8_t { kDecode, kEncode };
 // Makes the codec for a format other than json, text and raw, without network access. Declares its keys in `options`; the
 // caller calls finish(). Null without an error means that the type is unknown.
 using CodecFactory = std::function<std::unique_ptr<Codec>(std::string_view type, Options& options, Direction direction)>;
+inline constexpr auto kFactoryFormats =
+    std::to_array<std::string_view>({"csv", "avro", "protobuf", "flatbuffers", "json_schema", "connect_json"});
 
 // json, text, raw or auto; null for any other type.
 [[nodiscard]] std::unique_ptr<Codec> make_builtin_codec(std::string_view type);

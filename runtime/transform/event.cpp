@@ -7,8 +7,8 @@
 #include <cctype>
 #include <sluice/utf8.hpp>
 
+#include "codec/value/json.hpp"
 #include "runtime/base/text.hpp"
-#include "runtime/transform/json.hpp"
 
 namespace sluice::transform {
 namespace {

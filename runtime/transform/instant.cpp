@@ -8,8 +8,8 @@
 #include <chrono>
 #include <cstdlib>
 
-#include "runtime/transform/decimal.hpp"
-#include "runtime/transform/json.hpp"
+#include "codec/value/decimal.hpp"
+#include "codec/value/json.hpp"
 
 namespace sluice::transform {
 namespace {

@@ -8,8 +8,8 @@
 #include <sluice/edit_distance.hpp>
 #include <sluice/size.hpp>
 
+#include "codec/value/json.hpp"
 #include "core/base/assert.hpp"
-#include "runtime/transform/json.hpp"
 
 namespace sluice::transform {
 namespace {

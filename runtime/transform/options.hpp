@@ -11,8 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "codec/value/value.hpp"
 #include "runtime/base/schema.hpp"
-#include "runtime/transform/value.hpp"
 
 namespace sluice::transform {
 

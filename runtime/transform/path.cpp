@@ -5,11 +5,11 @@
 
 #include <algorithm>
 
-#include "runtime/base/parse_number.hpp"
+#include "codec/value/json.hpp"
+#include "core/base/parse_number.hpp"
 #include "runtime/changes/records.hpp"
 #include "runtime/transform/fields/field_walk.hpp"
 #include "runtime/transform/fields/field_watch.hpp"
-#include "runtime/transform/json.hpp"
 #include "runtime/transform/unchanged.hpp"
 
 namespace sluice::transform {

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "runtime/transform/json.hpp"
+#include "codec/value/json.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -30,9 +30,9 @@ NamedCodec read_codec(Options& root, std::string_view key, const ChainOptions& c
   auto codec = make_builtin_codec(type);
   if (!codec && chain.codecs) codec = chain.codecs(type, options, direction);
   if (!codec && options.ok()) {
-    options.reject("type", fmt::format("unknown format \"{}\"; {}", type,
-                                       suggest(type, {"auto", "json", "text", "raw", "csv", "avro", "protobuf", "flatbuffers",
-                                                      "json_schema", "connect_json"})));
+    std::vector<std::string> known{"auto", "json", "text", "raw"};
+    known.insert(known.end(), kFactoryFormats.begin(), kFactoryFormats.end());
+    options.reject("type", fmt::format("unknown format \"{}\"; {}", type, suggest(type, known)));
   }
   if (const auto finished = options.finish(); !finished)
     root.reject({is_table ? finished.error().pointer : root.pointer(key), finished.error().message});

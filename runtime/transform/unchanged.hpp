@@ -2,7 +2,7 @@
 // Unchanged TOAST columns in change events. The event has a placeholder for each, and a sink keeps the value that it already has.
 #pragma once
 
-#include "runtime/transform/value.hpp"
+#include "codec/value/value.hpp"
 
 namespace sluice::transform {
 

@@ -85,7 +85,7 @@ def check_javascript(files: list[Path]) -> bool:
 def check_headers(files: list[Path]) -> bool:
     """Compiles each library header on its own, because unity builds hide a missing include."""
     command = ["clang++-19", "-std=c++23", "-fsyntax-only", "-DFMT_SHARED", "-I.", "-Isdk/include", "-Isdk/testing/include", "-xc++-header"]
-    headers = [file for file in files if file.suffix == ".hpp" and file.parts[0] in ("core", "runtime", "sdk")]
+    headers = [file for file in files if file.suffix == ".hpp" and file.parts[0] in ("core", "codec", "runtime", "sdk")]
     print(f"lint: compiling {len(headers)} headers on their own", flush=True)
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         return not any(list(pool.map(lambda header: subprocess.run([*command, header]).returncode, headers)))

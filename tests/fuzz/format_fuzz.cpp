@@ -3,10 +3,10 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "runtime/transform/format/avro/avro.hpp"
-#include "runtime/transform/format/flatbuffers.hpp"
-#include "runtime/transform/format/protobuf.hpp"
-#include "runtime/transform/json.hpp"
+#include "codec/binary/avro/avro.hpp"
+#include "codec/value/json.hpp"
+#include "runtime/modules/formats/flatbuffers.hpp"
+#include "runtime/modules/formats/protobuf.hpp"
 
 namespace {
 

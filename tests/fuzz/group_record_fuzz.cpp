@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A group record that decodes must survive a round trip, and a table must run on it. The input is a key's size, the key and the value.
-#include "runtime/api/kafka/groups/state/consumer_protocol.hpp"
-#include "runtime/api/kafka/groups/state/group_table.hpp"
+#include "runtime/modules/kafka_api/groups/state/consumer_protocol.hpp"
+#include "runtime/modules/kafka_api/groups/state/group_table.hpp"
 
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

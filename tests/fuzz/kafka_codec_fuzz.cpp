@@ -2,7 +2,7 @@
 // Whatever the Kafka back end decodes must survive a round trip.
 #include <algorithm>
 
-#include "runtime/store/kafka/codec.hpp"
+#include "runtime/modules/kafka_backend/store/codec.hpp"
 #include "runtime/store/kafka/names.hpp"
 
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name

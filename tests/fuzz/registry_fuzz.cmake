@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_fuzzer(registry_fuzz DEPS sluice::runtime_format)
+sluice_fuzzer(registry_fuzz DEPS sluice::module_formats)

@@ -3,11 +3,11 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "runtime/transform/format/connect/connect_json.hpp"
-#include "runtime/transform/format/connect/debezium_columns.hpp"
-#include "runtime/transform/format/framing.hpp"
-#include "runtime/transform/format/subject.hpp"
-#include "runtime/transform/json.hpp"
+#include "codec/value/json.hpp"
+#include "runtime/modules/formats/connect_json.hpp"
+#include "runtime/modules/formats/debezium_columns.hpp"
+#include "runtime/modules/formats/framing.hpp"
+#include "runtime/modules/formats/subject.hpp"
 
 namespace {
 

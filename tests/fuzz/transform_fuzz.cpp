@@ -5,9 +5,9 @@
 #include <cstdlib>
 #include <sluice/utf8.hpp>
 
+#include "codec/value/json.hpp"
 #include "runtime/transform/chain.hpp"
 #include "runtime/transform/instant.hpp"
-#include "runtime/transform/json.hpp"
 #include "runtime/transform/lookup/lookup_table.hpp"
 #include "runtime/transform/parsers/grok.hpp"
 #include "runtime/transform/parsers/parsers.hpp"

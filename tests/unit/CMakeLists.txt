@@ -27,8 +27,8 @@ sluice_unit_tests(runtime/plugin sluice::runtime_isolation sluice::runtime_plugi
 sluice_unit_tests(runtime/pipeline sluice::runtime_pipeline)
 sluice_unit_tests(runtime/metrics sluice::runtime_metrics)
 sluice_unit_tests(runtime/http sluice::runtime_http)
-sluice_unit_tests(runtime/bench sluice::runtime_bench Boost::json)
-sluice_unit_tests(runtime/app sluice::runtime_app)
+sluice_unit_tests(runtime/bench sluice::module_bench Boost::json)
+sluice_unit_tests(runtime/app sluice::runtime_app sluice::module_kafka_api)
 sluice_unit_tests(sdk sluice::sdk_testing)
 sluice_unit_tests(simulation/storage sluice::sim_storage)
 

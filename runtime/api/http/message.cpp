@@ -9,9 +9,9 @@
 #include <boost/url.hpp>
 #include <sluice/utf8.hpp>
 
+#include "core/base/parse_number.hpp"
 #include "runtime/api/http/access/login_throttle.hpp"
 #include "runtime/api/http/errc.hpp"
-#include "runtime/base/parse_number.hpp"
 #include "runtime/base/text.hpp"
 
 namespace sluice::http {

@@ -9,7 +9,7 @@
 
 #include <boost/json.hpp>
 
-#include "runtime/api/http/health/health_json.hpp"
+#include "runtime/api/http/health_json.hpp"
 #include "runtime/api/http/record_json.hpp"
 #include "runtime/base/time_format.hpp"
 

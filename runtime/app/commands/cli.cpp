@@ -2,13 +2,17 @@
 #include "runtime/app/commands/cli.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <string>
+#include <utility>
 
 #include <fmt/format.h>
 #include <CLI/CLI.hpp>
 
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/app/commands/help.hpp"
+#include "runtime/app/commands/offline/offline.hpp"
+#include "runtime/app/module.hpp"
 #include "runtime/app/version.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/suggest.hpp"
@@ -74,11 +78,67 @@ void use_decimal_integers(CLI::App& command) {
   for (CLI::App* child : command.get_subcommands({})) use_decimal_integers(*child);
 }
 
+// The command accepts any arguments, and says how to build its module.
+void add_absent_command(CLI::App& app, CommandLine& line, std::string_view name, std::string_view path) {
+  const std::vector<std::string> words = CLI::detail::split(std::string(path), ' ');
+  const auto explain_absence = [name, path](const Console&) -> Result<ExitCode> {
+    return fail(config::absent_module_error(fmt::format("`sluice {}`", path), name));
+  };
+  CLI::App& parent = words.size() == 1 ? app : *app.get_subcommand(words.front());
+  add_command(parent, line, words.back(), fmt::format("Needs the module {}, which this build leaves out", name), explain_absence)
+      ->allow_extras()
+      ->set_help_flag();
+}
+
+void add_module_commands(CLI::App& app, CommandLine& line) {
+  add_group(app, "import", "Move from another system to Sluice");
+  for (const Module& each : modules()) {
+    if (each.add_commands != nullptr) each.add_commands(app, line);
+  }
+  for (const AbsentModule& absent : absent_modules()) {
+    for (const std::string_view path : absent.commands) add_absent_command(app, line, absent.name, path);
+  }
+}
+
 }  // namespace
 
 void add_json_option(CLI::App& command, CommandLine& line) {
   const bool has_own_format = command.get_name() == "run" || command.get_name() == "consume";
   command.add_flag("--json", line.json, has_own_format ? "Print errors as JSON" : "Print the result and errors as JSON");
+}
+
+CLI::App* add_command(CLI::App& parent, CommandLine& line, const std::string& name, const std::string& help,
+                      std::function<Result<ExitCode>(const Console&)> run) {
+  CLI::App* command = parent.add_subcommand(name, help);
+  add_json_option(*command, line);
+  command->callback([&line, run = std::move(run)] { line.run = run; });
+  return command;
+}
+
+CLI::App* add_remote_command(CLI::App& parent, CommandLine& line, const std::string& name, const std::string& help,
+                             std::function<Result<ExitCode>(const Console&)> run) {
+  CLI::App* command = parent.add_subcommand(name, help);
+  add_json_option(*command, line);
+  CLI::Option* server =
+      command->add_option("--server", line.server.server, "Daemon address: http[s]://HOST:PORT or unix:/PATH [env: SLUICE_SERVER]");
+  const CLI::Option* config_file =
+      command->add_option("--config", line.server.config, "Config file that gives the daemon's address when --server is not set")
+          ->capture_default_str()
+          ->excludes(server);
+  command->add_option("--ca-file", line.server.ca_file, "PEM certificates to trust instead of the system's [env: SLUICE_CA_FILE]");
+  command->add_option("--api-key-file", line.server.api_key_file, "File with the API key [env: SLUICE_API_KEY_FILE or SLUICE_API_KEY]");
+  command->callback([&line, server, config_file, run = std::move(run)] {
+    const char* from_environment = std::getenv("SLUICE_SERVER");
+    if (from_environment != nullptr && server->empty() && config_file->empty()) line.server.server = from_environment;
+    line.run = run;
+  });
+  return command;
+}
+
+CLI::App& add_group(CLI::App& app, const std::string& name, const std::string& help) {
+  CLI::App* group = app.add_subcommand(name, help);
+  group->require_subcommand(1);
+  return *group;
 }
 
 int run_command_line(int argc, char** argv) {
@@ -91,6 +151,8 @@ int run_command_line(int argc, char** argv) {
   app.set_version_flag("--version", fmt::format("sluice {}", version()), "Print the version");
   add_offline_commands(app, line);
   add_online_commands(app, line);
+  add_module_commands(app, line);
+  add_command(app, line, "version", "Print the version", show_version);
   add_complete_command(app, line);
   use_decimal_integers(app);
   try {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Private to runtime/app: how cli.cpp and its two halves share the parser.
+// How cli.cpp, its two halves and the modules share the parser.
 #pragma once
 
 #include <functional>
@@ -35,6 +35,16 @@ struct CommandLine {
 void add_offline_commands(CLI::App& app, CommandLine& line);
 void add_online_commands(CLI::App& app, CommandLine& line);
 void add_complete_command(CLI::App& app, CommandLine& line);
+
+inline constexpr const char* kConfigHelp = "The daemon's configuration file";
+
+// Adds a command that only has subcommands.
+CLI::App& add_group(CLI::App& app, const std::string& name, const std::string& help);
+CLI::App* add_command(CLI::App& parent, CommandLine& line, const std::string& name, const std::string& help,
+                      std::function<Result<ExitCode>(const Console&)> run);
+// Also adds the options that fill CommandLine::server.
+CLI::App* add_remote_command(CLI::App& parent, CommandLine& line, const std::string& name, const std::string& help,
+                             std::function<Result<ExitCode>(const Console&)> run);
 
 // --json, on every command.
 void add_json_option(CLI::App& command, CommandLine& line);

@@ -9,11 +9,11 @@
 #include "core/log/recovery/verify.hpp"
 #include "core/node/cluster/reconfigure.hpp"
 #include "core/storage/posix_storage.hpp"
-#include "runtime/app/commands/offline/kafka_offsets.hpp"
 #include "runtime/app/commands/offline/log_place.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/app/daemon/runtime_dir.hpp"
+#include "runtime/app/module.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/loader.hpp"
@@ -49,7 +49,7 @@ Result<std::string> recover_member(const config::DaemonConfig& daemon, const std
            "Nothing was changed. Stop all other nodes for good, then repeat with --accept-loss.";
   }
   SLUICE_CHECK(node::leave_cluster(storage::posix_storage(), data_dir));
-  SLUICE_TRY(const std::string gap_note, protect_kafka_offsets(daemon));
+  SLUICE_TRY(const std::string gap_note, finish_rollback(daemon));
   return table.text() + "\n" + gap_note +
          "This is now a standalone node with a new cluster id.\nRemove [cluster] and start it, or run `sluice cluster grow` to form a "
          "new cluster.\nEmpty the data directories of the other nodes before you start them again.";

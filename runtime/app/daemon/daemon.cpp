@@ -32,14 +32,13 @@
 #include "runtime/app/daemon/credential_reloader.hpp"
 #include "runtime/app/daemon/departure.hpp"
 #include "runtime/app/daemon/drain_watch.hpp"
-#include "runtime/app/daemon/foreign_apis/connect_service.hpp"
 #include "runtime/app/daemon/heap_trimmer.hpp"
 #include "runtime/app/daemon/job_observer.hpp"
-#include "runtime/app/daemon/mirrors/table_watch.hpp"
 #include "runtime/app/daemon/notify_socket.hpp"
-#include "runtime/app/daemon/registry/registry_service.hpp"
 #include "runtime/app/daemon/reloader.hpp"
+#include "runtime/app/daemon/services.hpp"
 #include "runtime/app/daemon/watchdog.hpp"
+#include "runtime/app/module.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/app/version.hpp"
 #include "runtime/base/files.hpp"
@@ -137,7 +136,7 @@ class Daemon {
                                                                              .amend_status =
                                                                                  [this](pipeline::ConnectorStatus& status) {
                                                                                    if (placer_) placer_->amend(status);
-                                                                                   if (table_watch_) table_watch_->amend(status);
+                                                                                   services_.amend(status);
                                                                                  },
                                                                              .peer_sinks = [this] { return placer_->peer_sinks(); },
                                                                              .is_one_off = options_.until_drained,
@@ -145,10 +144,16 @@ class Daemon {
                                                                              .input_has_ended = &input_has_ended_,
                                                                              .secret_keys = config_.secret_keys,
                                                                              .serves_kafka = config_.kafka_api.has_value()});
-    table_watch_.emplace(*supervisor_, *store_, options_.until_drained);
+    services_.create({.config = config_,
+                      .store = *store_,
+                      .log = opened->log,
+                      .cluster_id = opened->cluster_id,
+                      .supervisor = *supervisor_,
+                      .services = services_,
+                      .is_one_off = options_.until_drained});
     placer_ = backend_->make_placer(*supervisor_);
     if (options_.until_drained || options_.observer != nullptr)
-      drain_watch_.emplace(*supervisor_, *store_, *table_watch_, options_, input_has_ended_);
+      drain_watch_.emplace(*supervisor_, *store_, services_, options_, input_has_ended_);
     if (options_.observer != nullptr) SLUICE_CHECK(options_.observer->start(*supervisor_, *store_));
     make_connector_inputs();
     api_.reset(new http::Api{.store = *store_,
@@ -163,11 +168,10 @@ class Daemon {
                              .restart = [this](const std::string& key) { return restart(key); }});
     http::Router router = http::make_router(*api_, config_.http.allowed_hosts);
     backend_->add_routes(router);
-    table_watch_->add_routes(router);
-    kafka_.amend_routes(config_, router);
+    services_.add_routes(*api_, router);
     forwarder_ = placer_->forward_api(router, *store_);
-    table_watch_->start(*placer_, router);
-    SLUICE_CHECK(start_foreign_apis(router, opened->cluster_id));
+    SLUICE_CHECK(
+        services_.start(*api_, router, *placer_, [this](const char* file, std::uint16_t port) { return publish_port(file, port); }));
     http::add_whoami_route(router);
     http::add_openapi_route(router, std::string(version()));
     server_->replace_routes(std::move(router));
@@ -187,7 +191,7 @@ class Daemon {
     tell_service("STOPPING=1");
     // First, so that a load of the connector files that is in progress starts nothing.
     departure_.set_step("drain");
-    if (table_watch_) table_watch_->request_stop();
+    services_.request_stop();
     if (drain_watch_) drain_watch_->stop();
     if (placer_) placer_->request_stop();
     if (supervisor_) report = supervisor_->stop();
@@ -199,17 +203,15 @@ class Daemon {
     departure_.set_step("reload");
     if (provider_) provider_->stop();
     if (reloader_) reloader_->stop();
-    departure_.set_step("kafka api");
-    kafka_.stop();
+    departure_.set_step("services of the modules");
+    services_.stop();
     departure_.set_step("http");
-    connect_.stop();
-    registry_->stop();
-    if (table_watch_) table_watch_->join();
     if (server_) server_->stop();  // its handlers use credentials_, whose thread uses server_
     credentials_.reset();
     server_.reset();
     forwarder_.reset();
     departure_.set_step("log");
+    services_.release_log();
     if (backend_) {
       const auto left = std::max<std::chrono::nanoseconds>(deadline - std::chrono::steady_clock::now(), std::chrono::milliseconds(100));
       if (const auto closed = backend_->close(left); !closed) {
@@ -232,10 +234,10 @@ class Daemon {
     if (placer_) placer_->join();  // its thread reads placer_ through the supervisor
     placer_.reset();
     supervisor_.reset();
+    services_.destroy();
     plugins_.reset();
     api_.reset();
     store_.reset();
-    registry_.reset();
     backend_.reset();
   }
 
@@ -258,7 +260,7 @@ class Daemon {
   [[nodiscard]] std::optional<Error> fatal() const { return backend_ ? backend_->fatal() : std::nullopt; }
 
  private:
-  Backend::Hooks backend_hooks() {
+  BackendHooks backend_hooks() {
     const auto show = [this](const Error& why) {
       http::Router router = starting_router();
       router.refuse_others(why);
@@ -292,9 +294,7 @@ class Daemon {
     }
     http::Router router = starting_router();
     SLUICE_TRY(auto credentials, credentials_.emplace(config_).load());
-    kafka_.set_credentials(credentials);
-    registry_->set_credentials(credentials);
-    connect_.set_credentials(credentials);
+    services_.set_credentials(credentials);
     SLUICE_TRY(server_, http::Server::start({.address = config_.http.tcp ? config_.http.address : "",
                                              .socket = socket,
                                              .audit = http::write_audit_line,
@@ -303,28 +303,10 @@ class Daemon {
                                              .audit_records = config_.http.audit_records},
                                             std::move(router)));
     credentials_->start([this](http::Credentials next) {
-      kafka_.set_credentials(next);
-      registry_->set_credentials(next);
-      connect_.set_credentials(next);
+      services_.set_credentials(next);
       server_->replace_credentials(std::move(next));
     });
     return publish_listeners(socket);
-  }
-
-  Result<void> start_foreign_apis(http::Router& router, U128 cluster_id) {
-    kafka_.set_sink_groups(connect_sink_groups(*definitions_));
-    SLUICE_TRY(const std::uint16_t kafka_port, backend_->start_kafka_api(kafka_, router));
-    SLUICE_CHECK(publish_port("kafka.port", kafka_port));
-    SLUICE_CHECK(start_registry(router));
-    SLUICE_TRY(const std::uint16_t connect_port, connect_.start(config_, *api_, router, cluster_id));
-    return publish_port("connect.port", connect_port);
-  }
-
-  Result<void> start_registry(http::Router& router) {
-    const auto [client, leader] = backend_->log_clients();
-    if (client == nullptr) return {};
-    SLUICE_TRY(const std::uint16_t port, registry_->start(config_, *client, *leader, router));
-    return publish_port("registry.port", port);
   }
 
   Result<void> publish_port(const char* name, std::uint16_t port) {
@@ -338,9 +320,9 @@ class Daemon {
 
   Result<void> publish_listeners(const fs::path& socket) {
     if (!socket.empty()) published_.note(socket);
-    SLUICE_CHECK(publish_port("kafka.port", 0));
-    SLUICE_CHECK(publish_port("registry.port", 0));
-    SLUICE_CHECK(publish_port("connect.port", 0));
+    for (const Module& each : modules()) {
+      if (each.port_file != nullptr) SLUICE_CHECK(publish_port(each.port_file, 0));
+    }
     SLUICE_CHECK(publish_port("metrics.port", server_->metrics_port()));
     SLUICE_CHECK(publish_port("http.port", server_->port()));
     std::vector<std::string> listeners;
@@ -418,7 +400,7 @@ class Daemon {
     }
     if (!dry_run && placer_->has_peers()) upgrades_->retain_libraries(desired);
     auto changes = placer_->apply(desired, dry_run);
-    if (!dry_run) table_watch_->watch(desired);
+    if (!dry_run) services_.watch(desired);
     if (drain_watch_ && !dry_run) drain_watch_->watch(desired);
     return changes;
   }
@@ -461,8 +443,8 @@ class Daemon {
   std::shared_ptr<const store::Store> store_;
   std::shared_ptr<plugin::PluginCatalog> plugins_;
   std::atomic<bool> input_has_ended_ = false;
+  Services services_;
   std::unique_ptr<pipeline::Supervisor> supervisor_;
-  std::optional<TableWatch> table_watch_;
   std::unique_ptr<placement::Placer> placer_;
   std::optional<DrainWatch> drain_watch_;
   std::optional<PluginUpgrades> upgrades_;
@@ -471,9 +453,6 @@ class Daemon {
   std::unique_ptr<definitions::Provider> provider_;
   std::unique_ptr<http::Api> api_;
   std::unique_ptr<placement::ApiForwarder> forwarder_;  // null on a standalone node
-  KafkaService kafka_;
-  std::unique_ptr<RegistryService> registry_ = std::make_unique<RegistryService>();
-  ConnectService connect_;
   std::unique_ptr<http::Server> server_;
   std::optional<CredentialReloader> credentials_;
   std::optional<Watchdog> watchdog_;  // the starter's, until that has ended

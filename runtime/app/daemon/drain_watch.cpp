@@ -11,7 +11,7 @@
 #include "runtime/app/daemon/fresh_start.hpp"
 #include "runtime/app/daemon/job_observer.hpp"
 #include "runtime/app/daemon/job_summary.hpp"
-#include "runtime/app/daemon/mirrors/table_watch.hpp"
+#include "runtime/app/daemon/services.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/pipeline/health/health.hpp"
@@ -163,7 +163,7 @@ DrainWatch::Progress DrainWatch::measure() {
     if (status.state != pipeline::State::kRunning || (progress.waiting_for.empty() && has_uncommitted_records(status, *connectors)))
       note_work(status);
   }
-  if (progress.waiting_for.empty()) progress.waiting_for = tables_.check();
+  if (progress.waiting_for.empty()) progress.waiting_for = services_.check();
   return progress;
 }
 

@@ -15,7 +15,7 @@
 
 namespace sluice::app {
 
-class TableWatch;
+class Services;
 
 // `run --until-drained`: sends SIGTERM to this process when the sources have finished and the sinks have committed everything, or when a
 // connector cannot continue. Logs the job's summary, and shows progress if stderr is a terminal. RunOptions::observer takes
@@ -23,9 +23,9 @@ class TableWatch;
 class DrainWatch {
  public:
   // The watch sets `input_has_ended` while no source has more input. All references outlive it.
-  DrainWatch(const pipeline::Supervisor& supervisor, const store::Store& store, TableWatch& tables, const RunOptions& options,
+  DrainWatch(const pipeline::Supervisor& supervisor, const store::Store& store, Services& services, const RunOptions& options,
              std::atomic<bool>& input_has_ended)
-      : supervisor_(supervisor), store_(store), tables_(tables), options_(options), input_has_ended_(input_has_ended) {}
+      : supervisor_(supervisor), store_(store), services_(services), options_(options), input_has_ended_(input_has_ended) {}
 
   // Call it before connectors start. The first call applies --fresh. Returns false if the job has failed and nothing may start.
   [[nodiscard]] bool prepare(const pipeline::DesiredState& desired);
@@ -62,7 +62,7 @@ class DrainWatch {
 
   const pipeline::Supervisor& supervisor_;
   const store::Store& store_;
-  TableWatch& tables_;
+  Services& services_;
   const RunOptions& options_;
   std::atomic<bool>& input_has_ended_;
   std::optional<std::uint64_t> skipped_before_;  // by earlier runs; set before thread_ starts

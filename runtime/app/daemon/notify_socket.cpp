@@ -14,7 +14,7 @@
 
 #include <fmt/format.h>
 
-#include "runtime/base/parse_number.hpp"
+#include "core/base/parse_number.hpp"
 
 namespace sluice::app {
 namespace {

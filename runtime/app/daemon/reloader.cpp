@@ -13,7 +13,7 @@
 #include "runtime/base/files.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/config/judges.hpp"
-#include "runtime/config/loaded/referenced_files.hpp"
+#include "runtime/config/referenced_files.hpp"
 #include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::app {

@@ -3,8 +3,8 @@
 
 #include "core/client/topic.hpp"
 #include "runtime/config/judges.hpp"
+#include "runtime/config/kafka_topics.hpp"
 #include "runtime/config/schemas.hpp"
-#include "runtime/config/topics/kafka_topics.hpp"
 
 namespace sluice::config {
 namespace {

@@ -4,11 +4,11 @@
 
 #include <fmt/format.h>
 
+#include "codec/value/schema.hpp"
 #include "runtime/config/restrictions/allow_list.hpp"
 #include "runtime/config/restrictions/restrictions.hpp"
-#include "runtime/config/transforms/transform_config.hpp"
+#include "runtime/config/transform_config.hpp"
 #include "runtime/config/validate.hpp"
-#include "runtime/transform/format/schema.hpp"
 #include "runtime/transform/python/script_files.hpp"
 
 namespace sluice::config {

@@ -8,8 +8,8 @@
 
 #include "core/base/assert.hpp"
 #include "core/base/checksum.hpp"
+#include "core/base/parse_number.hpp"
 #include "core/entry/limits.hpp"
-#include "runtime/base/parse_number.hpp"
 
 namespace sluice::pipeline {
 

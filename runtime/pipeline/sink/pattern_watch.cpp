@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "runtime/config/topics/kafka_topics.hpp"
+#include "runtime/config/kafka_topics.hpp"
 #include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::pipeline {

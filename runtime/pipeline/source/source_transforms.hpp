@@ -4,9 +4,9 @@
 #include <map>
 #include <vector>
 
+#include "codec/value/value.hpp"
 #include "runtime/pipeline/record_transformer.hpp"
 #include "runtime/pipeline/source/source_batch.hpp"
-#include "runtime/transform/value.hpp"
 
 namespace sluice::pipeline {
 

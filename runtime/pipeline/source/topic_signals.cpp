@@ -7,7 +7,7 @@
 #include <boost/json.hpp>
 #include <sluice/utf8.hpp>
 
-#include "runtime/base/parse_number.hpp"
+#include "core/base/parse_number.hpp"
 #include "runtime/store/kafka/names.hpp"
 
 namespace sluice::pipeline {

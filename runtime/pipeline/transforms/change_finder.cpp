@@ -6,7 +6,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/changes/event_reader.hpp"
 #include "runtime/changes/settings.hpp"
-#include "runtime/config/transforms/transform_config.hpp"
+#include "runtime/config/transform_config.hpp"
 #include "runtime/plugin/outcome.hpp"
 #include "runtime/transform/chain.hpp"
 

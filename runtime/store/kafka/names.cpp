@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "runtime/config/topics/kafka_topics.hpp"
+#include "runtime/config/kafka_topics.hpp"
 #include "runtime/store/kafka/errc.hpp"
 
 namespace sluice::store::kafka {

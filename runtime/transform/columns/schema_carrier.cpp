@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "runtime/transform/json.hpp"
+#include "codec/value/json.hpp"
 
 namespace sluice::transform {
 namespace {

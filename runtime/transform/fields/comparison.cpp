@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "runtime/transform/json.hpp"
+#include "codec/value/json.hpp"
 
 namespace sluice::transform {
 

@@ -3,8 +3,8 @@
 
 #include <compare>
 
+#include "codec/value/decimal.hpp"
 #include "core/base/result.hpp"
-#include "runtime/transform/decimal.hpp"
 #include "runtime/transform/instant.hpp"
 
 namespace sluice::transform {

@@ -6,8 +6,8 @@
 
 #include <chrono>
 
+#include "codec/value/json.hpp"
 #include "runtime/transform/jq/protocol.hpp"
-#include "runtime/transform/json.hpp"
 
 namespace sluice::transform {
 

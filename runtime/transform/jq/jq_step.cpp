@@ -2,9 +2,9 @@
 // The jq transform.
 #include <filesystem>
 
+#include "codec/value/json.hpp"
 #include "runtime/transform/jq/jq_process.hpp"
 #include "runtime/transform/jq/protocol.hpp"
-#include "runtime/transform/json.hpp"
 #include "runtime/transform/worker/union_branches.hpp"
 #include "runtime/transform/worker/worker_step.hpp"
 

@@ -7,9 +7,9 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "runtime/transform/decimal.hpp"
+#include "codec/value/decimal.hpp"
+#include "codec/value/json.hpp"
 #include "runtime/transform/jq_worker/unchanged_reads.hpp"
-#include "runtime/transform/json.hpp"
 
 namespace sluice::jq_worker {
 namespace {

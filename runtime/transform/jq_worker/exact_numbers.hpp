@@ -12,8 +12,8 @@ extern "C" {
 #include <jq.h>
 }
 
+#include "codec/value/value.hpp"
 #include "core/base/result.hpp"
-#include "runtime/transform/value.hpp"
 
 namespace sluice::jq_worker {
 

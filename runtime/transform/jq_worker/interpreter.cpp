@@ -5,10 +5,10 @@
 
 #include <cstdlib>
 
+#include "codec/value/json.hpp"
 #include "runtime/transform/jq/protocol.hpp"
 #include "runtime/transform/jq_worker/prelude.hpp"
 #include "runtime/transform/jq_worker/unchanged_reads.hpp"
-#include "runtime/transform/json.hpp"
 #include "runtime/transform/unchanged.hpp"
 
 namespace sluice::jq_worker {

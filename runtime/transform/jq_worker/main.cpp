@@ -16,11 +16,11 @@
 #include <fstream>
 #include <new>
 
+#include "codec/value/json.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/transform/jq/protocol.hpp"
 #include "runtime/transform/jq_worker/interpreter.hpp"
 #include "runtime/transform/jq_worker/library_check.hpp"
-#include "runtime/transform/json.hpp"
 #include "runtime/transform/options.hpp"
 
 namespace sluice::jq_worker {

@@ -5,8 +5,8 @@
 #include <string>
 #include <unordered_map>
 
+#include "codec/value/value.hpp"
 #include "core/base/result.hpp"
-#include "runtime/transform/value.hpp"
 
 namespace sluice::transform {
 

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <sluice/utf8.hpp>
 
-#include "runtime/base/parse_number.hpp"
+#include "core/base/parse_number.hpp"
 #include "runtime/transform/instant.hpp"
 #include "runtime/transform/parsers/parsers.hpp"
 #include "runtime/transform/parsers/scanner.hpp"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "codec/value/json.hpp"
 #include "runtime/transform/instant.hpp"
-#include "runtime/transform/json.hpp"
 #include "runtime/transform/parsers/parsers.hpp"
 #include "runtime/transform/parsers/scanner.hpp"
 

@@ -6,8 +6,8 @@
 #include <memory>
 #include <string>
 
+#include "codec/value/value.hpp"
 #include "core/base/result.hpp"
-#include "runtime/transform/value.hpp"
 
 namespace re2 {
 class RE2;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fmt/format.h>
 
-#include "runtime/transform/json.hpp"
+#include "codec/value/json.hpp"
 #include "runtime/transform/parsers/parsers.hpp"
 #include "runtime/transform/parsers/scanner.hpp"
 

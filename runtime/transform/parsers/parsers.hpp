@@ -2,8 +2,8 @@
 // Parsers of log lines. Each takes one line of UTF-8 and returns an object that points into the line and the arena.
 #pragma once
 
+#include "codec/value/value.hpp"
 #include "core/base/result.hpp"
-#include "runtime/transform/value.hpp"
 
 namespace sluice::transform {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <string>
 
-#include "runtime/transform/value.hpp"
+#include "codec/value/value.hpp"
 
 namespace sluice::transform {
 

@@ -4,7 +4,7 @@
 #include <array>
 #include <sluice/time/time_parser.hpp>
 
-#include "runtime/base/parse_number.hpp"
+#include "core/base/parse_number.hpp"
 #include "runtime/transform/parsers/parsers.hpp"
 #include "runtime/transform/parsers/scanner.hpp"
 #include "runtime/transform/parsers/syslog_header.hpp"

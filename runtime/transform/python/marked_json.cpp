@@ -7,8 +7,8 @@
 #include <random>
 #include <sluice/base64.hpp>
 
+#include "codec/value/json.hpp"
 #include "runtime/transform/event.hpp"
-#include "runtime/transform/json.hpp"
 #include "runtime/transform/unchanged.hpp"
 
 namespace sluice::transform {

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "codec/value/value.hpp"
 #include "core/base/result.hpp"
-#include "runtime/transform/value.hpp"
 
 namespace sluice::transform {
 

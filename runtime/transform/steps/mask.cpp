@@ -5,8 +5,8 @@
 #include <chrono>
 #include <ctime>
 
+#include "codec/value/json.hpp"
 #include "runtime/transform/fields/line_spacing.hpp"
-#include "runtime/transform/json.hpp"
 #include "runtime/transform/pattern.hpp"
 #include "runtime/transform/steps/mask_names.hpp"
 

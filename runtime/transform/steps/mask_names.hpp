@@ -4,8 +4,8 @@
 
 #include <string_view>
 
+#include "codec/value/value.hpp"
 #include "runtime/transform/pattern.hpp"
-#include "runtime/transform/value.hpp"
 
 namespace sluice::transform {
 

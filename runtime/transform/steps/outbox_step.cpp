@@ -10,11 +10,11 @@
 #include <sluice/change/headers.hpp>
 #include <sluice/time/time_parser.hpp>
 
+#include "codec/value/json.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/changes/outbox_update.hpp"
 #include "runtime/changes/records.hpp"
 #include "runtime/transform/connect_codec.hpp"
-#include "runtime/transform/json.hpp"
 #include "runtime/transform/steps/step.hpp"
 #include "sdk/src/debezium_records.hpp"
 

@@ -5,7 +5,7 @@
 #include <sluice/line_decoder.hpp>
 #include <sluice/utf8.hpp>
 
-#include "runtime/transform/json.hpp"
+#include "codec/value/json.hpp"
 #include "runtime/transform/parsers/grok.hpp"
 #include "runtime/transform/parsers/parsers.hpp"
 #include "runtime/transform/pattern.hpp"

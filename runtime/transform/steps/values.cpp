@@ -9,8 +9,8 @@
 #include <cctype>
 #include <sluice/utf8.hpp>
 
-#include "runtime/transform/decimal.hpp"
-#include "runtime/transform/json.hpp"
+#include "codec/value/decimal.hpp"
+#include "codec/value/json.hpp"
 #include "runtime/transform/steps/mask.hpp"
 #include "runtime/transform/steps/step.hpp"
 

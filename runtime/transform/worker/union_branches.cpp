@@ -3,7 +3,7 @@
 
 #include <sluice/base64.hpp>
 
-#include "runtime/transform/type_tag.hpp"
+#include "codec/value/type_tag.hpp"
 
 namespace sluice::transform {
 

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "runtime/transform/value.hpp"
+#include "codec/value/value.hpp"
 
 namespace sluice::transform {
 

@@ -7,7 +7,7 @@
 
 #include <boost/json/serialize.hpp>
 
-#include "runtime/connect/translate.hpp"
+#include "runtime/modules/connect/translation/translate.hpp"
 
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

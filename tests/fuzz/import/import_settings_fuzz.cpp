@@ -3,8 +3,8 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "runtime/app/commands/import/java_properties.hpp"
-#include "runtime/app/commands/import/key_store.hpp"
+#include "runtime/modules/kafka_api/import/command/java_properties.hpp"
+#include "runtime/modules/kafka_api/import/command/key_store.hpp"
 
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

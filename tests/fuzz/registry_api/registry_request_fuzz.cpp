@@ -5,7 +5,7 @@
 #include <boost/json.hpp>
 
 #include "core/base/assert.hpp"
-#include "runtime/registry/rules.hpp"
+#include "runtime/modules/registry/server/rules.hpp"
 
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

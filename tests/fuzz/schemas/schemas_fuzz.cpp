@@ -7,7 +7,7 @@
 
 #include <sluice/base64.hpp>
 
-#include "runtime/registry/schemas/schemas.hpp"
+#include "runtime/modules/registry/schemas/schemas.hpp"
 
 namespace {
 

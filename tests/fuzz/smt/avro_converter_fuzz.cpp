@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The first line is an Avro schema, and the rest a datum. AvroConverter reads it, and the value is written as Avro and as BSON.
-#include "runtime/transform/format/smt/avro/mapping.hpp"
-#include "runtime/transform/format/smt/bson.hpp"
+#include "runtime/modules/connect/smt/avro/mapping.hpp"
+#include "runtime/modules/connect/smt/bson.hpp"
 
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -2,7 +2,7 @@
 // The first line is a list of Kafka Connect's transforms. The rest is a record's key and value, read by each JSON converter.
 #include <fmt/format.h>
 
-#include "runtime/transform/format/smt/connect_chain.hpp"
+#include "runtime/modules/connect/smt/connect_chain.hpp"
 
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 add_executable(format_convert format_convert.cpp)
-target_link_libraries(format_convert PRIVATE sluice::runtime_format sluice::sdk_pure)
+target_link_libraries(format_convert PRIVATE sluice::module_formats sluice::sdk_pure)
 sluice_use_pch(format_convert sluice_pch)
 
 # Debian's Python packages are visible only to Debian's interpreter.

@@ -6,8 +6,8 @@
 
 #include <sluice/base64.hpp>
 
-#include "runtime/transform/format/codecs.hpp"
-#include "runtime/transform/json.hpp"
+#include "codec/value/json.hpp"
+#include "runtime/modules/formats/codecs.hpp"
 
 namespace {
 

@@ -11,7 +11,7 @@
 
 #include "core/base/random.hpp"
 #include "core/client/answer.hpp"
-#include "runtime/store/kafka/backend.hpp"
+#include "runtime/modules/kafka_backend/store/backend.hpp"
 #include "runtime/store/kafka/names.hpp"
 #include "tests/unit/runtime/store/store_contract.hpp"
 

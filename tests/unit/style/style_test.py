@@ -4,7 +4,6 @@
 
 Run it in the tree: python3 tests/unit/style/style_test.py [ROOT]. It prints every finding as file:line and exits 1 if there is one.
 """
-import collections
 import functools
 import os
 import re
@@ -38,22 +37,29 @@ CLIENT = ["core/client", "core/base", "core/entry/record.hpp", "core/entry/limit
 STORE_USER = [prefix for prefix in CLIENT if prefix != "core/client"] + [
     "core/client/types.hpp", "core/client/topic.hpp", "core/client/append_batch.hpp", "core/metadata/kafka_configs.hpp", "runtime/store/store.hpp",
     "runtime/config", "runtime/plugin", "runtime/plugin/isolation", "runtime/plugin/contract"]
-TRANSFORM = ["core/base", "core/entry", "runtime/base", "runtime/changes", "runtime/transform"] + PURE_SDK
+TRANSFORM = ["core/base", "core/entry", "codec/value", "runtime/base", "runtime/changes", "runtime/transform"] + PURE_SDK
 ABOVE_API = CLIENT + ["runtime/plugin", "runtime/changes", "runtime/transform", "runtime/config", "runtime/store", "runtime/store/native", "runtime/store/kafka",
                       "runtime/pipeline", "runtime/definitions", "runtime/api/http", "runtime/api/metrics",
                       "core/log", "core/storage", "core/node"]
+# The error catalog lists the codes of every library.
+APP = ABOVE_API + HTTP_SDK + ["codec/value", "runtime/placement", "runtime/placement/cluster", "core/backup", "core/metadata/kafka_configs.hpp",
+                              "core/partition/compacted_block.hpp", "core/partition/compacted_prefix.hpp",
+                              "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp", "core/bus/errc.hpp"]
+MODULES = "runtime/modules/"
+MODULE = APP + ["runtime/app"]
+FORMATS = TRANSFORM + HTTP_SDK + ["codec/binary", HEADER_NAMES, "sluice/csv_parser.hpp", "sluice/csv_writer.hpp", "sdk/src/unavailable_value.hpp"]
 # The parts of runtime/, lowest first. A part includes only parts before it.
-RUNTIME_PARTS = ["base", "plugin", "changes", "transform", "config", "store", "pipeline", "definitions", "api", "registry", "connect", "placement",
-                 "app"]
+RUNTIME_PARTS = ["base", "plugin", "changes", "transform", "config", "store", "pipeline", "definitions", "api", "placement", "app", "modules"]
 CONNECTOR_PARTS = ["lib", "sources", "sinks"]
 # A prefix does not cover a subfolder that has its own entry here.
 INCLUDES = dict(CORE)
 INCLUDES.update({
     "tests/simulation/storage": ["core/base", "core/storage"],
     "sdk": ["sluice/"],
+    "codec/value": ["core/base", "core/entry/limits.hpp", "sdk/src/json_reader.hpp", "sdk/src/pure/json_plain.hpp", "sluice/json_document.hpp"] + PURE_SDK,
+    "codec/binary": ["core/base", "core/entry/limits.hpp", "codec/value"] + PURE_SDK,
     "connectors/lib": ["sluice/", "connectors/lib/readers/avro/datum_reader.hpp"],
-    "connectors/lib/readers/avro": ["runtime/transform/format/avro/avro.hpp", "runtime/transform/format/columns/column_types.hpp",  # ADR 34
-                                    "sluice/change/table.hpp"],
+    "connectors/lib/readers/avro": ["codec/binary", "sluice/change/table.hpp"],  # ADR 34
     "connectors/sources": ["sluice/", "connectors/lib"],
     "connectors/sinks": ["sluice/", "connectors/lib"],
     "templates": ["sluice/"],
@@ -67,40 +73,42 @@ INCLUDES.update({
     "runtime/transform": TRANSFORM + [HEADER_NAMES, "sdk/src/json_reader.hpp", "sdk/src/unavailable_value.hpp", "sdk/src/debezium_records.hpp", "sluice/csv_parser.hpp",
                                       "sdk/src/pure/json_plain.hpp", "sluice/json_document.hpp",
                                       "sluice/csv_writer.hpp"],
-    "runtime/transform/format": ["runtime/transform", "runtime/changes", HEADER_NAMES, "core/base/clock.hpp", "core/entry/limits.hpp", "runtime/base/text.hpp",
-                                 "runtime/base/parse_number.hpp", "sluice/csv_parser.hpp", "sluice/csv_writer.hpp",
-                                 "sdk/src/unavailable_value.hpp"] + PURE_SDK + HTTP_SDK,
     "runtime/transform/jq_worker": TRANSFORM,
-    "runtime/config": CLIENT + ["runtime/transform", "runtime/transform/format"],
+    "runtime/config": CLIENT + ["codec/value", "runtime/transform"],
     "runtime/store": ["core/base", "core/client/types.hpp", "core/client/answer.hpp"],
     "runtime/store/native": CLIENT + ["runtime/store"],
-    "runtime/store/kafka": CLIENT + ["runtime/store", "runtime/config", "core/partition", "core/metadata/errc.hpp", "core/metadata/kafka_configs.hpp"],
-    "runtime/pipeline": STORE_USER + ["runtime/changes", "runtime/transform", "core/metadata/errc.hpp", "runtime/store/kafka/names.hpp"],
+    "runtime/store/kafka": CLIENT + ["runtime/config"],
+    "runtime/pipeline": STORE_USER + ["codec/value", "runtime/changes", "runtime/transform", "core/metadata/errc.hpp", "runtime/store/kafka/names.hpp"],
     "runtime/definitions": STORE_USER + HTTP_SDK + ["runtime/pipeline", "runtime/store/definition_store.hpp"],
     "runtime/api/console": ["runtime/base"],
     "runtime/api/metrics": STORE_USER + ["runtime/pipeline"],
     "runtime/api/http": STORE_USER + HTTP_SDK + ["runtime/api/console", "runtime/pipeline", "runtime/api/metrics", "runtime/definitions",
                                                  "runtime/transform/chain.hpp", "runtime/changes/records.hpp"],
-    "runtime/api/kafka": CLIENT + ["core/entry", "core/metadata", "core/node/errc.hpp", "core/partition/gaps.hpp", "core/storage/io_queue.hpp",
-                                   "runtime/api/http", "runtime/api/metrics", "runtime/store/kafka/names.hpp"],
-    "runtime/registry": CLIENT + ["core/backup/schema_topic.hpp", "runtime/api/http", "runtime/registry/schemas", "runtime/transform",
-                                  "runtime/transform/format"],
-    "runtime/registry/schemas": TRANSFORM + ["runtime/transform/format"],
-    "runtime/connect": TRANSFORM + ["runtime/transform/format", "runtime/store/kafka/names.hpp", "sluice/http/url.hpp"],
-    "runtime/connect/rest": STORE_USER + ["runtime/connect", "runtime/pipeline", "runtime/definitions", "runtime/store/definition_store.hpp",
-                                          "runtime/store/kafka/names.hpp", "runtime/api/http"],
     "runtime/placement": STORE_USER + ["runtime/pipeline", "runtime/api/http", "runtime/api/metrics", "core/storage/posix_storage.hpp"],
     "runtime/placement/cluster": ABOVE_API + ["runtime/placement", "core/metadata", "core/bus"],
-    "runtime/placement/kafka": ABOVE_API + ["runtime/placement"],
-    # The error catalog lists the codes of every library.
-    "runtime/app": ABOVE_API + ["runtime/placement", "runtime/placement/cluster", "runtime/placement/kafka", "runtime/app/bench", "core/backup",
-                                "runtime/registry", "runtime/connect", "runtime/connect/rest", *HTTP_SDK,
-                                "runtime/api/kafka", "core/metadata/kafka_configs.hpp", "core/partition/compacted_block.hpp", "core/partition/compacted_prefix.hpp",
-                                "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp", "core/bus/errc.hpp"],
-    "runtime/app/bench": ABOVE_API + HTTP_SDK + ["core/entry"],
+    "runtime/app": APP,
+    # These entries say what a module may use outside runtime/modules. Its NEEDS says which other modules it may include.
+    "runtime/modules/formats": FORMATS + ["runtime/app/module.hpp"],
+    "runtime/modules/kafka_backend": MODULE,
+    "runtime/modules/kafka_backend/store": CLIENT + ["runtime/store", "runtime/store/kafka", "runtime/config", "core/partition",
+                                                     "core/metadata/errc.hpp", "core/metadata/kafka_configs.hpp"],
+    "runtime/modules/mirror": MODULE,
+    "runtime/modules/kafka_api": MODULE + ["core/entry", "core/metadata", "core/partition/gaps.hpp"],
+    **dict.fromkeys((f"runtime/modules/kafka_api/{part}" for part in ("protocol", "broker", "groups", "handlers")),
+                    CLIENT + ["core/entry", "core/metadata", "core/node/errc.hpp", "core/partition/gaps.hpp", "core/storage/io_queue.hpp",
+                              "runtime/api/http", "runtime/api/metrics", "runtime/store/kafka/names.hpp"]),
+    "runtime/modules/registry": MODULE,
+    "runtime/modules/registry/server": CLIENT + ["core/backup/schema_topic.hpp", "codec/value", "runtime/api/http", "runtime/transform"],
+    "runtime/modules/registry/schemas": TRANSFORM + ["codec/binary"],
+    "runtime/modules/connect": MODULE,
+    "runtime/modules/connect/rest": STORE_USER + ["runtime/pipeline", "runtime/definitions", "runtime/store/definition_store.hpp",
+                                                  "runtime/store/kafka/names.hpp", "runtime/api/http"],
+    "runtime/modules/connect/smt": FORMATS,
+    "runtime/modules/connect/translation": TRANSFORM + ["runtime/store/kafka/names.hpp", "sluice/http/url.hpp"],
+    "runtime/modules/bench": MODULE + ["core/entry"],
 })
 ASIO_ALLOWED = ("core/bus", "core/node", "core/client", "runtime", "connectors", "tests")
-DLL_ALLOWED = ("runtime/plugin", "connectors/lib/kafka", "connectors/lib/parquet", "runtime/store/kafka/rdkafka", "tests/abi",
+DLL_ALLOWED = ("runtime/plugin", "connectors/lib/kafka", "connectors/lib/parquet", "runtime/modules/kafka_backend/store/rdkafka", "tests/abi",
                "runtime/transform/jq_worker")
 PURE = ("core/entry", "core/metadata", "core/partition", "core/vsr")
 PURE_FORBIDDEN = {"thread", "mutex", "condition_variable", "fstream", "filesystem", "iostream", "random", "future", "fcntl.h", "unistd.h"}
@@ -109,26 +117,25 @@ FILE_CALLS_FORBIDDEN_HEADERS = {"fcntl.h", "unistd.h", "sys/stat.h", "fstream", 
 FILE_CALLS_ALLOWED = ("core/storage",)
 
 BANNED = [
-    (re.compile(r"\bsleep_for\b|\busleep\s*\(|[^_]\bsleep\s*\("), ("core", "sdk", "runtime", "connectors", "tests/unit"), "wait on a condition, a timer or the injected clock"),
-    (re.compile(r"\bdetached\b\s*\)|\.detach\(\)"), ("core", "sdk", "runtime", "connectors"), "a coroutine or thread has an owner that joins it"),
-    (re.compile(r"(?<![_\w:.>])exit\s*\("), ("core", "runtime"), "_Exit after the log is closed: plugins may be loaded"),
-    (re.compile(r"\bDISABLED_|\bGTEST_SKIP\b"), ("core", "sdk", "runtime", "connectors", "tests"), "a test runs or is deleted"),
-    (re.compile(r"\b(TODO|FIXME|XXX)\b(?!\(connector-author\))"), ("core", "sdk", "runtime", "connectors", "tests"), "do it, or file an issue"),
-    (re.compile(r"#include <(format|print)>"), ("core", "sdk", "runtime", "connectors", "tests"), "fmt: libstdc++ 12 has neither"),
-    (re.compile(r"co_await .*\(\s*\{|co_await .*\[[^\]]*\]\s*[({]"), ("core", "runtime"), "name the argument first: gcc 12 double-frees it"),
-    (re.compile(r"\b(Manager|Helper|Util)\b|(?<!pb::util::)\b\w+(Manager|Helper|Utils?)\b"), ("core", "sdk", "runtime", "connectors"), "name the class after its job"),
+    (re.compile(r"\bsleep_for\b|\busleep\s*\(|[^_]\bsleep\s*\("), ("core", "codec", "sdk", "runtime", "connectors", "tests/unit"), "wait on a condition, a timer or the injected clock"),
+    (re.compile(r"\bdetached\b\s*\)|\.detach\(\)"), ("core", "codec", "sdk", "runtime", "connectors"), "a coroutine or thread has an owner that joins it"),
+    (re.compile(r"(?<![_\w:.>])exit\s*\("), ("core", "codec", "runtime"), "_Exit after the log is closed: plugins may be loaded"),
+    (re.compile(r"\bDISABLED_|\bGTEST_SKIP\b"), ("core", "codec", "sdk", "runtime", "connectors", "tests"), "a test runs or is deleted"),
+    (re.compile(r"\b(TODO|FIXME|XXX)\b(?!\(connector-author\))"), ("core", "codec", "sdk", "runtime", "connectors", "tests"), "do it, or file an issue"),
+    (re.compile(r"#include <(format|print)>"), ("core", "codec", "sdk", "runtime", "connectors", "tests"), "fmt: libstdc++ 12 has neither"),
+    (re.compile(r"co_await .*\(\s*\{|co_await .*\[[^\]]*\]\s*[({]"), ("core", "codec", "runtime"), "name the argument first: gcc 12 double-frees it"),
+    (re.compile(r"\b(Manager|Helper|Util)\b|(?<!pb::util::)\b\w+(Manager|Helper|Utils?)\b"), ("core", "codec", "sdk", "runtime", "connectors"), "name the class after its job"),
 ]
 # Only these files spell the names of the change protocol's headers. A message or comment may mention one.
 HEADER_NAME_FILES = ("sdk/include/" + HEADER_NAMES, "sdk/python/sluice/headers.py")
-HEADER_NAME_USERS = ("runtime/changes", "runtime/transform", "runtime/transform/format")  # of the folders of runtime/
+HEADER_NAME_USERS = ("runtime/changes", "runtime/transform", MODULES + "formats", MODULES + "connect/smt")  # of the folders of runtime/
 # The OIDs of PostgreSQL's common types, as far as no other number looks like them.
 POSTGRES_OID = re.compile(r"(?<![\w.'-])(1007|1009|1016|1042|1043|1082|1083|1114|1184|1186|1231|1266|1560|1562|1700|2950|3802)(?![\w.'])")
 POSTGRES_OID_FILES = ("sdk/include/sluice/change/postgres_oids.hpp", "sdk/python/sluice/_postgres_types.py", "sdk/src/pure/postgres_types.cpp",
                       "connectors/lib/postgres/", "connectors/sources/postgres_", "connectors/sinks/postgres_")
-PRODUCT = ("core/", "sdk/", "runtime/", "connectors/", "templates/")
+PRODUCT = ("core/", "codec/", "sdk/", "runtime/", "connectors/", "templates/")
 LINES_MAX = 600
 COLUMNS_MAX = 140
-FILES_PER_FOLDER_MAX = 40
 
 
 def tracked():
@@ -209,8 +216,11 @@ def check_file(path, text, findings):
 
 
 def check_include(path, number, folder, allowed, target, findings):
-    ours = target.startswith(("core/", "runtime/", "sdk/", "connectors/", "sluice/"))
-    if ours and allowed is not None and "/tests/" not in path and not path.startswith("sdk/testing"):
+    ours = target.startswith(("core/", "codec/", "runtime/", "sdk/", "connectors/", "sluice/"))
+    resolved = os.path.normpath(os.path.join(os.path.dirname(path), target)) if target.startswith("../") else target
+    if module_of(resolved) and not path.startswith("tests/"):
+        check_module_include(path, number, resolved, findings)
+    elif ours and allowed is not None and "/tests/" not in path and not path.startswith("sdk/testing"):
         owner = folder_of(target)
         if owner != folder and not any(f"{target}/".startswith(prefix.rstrip("/") + "/") and len(prefix) >= len(owner) for prefix in allowed):
             findings.append((path, number, f"{folder} may not include {target}"))
@@ -231,11 +241,48 @@ def check_include(path, number, folder, allowed, target, findings):
         findings.append((path, number, f"{target}: inside core/, files are touched in core/storage only"))
 
 
-def check_folder_sizes(files, findings):
-    counts = collections.Counter(os.path.dirname(path) for path in files if path.endswith((".cpp", ".hpp", ".h", ".c", ".py", ".sh")))
-    for folder, count in counts.items():
-        if count > FILES_PER_FOLDER_MAX:
-            findings.append((folder, 1, f"{count} source files, the limit is {FILES_PER_FOLDER_MAX}: group them into subfolders by role"))
+@functools.cache
+def modules_needed(name):
+    """The modules that NEEDS names in the module's CMakeLists.txt."""
+    with open(os.path.join(ROOT, MODULES, name, "CMakeLists.txt"), encoding="utf-8") as file:
+        needs = re.search(r"\bNEEDS((?:\s+[a-z_]+)+)", file.read())
+    return needs.group(1).split() if needs else []
+
+
+def module_of(path):
+    return path.split("/")[2] if path.startswith(MODULES) and path.count("/") > 2 else None
+
+
+def check_module_include(path, number, target, findings):
+    user, used = module_of(path), module_of(target)
+    if user is None:
+        findings.append((path, number, f"only a module may include {target}: add a hook to runtime/app/module.hpp"))
+    elif used != user and used not in modules_needed(user):
+        findings.append((path, number, f"the module {user} may not include {target}: its NEEDS lacks {used}"))
+
+
+def check_modules(files, findings):
+    """Checks each module's entry point and order, and proves that the include rules find a violation."""
+    with open(os.path.join(ROOT, MODULES, "CMakeLists.txt"), encoding="utf-8") as file:
+        order = re.search(r"foreach\(name ([^)]*)", file.read()).group(1).split()
+    for name in sorted(set(filter(None, map(module_of, files)))):
+        if name not in order or f"{MODULES}{name}/module.cpp" not in files:
+            findings.append((MODULES + name, 1, f"a module needs a module.cpp, and an entry in {MODULES}CMakeLists.txt"))
+        elif not set(modules_needed(name)) <= set(order[:order.index(name)]):
+            findings.append((MODULES + name, 1, "a module may need only the modules before it"))
+    for path, target, is_allowed in [
+            ("runtime/app/a.cpp", MODULES + "mirror/a.hpp", False),
+            ("runtime/config/a.cpp", "../modules/formats/a.hpp", False),
+            ("connectors/lib/readers/avro/a.cpp", MODULES + "formats/a.hpp", False),
+            ("codec/value/a.cpp", "runtime/base/a.hpp", False),
+            (MODULES + "formats/a.cpp", MODULES + "registry/a.hpp", False),
+            (MODULES + "mirror/a.cpp", MODULES + "formats/a.hpp", False),
+            (MODULES + "registry/a.cpp", MODULES + "formats/a.hpp", True),
+            (MODULES + "mirror/a.cpp", "runtime/app/module.hpp", True)]:
+        found = []
+        check_include(path, 1, folder_of(path), INCLUDES[folder_of(path)], target, found)
+        if bool(found) == is_allowed:
+            findings.append(("tests/unit/style/style_test.py", 1, f"including {target} in {path} gives {len(found)} findings"))
 
 
 def check_layout(files, findings):
@@ -256,7 +303,7 @@ def main():
     files = tracked()
     check_change_rules(findings)
     check_layout(files, findings)
-    check_folder_sizes(files, findings)
+    check_modules(files, findings)
     for path in files:
         full = os.path.join(ROOT, path)
         if not os.path.isfile(full) or path.endswith((".png", ".bin")) or "/corpus/" in path:

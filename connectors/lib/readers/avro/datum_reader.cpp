@@ -3,8 +3,8 @@
 
 #include <sluice/change/table.hpp>
 
-#include "runtime/transform/format/avro/avro.hpp"
-#include "runtime/transform/format/columns/column_types.hpp"
+#include "codec/binary/avro/avro.hpp"
+#include "codec/binary/avro/avro_columns.hpp"
 
 namespace sluice::readers {
 

@@ -16,11 +16,11 @@
 #include "core/node/cluster/reconfigure.hpp"
 #include "core/storage/posix_storage.hpp"
 #include "runtime/api/http/errc.hpp"
-#include "runtime/app/commands/offline/kafka_offsets.hpp"
 #include "runtime/app/commands/online/remote.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/app/daemon/backup_cut.hpp"
 #include "runtime/app/daemon/runtime_dir.hpp"
+#include "runtime/app/module.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/placement/cluster/options.hpp"
@@ -161,7 +161,7 @@ Result<ExitCode> restore_backup(const Console& console, const BackupOptions& opt
   std::string gap_note;
   if (options.in_place) {
     SLUICE_TRY(cluster_id, backup::restore_in_place(storage::posix_storage(), system_random(), data_dir));
-    SLUICE_TRY(gap_note, protect_kafka_offsets(daemon));
+    SLUICE_TRY(gap_note, finish_rollback(daemon));
     if (console.json()) console.print_json(boost::json::object{{"path", data_dir}, {"cluster_id", to_hex(cluster_id)}});
   } else {
     SLUICE_TRY(const std::string source, resolved_directory(options.directory));
@@ -169,7 +169,7 @@ Result<ExitCode> restore_backup(const Console& console, const BackupOptions& opt
     SLUICE_TRY(const backup::Summary summary, backup::restore(storage::posix_storage(), system_clock(), system_random(), source, data_dir));
     warn_about_expiry(console, data_dir);
     warn_about_owner(console, data_dir);
-    SLUICE_TRY(gap_note, protect_kafka_offsets(daemon));
+    SLUICE_TRY(gap_note, finish_rollback(daemon));
     if (seat) SLUICE_CHECK(make_first_member(daemon, data_dir, *seat));
     print_backup_summary(console, "restored", data_dir, summary);
     cluster_id = summary.cluster_id;

@@ -9,13 +9,12 @@
 #include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/online/existing_topics.hpp"
-#include "runtime/app/daemon/kafka_service.hpp"
+#include "runtime/app/module.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/keys/kafka_api_schema.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/config/validate.hpp"
-#include "runtime/store/kafka/rdkafka/connection.hpp"
 
 namespace sluice::app {
 
@@ -40,7 +39,7 @@ void check_certificate(const config::DaemonConfig& daemon, std::vector<config::F
   config::Origin origin;
   origin.file = daemon.file.string();
   if (!certificate) return findings.push_back(config::error_at(origin, certificate.error().message()));
-  for (std::string& warning : kafka_certificate_warnings(daemon, *certificate))
+  for (std::string& warning : certificate_warnings(daemon, *certificate))
     findings.push_back({.severity = config::Severity::kWarning, .origin = origin, .message = std::move(warning)});
 }
 
@@ -61,9 +60,9 @@ Result<ExitCode> check(const Console& console, const std::filesystem::path& conf
     return findings;
   });
   check_certificate(loaded, report.findings);
-  if (loaded.kafka) {
-    const auto conf = store::kafka::Connection(*loaded.kafka).make_conf({});
-    if (!conf) report.findings.push_back(config::error_at({loaded.file.string(), 0, 0, {}}, conf.error().message()));
+  for (const Module& each : modules()) {
+    const Result<void> valid = each.check_config != nullptr ? each.check_config(loaded) : Result<void>();
+    if (!valid) report.findings.push_back(config::error_at({loaded.file.string(), 0, 0, {}}, valid.error().message()));
   }
   const ExitCode code = report.ok() ? ExitCode::kOk : ExitCode::kConfigInvalid;
   if (console.json()) {

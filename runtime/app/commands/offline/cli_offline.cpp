@@ -9,7 +9,6 @@
 #include "runtime/app/commands/copy/copy.hpp"
 #include "runtime/app/commands/init/init.hpp"
 #include "runtime/app/commands/offline/backup.hpp"
-#include "runtime/app/commands/offline/migrate.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/transforms/transform_commands.hpp"
 #include "runtime/app/daemon/daemon.hpp"
@@ -17,16 +16,6 @@
 namespace sluice::app {
 
 namespace {
-
-constexpr const char* kConfigHelp = "The daemon's configuration file";
-
-CLI::App* add_command(CLI::App& parent, CommandLine& line, const std::string& name, const std::string& help,
-                      std::function<Result<ExitCode>(const Console&)> run) {
-  CLI::App* command = parent.add_subcommand(name, help);
-  add_json_option(*command, line);
-  command->callback([&line, run = std::move(run)] { line.run = run; });
-  return command;
-}
 
 void add_copy_command(CLI::App& app, CommandLine& line) {
   auto& copy = line.make<CopyOptions>();
@@ -123,9 +112,7 @@ void add_backup_commands(CLI::App& app, CommandLine& line) {
                                   [&options](const Console& console) { return restore_backup(console, options); });
   CLI::Option* from = restore->add_option("DIR", options.directory, "A backup, or a copy of a data directory");
   restore->add_flag("--in-place", options.in_place, "data_dir already holds an older copy: only renew its dedup keys")->excludes(from);
-  CLI::App* migrate = add_command(app, line, "migrate", "Copy a stopped node's log and positions to the Kafka back end",
-                                  [&options](const Console& console) { return migrate_to_kafka(console, options.config); });
-  for (CLI::App* command : {create, restore, migrate}) command->add_option("--config", options.config, kConfigHelp)->capture_default_str();
+  for (CLI::App* command : {create, restore}) command->add_option("--config", options.config, kConfigHelp)->capture_default_str();
 }
 
 void add_plugin_places(CLI::App& command, PluginPlaces& places) {
@@ -192,33 +179,6 @@ void add_other_commands(CLI::App& app, CommandLine& line) {
                                      [&places, &code](const Console& console) { return explain(console, places, code); });
   explaining->add_option("CODE", code, "Error code, such as log.fenced; omit it to list all codes");
   add_plugin_places(*explaining, places);
-
-  auto& options = line.make<BenchOptions>();
-  CLI::App* bench = app.add_subcommand("bench", "Run benchmarks on this machine");
-  bench->require_subcommand(1);
-  CLI::App* pipe =
-      add_command(*bench, line, "pipe", "Benchmark pipelines, plugin calls, HTTP delivery, startup and memory against baselines",
-                  [&options](const Console& console) { return bench_pipe(console, options); });
-  pipe->add_option("--plugin-path", options.places.search, "Search this directory for plugins first; may be repeated");
-  CLI::App* log_alone = add_command(*bench, line, "log", "Benchmark log appends, fsyncs, reads and recovery against baselines",
-                                    [&options](const Console& console) { return bench_log(console, options); });
-  log_alone->add_option("--seed", options.seed, "Seed for the order of the cases; default random");
-  log_alone->add_option("--only", options.only, "Run only cases whose name contains this text");
-  CLI::App* scale = add_command(*bench, line, "scale", "Measure 10,000 idle partitions and the opening of a 100 GiB partition",
-                                [&options](const Console& console) { return bench_scale(console, options); });
-  CLI::App* cluster = add_command(*bench, line, "cluster", "Measure failover, throughput and idle cost of three local nodes",
-                                  [&options](const Console& console) { return bench_cluster(console, options); });
-  cluster->add_option("--plugin-path", options.places.search, "Directory to search first; may be repeated");
-  for (CLI::App* command : {pipe, log_alone, scale, cluster}) {
-    command->add_option("--scratch", options.scratch, "Directory for temporary benchmark data")->capture_default_str();
-  }
-  for (CLI::App* command : {pipe, log_alone}) {
-    command->add_option("--scale", options.scale, "Multiplies the number of records")
-        ->check(CLI::Range(0.01, 100.0))
-        ->capture_default_str();
-  }
-
-  add_command(app, line, "version", "Print the version", [](const Console& console) { return show_version(console); });
 }
 
 }  // namespace

@@ -24,7 +24,7 @@
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/remote.hpp"
 #include "runtime/app/commands/table.hpp"
-#include "runtime/app/daemon/kafka_service.hpp"
+#include "runtime/app/module.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/base/host_port.hpp"
@@ -176,7 +176,7 @@ void examine_certificate(Findings& out, const config::DaemonConfig& daemon) {
   const bool expired = certificate->expired();
   out.push_back(
       {"certificate", expired ? Verdict::kFailed : Verdict::kOk, (expired ? "expired at " : "expires at ") + certificate->expiry()});
-  for (std::string& warning : kafka_certificate_warnings(daemon, *certificate))
+  for (std::string& warning : certificate_warnings(daemon, *certificate))
     out.push_back({"certificate", Verdict::kWarning, std::move(warning)});
 }
 

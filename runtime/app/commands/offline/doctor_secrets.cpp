@@ -12,12 +12,12 @@
 #include "core/node/group/start_view.hpp"
 #include "core/storage/posix_storage.hpp"
 #include "runtime/app/commands/offline/doctor_findings.hpp"
+#include "runtime/app/daemon/backend_choice.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/config/encryption/key_file.hpp"
 #include "runtime/definitions/history.hpp"
 #include "runtime/definitions/masking.hpp"
 #include "runtime/pipeline/health/secret_store.hpp"
-#include "runtime/placement/kafka/startup.hpp"
 
 namespace sluice::app {
 namespace {
@@ -124,7 +124,7 @@ void check_key_file(Findings& out, const config::DaemonConfig& daemon) {
 
 void check_secrets(Findings& out, const config::DaemonConfig& daemon, const std::shared_ptr<plugin::PluginCatalog>& plugins) {
   check_key_file(out, daemon);
-  if (daemon.kafka || !placement::kafka::has_embedded_log(daemon.data_dir)) return;
+  if (daemon.kafka || !has_embedded_log(daemon.data_dir)) return;
   const auto checked = [&]() -> Result<void> {
     SLUICE_TRY(const auto catalog, backup::read_catalog(storage::posix_storage(), daemon.data_dir.string()));
     check_secret_states(out, catalog, daemon);

@@ -60,19 +60,6 @@ struct LogJudging {
 // What would make the refused log of one group one that is served; done if `carry_out`.
 [[nodiscard]] Result<ExitCode> log_repair(const Console& console, const LogJudging& judging);
 
-struct BenchOptions {
-  PluginPlaces places;
-  std::filesystem::path scratch = std::filesystem::temp_directory_path();  // a directory of its own is made in it, and removed
-  double scale = 1.0;                                                      // of the number of records
-  std::optional<std::uint64_t> seed;                                       // of the order of the cases of `bench log`
-  std::string only;                                                        // of `bench log`: the cases with this in their names
-};
-// Measures; an aim that does not hold is shown and is no failure.
-[[nodiscard]] Result<ExitCode> bench_pipe(const Console& console, const BenchOptions& options);
-[[nodiscard]] Result<ExitCode> bench_log(const Console& console, const BenchOptions& options);
-[[nodiscard]] Result<ExitCode> bench_cluster(const Console& console, const BenchOptions& options);
-[[nodiscard]] Result<ExitCode> bench_scale(const Console& console, const BenchOptions& options);
-
 // kFailure if a check failed; warnings are fine.
 [[nodiscard]] Result<ExitCode> doctor(const Console& console, const std::filesystem::path& config);
 

@@ -13,15 +13,15 @@
 #include "core/storage/posix_storage.hpp"
 #include "runtime/api/http/api.hpp"
 #include "runtime/api/http/record_json.hpp"
+#include "runtime/app/daemon/backend_choice.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter_edits.hpp"
-#include "runtime/placement/kafka/startup.hpp"
 
 namespace sluice::app {
 
 bool holds_standalone_log(const std::filesystem::path& data_dir) {
   std::error_code ignored;
-  return placement::kafka::has_embedded_log(data_dir) && !std::filesystem::exists(data_dir / node::kMemberFileName, ignored) &&
-         !std::filesystem::exists(data_dir / placement::kafka::kMigratedFile, ignored);
+  return has_embedded_log(data_dir) && !std::filesystem::exists(data_dir / node::kMemberFileName, ignored) &&
+         !std::filesystem::exists(data_dir / kMigratedFile, ignored);
 }
 
 Result<boost::json::value> read_stored_dead_letters(const std::filesystem::path& data_dir, const std::string& connector, Offset from,

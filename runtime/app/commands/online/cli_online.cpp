@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <cstdlib>
 #include <optional>
 #include <utility>
 
@@ -9,14 +8,9 @@
 
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/app/commands/cluster.hpp"
-#include "runtime/app/commands/import/import_connect.hpp"
-#include "runtime/app/commands/import/import_kafka.hpp"
-#include "runtime/app/commands/import/import_registry.hpp"
-#include "runtime/app/commands/mirror/mirror.hpp"
 #include "runtime/app/commands/online/connector_health.hpp"
 #include "runtime/app/commands/online/online.hpp"
 #include "runtime/app/commands/online/online_definitions.hpp"
-#include "runtime/app/commands/online/online_groups.hpp"
 #include "runtime/app/commands/online/online_reload.hpp"
 #include "runtime/app/commands/online/online_tables.hpp"
 #include "runtime/app/commands/status/status.hpp"
@@ -29,32 +23,6 @@ namespace {
 
 constexpr const char* kAgeInMillisecondsHelp = "Like --age, but a plain number means milliseconds";
 
-CLI::App* add_remote_command(CLI::App& parent, CommandLine& line, const std::string& name, const std::string& help,
-                             std::function<Result<ExitCode>(const Console&)> run) {
-  CLI::App* command = parent.add_subcommand(name, help);
-  add_json_option(*command, line);
-  CLI::Option* server =
-      command->add_option("--server", line.server.server, "Daemon address: http[s]://HOST:PORT or unix:/PATH [env: SLUICE_SERVER]");
-  const CLI::Option* config_file =
-      command->add_option("--config", line.server.config, "Config file that gives the daemon's address when --server is not set")
-          ->capture_default_str()
-          ->excludes(server);
-  command->add_option("--ca-file", line.server.ca_file, "PEM certificates to trust instead of the system's [env: SLUICE_CA_FILE]");
-  command->add_option("--api-key-file", line.server.api_key_file, "File with the API key [env: SLUICE_API_KEY_FILE or SLUICE_API_KEY]");
-  command->callback([&line, server, config_file, run = std::move(run)] {
-    const char* from_environment = std::getenv("SLUICE_SERVER");
-    if (from_environment != nullptr && server->empty() && config_file->empty()) line.server.server = from_environment;
-    line.run = run;
-  });
-  return command;
-}
-
-CLI::App& add_group(CLI::App& app, const std::string& name, const std::string& help) {
-  CLI::App* group = app.add_subcommand(name, help);
-  group->require_subcommand(1);
-  return *group;
-}
-
 void add_top_command(CLI::App& app, CommandLine& line) {
   auto& top = line.make<TopOptions>();
   CLI::App* command = add_remote_command(app, line, "top", "Watch the rate, lag and problems of all connectors",
@@ -64,43 +32,6 @@ void add_top_command(CLI::App& app, CommandLine& line) {
       ->capture_default_str()
       ->check(CLI::IsMember(std::vector<std::string>(kActivityOrders.begin(), kActivityOrders.end())));
   command->add_flag("--once", top.once, "Print one sample and exit; the default without a terminal");
-}
-
-void add_import_connect_command(CLI::App& group, CommandLine& line) {
-  auto& options = line.make<ImportConnectOptions>();
-  CLI::App* command = group.add_subcommand("connect", "Translate a Kafka Connect configuration into a connector file");
-  add_json_option(*command, line);
-  command->add_option("file", options.file, "The connector's JSON or properties; - reads standard input")->required();
-  command->add_option("--worker", options.worker, "The worker's properties or CONNECT_* variables, for its converters");
-  command->add_option("--name", options.name, "The connector's name, instead of the one in the file");
-  command->add_option("--config", options.config, "The daemon's configuration file")->capture_default_str();
-  command->add_flag("--dry-run", options.dry_run, "Print the connector file with its secrets masked, and write nothing");
-  command->callback([&] { line.run = [&](const Console& c) { return import_connect(c, options); }; });
-}
-
-void add_import_commands(CLI::App& app, CommandLine& line) {
-  CLI::App& group = add_group(app, "import", "Move from another system to Sluice");
-  auto& options = line.make<ImportKafkaOptions>();
-  CLI::App* kafka = add_remote_command(group, line, "kafka", "Copy and verify the topics and consumer groups of a Kafka cluster",
-                                       [&](const Console& c) { return import_kafka(c, line.server, options); });
-  kafka->add_option("--from", options.brokers, "Brokers of the old cluster: HOST:PORT, separated by commas")->required();
-  kafka->add_option("--command-config", options.command_config, "Properties file with the old cluster's TLS and SASL settings");
-  kafka->add_flag("--follow", options.follow, "Keep copying until SIGTERM or Ctrl-C, then finish the import");
-  for (const auto& [noun, selection] : {std::pair<std::string, NameSelection*>("topic", &options.topics), {"group", &options.groups}}) {
-    kafka->add_option("--" + noun, selection->included, "Import only this " + noun + ", or those that match a pattern; may be repeated")
-        ->allow_extra_args(false);
-    kafka->add_option("--exclude-" + noun, selection->excluded, "Skip this " + noun + ", or those that match a pattern; may be repeated")
-        ->allow_extra_args(false);
-  }
-  auto& schemas = line.make<ImportRegistryOptions>();
-  CLI::App* registry = add_remote_command(group, line, "registry", "Copy the schemas of a schema registry, with their ids and versions",
-                                          [&](const Console& c) { return import_registry(c, line.server, schemas); });
-  registry->add_option("--from", schemas.url, "URL of the old registry")->required();
-  registry->add_option("--from-login-file", schemas.login_file, "File with USER:PASSWORD or a bearer token for the old registry");
-  registry->add_option("--from-ca-file", schemas.ca_file, "PEM file with the CA of the old registry's certificate");
-  registry->add_flag("--drop-unsupported", schemas.drop_unsupported, "Leave out contexts, rules and metadata instead of failing");
-  registry->add_flag("--dry-run", schemas.dry_run, "Check for conflicts and change nothing");
-  add_import_connect_command(group, line);
 }
 
 void add_cluster_commands(CLI::App& app, CommandLine& line) {
@@ -264,30 +195,6 @@ void add_record_commands(CLI::App& app, CommandLine& line) {
   command->add_flag("--payloads", in.payloads, "Print only each record's payload and a line break");
 }
 
-void add_consumer_group_commands(CLI::App& app, CommandLine& line) {
-  CLI::App& parent = add_group(app, "group", "Inspect, reset and delete the consumer groups of Kafka clients");
-  auto& options = line.make<GroupOptions>();
-  const auto add = [&](const char* name, GroupCommand* run, const char* help) {
-    return add_remote_command(parent, line, name, help, [&line, &options, run](const Console& console) -> Result<ExitCode> {
-      SLUICE_TRY(const Remote remote, Remote::find(line.server));
-      return run(console, remote, options);
-    });
-  };
-  add("list", group_list, "List consumer groups with their lag");
-  CLI::App* show = add("describe", group_describe, "Show a group's offsets, lag and members");
-  CLI::App* reset = add("reset", group_reset, "Reset the offsets of a group that has no members; a dry run without --yes");
-  CLI::App* removal = add("delete", group_delete, "Delete a group that has no members; a dry run without --yes");
-  for (CLI::App* command : {show, reset, removal}) command->add_option("GROUP", options.name, "The consumers' group.id")->required();
-  CLI::Option* offset = reset->add_option("--offset", options.target.offset, "Target offset: a number, earliest or latest");
-  reset->add_option("--time", options.target.time, "The first record appended at or after this RFC 3339 time")->excludes(offset);
-  reset->add_option("--topic", options.target.topic, "Reset this topic; default all partitions that have an offset");
-  reset->add_option("--partition", options.target.partition, "Reset only this partition; default all");
-  reset->add_flag("--yes", options.confirmed, "Confirm the reset");
-  removal->add_option("--topic", options.target.topic, "Delete only the offsets of this topic, which no member may subscribe to")
-      ->check([](const std::string& topic) { return topic.empty() ? "the topic name is empty" : ""; });
-  removal->add_flag("--yes", options.confirmed, "Confirm the deletion");
-}
-
 void add_connector_commands(CLI::App& app, CommandLine& line) {
   CLI::App& group = add_group(app, "connector", "Inspect and control connectors");
   add_remote_command(group, line, "list", "List connectors with their state, lag and health",
@@ -447,43 +354,6 @@ void add_reload_commands(CLI::App& app, CommandLine& line) {
   purge->add_flag("--yes", confirmed, "Delete them; without this flag they are only listed");
 }
 
-void add_mirror_commands(CLI::App& app, CommandLine& line) {
-  CLI::App& group = add_group(app, "mirror", "Verify, repair and cut over to a database mirror");
-  auto& mirror = line.make<MirrorOptions>();
-  CLI::App* verify =
-      add_remote_command(group, line, "verify", "Compare mirrored tables with their source; exit with 1 unless all are equal",
-                         [&](const Console& c) { return mirror_verify(c, line.server, mirror); });
-  CLI::App* sequences = add_remote_command(group, line, "sequences", "Advance the target's sequences to the source's",
-                                           [&](const Console& c) { return mirror_sequences(c, line.server, mirror); });
-  for (CLI::App* command : {verify, sequences}) {
-    command->add_option("SOURCE", mirror.source, "The source connector's key")->required();
-    command->add_option("SINK", mirror.sink, "The sink connector's key")->required();
-    command->add_option("TABLE", mirror.tables, "Source tables, as SCHEMA.TABLE or TABLE; default all");
-  }
-  verify->add_flag("--repair", mirror.repair, "Copy the differing rows again, then verify again");
-  verify->add_option("--rows-per-second", mirror.rows_per_second, "Rows to read per second from each database; default no limit")
-      ->check(CLI::Range(0, 1'000'000'000));
-  auto& plan = line.make<CutoverOptions>();
-  CLI::App* cutover =
-      add_remote_command(group, line, "cutover", "Verify a mirror, give its target the rest of the schema, and stop the sink",
-                         [&](const Console& c) { return mirror_cutover(c, line.server, mirror, plan); });
-  cutover->add_option("SOURCE", mirror.source, "The source connector's key")->required();
-  cutover->add_option("SINK", mirror.sink, "The sink connector's key")->required();
-  cutover->add_flag("--yes", plan.confirmed, "Run the SQL and stop the sink; without this flag the SQL is only printed");
-  cutover
-      ->add_option("--type", plan.types,
-                   "Convert columns: TABLE.COLUMN=TYPE, SOURCE_TYPE=TYPE or TABLE.COLUMN:SOURCE_TYPE=TYPE; repeatable")
-      ->allow_extra_args(false);
-  cutover->add_flag("--defer-foreign-keys", plan.defer_foreign_keys,
-                    "Let PostgreSQL check the new foreign keys at commit, as Django expects");
-  cutover->add_flag("--skip-verify", plan.skip_verify, "Wait for the mirror, but do not compare the rows");
-  for (CLI::App* command : {verify, cutover}) {
-    command->add_option("--timeout", mirror.timeout_seconds, "Seconds to wait for a mirror that is behind and makes no progress")
-        ->capture_default_str()
-        ->check(CLI::Range(1, 86'400));
-  }
-}
-
 }  // namespace
 
 void add_online_commands(CLI::App& app, CommandLine& line) {
@@ -491,14 +361,11 @@ void add_online_commands(CLI::App& app, CommandLine& line) {
   add_topic_commands(app, line);
   add_cluster_commands(app, line);
   add_record_commands(app, line);
-  add_consumer_group_commands(app, line);
   add_connector_commands(app, line);
   add_definition_commands(*app.get_subcommand("connector"), line);
   add_health_commands(app, line);
   add_dead_letter_commands(app, line);
   add_reload_commands(app, line);
-  add_mirror_commands(app, line);
-  add_import_commands(app, line);
 }
 
 }  // namespace sluice::app

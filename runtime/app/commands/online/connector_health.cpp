@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "runtime/api/http/health/health_json.hpp"
+#include "runtime/api/http/health_json.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 
 namespace sluice::app {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/commands/online/existing_topics.hpp"
 
-#include "runtime/api/http/topics/options_json.hpp"
+#include "runtime/api/http/options_json.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/remote.hpp"
 #include "runtime/config/topic_drift.hpp"

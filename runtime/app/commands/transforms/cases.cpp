@@ -5,13 +5,13 @@
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
+#include "codec/value/json.hpp"
 #include "runtime/app/commands/online/text_input.hpp"
 #include "runtime/app/commands/transforms/dry_run.hpp"
 #include "runtime/app/commands/transforms/transform_commands.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/toml/toml_reader.hpp"
 #include "runtime/config/validate.hpp"
-#include "runtime/transform/json.hpp"
 
 namespace sluice::app {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/config/suggest.hpp"
-#include "runtime/config/transforms/transform_config.hpp"
+#include "runtime/config/transform_config.hpp"
 
 namespace sluice::app {
 

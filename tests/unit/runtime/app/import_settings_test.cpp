@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gtest/gtest.h>
 
-#include "runtime/app/commands/import/java_properties.hpp"
-#include "runtime/app/commands/import/key_store.hpp"
+#include "runtime/modules/kafka_api/import/command/java_properties.hpp"
+#include "runtime/modules/kafka_api/import/command/key_store.hpp"
 
 namespace sluice::app {
 namespace {

@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 #include <boost/json/parse.hpp>
 
-#include "runtime/app/bench/log_bench.hpp"
+#include "runtime/modules/bench/log_bench.hpp"
 
 namespace sluice::bench {
 namespace {

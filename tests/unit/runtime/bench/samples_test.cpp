@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/app/bench/samples.hpp"
+#include "runtime/modules/bench/samples.hpp"
 
 #include <gtest/gtest.h>
 

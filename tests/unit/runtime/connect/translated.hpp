@@ -4,7 +4,7 @@
 
 #include <boost/json.hpp>
 
-#include "runtime/connect/translate.hpp"
+#include "runtime/modules/connect/translation/translate.hpp"
 
 namespace sluice::connect {
 

@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "runtime/api/kafka/groups/state/group_table.hpp"
+#include "runtime/modules/kafka_api/groups/state/group_table.hpp"
 
 namespace sluice::kafka_api {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/api/kafka/groups/admin/group_lag.hpp"
+#include "runtime/modules/kafka_api/groups/admin/group_lag.hpp"
 #include "tests/unit/runtime/kafka_groups/group_bench.hpp"
 
 namespace sluice::kafka_api {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/app/mirror/compare_table.hpp"
+#include "runtime/modules/mirror/compare/compare_table.hpp"
 
 #include <cstdlib>
 #include <set>

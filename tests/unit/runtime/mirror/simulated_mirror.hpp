@@ -8,7 +8,7 @@
 #include <random>
 #include <string>
 
-#include "runtime/app/mirror/compare_table.hpp"
+#include "runtime/modules/mirror/compare/compare_table.hpp"
 
 namespace sluice::mirror {
 

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "runtime/registry/schemas/schemas.hpp"
+#include "runtime/modules/registry/schemas/schemas.hpp"
 
 namespace sluice::registry::schemas::test {
 

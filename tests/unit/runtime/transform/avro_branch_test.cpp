@@ -5,7 +5,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "runtime/transform/format/codecs.hpp"
+#include "runtime/modules/formats/codecs.hpp"
 #include "tests/unit/runtime/transform/support.hpp"
 
 namespace sluice::transform::test {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gmock/gmock.h>
 
-#include "runtime/transform/format/codecs.hpp"
+#include "runtime/modules/formats/codecs.hpp"
 #include "tests/unit/runtime/transform/support.hpp"
 
 namespace sluice::transform::test {

@@ -2,7 +2,7 @@
 #include <random>
 #include <sluice/json_document.hpp>
 
-#include "runtime/transform/json.hpp"
+#include "codec/value/json.hpp"
 #include "tests/unit/runtime/transform/support.hpp"
 
 namespace sluice::transform::test {

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <sluice/abi/record.h>
 
-#include "runtime/transform/format/codecs.hpp"
+#include "runtime/modules/formats/codecs.hpp"
 #include "tests/unit/runtime/transform/support.hpp"
 
 namespace sluice::transform::test {

@@ -7,7 +7,7 @@
 #include <fstream>
 #include <thread>
 
-#include "runtime/transform/format/codecs.hpp"
+#include "runtime/modules/formats/codecs.hpp"
 #include "runtime/transform/python/script_files.hpp"
 #include "tests/unit/runtime/transform/support.hpp"
 

@@ -7,7 +7,7 @@
 #include <array>
 #include <future>
 
-#include "runtime/transform/format/codecs.hpp"
+#include "runtime/modules/formats/codecs.hpp"
 #include "tests/unit/runtime/transform/support.hpp"
 
 namespace sluice::transform::test {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // tests/servers/debezium/transforms_test.py compares many more cases with the original classes.
-#include "runtime/transform/format/codecs.hpp"
-#include "runtime/transform/format/smt/connect_chain.hpp"
+#include "runtime/modules/connect/smt/connect_chain.hpp"
+#include "runtime/modules/formats/codecs.hpp"
 #include "tests/unit/runtime/transform/support.hpp"
 
 namespace sluice::transform::test {

@@ -4,8 +4,8 @@
 
 #include <random>
 
+#include "codec/value/json.hpp"
 #include "runtime/transform/instant.hpp"
-#include "runtime/transform/json.hpp"
 #include "runtime/transform/parsers/parsers.hpp"
 #include "tests/unit/runtime/transform/support.hpp"
 

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/modules/connect/rest/connectors.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "runtime/api/http/errc.hpp"
+#include "runtime/base/logging.hpp"
+#include "runtime/config/validate.hpp"
+#include "runtime/definitions/errc.hpp"
+#include "runtime/modules/connect/rest/offsets.hpp"
+
+namespace sluice::connect {
+namespace {
+
+// The wording is Connect's, because clients search for it.
+std::unexpected<Error> invalid_configuration(std::string_view problems) {
+  while (problems.ends_with('\n')) problems.remove_suffix(1);
+  return fail(http::Errc::kBadRequest,
+              fmt::format("Connector configuration is invalid and contains the following {} error(s):\n{}\nYou can also find the above "
+                          "list of errors at the endpoint `/connector-plugins/{{connectorType}}/config/validate`",
+                          std::ranges::count(problems, '\n') + 1, problems));
+}
+
+// A finding names a setting of the translation. The key whose value it quotes is the likely cause.
+std::string key_behind_finding(const Properties& config, std::string_view message) {
+  const auto is_quoted = [&](const auto& item) { return !item.second.empty() && message.contains(fmt::format("`{}`", item.second)); };
+  const auto found = std::ranges::find_if(config, is_quoted);
+  return found == config.end() ? "connector.class" : found->first;
+}
+
+bool is_unplaced(const ControlReply& reply) {
+  return reply.is("pipeline.connector_not_found") || reply.is("pipeline.disabled") || reply.is("http.not_ready");
+}
+
+}  // namespace
+
+bool StoredConnector::is_stopped() const {
+  const boost::json::value* enabled = document.values.if_contains("enabled");
+  return enabled != nullptr && *enabled == false;
+}
+
+void StoredConnector::set_stopped(bool stopped) {
+  document.values.erase("enabled");
+  if (stopped) document.values["enabled"] = false;
+}
+
+Translation Connectors::translate_here(const Properties& config, const std::string& node) const {
+  Translation translation = translate(config, worker_);
+  // find() derives the key from the name as it was submitted.
+  if (translation.accepted() && translation.key != connector_key(config.at("name"))) {
+    translation.definition.clear();
+    std::erase_if(translation.keys, [](const KeyResult& result) { return result.key == "name"; });
+    translation.keys.push_back({"name", Use::kRefused, "a name cannot begin or end with white space, or come from a config provider"});
+    return translation;
+  }
+  // A connector with local files cannot move, and Connect has no key that names a node.
+  const auto loaded = definitions_.loaded();
+  if (loaded->daemon.cluster && text_at(translation.definition, "/plugin").starts_with("file_"))
+    translation.definition["node"] = node.empty() ? loaded->daemon.cluster->node : node;
+  return translation;
+}
+
+Result<std::optional<StoredConnector>> Connectors::read(const std::string& key) const {
+  SLUICE_TRY(definitions::Active active, definitions_.active(key));
+  auto submitted = decode_submitted(active.note);
+  if (!submitted) return std::nullopt;
+  return StoredConnector{key, *std::move(submitted), std::move(active.document), active.version};
+}
+
+Result<std::vector<StoredConnector>> Connectors::list() const {
+  SLUICE_TRY(const auto revisions, store_.definitions.definition_revisions());
+  std::vector<StoredConnector> found;
+  for (const auto& [key, revision] : revisions) {
+    // A definition that cannot be read fails the list. Tools re-create a connector that is missing from it.
+    SLUICE_TRY(auto connector, read(key));
+    if (connector) found.push_back(*std::move(connector));
+  }
+  return found;
+}
+
+Result<std::optional<StoredConnector>> Connectors::find(const std::string& name) const {
+  SLUICE_TRY(auto connector, read(connector_key(name)));
+  if (connector && connector->submitted.name != name) connector.reset();
+  return connector;
+}
+
+Result<std::vector<KeyResult>> Connectors::validate(Properties config) const {
+  SLUICE_TRY(const auto stored, find(config["name"]));
+  SLUICE_CHECK(restore_config(config, stored ? stored->submitted.config : Properties()));
+  Translation translation = translate_here(config, stored ? stored->document.text("node") : "");
+  if (!translation.accepted()) return std::move(translation.keys);
+  const auto document = definitions::parse_document(translation.definition);
+  SLUICE_TRY(const auto findings, document ? definitions_.validate(*document) : std::vector{document.error()});
+  for (const config::Finding& finding : findings) {
+    if (finding.severity == config::Severity::kError)
+      translation.keys.push_back({key_behind_finding(config, finding.message), Use::kRefused, finding.message});
+  }
+  return std::move(translation.keys);
+}
+
+Result<void> Connectors::configure(StoredConnector& connector, Properties config) const {
+  SLUICE_CHECK(restore_config(config, connector.submitted.config));
+  const Translation translation = translate_here(config, connector.document.text("node"));
+  if (!translation.accepted()) return invalid_configuration(translation.refusals());
+  const logging::Logger log(translation.key);
+  for (const std::string& warning : translation.warnings) log.warn("{}", warning);
+  const bool was_stopped = connector.is_stopped();
+  SLUICE_TRY(connector.document, definitions::require_document(translation.definition));
+  connector.set_stopped(was_stopped);
+  connector.key = translation.key;
+  connector.submitted.name = config["name"];
+  connector.submitted.is_source = translation.connector_class->is_source;
+  connector.submitted.config = std::move(config);
+  return apply_source_start(connector);
+}
+
+Result<void> Connectors::save(const StoredConnector& connector, bool dry_run) {
+  SLUICE_TRY(std::string note, encode_submitted(connector.submitted));
+  const auto applied = definitions_.apply(
+      connector.document,
+      {.dry_run = dry_run, .create_only = connector.version == 0, .expected_version = connector.version, .note = std::move(note)});
+  if (!applied && applied.error().is(config::Errc::kInvalid)) return invalid_configuration(applied.error().message());
+  if (!applied) return fail(applied.error());
+  if (dry_run || applied->changes.empty()) return {};
+  for (const std::string& warning : applied->warnings) logging::Logger(connector.key).warn("{}", warning);
+  return {};
+}
+
+Result<StoredConnector> Connectors::create(Properties config, TargetState state, const std::stop_token& stop) {
+  StoredConnector connector;
+  connector.set_stopped(state == TargetState::kStopped);
+  SLUICE_CHECK(configure(connector, std::move(config)));
+  SLUICE_TRY(const auto paused, store_.connectors.paused_connectors());
+  SLUICE_TRY(const auto inherited, offsets_of_old_group(*this, connector, stop));
+  const bool is_paused = state == TargetState::kPaused;
+  // The pause flag and the offsets must be there before the connector starts, but only if it can be created.
+  if (paused.contains(connector.key) != is_paused || !inherited.empty()) {
+    SLUICE_CHECK(save(connector, /*dry_run=*/true));
+    SLUICE_CHECK(store_.connectors.set_paused(connector.key, is_paused));
+    for (const auto& [partition, offset] : inherited) SLUICE_CHECK(store_.offsets.seek(partition, connector.key, offset));
+  }
+  SLUICE_CHECK(save(connector));
+  return connector;
+}
+
+Result<void> Connectors::set_state(StoredConnector connector, TargetState state, const std::stop_token& stop) {
+  const bool stops = state == TargetState::kStopped;
+  const bool pauses = state == TargetState::kPaused;
+  // Every start reads this flag, also one on another node.
+  if (!stops) SLUICE_CHECK(store_.connectors.set_paused(connector.key, pauses));
+  if (connector.is_stopped() != stops) {
+    connector.set_stopped(stops);
+    SLUICE_CHECK(save(connector));
+  }
+  if (stops) return {};
+  const ControlReply reply = control_.settle(connector.key, pauses ? "pause" : "resume", stop, std::not_fn(is_unplaced));
+  // The connector is in that state already, or has no instance that could change.
+  const bool needs_no_change = reply.status == 409 || reply.is("pipeline.busy") || is_unplaced(reply);
+  return reply.ok() || needs_no_change ? Result<void>() : reply.failure();
+}
+
+Result<void> Connectors::restart(const StoredConnector& connector, const std::stop_token& stop) {
+  if (connector.is_stopped()) return {};
+  const ControlReply reply = control_.settle(connector.key, "restart", stop, std::not_fn(is_unplaced));
+  if (reply.ok()) return {};
+  if (!reply.is("pipeline.busy")) return reply.failure();
+  // The connector is restarting already, or its definition was rejected. Storing it again makes every node load it again.
+  return text_at(reply.body, "/detail").contains("is not running") ? save(connector) : Result<void>();
+}
+
+Result<void> Connectors::remove(const StoredConnector& connector) {
+  SLUICE_CHECK(definitions_.remove(connector.key, {.expected_version = connector.version}));
+  return store_.connectors.set_paused(connector.key, false);
+}
+
+}  // namespace sluice::connect

@@ -1,0 +1,167 @@
+// SPDX-License-Identifier: Apache-2.0
+// Debezium's connectors for PostgreSQL and MySQL, on postgres_cdc_source and mysql_cdc_source.
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "runtime/modules/connect/translation/classes/classes.hpp"
+#include "runtime/modules/connect/translation/classes/debezium_common.hpp"
+
+namespace sluice::connect {
+namespace {
+
+constexpr std::int64_t kDebeziumPortMax = 65'535;
+constexpr std::size_t kDebeziumNameBytesMax = 63;
+
+std::string require_debezium_value(Keys& keys, std::string_view key) {
+  std::string value = keys.take_verbatim(key).value_or("");
+  if (value.empty()) keys.refuse(key, "a value is required");
+  return value;
+}
+
+void translate_debezium_login(Job& job) {
+  job.plugin_config["username"] = require_debezium_value(job.keys, "database.user");
+  if (const auto password = job.keys.take_verbatim("database.password")) job.plugin_config["password"] = *password;
+}
+
+void append_debezium_libpq_option(std::string& connection, std::string_view name, std::string_view value) {
+  if (value.empty()) return;
+  connection += fmt::format("{}{}='", connection.empty() ? "" : " ", name);
+  for (const char c : value) {
+    if (c == '\'' || c == '\\') connection += '\\';
+    connection += c;
+  }
+  connection += '\'';
+}
+
+void translate_debezium_postgres_connection(Job& job) {
+  Keys& keys = job.keys;
+  std::string connection;
+  const auto add = [&](std::string_view name, std::string_view value) { append_debezium_libpq_option(connection, name, value); };
+  add("host", require_debezium_value(keys, "database.hostname"));
+  add("port", has_reference(keys.peek("database.port").value_or(""))
+                  ? *keys.take_verbatim("database.port")
+                  : std::to_string(keys.take_integer("database.port", 1, kDebeziumPortMax).value_or(5432)));
+  const std::string database = require_debezium_value(keys, "database.dbname");
+  add("dbname", database);
+  if (keys.has("database.sslmode"))
+    add("sslmode", keys.take_choice("database.sslmode", {"prefer", "disable", "allow", "require", "verify-ca", "verify-full"}));
+  for (const char* name : {"sslrootcert", "sslcert", "sslkey", "sslpassword"})
+    add(name, keys.take_verbatim(fmt::format("database.{}", name)).value_or(""));
+  if (has_reference(keys.peek("database.sslpassword").value_or(""))) {
+    keys.refuse("database.sslpassword",
+                "a config provider's value cannot be quoted in the connection string; write the value here, or use an unencrypted key");
+  }
+  job.plugin_config["connection"] = connection;
+  translate_debezium_login(job);
+  for (const char* key : {"database.include.list", "database.whitelist"}) {
+    if (std::ranges::count(keys.take_list(key), database) == 0)
+      keys.refuse_if_set(key, "a PostgreSQL connector captures the database in database.dbname; remove this key");
+  }
+}
+
+void translate_debezium_publication(Job& job) {
+  Keys& keys = job.keys;
+  const std::string slot = keys.take("slot.name", "debezium");
+  if (slot.empty() || slot.size() > kDebeziumNameBytesMax ||
+      slot.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") != std::string::npos)
+    keys.refuse("slot.name", "a slot's name has 1 to 63 lower-case letters, digits and underscores");
+  job.plugin_config["slot"] = slot;
+  if (keys.take_bool("slot.failover", false)) job.plugin_config["failover_slot"] = true;
+  // Debezium does not quote the name, so PostgreSQL folds it.
+  std::string publication = keys.take("publication.name", "dbz_publication");
+  for (char& c : publication) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  if (publication.empty() || publication.size() > kDebeziumNameBytesMax)
+    keys.refuse("publication.name", "the name must have 1 to 63 bytes");
+  job.plugin_config["publication"] = publication;
+
+  const std::string mode = keys.take_choice("publication.autocreate.mode", {"all_tables", "filtered", "disabled", "no_tables"});
+  boost::json::object& options = subtable(job.plugin_config, "debezium");
+  options["publication_autocreate_mode"] = mode;
+  options["publish_via_partition_root"] = keys.take_bool("publish.via.partition.root", false);
+  const bool lists_tables = options.contains("table_include_list");
+  if (!lists_tables) {
+    boost::json::value& excluded = options["table_exclude_list"];
+    (excluded.is_array() ? excluded.get_array() : excluded.emplace_array()).emplace_back(R"(.*\.spatial_ref_sys)");  // PostGIS's
+  }
+  // Otherwise the publication decides, and a table outside it is no fault.
+  if (lists_tables || mode == "filtered") job.plugin_config["tables"] = boost::json::array{"*.*"};
+}
+
+void translate_debezium_postgres(Job& job) {
+  Keys& keys = job.keys;
+  job.plugin = "postgres_cdc_source";
+  translate_debezium_postgres_connection(job);
+  translate_debezium_capture(job, "schema");
+  translate_debezium_publication(job);
+  keys.harmless("plugin.name", "Sluice always uses pgoutput, which gives the same events");
+  keys.harmless("include.schema.changes", "Debezium writes no schema changes for PostgreSQL");
+  keys.harmless("database.server.id", "Debezium ignores it for PostgreSQL");
+  for (const char* key :
+       {"slot.max.retries", "slot.retry.delay.ms", "status.update.interval.ms", "lsn.flush.timeout.*", "schema.refresh.mode"})
+    keys.harmless(key, "it tunes Debezium's own reading and reporting");
+  keys.only("slot.drop.on.stop", {"false"}, "Sluice keeps the slot, so that a restart loses no change");
+  keys.only("flush.lsn.source", {"true"}, "Sluice confirms every position that it has stored");
+  keys.only("lsn.flush.mode", {"connector", "connector_and_driver"}, "Sluice confirms every position that it has stored");
+  keys.only("xmin.fetch.interval.ms", {"0"}, "source.xmin is always null");
+  keys.only("money.fraction.digits", {"2"}, "money has two fraction digits");
+  keys.only("include.unknown.datatypes", {"false"}, "Sluice writes a value of an unknown type as a string, not as bytes");
+  keys.refuse_if_set("replica.identity.autoset.values", "Sluice does not alter tables; run ALTER TABLE ... REPLICA IDENTITY");
+}
+
+void translate_debezium_mysql_tls(Job& job) {
+  Keys& keys = job.keys;
+  const std::string mode = keys.take_choice(
+      "database.ssl.mode", {"preferred", "disabled", "disable", "required", "verify_ca", "verify_identity", "verify-ca", "verify-full"});
+  const bool is_local = keys.peek("database.hostname") == "localhost" || keys.peek("database.hostname") == "127.0.0.1";
+  if (mode == "preferred" && (keys.has("database.ssl.mode") || !is_local))
+    job.warnings.emplace_back("database.ssl.mode: `preferred`, the default, connects without TLS; set `verify_identity` or `disabled`");
+  if (mode != "preferred" && !mode.starts_with("disable")) {
+    subtable(job.plugin_config, "tls")["enabled"] = true;
+    job.warnings.emplace_back("database.ssl.mode: the server's certificate and host name are verified with the system's CAs");
+  }
+  keys.refuse("database.ssl.*store*", "Sluice reads no Java key store; remove the key, and set PEM files in `tls` after the import");
+}
+
+void translate_debezium_mysql(Job& job) {
+  Keys& keys = job.keys;
+  job.plugin = "mysql_cdc_source";
+  job.plugin_config["host"] = require_debezium_value(keys, "database.hostname");
+  job.plugin_config["port"] = keys.take_integer("database.port", 1, kDebeziumPortMax).value_or(3306);
+  translate_debezium_login(job);
+  // Debezium has no default database, and every user may enter this one.
+  job.plugin_config["database"] = "information_schema";
+  job.plugin_config["tables"] = boost::json::array{"*.*"};
+  translate_debezium_mysql_tls(job);
+  translate_debezium_capture(job, "database");
+  if (keys.take_bool("include.schema.changes", true))
+    job.warnings.emplace_back("include.schema.changes: Sluice writes no schema change topic; set it to false if nothing reads that topic");
+  const std::string locking =
+      keys.take_choice("snapshot.locking.mode", {"minimal", "extended", "none", "minimal_percona", "minimal_percona_no_table_locks"});
+  job.plugin_config["global_read_lock"] = locking == "minimal" || locking == "extended";
+  keys.harmless("database.server.id*", "Sluice needs no server id of its own");
+  keys.harmless("database.dbname", "Debezium ignores it for MySQL");
+  for (const char* key : {"database.serverTimezone", "database.connectionTimeZone", "driver.connectionTimeZone"})
+    keys.harmless(key, "Sluice reads TIMESTAMP columns in UTC");
+  for (const char* key :
+       {"connect.keep.alive*", "connect.timeout.ms", "binlog.*", "min.row.count.to.stream.results", "use.nongraceful.disconnect",
+        "database.allowPublicKeyRetrieval", "driver.allowPublicKeyRetrieval", "database.protocol", "database.jdbc.driver"})
+    keys.harmless(key, "it tunes Debezium's own connections");
+  keys.only("database.useSSL", {"false"}, "set database.ssl.mode instead");
+  keys.only("include.query", {"false"}, "source.query is always null");
+}
+
+}  // namespace
+
+std::vector<ConnectorClass> debezium_classes() {
+  return {{.names = {"io.debezium.connector.postgresql.PostgresConnector"},
+           .is_source = true,
+           .known_keys = debezium_known_keys(),
+           .translate = translate_debezium_postgres},
+          {.names = {"io.debezium.connector.mysql.MySqlConnector"},
+           .is_source = true,
+           .known_keys = debezium_known_keys(),
+           .translate = translate_debezium_mysql}};
+}
+
+}  // namespace sluice::connect

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+// The keys that Debezium's connectors for PostgreSQL and MySQL share.
+#pragma once
+
+#include "runtime/modules/connect/translation/connector_class.hpp"
+
+namespace sluice::connect {
+
+// Sets the streams, the formats, the envelope and its options. `container` is "schema" or "database".
+void translate_debezium_capture(Job& job, std::string_view container);
+
+// Patterns for the keys of versions 1 to 3, and for those that Debezium passes to its JDBC driver.
+[[nodiscard]] std::vector<std::string_view> debezium_known_keys();
+
+}  // namespace sluice::connect

@@ -1,0 +1,321 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <atomic>
+
+#include "core/base/random.hpp"
+#include "core/entry/message.hpp"
+#include "runtime/modules/kafka_api/broker/existing_topic.hpp"
+#include "runtime/modules/kafka_api/handlers/handlers.hpp"
+#include "runtime/modules/kafka_api/protocol/messages/fetch.hpp"
+#include "runtime/modules/kafka_api/protocol/record_batch.hpp"
+
+namespace sluice::kafka_api {
+namespace {
+
+constexpr std::size_t kFetchBytesMax = 8U << 20;  // of one response, unless its only record is larger
+constexpr std::int8_t kReadCommitted = 1;
+constexpr std::chrono::milliseconds kFetchWaitMax = std::chrono::minutes(1);
+// On a batch without records, kafka-python 2.0 (version 4) throws, and kafka-go (version 10) restarts at offset 1.
+constexpr std::int16_t kEmptyBatchVersionMin = 11;
+
+bool has_fetched_partitions(const TopicSet& topics, const FetchRequest& request) {
+  return std::ranges::all_of(request.topics, [&](const auto& wanted) {
+    const Topic* topic = topics.find(wanted.topic);
+    return topic != nullptr &&
+           std::ranges::all_of(wanted.partitions, [&](const auto& one) { return topic->partition(one.partition).has_value(); });
+  });
+}
+
+std::size_t fetch_limit(std::int32_t bytes) {
+  return std::min<std::size_t>(static_cast<std::size_t>(std::max(bytes, 0)), kFetchBytesMax);
+}
+
+// A thread's large record buffers between fetches. The allocator would return them to the system, and each fetch would fault them in again.
+class SpareFetchBuffers {
+ public:
+  static SpareFetchBuffers& of_this_thread() {
+    thread_local SpareFetchBuffers spare;
+    return spare;
+  }
+
+  [[nodiscard]] ByteVector take(std::size_t capacity) {
+    ByteVector buffer;
+    if (capacity >= kBytesMin && !buffers_.empty()) {
+      buffer = std::move(buffers_.back());
+      buffers_.pop_back();
+      bytes_ -= buffer.capacity();
+    }
+    buffer.reserve(capacity);
+    return buffer;
+  }
+
+  void keep(ByteVector buffer) {
+    if (buffer.capacity() < kBytesMin || bytes_ + buffer.capacity() > kBytesMax) return;
+    bytes_ += buffer.capacity();
+    buffers_.emplace_back(std::move(buffer)).clear();
+  }
+
+ private:
+  static constexpr std::size_t kBytesMin = 256U << 10;
+  static constexpr std::size_t kBytesMax = 4U << 20;
+
+  std::vector<ByteVector> buffers_;
+  std::size_t bytes_ = 0;
+};
+
+// One Fetch request. Each round asks all partitions for their bounds, and then reads those with records, a few at a time so that memory
+// stays near the response's limit. Between rounds it waits for a commit. Runs on the connection's thread.
+class Fetch : public std::enable_shared_from_this<Fetch> {
+ public:
+  Fetch(Broker& broker, Call<FetchRequest> call)
+      : broker_(broker), call_(std::move(call)), bytes_max_(fetch_limit(call_.request.max_bytes)) {}
+
+  void start(const TopicSet& topics) {
+    response_.responses.reserve(call_.request.topics.size());
+    for (const auto& wanted : call_.request.topics) add_topic(topics, wanted);
+    // A client that lists its partitions in a fixed order must not starve the last ones.
+    if (!parts_.empty()) std::ranges::rotate(parts_, parts_.begin() + static_cast<std::ptrdiff_t>(rotation() % parts_.size()));
+    is_due_ = is_due_ || call_.request.max_wait_ms <= 0;
+    if (!is_due_) {
+      call_.exchange->after(std::min(std::chrono::milliseconds(call_.request.max_wait_ms), kFetchWaitMax), [self = shared_from_this()] {
+        self->is_due_ = true;
+        if (!self->in_round_) self->end_round();
+      });
+    }
+    start_round();
+  }
+
+ private:
+  using PartitionData = FetchResponse::FetchableTopicResponse::PartitionData;
+  struct Part {
+    PartitionData* out;
+    client::PartitionRef ref;
+    View view;
+    bool log_append_time = false;
+    Offset from;
+    std::size_t bytes_max = 0;
+    ByteVector records{};
+    bool skipped_gap = false;  // `from` has moved past offsets without records
+    // A shard writes these two.
+    Result<client::OffsetBounds> bounds{};
+    std::optional<Result<client::UndecodedRead>> read{};
+  };
+
+  // A client that sets a limit within the listener's own keeps its order.
+  [[nodiscard]] std::size_t rotation() const {
+    thread_local SeededRandom random(0);
+    return std::cmp_greater(call_.request.max_bytes, kFetchBytesMax) ? random.next() : 0;
+  }
+
+  void add_topic(const TopicSet& topics, const FetchRequest::FetchTopic& wanted) {
+    const auto topic = find_existing_topic(topics, *call_.caller, http::Role::kReadOnly, wanted.topic);
+    auto& results = response_.responses.emplace_back(wanted.topic).partitions;
+    results.reserve(wanted.partitions.size());
+    for (const auto& partition : wanted.partitions) {
+      results.push_back({.partition_index = partition.partition, .high_watermark = -1, .records = Bytes()});
+      const auto led = find_led_partition(broker_, topic, partition.partition, partition.current_leader_epoch);
+      if (!led) {
+        set_error(results.back(), led.error().code);
+        continue;
+      }
+      if (call_.request.isolation_level == kReadCommitted) results.back().aborted_transactions.emplace();
+      // A negative offset becomes a huge one, which is out of range too.
+      parts_.push_back({.out = &results.back(),
+                        .ref = led->ref,
+                        .view = led->view,
+                        .log_append_time = led->topic->stored.options.timestamp_type == metadata::TimestampType::kLogAppendTime,
+                        .from = Offset(static_cast<std::uint64_t>(partition.fetch_offset)),
+                        .bytes_max = fetch_limit(partition.partition_max_bytes)});
+    }
+  }
+
+  void set_error(PartitionData& out, ErrorCode code) {
+    // The Java consumer throws on these two.
+    const bool is_for_producers = code == ErrorCode::kRequestTimedOut || code == ErrorCode::kNotEnoughReplicas;
+    out.error_code = is_for_producers ? ErrorCode::kNotLeaderOrFollower : code;
+    if (code == ErrorCode::kUnknownTopicOrPartition) {
+      out.aborted_transactions.emplace();
+    } else if (code != ErrorCode::kNone) {
+      out.aborted_transactions.reset();
+    }
+    is_due_ = true;
+  }
+
+  // The last of the calls in flight continues with `step`. [any thread]
+  void arrive(void (Fetch::*step)()) {
+    if (in_flight_.fetch_sub(1, std::memory_order_acq_rel) == 1)
+      call_.exchange->post([self = shared_from_this(), step] { ((*self).*step)(); });
+  }
+
+  void start_round() {
+    in_round_ = true;
+    has_news_ = false;
+    next_part_ = 0;
+    watcher_ = std::make_shared<const client::Watcher>([weak = weak_from_this(), exchange = call_.exchange] {
+      exchange->post([weak] {
+        if (const auto self = weak.lock()) self->on_commit();
+      });
+    });
+    in_flight_ = parts_.size() + 1;
+    for (Part& part : parts_) {
+      broker_.log.watch(part.ref, part.view, part.from, watcher_, [self = shared_from_this(), &part](Result<client::OffsetBounds> bounds) {
+        part.bounds = std::move(bounds);
+        self->arrive(&Fetch::read_some);
+      });
+    }
+    arrive(&Fetch::read_some);
+  }
+
+  void on_commit() {
+    has_news_ = true;
+    if (!in_round_ && watcher_) start_round();
+  }
+
+  // An offset outside the bounds is read too: only the read's error is confirmed by a quorum.
+  void read_some() {
+    in_flight_ = 1;
+    first_read_ = next_part_;
+    for (std::size_t planned = bytes_; next_part_ < parts_.size() && !is_full_ && (planned < bytes_max_ || planned == 0); ++next_part_) {
+      Part& part = parts_[next_part_];
+      if (!part.bounds) continue;
+      skip_deleted_gap(part);
+      if (part.bounds->is_at_end(part.from)) continue;
+      const std::size_t bytes =
+          std::max<std::size_t>(std::min(left_of(part.bytes_max, part.records.size()), left_of(bytes_max_, bytes_)), 1);
+      planned += std::max(bytes, bytes_max_ / kReadsAtOnceMax);
+      ++in_flight_;
+      const client::ReadRequest request{.from = part.from, .records_max = UINT32_MAX, .bytes_max = bytes, .whole_entries = true};
+      broker_.log.read(part.ref, part.view, request, [self = shared_from_this(), &part](Result<client::UndecodedRead> read) {
+        part.read = std::move(read);
+        self->arrive(&Fetch::encode_reads);
+      });
+    }
+    first_read_ == next_part_ ? end_round() : arrive(&Fetch::encode_reads);
+  }
+
+  void encode_reads() {
+    for (std::size_t i = first_read_, end = next_part_; i < end; ++i) {
+      Part& part = parts_[i];
+      if (is_full_ || i > next_part_) part.read.reset();
+      if (!part.read) continue;
+      Result<client::ReadResult> read = *part.read ? (**part.read)() : fail(part.read->error());
+      part.read.reset();
+      if (read && read->records.empty() && read->next > part.from) {
+        skip_gap(part, *read);
+        // Read again from this part on: some clients cross a gap only if the response has a record after it.
+        if (part.from < part.bounds->end) next_part_ = i;
+      } else if (read) {
+        // A consumer that crossed a gap after the last record would commit an offset beyond the reported end.
+        if (!read->records.empty()) read->next = read->records.back().offset.next();
+        encode(part, *read);
+      } else if (part.records.empty()) {
+        set_error(*part.out, to_refusal(read.error()).code);
+      }
+    }
+    read_some();
+  }
+
+  // A consumer below the first offset has missed nothing if only a gap was deleted.
+  static void skip_deleted_gap(Part& part) {
+    if (part.from >= part.bounds->first || part.bounds->without_gaps(part.from) < part.bounds->first) return;
+    part.from = part.bounds->first;
+    part.skipped_gap = true;
+  }
+
+  // A gap does not count towards min_bytes. KafkaJS ignores an empty batch, and would fetch it in a busy loop.
+  void skip_gap(Part& part, const client::ReadResult& read) {
+    part.from = read.next;
+    part.bounds->next = std::max(part.bounds->next, read.high_watermark);
+    part.skipped_gap = true;
+    has_news_ = true;
+  }
+
+  // Adds an empty batch that moves the consumer to the end of a gap with no records after it.
+  void encode_gap(Part& part) const {
+    if (!part.skipped_gap || !part.records.empty() || part.out->error_code != ErrorCode::kNone) return;
+    if (call_.version < kEmptyBatchVersionMin) return;
+    part.from = encode_batches(part.records, part.from - 1, {.next = part.from}, {.leader_epoch = leader_epoch(part.view)});
+  }
+
+  void encode(Part& part, const client::ReadResult& read) {
+    const std::size_t before = part.records.size();
+    const EncodeOptions options{.bytes_max = std::min(part.bytes_max, before + left_of(bytes_max_, bytes_)),
+                                .at_least_one = bytes_ == 0,
+                                .log_append_time = part.log_append_time,
+                                .leader_epoch = leader_epoch(part.view)};
+    std::size_t decoded = 0;
+    for (const client::LogRecord& record : read.records) decoded += entry::frame_bytes(record.record);
+    if (before == 0) part.records = SpareFetchBuffers::of_this_thread().take(std::min(decoded, options.bytes_max));
+    const Offset next = encode_batches(part.records, part.from, read, options);
+    bytes_ += part.records.size() - before;
+    part.bounds->next = std::max(part.bounds->next, read.high_watermark);
+    if (!read.records.empty()) part.bounds->end = std::max(part.bounds->end, read.next);
+    has_news_ = has_news_ || next != part.from;
+    decoded_bytes_ += decoded;
+    const bool was_cut = next < read.next;
+    is_full_ = is_full_ || (was_cut && options.bytes_max < part.bytes_max) || bytes_ >= bytes_max_ || decoded_bytes_ >= kDecodedBytesMax;
+    is_due_ = is_due_ || was_cut || is_full_;
+    part.from = next;
+  }
+
+  void end_round() {
+    in_round_ = false;
+    for (Part& part : parts_) {
+      if (!part.bounds) {
+        set_error(*part.out, part.records.empty() ? to_refusal(part.bounds.error()).code : ErrorCode::kNone);
+        continue;
+      }
+      if (part.out->error_code != ErrorCode::kNone) continue;
+      // For a consumer inside the last gap, the log ends at its position: librdkafka reports the end only if the two are equal.
+      const Offset end = part.bounds->is_at_end(part.from) ? part.from : part.bounds->end;
+      part.out->high_watermark = part.out->last_stable_offset = static_cast<std::int64_t>(end.value());
+      part.out->log_start_offset = static_cast<std::int64_t>(part.bounds->first.value());
+    }
+    if (is_due_ || std::cmp_greater_equal(bytes_, call_.request.min_bytes)) return respond();
+    if (has_news_) start_round();
+  }
+
+  void respond() {
+    if (!std::exchange(watcher_, nullptr)) return;
+    for (Part& part : parts_) {
+      encode_gap(part);
+      part.out->records = part.records;
+    }
+    call_.respond(response_, bytes_ + parts_.size() * kBytesPerPartition);
+    for (Part& part : parts_) SpareFetchBuffers::of_this_thread().keep(std::move(part.records));
+  }
+
+  static std::size_t left_of(std::size_t limit, std::size_t used) { return limit - std::min(limit, used); }
+
+  static constexpr std::size_t kDecodedBytesMax = 8 * kFetchBytesMax;  // small partition limits discard most of each entry
+  static constexpr std::size_t kReadsAtOnceMax = 16;
+  static constexpr std::size_t kBytesPerPartition = 300;  // of the response, with a topic name
+
+  Broker& broker_;
+  const Call<FetchRequest> call_;
+  const std::size_t bytes_max_;
+  FetchResponse response_;
+  std::vector<Part> parts_;
+  std::shared_ptr<const client::Watcher> watcher_;  // null once the response is sent
+  std::atomic<std::size_t> in_flight_{0};
+  std::size_t first_read_ = 0;  // the parts from here to next_part_ are being read
+  std::size_t next_part_ = 0;
+  std::size_t bytes_ = 0;
+  std::size_t decoded_bytes_ = 0;
+  bool is_full_ = false;  // read no more partitions
+  bool in_round_ = false;
+  bool has_news_ = false;  // another round may find more
+  bool is_due_ = false;    // respond after this round, whatever min_bytes says
+};
+
+}  // namespace
+
+void add_fetch(Dispatcher& dispatcher, Broker& broker) {
+  dispatcher.add<FetchRequest>([&broker](Call<FetchRequest> call) {
+    if (call.request.session_id != 0) return call.respond({.error_code = ErrorCode::kFetchSessionIdNotFound});
+    with_recent_topics(broker, std::move(call), has_fetched_partitions, [&broker](Call<FetchRequest> ready, const TopicSetPtr& topics) {
+      std::make_shared<Fetch>(broker, std::move(ready))->start(*topics);
+    });
+  });
+}
+
+}  // namespace sluice::kafka_api

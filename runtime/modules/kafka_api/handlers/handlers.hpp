@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+// Each function adds the handler of one request, or of a few that belong together. The arguments outlive the dispatcher.
+#pragma once
+
+#include "runtime/modules/kafka_api/broker/broker.hpp"
+
+namespace sluice::kafka_api {
+
+struct Counters;
+class TimeSearch;
+class TopicAdmin;
+
+inline constexpr std::int16_t kProduceKey = 0;
+
+void add_produce(Dispatcher& dispatcher, Broker& broker, std::shared_ptr<Counters> counters);
+void add_init_producer_id(Dispatcher& dispatcher);
+void add_fetch(Dispatcher& dispatcher, Broker& broker);
+void add_list_offsets(Dispatcher& dispatcher, Broker& broker, TimeSearch& search);
+void add_offset_for_leader_epoch(Dispatcher& dispatcher, Broker& broker);
+void add_metadata(Dispatcher& dispatcher, Broker& broker);
+void add_create_topics(Dispatcher& dispatcher, Broker& broker);
+void add_delete_topics(Dispatcher& dispatcher, Broker& broker, const TopicAdmin& admin);
+void add_create_partitions(Dispatcher& dispatcher, Broker& broker, const TopicAdmin& admin);
+void add_delete_records(Dispatcher& dispatcher, Broker& broker);
+void add_describe_configs(Dispatcher& dispatcher, Broker& broker);
+void add_alter_configs(Dispatcher& dispatcher, Broker& broker);
+void add_describe_cluster(Dispatcher& dispatcher, Broker& broker);
+void add_describe_quorum(Dispatcher& dispatcher, Broker& broker, const TopicAdmin& admin);
+void add_describe_topics(Dispatcher& dispatcher, Broker& broker);
+void add_describe_replicas(Dispatcher& dispatcher, Broker& broker);
+void add_absent_features(Dispatcher& dispatcher);
+
+// Responds with the dispatcher's requests and those of SASL. It serves every version, so it is not part of the dispatcher.
+void serve_api_versions(const Dispatcher& dispatcher, RawCall call);
+
+}  // namespace sluice::kafka_api

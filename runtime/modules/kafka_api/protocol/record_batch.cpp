@@ -1,0 +1,275 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/modules/kafka_api/protocol/record_batch.hpp"
+
+#include <bit>
+
+#include <fmt/format.h>
+#include <isa-l/crc.h>
+
+#include "runtime/modules/kafka_api/protocol/decompress.hpp"
+#include "runtime/modules/kafka_api/protocol/wire.hpp"
+
+namespace sluice::kafka_api {
+namespace {
+
+// Field positions of the batch header.
+namespace batch_at {
+constexpr std::size_t kLength = 8;
+constexpr std::size_t kLeaderEpoch = 12;
+constexpr std::size_t kMagic = 16;
+constexpr std::size_t kCrc = 17;
+constexpr std::size_t kAttributes = 21;
+constexpr std::size_t kLastOffsetDelta = 23;
+constexpr std::size_t kFirstTimestamp = 27;
+constexpr std::size_t kMaxTimestamp = 35;
+constexpr std::size_t kProducerId = 43;
+constexpr std::size_t kProducerEpoch = 51;
+constexpr std::size_t kFirstSequence = 53;
+constexpr std::size_t kCount = 57;
+constexpr std::size_t kRecords = 61;
+}  // namespace batch_at
+
+constexpr std::int8_t kBatchMagic = 2;
+constexpr int kCodecMask = 0x07;
+constexpr int kZstdBatchCodec = 4;
+constexpr std::size_t kRefusedRecordsMax = 10'000;
+constexpr std::int16_t kLogAppendTimeBit = 0x08;
+constexpr int kTransactionBits = 0x30;
+constexpr std::int64_t kNoTimestamp = -1;
+
+std::uint32_t batch_crc(Bytes batch) {
+  const Bytes covered = batch.subspan(batch_at::kAttributes);
+  auto* data = const_cast<unsigned char*>(reinterpret_cast<const unsigned char*>(covered.data()));
+  return ~crc32_iscsi(data, narrow<int>(covered.size()), UINT32_MAX);
+}
+
+std::unexpected<Refusal> invalid_batch(std::string message) {
+  return refuse(ErrorCode::kInvalidRecord, std::move(message));
+}
+
+Outcome<void> check_envelope(Bytes bytes) {
+  if (bytes.size() > batch_at::kMagic && load_be<std::int8_t>(&bytes[batch_at::kMagic]) != kBatchMagic)
+    return invalid_batch("only record format 2 is supported; upgrade the client");
+  if (bytes.size() < batch_at::kRecords || load_be<std::uint32_t>(&bytes[batch_at::kLength]) != bytes.size() - batch_at::kLeaderEpoch)
+    return invalid_batch("a partition of a Produce request must hold exactly one whole batch");
+  if (load_be<std::uint32_t>(&bytes[batch_at::kCrc]) != batch_crc(bytes))
+    return refuse(ErrorCode::kCorruptMessage, "the batch does not match its checksum");
+  if ((load_be<std::int16_t>(&bytes[batch_at::kAttributes]) & kTransactionBits) != 0)
+    return invalid_batch("Sluice does not support transactions");
+  return {};
+}
+
+std::optional<Bytes> read_nullable(Reader& reader) {
+  const std::int64_t size = reader.zigzag();
+  if (size == -1) return std::nullopt;
+  return reader.take(static_cast<std::size_t>(size));
+}
+
+Outcome<void> read_headers(Reader& reader, Headers& headers) {
+  headers.clear();
+  const std::int64_t count = reader.zigzag();
+  if (count < 0) reader.fail();
+  for (std::int64_t i = 0; i < count && !reader.failed(); ++i) {
+    const auto name = read_nullable(reader);
+    const auto value = read_nullable(reader);
+    if (reader.failed()) break;
+    const auto added = headers.add({as_text(name.value_or(Bytes())), value.value_or(Bytes()), !value});
+    if (!added) return invalid_batch(added.error().message());
+  }
+  return {};
+}
+
+std::optional<TimestampUs> record_time(std::int64_t first, std::int64_t delta, TimestampUs now) {
+  std::int64_t millis = 0;
+  std::int64_t micros = 0;
+  if (__builtin_add_overflow(first, delta, &millis) || __builtin_mul_overflow(millis, 1000, &micros)) return std::nullopt;
+  return millis == kNoTimestamp ? now : known_origin(micros);
+}
+
+Outcome<void> check_record_time(std::uint32_t index, TimestampUs time, const DecodeOptions& options) {
+  if (!options.before_max && !options.after_max) return {};
+  const std::chrono::milliseconds ahead(to_millis(time) - to_millis(options.now));
+  const bool is_late = ahead.count() > 0;
+  const auto& limit = is_late ? options.after_max : options.before_max;
+  if (!limit || std::chrono::abs(ahead) <= *limit) return {};
+  return refuse(
+      ErrorCode::kInvalidTimestamp,
+      fmt::format("the timestamp {0} of record {1} is {2} ms {3} the broker's time; the topic's message.timestamp.{3}.max.ms is {4}",
+                  to_millis(time), index, std::chrono::abs(ahead).count(), is_late ? "after" : "before", limit->count()));
+}
+
+Outcome<void> add_records(client::AppendBatch& out, Bytes records, std::uint32_t count, std::int64_t first_time,
+                          const DecodeOptions& options) {
+  out.reserve(entry::kEntryHeaderBytes + records.size() + std::min<std::size_t>(count, records.size() / 7) * entry::kMessageHeaderBytes);
+  Reader all(records);
+  Headers headers;
+  Outcome<void> batch;
+  for (std::uint32_t i = 0; i < count; ++i) {
+    Reader reader(all.take(static_cast<std::size_t>(all.zigzag())));
+    reader.take(1);
+    const auto time = record_time(first_time, reader.zigzag(), options.now);
+    const std::int64_t offset_delta = reader.zigzag();
+    const auto key = read_nullable(reader);
+    const auto value = read_nullable(reader);
+    if (auto read = read_headers(reader, headers); !read) return read;
+    if (reader.failed() || !reader.rest().empty() || offset_delta != i) return invalid_batch(fmt::format("record {} is malformed", i));
+    if (!time) return refuse(ErrorCode::kInvalidTimestamp, fmt::format("the timestamp of record {} is out of range; use milliseconds", i));
+    Outcome<void> allowed = check_record_time(i, *time, options);
+    if (!key && options.needs_keys) allowed = invalid_batch(fmt::format("record {} has no key, which a compacted topic requires", i));
+    if (!allowed) {
+      // As in Kafka, one wrong timestamp decides the code of the batch.
+      if (batch || (batch.error().code != allowed.error().code && allowed.error().code == ErrorCode::kInvalidTimestamp)) batch = allowed;
+      if (options.refused_records == nullptr || options.refused_records->size() >= kRefusedRecordsMax) return batch;
+      options.refused_records->push_back(narrow<std::int32_t>(i));
+    }
+    const auto added = out.add({{options.first_id.low + i, options.first_id.high}, key, value, *time, headers.view()});
+    if (!added) return refuse(ErrorCode::kMessageTooLarge, added.error().message());
+  }
+  if (!all.rest().empty()) return invalid_batch("bytes follow the last record of the batch");
+  return batch;
+}
+
+std::uint64_t to_zigzag(std::int64_t value) {
+  return (static_cast<std::uint64_t>(value) << 1) ^ static_cast<std::uint64_t>(value >> 63);
+}
+
+// Counts the bytes that RecordEmitter writes.
+struct RecordSizer {
+  std::size_t size = 0;
+  void number(std::int64_t value) { size += static_cast<std::size_t>(std::bit_width(to_zigzag(value) | 1) + 6) / 7; }
+  void bytes(Bytes value) { size += value.size(); }
+};
+struct RecordEmitter {
+  std::byte* at;
+  void number(std::int64_t value) { at = store_varint(at, to_zigzag(value)); }
+  void bytes(Bytes value) { at = std::copy(value.begin(), value.end(), at); }
+};
+
+template <typename Out>
+void write_record(Out& out, const RecordView& record, std::int64_t time_delta, std::int64_t offset_delta) {
+  const auto nullable = [&out](const std::optional<Bytes>& value) {
+    out.number(value ? static_cast<std::int64_t>(value->size()) : -1);
+    if (value) out.bytes(*value);
+  };
+  out.number(0);  // attributes
+  out.number(time_delta);
+  out.number(offset_delta);
+  nullable(record.key);
+  nullable(record.payload);
+  out.number(static_cast<std::int64_t>(record.headers.count()));
+  for (const HeaderView header : record.headers) {
+    nullable(as_bytes(header.name));
+    nullable(header.is_null ? std::nullopt : std::optional(header.value));
+  }
+}
+
+// One batch at the end of a buffer.
+class OpenBatch {
+ public:
+  OpenBatch(ByteVector& out, Offset base, std::int64_t time)
+      : out_(out), start_(out.size()), base_(base), first_time_(time), max_time_(time) {
+    out_.resize(start_ + batch_at::kRecords);
+  }
+
+  [[nodiscard]] bool can_cover(Offset offset) const { return offset - base_ <= INT32_MAX; }
+  [[nodiscard]] std::int64_t first_time() const { return first_time_; }
+
+  // Returns false, and adds nothing, if the buffer would exceed `bytes_max`.
+  bool add(const client::LogRecord& record, std::int64_t time, std::size_t bytes_max) {
+    const auto offset_delta = static_cast<std::int64_t>(record.offset - base_);
+    RecordSizer body;
+    write_record(body, record.record, time - first_time_, offset_delta);
+    RecordSizer whole = body;
+    whole.number(static_cast<std::int64_t>(body.size));
+    const std::size_t at = out_.size();
+    if (at + whole.size > bytes_max) return false;
+    out_.resize(at + whole.size);
+    RecordEmitter emitter{&out_[at]};
+    emitter.number(static_cast<std::int64_t>(body.size));
+    write_record(emitter, record.record, time - first_time_, offset_delta);
+    max_time_ = std::max(max_time_, time);
+    ++count_;
+    return true;
+  }
+
+  void discard() { out_.resize(start_); }
+
+  void finish(Offset next, const EncodeOptions& options) {
+    std::byte* const at = &out_[start_];
+    store_be(at, base_.value());
+    store_be(at + batch_at::kLength, narrow<std::int32_t>(out_.size() - start_ - batch_at::kLeaderEpoch));
+    store_be(at + batch_at::kLeaderEpoch, options.leader_epoch);
+    store_be(at + batch_at::kMagic, kBatchMagic);
+    store_be(at + batch_at::kAttributes, options.log_append_time ? kLogAppendTimeBit : std::int16_t{0});
+    store_be(at + batch_at::kLastOffsetDelta, narrow<std::int32_t>(next - base_ - 1));
+    store_be(at + batch_at::kFirstTimestamp, first_time_);
+    store_be(at + batch_at::kMaxTimestamp, max_time_);
+    store_be(at + batch_at::kProducerId, std::int64_t{-1});
+    store_be(at + batch_at::kProducerEpoch, std::int16_t{-1});
+    store_be(at + batch_at::kFirstSequence, std::int32_t{-1});
+    store_be(at + batch_at::kCount, count_);
+    store_be(at + batch_at::kCrc, batch_crc(Bytes(out_).subspan(start_)));
+  }
+
+ private:
+  ByteVector& out_;
+  std::size_t start_;
+  Offset base_;
+  std::int64_t first_time_;
+  std::int64_t max_time_;
+  std::int32_t count_ = 0;
+};
+
+}  // namespace
+
+Outcome<ProducedBatch> decode_batch(Bytes bytes, const DecodeOptions& options) {
+  if (auto checked = check_envelope(bytes); !checked) return std::unexpected(std::move(checked).error());
+  const auto count = load_be<std::int32_t>(&bytes[batch_at::kCount]);
+  if (count < 1 || load_be<std::int32_t>(&bytes[batch_at::kLastOffsetDelta]) != count - 1)
+    return invalid_batch(fmt::format("the batch's record count {} is invalid or does not match its offsets", count));
+  ProducedBatch out;
+  if (const auto id = load_be<std::int64_t>(&bytes[batch_at::kProducerId]); id >= 0) {
+    out.producer = {id, load_be<std::int16_t>(&bytes[batch_at::kProducerEpoch]), load_be<std::int32_t>(&bytes[batch_at::kFirstSequence])};
+    if (out.producer->epoch < 0 || out.producer->first < 0) return invalid_batch("the batch has a producer id, but no epoch or sequence");
+  }
+  Bytes records = bytes.subspan(batch_at::kRecords);
+  Outcome<std::string> inflated;
+  if (const int codec = load_be<std::int16_t>(&bytes[batch_at::kAttributes]) & kCodecMask; codec != 0) {
+    if (codec == kZstdBatchCodec && !options.allows_zstd)
+      return refuse(ErrorCode::kUnsupportedCompressionType, "zstd needs version 7 of the Produce request; upgrade the client");
+    inflated = decompress(codec, records, kInflatedBytesMax);
+    if (options.inflated_bytes != nullptr) *options.inflated_bytes += inflated ? inflated->size() : kInflatedBytesMax;
+    if (!inflated) return std::unexpected(std::move(inflated).error());
+    records = as_bytes(*inflated);
+  }
+  const auto first_time = load_be<std::int64_t>(&bytes[batch_at::kFirstTimestamp]);
+  auto added = add_records(out.records, records, static_cast<std::uint32_t>(count), first_time, options);
+  if (!added) return std::unexpected(std::move(added).error());
+  return out;
+}
+
+Offset encode_batches(ByteVector& out, Offset from, const client::ReadResult& read, const EncodeOptions& options) {
+  const auto time_of = [&](const client::LogRecord& record) { return client_millis(record, options.log_append_time); };
+  Offset next = from;
+  for (std::size_t i = 0; i < read.records.size();) {
+    OpenBatch batch(out, read.records[i].offset, time_of(read.records[i]));
+    const std::size_t first = i;
+    for (; i < read.records.size(); ++i) {
+      const client::LogRecord& record = read.records[i];
+      const std::int64_t time = time_of(record);
+      // With the log's time, clients give every record of a batch the same timestamp.
+      if (!batch.can_cover(record.offset) || (options.log_append_time && time != batch.first_time())) break;
+      if (!batch.add(record, time, i == 0 && options.at_least_one ? SIZE_MAX : options.bytes_max)) {
+        i == first ? batch.discard() : batch.finish(next, options);
+        return next;
+      }
+      next = record.offset.next();
+    }
+    if (i == read.records.size() && batch.can_cover(read.next - 1)) next = read.next;
+    batch.finish(next, options);
+  }
+  if (next < read.next) OpenBatch(out, read.next - 1, kNoTimestamp).finish(read.next, options);
+  return read.next;
+}
+
+}  // namespace sluice::kafka_api

@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+// The descriptions of tables on their way from a source to a sink. docs/internals/mirror-cutover.md has the format.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include <boost/json/value.hpp>
+
+#include "runtime/modules/mirror/commands/remote_mirror.hpp"
+
+namespace sluice::app {
+
+struct TableSchema {
+  MirroredTable table;
+  boost::json::value description;
+  bool decided = false;
+
+  // The objects in one of the description's arrays, such as "columns".
+  [[nodiscard]] std::vector<boost::json::object*> items(std::string_view name);
+  // The arguments of the sink's action `cutover`.
+  [[nodiscard]] boost::json::object arguments(std::string_view stage, bool apply) const;
+  // Fixes the types that a plan chose, so that the sink does not read the rows again.
+  void decide(const boost::json::value& conversions);
+};
+
+// Whether both connectors have the actions of a cut-over.
+[[nodiscard]] Result<bool> carries_schema(const RemoteMirror& mirror);
+[[nodiscard]] Result<TableSchema> describe_table(const RemoteMirror& mirror, const MirroredTable& table, bool with_database);
+// Also adds what only all tables together show: names that several use, and foreign keys whose parent is not mirrored.
+[[nodiscard]] Result<std::vector<TableSchema>> describe_tables(const RemoteMirror& mirror, const std::vector<MirroredTable>& tables);
+void defer_foreign_keys(std::vector<TableSchema>& schemas);
+
+}  // namespace sluice::app

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/module.hpp"
+
+#include <CLI/CLI.hpp>
+
+#include "runtime/app/commands/cli_commands.hpp"
+#include "runtime/app/error_catalog.hpp"
+#include "runtime/modules/mirror/commands/mirror.hpp"
+#include "runtime/modules/mirror/compare/errc.hpp"
+#include "runtime/modules/mirror/watch/table_watch.hpp"
+
+namespace sluice::app {
+namespace {
+
+void add_mirror_commands(CLI::App& app, CommandLine& line) {
+  CLI::App& group = add_group(app, "mirror", "Verify, repair and cut over to a database mirror");
+  auto& mirror = line.make<MirrorOptions>();
+  CLI::App* verify =
+      add_remote_command(group, line, "verify", "Compare mirrored tables with their source; exit with 1 unless all are equal",
+                         [&](const Console& c) { return mirror_verify(c, line.server, mirror); });
+  CLI::App* sequences = add_remote_command(group, line, "sequences", "Advance the target's sequences to the source's",
+                                           [&](const Console& c) { return mirror_sequences(c, line.server, mirror); });
+  for (CLI::App* command : {verify, sequences}) {
+    command->add_option("SOURCE", mirror.source, "The source connector's key")->required();
+    command->add_option("SINK", mirror.sink, "The sink connector's key")->required();
+    command->add_option("TABLE", mirror.tables, "Source tables, as SCHEMA.TABLE or TABLE; default all");
+  }
+  verify->add_flag("--repair", mirror.repair, "Copy the differing rows again, then verify again");
+  verify->add_option("--rows-per-second", mirror.rows_per_second, "Rows to read per second from each database; default no limit")
+      ->check(CLI::Range(0, 1'000'000'000));
+  auto& plan = line.make<CutoverOptions>();
+  CLI::App* cutover =
+      add_remote_command(group, line, "cutover", "Verify a mirror, give its target the rest of the schema, and stop the sink",
+                         [&](const Console& c) { return mirror_cutover(c, line.server, mirror, plan); });
+  cutover->add_option("SOURCE", mirror.source, "The source connector's key")->required();
+  cutover->add_option("SINK", mirror.sink, "The sink connector's key")->required();
+  cutover->add_flag("--yes", plan.confirmed, "Run the SQL and stop the sink; without this flag the SQL is only printed");
+  cutover
+      ->add_option("--type", plan.types,
+                   "Convert columns: TABLE.COLUMN=TYPE, SOURCE_TYPE=TYPE or TABLE.COLUMN:SOURCE_TYPE=TYPE; repeatable")
+      ->allow_extra_args(false);
+  cutover->add_flag("--defer-foreign-keys", plan.defer_foreign_keys,
+                    "Let PostgreSQL check the new foreign keys at commit, as Django expects");
+  cutover->add_flag("--skip-verify", plan.skip_verify, "Wait for the mirror, but do not compare the rows");
+  for (CLI::App* command : {verify, cutover}) {
+    command->add_option("--timeout", mirror.timeout_seconds, "Seconds to wait for a mirror that is behind and makes no progress")
+        ->capture_default_str()
+        ->check(CLI::Range(1, 86'400));
+  }
+}
+
+std::unique_ptr<Service> make_mirror_service(const ServiceContext& context) {
+  return std::make_unique<TableWatch>(context);
+}
+
+}  // namespace
+
+Module mirror_module() {
+  return {.add_codes = append_codes<mirror::Errc>, .add_commands = add_mirror_commands, .make_service = make_mirror_service};
+}
+
+}  // namespace sluice::app

@@ -1,4 +1,0 @@
-# SPDX-License-Identifier: Apache-2.0
-sluice_add_subdirectories()
-sluice_library(runtime_registry DEPS sluice::core_client sluice::runtime_http
-               PRIVATE_DEPS sluice::registry_schemas sluice::runtime_format sluice::sdk_pure Boost::headers Boost::json)
