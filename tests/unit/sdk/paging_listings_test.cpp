@@ -356,12 +356,17 @@ void run_random_history(Api api, std::mt19937_64& random, bool expires) {
   EXPECT_THAT(reading.conditions(), ::testing::Each(std::string("paging.token_expired")));
 }
 
-TEST(PagingAtRandom, LosesNothing) {
+// Each round runs the 24 combinations of cursor, paging and order. Rounds differ in token expiry, lookback and seed.
+class PagingAtRandom : public ::testing::TestWithParam<int> {};
+constexpr int kPagingRounds = 8;
+INSTANTIATE_TEST_SUITE_P(Round, PagingAtRandom, ::testing::Range(0, kPagingRounds));
+
+TEST_P(PagingAtRandom, LosesNothing) {
   const char* const given = std::getenv("SLUICE_TEST_SEED");
   const std::uint64_t seed = given != nullptr ? std::strtoull(given, nullptr, 10) : std::random_device()();
   std::cout << "SLUICE_TEST_SEED=" << seed << "\n";
-  std::mt19937_64 random(seed);
-  for (int variant = 0; variant < 24 * 8; ++variant) {
+  std::mt19937_64 random((seed * kPagingRounds) + GetParam());
+  for (int variant = 24 * GetParam(); variant < 24 * (GetParam() + 1); ++variant) {
     const bool looks_back = variant / 48 % 2 == 1 && variant % 4 < 2;
     const Api api{.cursor = static_cast<CursorKind>(variant % 4),
                   .paging = static_cast<Paging>(variant / 4 % 3),
