@@ -1,3 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_fuzzer(array_json_fuzz DEPS sluice::sdk)
-target_sources(array_json_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/connectors/sinks/mysql_sink/src/json/array_json.cpp)
+target_sources(array_json_fuzz PRIVATE ${CMAKE_SOURCE_DIR}/connectors/sinks/mysql_sink/src/array_json.cpp)

@@ -6,7 +6,7 @@
 #include <sluice/json_document.hpp>
 #include <sluice/utf8.hpp>
 
-#include "connectors/sinks/mysql_sink/src/json/array_json.hpp"
+#include "connectors/sinks/mysql_sink/src/array_json.hpp"
 
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {

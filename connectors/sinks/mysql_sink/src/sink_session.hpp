@@ -7,7 +7,7 @@
 #include "connectors/lib/sql/debezium_tables.hpp"
 #include "debezium_ddl.hpp"
 #include "mirror_tables.hpp"
-#include "rows/row_tables.hpp"
+#include "row_tables.hpp"
 #include "settings.hpp"
 
 namespace sluice::mysql_sink {

@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
+#include "array_json.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
-#include "json/array_json.hpp"
 
 namespace sluice::mysql_sink {
 

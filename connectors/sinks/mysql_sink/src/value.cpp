@@ -10,7 +10,7 @@
 #include <sluice/utf8.hpp>
 
 #include "connectors/lib/sql/binary_values.hpp"
-#include "json/json_literal.hpp"
+#include "json_literal.hpp"
 #include "value.hpp"
 
 namespace sluice::mysql_sink {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "rows/row_tables.hpp"
+#include "row_tables.hpp"
 
 #include <algorithm>
 
