@@ -42,7 +42,7 @@ build_with() {  # modules, separated by semicolons; connector folders
 }
 
 if [ "${1:-}" = --postgres ]; then
-  scripts/setup.sh --build tests/integration/postgres
+  scripts/setup.sh --build tests/servers/postgres
   build_with mirror connectors/sources/postgres_cdc_source connectors/sinks/postgres_sink
   exec python3 -m tests.support.postgres_mirror build/release
 fi

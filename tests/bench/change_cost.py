@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from tests.integration.postgres.database import Database
+from tests.servers.postgres.database import Database
 from tests.support.connector_files import connector_file
 from tests.support.daemon import Daemon
 from tests.support.mysql_server import MysqlServer

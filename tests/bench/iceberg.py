@@ -21,8 +21,8 @@ from pathlib import Path
 from typing import Any
 
 from tests.bench.postgres import TIMEOUT_S, timed
-from tests.integration.postgres.database import Database
 from tests.servers.iceberg.servers import PYTHON, LakeTable, shared_catalog
+from tests.servers.postgres.database import Database
 from tests.support.connector_files import connector_file
 from tests.support.daemon import Daemon
 from tests.support.postgres_server import Postgres, program

@@ -22,7 +22,7 @@ from typing import Any
 
 from tests.bench.postgres import TIMEOUT_S, timed
 from tests.bench.verify import AIM_MIB, ROWS_PER_SCALE, peak_mib
-from tests.integration.postgres.database import Database
+from tests.servers.postgres.database import Database
 from tests.support.connector_files import connector_file
 from tests.support.daemon import Daemon
 from tests.support.postgres_mirror import TABLES

@@ -4,10 +4,10 @@ import random
 import time
 import unittest
 
-from tests.integration.postgres.database import repeating
-from tests.integration.postgres.mirror_case import shared_server
-from tests.integration.postgres.random_migrations import Run
 from tests.servers.iceberg.job import QUICK, LakeJob
+from tests.servers.postgres.database import repeating
+from tests.servers.postgres.mirror_case import shared_server
+from tests.servers.postgres.random_migrations import Run
 from tests.support.command_line import main
 from tests.support.seed import choose_seed
 

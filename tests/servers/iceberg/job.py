@@ -7,9 +7,9 @@ import unittest
 
 import psycopg2
 
-from tests.integration.postgres.database import quoted
-from tests.integration.postgres.mirror_job import MirrorJob
 from tests.servers.iceberg.servers import PYTHON, LakeTable, shared_catalog
+from tests.servers.postgres.database import quoted
+from tests.servers.postgres.mirror_job import MirrorJob
 from tests.support.command_line import BUILD
 from tests.support.connector_files import connector_file
 from tests.support.daemon import UNAVAILABLE, Daemon

@@ -4,10 +4,10 @@ import json
 import subprocess
 import unittest
 
-from tests.integration.postgres.database import TOASTED
-from tests.integration.postgres.mirror_case import shared_server
 from tests.servers.iceberg.job import LakeJob, SinkCase
 from tests.servers.iceberg.servers import PYTHON, CommitProxy, shared_catalog
+from tests.servers.postgres.database import TOASTED
+from tests.servers.postgres.mirror_case import shared_server
 from tests.support.command_line import main
 from tests.support.connector_files import connector_file
 

@@ -5,11 +5,11 @@ import subprocess
 import unittest
 from unittest.mock import ANY
 
-from tests.integration.postgres.database import TOASTED
-from tests.integration.postgres.mirror_case import shared_server
 from tests.servers.iceberg.job import QUICK, LakeJob, SinkCase, use_pyiceberg
 from tests.servers.iceberg.servers import PYTHON, LakeTable, shared_catalog
 from tests.servers.mysql_cdc.job import CaptureJob
+from tests.servers.postgres.database import TOASTED
+from tests.servers.postgres.mirror_case import shared_server
 from tests.support.command_line import SOURCE, main
 from tests.support.connector_files import connector_file
 

@@ -6,9 +6,9 @@ import itertools
 import json
 import re
 
-from tests.integration.postgres.mirror_case import shared_server
 from tests.servers.iceberg.job import QUICK, LakeJob, SinkCase
 from tests.servers.iceberg.servers import PYTHON, CommitProxy, LakeTable, SlowLink, shared_catalog
+from tests.servers.postgres.mirror_case import shared_server
 from tests.support.command_line import main
 
 IGNORED = "iceberg.setting_ignored"

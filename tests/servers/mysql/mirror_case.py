@@ -8,10 +8,10 @@ import shutil
 import tempfile
 from pathlib import Path
 
-from tests.integration.postgres.database import quoted
-from tests.integration.postgres.mirror_case import OTHER, MirrorCase
-from tests.integration.postgres.mirror_job import MirrorJob
 from tests.servers.mysql.adapter import Server
+from tests.servers.postgres.database import quoted
+from tests.servers.postgres.mirror_case import OTHER, MirrorCase
+from tests.servers.postgres.mirror_job import MirrorJob
 from tests.support.catalogue import PASSWORD
 
 

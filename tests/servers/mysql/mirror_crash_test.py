@@ -5,10 +5,10 @@ import random
 import subprocess
 import time
 
-from tests.integration.postgres.mirror_case import ITEMS, both_ways
-from tests.integration.postgres.whole_transactions_test import ACCOUNTS, INTEREST, SUMS, TRANSFER
 from tests.servers.mysql.mirror_case import MysqlCase
 from tests.servers.mysql.mirror_test import PAIRS, SWAP
+from tests.servers.postgres.mirror_case import ITEMS, both_ways
+from tests.servers.postgres.whole_transactions_test import ACCOUNTS, INTEREST, SUMS, TRANSFER
 from tests.support.command_line import main
 from tests.support.postgres_mirror import TABLES
 from tests.support.postgres_server import program

@@ -4,9 +4,9 @@ import os
 import random
 import unittest
 
-from tests.integration.postgres.mirror_case import shared_server
-from tests.integration.postgres.random_migrations import Run
 from tests.servers.mysql.mirror_case import MysqlJob
+from tests.servers.postgres.mirror_case import shared_server
+from tests.servers.postgres.random_migrations import Run
 from tests.support.command_line import BUILD, main
 from tests.support.seed import choose_seed
 

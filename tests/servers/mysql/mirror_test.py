@@ -2,10 +2,10 @@
 """mysql_sink as a mirror: types, migrations and targets that someone else made."""
 import json
 
-from tests.integration.postgres.database import TOASTED
-from tests.integration.postgres.mirror_case import ITEMS, THREE_ITEMS
 from tests.servers.mysql.adapter import Server
 from tests.servers.mysql.mirror_case import MysqlCase, MysqlJob, start_server
+from tests.servers.postgres.database import TOASTED
+from tests.servers.postgres.mirror_case import ITEMS, THREE_ITEMS
 from tests.support.catalogue import PASSWORD
 from tests.support.command_line import main
 

@@ -3,9 +3,9 @@
 import re
 import shutil
 
-from tests.integration.postgres.database import Database
-from tests.integration.postgres.mirror_case import MirrorCase, shared_server
 from tests.servers.mysql_cdc.job import THREE_ITEMS, CaptureCase, MysqlDatabase, shared_mysql
+from tests.servers.postgres.database import Database
+from tests.servers.postgres.mirror_case import MirrorCase, shared_server
 from tests.support.command_line import main
 
 ONE_ITEM = "CREATE TABLE items (id INT PRIMARY KEY, v VARCHAR(20)); INSERT INTO items VALUES (10, 'x')"

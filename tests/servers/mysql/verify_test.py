@@ -2,10 +2,10 @@
 """`sluice mirror verify` and `sluice mirror sequences` with MariaDB as the target."""
 import json
 
-from tests.integration.postgres.database import repeating
-from tests.integration.postgres.verify_test import MANY, VerifyCase, started
 from tests.servers.mysql.mirror_case import MysqlCase
 from tests.servers.mysql.mirror_test import ARRAYS, TYPES, USER_TYPES, table_of
+from tests.servers.postgres.database import repeating
+from tests.servers.postgres.verify_test import MANY, VerifyCase, started
 from tests.support.command_line import main
 
 

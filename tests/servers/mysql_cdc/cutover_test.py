@@ -8,9 +8,9 @@ import unittest
 import psycopg2
 import pymysql
 
-from tests.integration.postgres.mirror_case import shared_server
-from tests.integration.postgres.mirror_job import MirrorJob
 from tests.servers.mysql_cdc.job import CaptureJob, MysqlDatabase, shared_mysql
+from tests.servers.postgres.mirror_case import shared_server
+from tests.servers.postgres.mirror_job import MirrorJob
 from tests.support.command_line import BUILD, main
 
 LONG_NAME = "by_" + "x" * 60  # MySQL allows one character more than PostgreSQL

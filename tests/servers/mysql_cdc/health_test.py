@@ -3,9 +3,9 @@
 import contextlib
 import signal
 
-from tests.integration.postgres import health_cases
-from tests.integration.postgres.mirror_case import OTHER
 from tests.servers.mysql_cdc.job import CaptureCase, CaptureJob
+from tests.servers.postgres import health_cases
+from tests.servers.postgres.mirror_case import OTHER
 from tests.support.command_line import main
 from tests.support.mysql_server import MysqlServer
 

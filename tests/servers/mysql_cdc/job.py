@@ -10,9 +10,9 @@ import unittest
 import psycopg2
 import pymysql
 
-from tests.integration.postgres.database import quoted
-from tests.integration.postgres.mirror_case import OTHER, shared_server
-from tests.integration.postgres.mirror_job import MirrorJob
+from tests.servers.postgres.database import quoted
+from tests.servers.postgres.mirror_case import OTHER, shared_server
+from tests.servers.postgres.mirror_job import MirrorJob
 from tests.support.command_line import BUILD
 from tests.support.mysql_server import MysqlServer
 

@@ -7,9 +7,9 @@ SLUICE_TEST_SEED is the first seed, and SLUICE_TEST_SEEDS their number.
 import os
 import random
 
-from tests.integration.postgres.random_migrations import Run
 from tests.servers.mysql_cdc.job import CaptureCase, into_mysql_too
 from tests.servers.mysql_cdc.random_workload import SHAPES, WIDER, Workload
+from tests.servers.postgres.random_migrations import Run
 from tests.support.command_line import main
 from tests.support.seed import choose_seed
 

@@ -3,8 +3,8 @@
 import json
 import unittest
 
-from tests.integration.postgres.health_cases import DEBEZIUM
 from tests.servers.mysql_cdc.job import THREE_ITEMS, CaptureCase, into_mysql_too
+from tests.servers.postgres.health_cases import DEBEZIUM
 from tests.support.command_line import main
 from tests.support.mysql_server import FLAVOR
 

@@ -4,9 +4,9 @@ import contextlib
 
 import pymysql
 
-from tests.integration.postgres.mirror_case import ITEMS
-from tests.integration.postgres.snapshot_only_test import MANY_ROWS, SLOW, OneTimeCases, check_capture_after_copy, numbered, run_once
 from tests.servers.mysql_cdc.job import THREE_ITEMS, CaptureCase
+from tests.servers.postgres.mirror_case import ITEMS
+from tests.servers.postgres.snapshot_only_test import MANY_ROWS, SLOW, OneTimeCases, check_capture_after_copy, numbered, run_once
 from tests.support.catalogue import PASSWORD
 from tests.support.command_line import main
 from tests.support.mysql_server import MysqlServer

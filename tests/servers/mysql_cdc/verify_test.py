@@ -2,8 +2,8 @@
 """`sluice mirror verify` and its schedule find what the binary log and the connector's own lists do not show."""
 import json
 
-from tests.integration.postgres.verify_schedule_test import EVERY_SECOND, found_equal_again
 from tests.servers.mysql_cdc.job import THREE_ITEMS, CaptureCase, shared_mysql
+from tests.servers.postgres.verify_schedule_test import EVERY_SECOND, found_equal_again
 from tests.support.command_line import main
 from tests.support.mysql_server import PASSWORD, MysqlServer
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the source leaves out, and what it does to a publication when a table is left out."""
-from tests.integration.postgres.mirror_case import ALL_TABLES, THREE_ITEMS, MirrorCase
+from tests.servers.postgres.mirror_case import ALL_TABLES, THREE_ITEMS, MirrorCase
 from tests.support.command_line import main
 
 SECRETS = "CREATE TABLE secrets (id int PRIMARY KEY, v text); INSERT INTO secrets VALUES (1, 'hunter2');"

@@ -3,8 +3,8 @@
 import contextlib
 import socket
 
-from tests.integration.postgres.database import Database, repeating
-from tests.integration.postgres.mirror_case import ALL_TABLES, ITEMS, THREE_ITEMS, MirrorCase, both_ways, shared_server, since
+from tests.servers.postgres.database import Database, repeating
+from tests.servers.postgres.mirror_case import ALL_TABLES, ITEMS, THREE_ITEMS, MirrorCase, both_ways, shared_server, since
 from tests.support.command_line import main
 from tests.support.pgbouncer import PgBouncer
 from tests.support.postgres_server import ColdStandby, Postgres, Standby

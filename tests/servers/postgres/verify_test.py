@@ -4,8 +4,8 @@ import json
 import random
 import re
 
-from tests.integration.postgres.database import TOASTED, repeating
-from tests.integration.postgres.mirror_case import ALL_TABLES, ITEMS, THREE_ITEMS, MirrorCase, since
+from tests.servers.postgres.database import TOASTED, repeating
+from tests.servers.postgres.mirror_case import ALL_TABLES, ITEMS, THREE_ITEMS, MirrorCase, since
 from tests.support.command_line import main
 from tests.support.daemon import ApiError
 from tests.support.postgres_server import Postgres, Standby

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A mirror with transforms: unchanged TOAST columns, and change events that a step fails."""
-from tests.integration.postgres.mirror_case import THREE_ITEMS, MirrorCase
+from tests.servers.postgres.mirror_case import THREE_ITEMS, MirrorCase
 from tests.support.command_line import main
 
 TOASTED = """CREATE TABLE items (id int PRIMARY KEY, n int, bio text, note text);

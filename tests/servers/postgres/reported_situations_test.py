@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Situations from public bug reports about other tools that replicate PostgreSQL. Each case links to its report."""
-from tests.integration.postgres.database import TOASTED
-from tests.integration.postgres.mirror_case import ITEMS, THREE_ITEMS, MirrorCase
+from tests.servers.postgres.database import TOASTED
+from tests.servers.postgres.mirror_case import ITEMS, THREE_ITEMS, MirrorCase
 from tests.support.command_line import main
 from tests.support.postgres_server import VERSION
 

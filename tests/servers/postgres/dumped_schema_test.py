@@ -5,8 +5,8 @@ import re
 import subprocess
 from pathlib import Path
 
-from tests.integration.postgres.mirror_case import MirrorCase
-from tests.integration.postgres.mirror_job import MirrorJob
+from tests.servers.postgres.mirror_case import MirrorCase
+from tests.servers.postgres.mirror_job import MirrorJob
 from tests.support.command_line import PROGRAM, main
 from tests.support.postgres_server import VERSION
 

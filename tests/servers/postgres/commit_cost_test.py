@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The log bytes of a commit do not depend on the number of captured tables."""
-from tests.integration.postgres.mirror_case import MirrorCase
+from tests.servers.postgres.mirror_case import MirrorCase
 from tests.support.command_line import main
 
 QUIET_TABLES = 60

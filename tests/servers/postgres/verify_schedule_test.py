@@ -2,9 +2,9 @@
 """The comparisons that the daemon runs for a sink with `[verify]`, and its warning about changes without events."""
 import re
 
-from tests.integration.postgres.database import repeating
-from tests.integration.postgres.debezium_test import DebeziumCase
-from tests.integration.postgres.mirror_case import ITEMS, THREE_ITEMS, MirrorCase
+from tests.servers.postgres.database import repeating
+from tests.servers.postgres.debezium_test import DebeziumCase
+from tests.servers.postgres.mirror_case import ITEMS, THREE_ITEMS, MirrorCase
 from tests.support.command_line import main
 
 EVERY_SECOND = 'verify.interval = "1s"'

@@ -4,8 +4,8 @@ import itertools
 import json
 import random
 
-from tests.integration.postgres.database import TOASTED, repeating
-from tests.integration.postgres.mirror_case import ALL_TABLES, ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase, both_ways
+from tests.servers.postgres.database import TOASTED, repeating
+from tests.servers.postgres.mirror_case import ALL_TABLES, ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase, both_ways
 from tests.support.command_line import main
 from tests.support.daemon import ApiError
 

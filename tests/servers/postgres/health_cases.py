@@ -6,7 +6,7 @@ import json
 import subprocess
 import threading
 
-from tests.integration.postgres.mirror_job import PATIENCE
+from tests.servers.postgres.mirror_job import PATIENCE
 
 ITEMS = "CREATE TABLE items (id int PRIMARY KEY, v text); INSERT INTO items VALUES (1, 'a'), (2, 'b'); INSERT INTO other VALUES (-1);"
 DEBEZIUM = {"envelope": "debezium", "topic_prefix": "shop", "debezium.prefix_topics": False}

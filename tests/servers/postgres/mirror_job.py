@@ -6,7 +6,7 @@ import os
 import re
 from dataclasses import dataclass
 
-from tests.integration.postgres.database import Database, difference
+from tests.servers.postgres.database import Database, difference
 from tests.support.connector_files import connector_file
 from tests.support.daemon import UNAVAILABLE, Daemon
 from tests.support.waiting import Timeout, wait_for

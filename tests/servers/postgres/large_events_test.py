@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Events above the record limit, which are split or hold their table."""
-from tests.integration.postgres.mirror_case import MirrorCase, both_ways
+from tests.servers.postgres.mirror_case import MirrorCase, both_ways
 from tests.support.command_line import main
 
 DOCUMENTS = "CREATE TABLE items (id int PRIMARY KEY, n int, body text);"

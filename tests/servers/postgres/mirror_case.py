@@ -5,7 +5,7 @@ import functools
 import sys
 import unittest
 
-from tests.integration.postgres.mirror_job import MirrorJob
+from tests.servers.postgres.mirror_job import MirrorJob
 from tests.support.command_line import BUILD
 from tests.support.postgres_server import VERSION, Postgres
 

@@ -3,8 +3,8 @@
 import contextlib
 import subprocess
 
-from tests.integration.postgres.database import repeating
-from tests.integration.postgres.mirror_case import MirrorCase
+from tests.servers.postgres.database import repeating
+from tests.servers.postgres.mirror_case import MirrorCase
 from tests.support.command_line import main
 from tests.support.postgres_mirror import TABLES
 from tests.support.postgres_server import program

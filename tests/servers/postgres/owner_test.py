@@ -2,7 +2,7 @@
 """What the target's owner has built survives the source's migrations, or the hint has the SQL that the owner needs."""
 import re
 
-from tests.integration.postgres.mirror_case import ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase
+from tests.servers.postgres.mirror_case import ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase
 from tests.support.command_line import main
 from tests.support.waiting import wait_for
 

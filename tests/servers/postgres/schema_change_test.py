@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Migrations at the source, which a sink with `create_tables` follows."""
-from tests.integration.postgres.database import TOASTED
-from tests.integration.postgres.mirror_case import ALL_TABLES, ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase, both_ways
+from tests.servers.postgres.database import TOASTED
+from tests.servers.postgres.mirror_case import ALL_TABLES, ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase, both_ways
 from tests.support.command_line import main
 
 TWO_COLUMNS = "CREATE TABLE items (id int PRIMARY KEY, a text, b text); INSERT INTO items VALUES (1, 'a1', 'b1'), (2, 'a2', 'b2');"

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Changes that hide from the catalog or the stream, data that only the target has, and queues of held events."""
-from tests.integration.postgres.mirror_case import ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase
+from tests.servers.postgres.mirror_case import ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase
 from tests.support.command_line import main
 
 USERS = "CREATE TABLE items (id int PRIMARY KEY, secret text)"

@@ -7,9 +7,9 @@ import random
 import re
 import uuid
 
-from tests.integration.postgres.database import TOASTED, Database, difference
-from tests.integration.postgres.mirror_case import OTHER, MirrorCase, both_ways
-from tests.integration.postgres.mirror_job import MirrorJob
+from tests.servers.postgres.database import TOASTED, Database, difference
+from tests.servers.postgres.mirror_case import OTHER, MirrorCase, both_ways
+from tests.servers.postgres.mirror_job import MirrorJob
 from tests.support.command_line import main
 from tests.support.connector_files import connector_file
 from tests.support.seed import choose_seed

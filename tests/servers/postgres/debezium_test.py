@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Debezium's envelope from postgres_cdc_source into postgres_sink, in the situations for which the format has no event."""
-from tests.integration.postgres import availability_test, snapshot_test
-from tests.integration.postgres.database import repeating
-from tests.integration.postgres.mirror_case import ALL_TABLES, THREE_ITEMS, MirrorCase
-from tests.integration.postgres.mirror_job import MirrorJob
+from tests.servers.postgres import availability_test, snapshot_test
+from tests.servers.postgres.database import repeating
+from tests.servers.postgres.mirror_case import ALL_TABLES, THREE_ITEMS, MirrorCase
+from tests.servers.postgres.mirror_job import MirrorJob
 from tests.support.command_line import main
 from tests.support.postgres_server import ColdStandby
 

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 import psycopg2
 
-from tests.integration.postgres.database import TOASTED
+from tests.servers.postgres.database import TOASTED
 
 WIDER = {"integer": "bigint", "bigint": "numeric(24,2)", "numeric(8,2)": "numeric(12,4)", "character varying(12)": "character varying(40)",
          "character varying(40)": "text", "timestamp(0) without time zone": "timestamp(6) without time zone"}

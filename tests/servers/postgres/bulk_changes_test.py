@@ -2,8 +2,8 @@
 """Migrations that need no snapshot with `mirror_protocol = 3` or Debezium's envelope, and similar ones that still do."""
 import re
 
-from tests.integration.postgres.debezium_test import DebeziumCase
-from tests.integration.postgres.mirror_case import PARTITIONS, THREE_ITEMS, MirrorCase, both_ways, since
+from tests.servers.postgres.debezium_test import DebeziumCase
+from tests.servers.postgres.mirror_case import PARTITIONS, THREE_ITEMS, MirrorCase, both_ways, since
 from tests.support.command_line import main
 
 FILLED = PARTITIONS + "INSERT INTO items VALUES (0, 'a'), (999, 'b'), (1000, 'c'), (1999, 'd');"

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """postgres_source in the daemon: a cursor from the future, and PgBouncer."""
-from tests.integration.postgres.mirror_case import MirrorCase, shared_server
-from tests.integration.postgres.mirror_job import MirrorJob
+from tests.servers.postgres.mirror_case import MirrorCase, shared_server
+from tests.servers.postgres.mirror_job import MirrorJob
 from tests.support.command_line import main
 from tests.support.connector_files import connector_file
 from tests.support.pgbouncer import PgBouncer

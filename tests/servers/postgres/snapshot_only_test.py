@@ -2,8 +2,8 @@
 """`snapshot_only`: a user with only SELECT copies the tables of a server that cannot capture changes."""
 import json
 
-from tests.integration.postgres.database import Database
-from tests.integration.postgres.mirror_case import ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase
+from tests.servers.postgres.database import Database
+from tests.servers.postgres.mirror_case import ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase
 from tests.support.command_line import main
 from tests.support.postgres_server import Postgres, Standby
 

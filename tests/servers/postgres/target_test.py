@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Targets that their owner manages: late migrations, triggers, constraints, policies and mistakes."""
-from tests.integration.postgres.mirror_case import ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase, both_ways
+from tests.servers.postgres.mirror_case import ITEMS, PARTITIONS, THREE_ITEMS, MirrorCase, both_ways
 from tests.support.command_line import main
 
 ONE_ROW = "INSERT INTO items VALUES (1, NULL);"

@@ -11,8 +11,8 @@ import sys
 import traceback
 from pathlib import Path
 
-from tests.integration.postgres.mirror_job import MirrorJob
-from tests.integration.postgres.random_workload import SHAPES, Workload
+from tests.servers.postgres.mirror_job import MirrorJob
+from tests.servers.postgres.random_workload import SHAPES, Workload
 from tests.support.postgres_server import VERSION, Postgres
 from tests.support.seed import default_seed
 

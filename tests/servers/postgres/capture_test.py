@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What the source captures: publications, replica identities, privileges, patterns and exclusions."""
-from tests.integration.postgres.database import TOASTED
-from tests.integration.postgres.mirror_case import ALL_TABLES, ITEMS, THREE_ITEMS, MirrorCase, both_ways, since
+from tests.servers.postgres.database import TOASTED
+from tests.servers.postgres.mirror_case import ALL_TABLES, ITEMS, THREE_ITEMS, MirrorCase, both_ways, since
 from tests.support.command_line import main
 
 SCHEMA_PUBLICATION = "CREATE PUBLICATION own FOR TABLES IN SCHEMA public;"

@@ -2,10 +2,10 @@
 """The health of the PostgreSQL connectors through clean restarts, in one-off jobs and after an upgrade."""
 import contextlib
 
-from tests.integration.postgres import health_cases
-from tests.integration.postgres.mirror_case import OTHER, MirrorCase
-from tests.integration.postgres.mirror_job import MirrorJob
-from tests.integration.postgres.polling_test import PollingJob
+from tests.servers.postgres import health_cases
+from tests.servers.postgres.mirror_case import OTHER, MirrorCase
+from tests.servers.postgres.mirror_job import MirrorJob
+from tests.servers.postgres.polling_test import PollingJob
 from tests.support.command_line import BUILD, main
 from tests.support.postgres_server import Postgres
 
