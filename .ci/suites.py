@@ -16,6 +16,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
+from xml.etree import ElementTree
 
 from changes import BuildGraph, changed_files, component, output_of, with_imports
 
@@ -26,6 +27,7 @@ COMMON_PATHS = [".ci", "cmake", "CMakeLists.txt", "CMakePresets.json", "VERSION"
                 "tests/CMakeLists.txt", "tests/servers/CMakeLists.txt"]
 SANITIZED_SLOWDOWN = 3
 COMMAND_TIMEOUT_SECONDS = 3000
+TIMEOUT_MARGIN = 3
 
 
 @dataclass
@@ -122,6 +124,17 @@ def resolve(check: str, registered: dict[str, Test]) -> dict[str, Test]:
     return found
 
 
+def narrow_margins(tests: dict[str, Test], results: Path) -> list[str]:
+    """Describes each test in CTest's JUnit file that would time out on a machine TIMEOUT_MARGIN times as slow."""
+    times = [(case.attrib["name"], float(case.attrib["time"])) for case in ElementTree.parse(results).iterfind("testcase")]
+    return [f"{name}: {seconds:.0f} of {tests[name].timeout:.0f} s" for name, seconds in times if seconds * TIMEOUT_MARGIN > tests[name].timeout]
+
+
+def print_margins(tests: dict[str, Test], results: Path) -> None:
+    narrow = narrow_margins(tests, results)
+    print(f"--- tests that used over 1/{TIMEOUT_MARGIN} of their timeout: {len(narrow)}", *narrow, sep="\n", flush=True)
+
+
 def run_tests(tests: dict[str, Test], folder: Path) -> int:
     """Runs the tests of several suites as one CTest project. Server tests mostly wait, so it runs one more than there are processors."""
     folder.mkdir(parents=True, exist_ok=True)
@@ -130,8 +143,11 @@ def run_tests(tests: dict[str, Test], folder: Path) -> int:
         f"set_tests_properties({quoted(name)} PROPERTIES WORKING_DIRECTORY {quoted(test.directory)} TIMEOUT {test.timeout} RUN_SERIAL {test.alone})\n"
         for name, test in tests.items()))
     results = folder.resolve() / "results.xml"
+    results.unlink(missing_ok=True)
     status = subprocess.call(["ctest", "--test-dir", folder, "--parallel", str((os.cpu_count() or 1) + 1), "--output-on-failure", "--no-tests=error",
                               "--output-junit", results, "--test-output-truncation", "head"])
+    if results.exists():
+        print_margins(tests, results)
     if status != 0:
         subprocess.call(["scripts/lib/failed_tests.py", results])
     return status
@@ -151,6 +167,7 @@ def main() -> int:
     for command, text in (("touched", "the suites that depend on the files"), ("rotation", "the optional steps and their minutes, in order")):
         commands.add_parser(command, help=f"print {text}").add_argument("files", nargs="*", type=Path, help="default: the changed files")
     commands.add_parser("programs", help="print the test programs that a suite's long part needs").add_argument("suite", choices=suites)
+    commands.add_parser("margins", help="print the tests in a JUnit file that came near their timeout").add_argument("results", type=Path)
     run = commands.add_parser("run", help="run one part of these suites")
     parts = ("core", "long", "sanitized")
     run.add_argument("part", choices=parts)
@@ -165,6 +182,8 @@ def main() -> int:
         return run_tests(tests, arguments.build / "suites" / arguments.part)
     if arguments.command == "steps":
         print(*(f"{name}:{part}" for name, suite in suites.items() for part in parts if suite.checks(part)))
+    elif arguments.command == "margins":
+        print_margins(registered_tests(arguments.build), arguments.results)
     elif arguments.command == "programs":
         print(*suites[arguments.suite].programs)
     else:

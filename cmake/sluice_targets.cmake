@@ -91,6 +91,7 @@ function(sluice_library name)
 endfunction()
 
 # sluice_test(unit_core_base LABELS unit DEPS …): one GoogleTest binary of all *_test.cpp in the current folder.
+# TIMEOUT is in seconds per case. It should be at least three times what the slowest case needs under the sanitizers on a slow machine.
 function(sluice_test name)
   cmake_parse_arguments(ARG "" "TIMEOUT" "LABELS;DEPS;SOURCES" ${ARGN})
   if(NOT ARG_SOURCES)
@@ -99,8 +100,9 @@ function(sluice_test name)
   if(NOT ARG_SOURCES)
     return()
   endif()
-  if(NOT ARG_TIMEOUT)
-    set(ARG_TIMEOUT 60)
+  set(timing TIMEOUT 180)
+  if(ARG_TIMEOUT)
+    set(timing TIMEOUT ${ARG_TIMEOUT} COST ${ARG_TIMEOUT})  # CTest starts the highest cost first, so no long case runs alone at the end
   endif()
   add_executable(${name} ${ARG_SOURCES})
   target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
@@ -117,10 +119,10 @@ function(sluice_test name)
   if(simulation IN_LIST ARG_LABELS)
     set(sweeps "Every*.*:*/Every*.*:Group/SeveralReplicas.*")
     set(filter TEST_FILTER "-${sweeps}")
-    gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 TEST_FILTER "${sweeps}" PROPERTIES LABELS sweep TIMEOUT 600)
+    gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 TEST_FILTER "${sweeps}" PROPERTIES LABELS sweep TIMEOUT 900)
     set_property(GLOBAL APPEND PROPERTY SLUICE_SWEEPS ${name})
   endif()
-  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 ${filter} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT})
+  gtest_discover_tests(${name} DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 ${filter} PROPERTIES LABELS "${ARG_LABELS}" ${timing})
 endfunction()
 
 # sluice_fuzzer(entry_fuzz DEPS …): a libFuzzer target from entry_fuzz.cpp with the seed corpus in corpus/entry_fuzz/.

@@ -20,6 +20,7 @@ run_tests() {
   local results=$PWD/$1/Testing/results.xml status=0
   rm -f "$results"
   ctest "${@:2}" --output-junit "$results" --test-output-truncation head || status=$?
+  if [ -f "$results" ]; then .ci/suites.py --build "$1" margins "$results"; fi
   if [ "$status" -ne 0 ] && [ -f "$results" ]; then scripts/lib/failed_tests.py "$results"; fi
   return "$status"
 }

@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 list(FILTER sources EXCLUDE REGEX "/schema_agreement_test\\.cpp$")
-sluice_test(integration_pipeline LABELS integration TIMEOUT 120 SOURCES ${sources} DEPS sluice::runtime_pipeline sluice::core_client sluice::core_node)
+sluice_test(integration_pipeline LABELS integration TIMEOUT 360 SOURCES ${sources} DEPS sluice::runtime_pipeline sluice::core_client sluice::core_node)
 
 # This test has its own binary because it needs every connector, which the TSan build of integration_pipeline does not.
-sluice_test(integration_schemas LABELS integration TIMEOUT 120 SOURCES schema_agreement_test.cpp DEPS sluice::runtime_config sluice::runtime_plugin)
+sluice_test(integration_schemas LABELS integration TIMEOUT 360 SOURCES schema_agreement_test.cpp DEPS sluice::runtime_config sluice::runtime_plugin)
 get_property(connectors GLOBAL PROPERTY SLUICE_CONNECTORS)
 set(plugin_files)
 foreach(connector IN LISTS connectors)

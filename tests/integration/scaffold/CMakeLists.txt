@@ -26,7 +26,7 @@ target_link_libraries(sqlite_mirror_example PRIVATE sluice::sdk_mirror SQLite::S
 
 add_executable(field_reports_test field_reports_test.cpp)
 target_link_libraries(field_reports_test PRIVATE source_template_objects sluice::sdk_testing GTest::gmock GTest::gtest_main)
-gtest_discover_tests(field_reports_test DISCOVERY_MODE PRE_TEST PROPERTIES TIMEOUT 60 LABELS integration)
+gtest_discover_tests(field_reports_test DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT 180 LABELS integration)
 
 sluice_python_test(Scaffold.SurvivesTheFirstEdits editing_test.py)
 sluice_python_test(Scaffold.HeaderExamplesCompile header_examples_test.py)

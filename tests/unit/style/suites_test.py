@@ -79,6 +79,14 @@ class Rotation(unittest.TestCase):
         self.assertLessEqual({*STAGES, *(f"{name}:long" for name in SUITES)}, first)
 
 
+class Margins(unittest.TestCase):
+    def test_only_a_test_over_a_third_of_its_own_timeout_is_named(self):
+        results = Path(self.enterContext(tempfile.TemporaryDirectory()), "results.xml")
+        results.write_text('<testsuite><testcase name="near" time="21.2"/><testcase name="far" time="30"/></testsuite>')
+        tests = {"near": suites.Test([], ".", 60), "far": suites.Test([], ".", 90)}
+        self.assertEqual(suites.narrow_margins(tests, results), ["near: 21 of 60 s"])
+
+
 class ChangedFiles(unittest.TestCase):
     def commit(self, hour, name):
         Path(name).touch()
