@@ -24,7 +24,7 @@ DAEMON = ["sluice", "sluice-plugin-host", "sluice-jq"]
 # Files outside the components that decide how every suite is built or run.
 COMMON_PATHS = [".ci", "cmake", "CMakeLists.txt", "CMakePresets.json", "VERSION", "scripts/setup.sh", "scripts/lib/stages.sh",
                 "core/CMakeLists.txt", "runtime/CMakeLists.txt", "connectors/CMakeLists.txt", "connectors/lib/CMakeLists.txt",
-                "tests/CMakeLists.txt", "tests/servers/CMakeLists.txt"]
+                "tests/CMakeLists.txt", "tests/python_tests.cmake", "tests/servers/CMakeLists.txt"]
 SANITIZED_SLOWDOWN = 3
 COMMAND_TIMEOUT_SECONDS = 3000
 TIMEOUT_MARGIN = 3
@@ -35,8 +35,9 @@ class Suite:
     """suites.toml describes the fields."""
     paths: list[str]
     core: list[str]
-    long: list[str]
-    minutes: int
+    long: list[str] = field(default_factory=list)
+    minutes: int = 0
+    core_minutes: int = 2
     plugins: list[str] = field(default_factory=list)
     programs: list[str] = field(default_factory=list)
     setup: list[str] = field(default_factory=list)
@@ -88,9 +89,9 @@ def rotation(suites: dict[str, Suite], stages: dict[str, int], subjects: set[str
     """Orders the optional steps, with their minutes. One step of each kind comes first, so that no kind starves."""
     chance = random.Random(seed)
     sanitized = chance.choice([name for name, suite in suites.items() if suite.checks("sanitized")])
-    kinds = [[(f"{name}:long", suite.minutes) for name, suite in suites.items() if name in subjects],
-             [*stages.items(), (f"{sanitized}:sanitized", suites[sanitized].minutes * SANITIZED_SLOWDOWN)],
-             [(f"{name}:long", suite.minutes) for name, suite in suites.items() if name not in subjects]]
+    kinds = [[(f"{name}:long", suite.minutes) for name, suite in suites.items() if suite.long and name in subjects],
+             [*stages.items(), (f"{sanitized}:sanitized", (suites[sanitized].core_minutes + suites[sanitized].minutes) * SANITIZED_SLOWDOWN)],
+             [(f"{name}:long", suite.minutes) for name, suite in suites.items() if suite.long and name not in subjects]]
     for steps in kinds:
         chance.shuffle(steps)
     first = [step for steps in kinds for step in steps[:1]]
@@ -177,7 +178,7 @@ def main() -> int:
     if arguments.command == "run":
         chosen = [suites[name] for name in arguments.suites]
         set_up(chosen, arguments.part)
-        registered = registered_tests(arguments.build)
+        registered = registered_tests(arguments.build, "-LE", "^job$")  # a quick job repeats one case of another test
         tests = {name: test for suite in chosen for check in suite.checks(arguments.part) for name, test in resolve(check, registered).items()}
         return run_tests(tests, arguments.build / "suites" / arguments.part)
     if arguments.command == "steps":

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Installs missing packages, builds and runs the tests: the fault sweeps optimised, the rest under ASan and UBSan.
-#   scripts/test.sh         every test that needs only Debian's packages, except those in tests/slow_tests
-#   scripts/test.sh --all   also runs those, tests/servers/*/install.sh and the tests labelled `servers`
+#   scripts/test.sh         the unit tests, the simulations and the short jobs of tests/quick_tests
+#   scripts/test.sh --all   also runs tests/servers/*/install.sh and the end-to-end tests, which have the label `suite`
 # Fails if a test is skipped or if fewer tests run than tests/count_floor requires.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -10,8 +10,8 @@ cd "$(dirname "$0")/.."
 shopt -s nullglob
 
 case "$*" in
-  "") excluded='^(sweep|servers)$' installers=() slow=(-E "$(slow_tests)") ;;
-  --all) excluded='^sweep$' installers=(tests/servers/*/install.sh) slow=() ;;
+  "") excluded='^(sweep|suite)$' installers=() targets=(all) ;;
+  --all) excluded='^sweep$' installers=(tests/servers/*/install.sh) targets=(all suite_programs) ;;
   *) echo "usage: scripts/test.sh [--all]" >&2; exit 2 ;;
 esac
 
@@ -28,8 +28,8 @@ run_tests() {
 seed_from_commit
 stage setup scripts/setup.sh
 for installer in "${installers[@]}"; do stage "$installer" bash "$installer"; done
-stage "dev build" build_preset dev all
-stage tests run_tests build/dev --preset dev -LE "$excluded" "${slow[@]}"
+stage "dev build" build_preset dev "${targets[@]}"
+stage tests run_tests build/dev --preset dev -LE "$excluded"
 stage "fault sweeps build" build_preset release sweeps
 stage "fault sweeps" run_tests build/release --preset sweeps
 

@@ -25,10 +25,6 @@ build_preset() {
   # .ci/run may be building this preset in the background.
   (flock 9 && cmake --preset "$preset" -DSLUICE_ALL_CONNECTORS=ON && cmake --build --preset "$preset" --target "$@") 9>"build/$preset.lock"
 }
-# slow_tests: prints tests/slow_tests as one regular expression for ctest.
-slow_tests() {
-  echo "^($(grep -v '^#' tests/slow_tests | paste -sd '|'))\$"
-}
 # seed_from_commit: gives the random tests a seed that changes with each commit, unless SLUICE_TEST_SEED is set.
 seed_from_commit() {
   local commit

@@ -9,6 +9,6 @@ set_target_properties(docs_orders_source PROPERTIES PREFIX "" OUTPUT_NAME orders
   VISIBILITY_INLINES_HIDDEN ON UNITY_BUILD OFF LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(docs_orders_source PRIVATE sluice::sdk)
 target_link_options(docs_orders_source PRIVATE -Wl,--version-script=${CMAKE_SOURCE_DIR}/sdk/cmake/plugin.version)
+sluice_only_in(test_helpers docs_orders_source)
 
 sluice_python_test(Docs.examples examples_test.py)
-set_tests_properties(Docs.examples PROPERTIES LABELS "integration" TIMEOUT 300)

@@ -5,5 +5,3 @@ endforeach()
 sluice_python_test(Access.remote remote_test.py WRAPPER unshare --map-root-user --net)
 sluice_python_test(Access.secrets secrets_test.py WRAPPER unshare --map-root-user --net)
 sluice_python_test(Access.kafka_network kafka_network_test.py PYTHON /usr/bin/python3 WRAPPER unshare --map-root-user --net)
-set_tests_properties(Access.routes Access.credentials Access.limits Access.secrets Access.remote Access.kafka_network
-  PROPERTIES LABELS integration TIMEOUT 300)

@@ -3,7 +3,6 @@ file(GLOB cluster_tests CONFIGURE_DEPENDS *_test.py)
 foreach(file IN LISTS cluster_tests)
   get_filename_component(name ${file} NAME_WE)
   sluice_python_test(Cluster.${name} ${file})
-  set_tests_properties(Cluster.${name} PROPERTIES LABELS integration TIMEOUT 600)
 endforeach()
 
 # Releases of one plugin, for the upgrade tests. 2.0.0 has a higher state version.
@@ -15,4 +14,5 @@ foreach(version 1.9.0 1.10.0 2.0.0)
   target_compile_definitions(${target} PRIVATE LISTS_VERSION="${version}")
   target_link_libraries(${target} PRIVATE sluice::sdk)
   target_link_options(${target} PRIVATE -Wl,--version-script=${CMAKE_SOURCE_DIR}/sdk/cmake/plugin.version)
+  sluice_only_in(test_helpers ${target})
 endforeach()

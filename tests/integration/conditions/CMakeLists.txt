@@ -1,3 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_python_test(Conditions.lasting lasting_test.py)
-set_tests_properties(Conditions.lasting PROPERTIES LABELS "integration" TIMEOUT 400)

@@ -3,7 +3,4 @@ sluice_require_libraries(libpq libcrypto libzstd pugixml)
 foreach(group IN ITEMS Files Interruptions Databases)
   string(TOLOWER ${group} name)
   sluice_python_test(Copy.${name} copy_test.py ARGS ${CMAKE_BINARY_DIR} ${group})
-  set_tests_properties(Copy.${name} PROPERTIES LABELS integration TIMEOUT 600)
 endforeach()
-# These are slow under the sanitizers, so the CI suite `copy` runs them.
-set_tests_properties(Copy.interruptions Copy.databases PROPERTIES LABELS servers)

@@ -4,5 +4,4 @@ file(GLOB file_tests CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*_test.py)
 foreach(file IN LISTS file_tests)
   get_filename_component(name ${file} NAME_WE)
   sluice_python_test(Files.${name} ${file} PYTHON /usr/bin/python3)  # only Debian's interpreter finds python3-avro
-  set_tests_properties(Files.${name} PROPERTIES LABELS "integration" TIMEOUT 360)
 endforeach()

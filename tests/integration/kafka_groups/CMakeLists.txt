@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach(name groups end_offset failover restore)
   sluice_python_test(KafkaGroups.${name} ${name}_test.py PYTHON /usr/bin/python3)
-  set_tests_properties(KafkaGroups.${name} PROPERTIES LABELS integration TIMEOUT 600)
 endforeach()

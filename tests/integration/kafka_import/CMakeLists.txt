@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach(name import import_cluster)
   sluice_python_test(KafkaImport.${name} ${name}_test.py PYTHON /usr/bin/python3)
-  set_tests_properties(KafkaImport.${name} PROPERTIES LABELS integration TIMEOUT 600)
 endforeach()

@@ -3,4 +3,3 @@ sluice_require_libraries(libpq libmariadb)
 
 # Only Debian's interpreter finds psycopg2.
 sluice_python_test(Load.row_tables row_tables_test.py PYTHON /usr/bin/python3)
-set_tests_properties(Load.row_tables PROPERTIES LABELS integration TIMEOUT 400)

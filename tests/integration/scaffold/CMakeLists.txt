@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
+set(suite_test_timeout 1800)
+
 # What an author sees: an installation, `sluice new`, and an HTTP back end filled in. `.ci/run` goes the whole way to a running daemon with
 # scaffold_test.py, once per compiler.
 sluice_python_test(Scaffold.AnHttpBackEndIsFewLines filling_test.py)
-set_tests_properties(Scaffold.AnHttpBackEndIsFewLines PROPERTIES LABELS "integration" TIMEOUT 900)
 
 sluice_python_test(Scaffold.RetriesUntilTheBackEndStarts connect_test.py)
-set_tests_properties(Scaffold.RetriesUntilTheBackEndStarts PROPERTIES LABELS "integration" TIMEOUT 900)
 
 # A test compiles this file inside a scaffolded source. The target gives the linter its flags.
 add_library(http_source_back_end OBJECT EXCLUDE_FROM_ALL http_source_back_end.cpp)
@@ -15,12 +15,10 @@ target_link_libraries(http_source_back_end PRIVATE sluice::sdk)
 set(with_python_sdk WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 sluice_python_test(Scaffold.HttpConnectorsBehaveAlike web_api_test.py ${with_python_sdk})
 sluice_python_test(Scaffold.AFeedMissesNothing feed_test.py ${with_python_sdk})
-set_tests_properties(Scaffold.HttpConnectorsBehaveAlike Scaffold.AFeedMissesNothing PROPERTIES LABELS "integration" TIMEOUT 900)
 add_library(feed_source_example OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/sdk/examples/feed_source.cpp)  # for the linter
 target_link_libraries(feed_source_example PRIVATE sluice::sdk)
 
 sluice_python_test(Scaffold.AMirrorPassesTheSuite mirror_test.py)
-set_tests_properties(Scaffold.AMirrorPassesTheSuite PROPERTIES LABELS "integration" TIMEOUT 900)
 add_library(sqlite_mirror_example OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/sdk/examples/sqlite_mirror.cpp)  # for the linter
 target_link_libraries(sqlite_mirror_example PRIVATE sluice::sdk_mirror SQLite::SQLite3)
 
@@ -30,4 +28,3 @@ gtest_discover_tests(field_reports_test DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOU
 
 sluice_python_test(Scaffold.SurvivesTheFirstEdits editing_test.py)
 sluice_python_test(Scaffold.HeaderExamplesCompile header_examples_test.py)
-set_tests_properties(Scaffold.SurvivesTheFirstEdits Scaffold.HeaderExamplesCompile PROPERTIES LABELS "integration" TIMEOUT 900)

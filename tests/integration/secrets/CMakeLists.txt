@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach(name state key_file cluster)
   sluice_python_test(Secrets.${name} ${name}_test.py)
-  set_tests_properties(Secrets.${name} PROPERTIES LABELS "integration" TIMEOUT 400)
 endforeach()

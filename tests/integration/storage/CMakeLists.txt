@@ -2,4 +2,3 @@
 sluice_python_test(Storage.full_disk full_disk_test.py WRAPPER unshare --map-root-user --mount)
 sluice_python_test(Storage.clock clock_test.py)
 sluice_python_test(Storage.deletion deletion_test.py)
-set_tests_properties(Storage.full_disk Storage.clock Storage.deletion PROPERTIES LABELS integration TIMEOUT 600)

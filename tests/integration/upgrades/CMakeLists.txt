@@ -1,4 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_python_test(Upgrades.upgrade upgrade_test.py)
 sluice_python_test(Upgrades.python_names python_names_test.py)
-set_tests_properties(Upgrades.upgrade Upgrades.python_names PROPERTIES LABELS "integration" TIMEOUT 400)

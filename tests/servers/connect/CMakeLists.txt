@@ -3,14 +3,12 @@
 # sluice_connect_test(NAME): runs NAME_test.py as Connect.NAME.
 function(sluice_connect_test name)
   sluice_python_test(Connect.${name} ${name}_test.py PYTHON /usr/bin/python3)
-  set_tests_properties(Connect.${name} PROPERTIES LABELS servers TIMEOUT 900)
 endfunction()
 
 sluice_connect_test(elasticsearch)
 
 # It reads Parquet with the pyarrow of tests/servers/parquet.
 sluice_python_test(Connect.s3 s3_test.py PYTHON ${CMAKE_SOURCE_DIR}/tests/servers/parquet/python.sh)
-set_tests_properties(Connect.s3 PROPERTIES LABELS servers TIMEOUT 900)
 sluice_connect_test(debezium)
 sluice_connect_test(mongodb)
 sluice_connect_test(avro)

@@ -1,4 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_require_libraries(libpq libmariadb libcrypto libzstd pugixml)
 sluice_python_test(Copy.commands commands_test.py PYTHON /usr/bin/python3)
-set_tests_properties(Copy.commands PROPERTIES LABELS servers TIMEOUT 900)

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 foreach(name IN ITEMS differential takeover transforms values)
   sluice_python_test(Debezium.${name} ${name}_test.py PYTHON /usr/bin/python3)
-  set_tests_properties(Debezium.${name} PROPERTIES LABELS servers TIMEOUT 900)
 endforeach()

@@ -11,4 +11,3 @@ target_sources(kafka_source_test PRIVATE gaps_test.cpp)
 
 # One CTest test, so that all cases share one broker.
 sluice_python_test(Kafka.broker kafka_test.py)
-set_tests_properties(Kafka.broker PROPERTIES LABELS servers TIMEOUT 900)

@@ -1,11 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_python_test(KafkaClients.tools clients_test.py PYTHON /usr/bin/python3)
-set_tests_properties(KafkaClients.tools PROPERTIES LABELS servers TIMEOUT 900)
 sluice_python_test(KafkaClients.admin_calls admin_calls_test.py PYTHON /usr/bin/python3)
-set_tests_properties(KafkaClients.admin_calls PROPERTIES LABELS servers TIMEOUT 900)
 sluice_python_test(KafkaClients.move move_test.py PYTHON /usr/bin/python3)
-set_tests_properties(KafkaClients.move PROPERTIES LABELS servers TIMEOUT 1200)
 sluice_python_test(KafkaClients.differential differential_test.py)
-set_tests_properties(KafkaClients.differential PROPERTIES LABELS servers TIMEOUT 1200)
 sluice_python_test(KafkaClients.import import_test.py PYTHON /usr/bin/python3)
-set_tests_properties(KafkaClients.import PROPERTIES LABELS servers TIMEOUT 900)

@@ -4,6 +4,5 @@ foreach(adapter IN ITEMS clickhouse iceberg mongodb mysql opensearch postgres)
     set(name MirrorConformance.${adapter}_from_${source})
     sluice_python_test(${name} conformance_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${adapter} --source ${source}
       WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
-    set_tests_properties(${name} PROPERTIES LABELS servers TIMEOUT 900)
   endforeach()
 endforeach()

@@ -5,7 +5,6 @@ function(mysql_cdc_tests flavor)
   foreach(module IN LISTS ARGN)
     string(REGEX REPLACE "_test$" "" name ${module})
     sluice_python_test(MysqlCdc_${flavor}.${name} ${module}.py PYTHON /usr/bin/python3 WRAPPER SLUICE_TEST_MYSQL=${flavor} SLUICE_TEST_TIMEOUT=120)
-    set_tests_properties(MysqlCdc_${flavor}.${name} PROPERTIES LABELS servers TIMEOUT 900)
   endforeach()
 endfunction()
 
@@ -17,4 +16,3 @@ mysql_cdc_tests(9 random_migrations tables_test values_test)
 # MySQL's default settings: no GTIDs, and no column names in the log.
 sluice_python_test(MysqlCdc_stock.random_migrations random_migrations.py PYTHON /usr/bin/python3
                    WRAPPER SLUICE_TEST_MYSQL=8.4 SLUICE_TEST_MYSQL_STOCK=1 SLUICE_TEST_TIMEOUT=120)
-set_tests_properties(MysqlCdc_stock.random_migrations PROPERTIES LABELS servers TIMEOUT 900)

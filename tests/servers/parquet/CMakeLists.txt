@@ -2,10 +2,8 @@
 sluice_require_libraries(libcrypto libzstd pugixml libpq)
 foreach(name write read delivery table upsert data_set)
   sluice_python_test(Parquet.${name} ${name}_test.py PYTHON ${CMAKE_CURRENT_SOURCE_DIR}/python.sh)
-  set_tests_properties(Parquet.${name} PROPERTIES LABELS servers TIMEOUT 900)
 endforeach()
 
 # These need neither Arrow nor a server.
 sluice_python_test(Parquet.without_library without_library_test.py)
-set_tests_properties(Parquet.without_library PROPERTIES LABELS integration TIMEOUT 300)
 sluice_test(parquet_values_test SOURCES values_test.cpp LABELS unit DEPS sluice_columnar)

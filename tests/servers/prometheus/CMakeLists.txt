@@ -2,4 +2,3 @@
 sluice_python_test(Prometheus.rules rules_test.py)
 sluice_python_test(Prometheus.connectors connectors_test.py)
 sluice_python_test(Prometheus.full_disk full_disk_test.py WRAPPER unshare --map-root-user --mount)
-set_tests_properties(Prometheus.rules Prometheus.connectors Prometheus.full_disk PROPERTIES LABELS servers TIMEOUT 600)

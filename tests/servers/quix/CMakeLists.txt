@@ -1,3 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_python_test(KafkaClients.quix state_test.py PYTHON /usr/bin/python3)
-set_tests_properties(KafkaClients.quix PROPERTIES LABELS servers TIMEOUT 900)

@@ -1,3 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_python_test(Registry.clients clients_test.py PYTHON ${CMAKE_CURRENT_SOURCE_DIR}/../schema_registry/python.sh)
-set_tests_properties(Registry.clients PROPERTIES LABELS servers TIMEOUT 900)

@@ -13,4 +13,3 @@ sluice_test(aws_test SOURCES aws_test.cpp LABELS integration DEPS sluice_aws slu
 
 # One CTest test, so that all cases share one server. Only Debian's interpreter is sure to find python3-boto3.
 sluice_python_test(S3.server s3_test.py PYTHON /usr/bin/python3)
-set_tests_properties(S3.server PROPERTIES LABELS servers TIMEOUT 900)

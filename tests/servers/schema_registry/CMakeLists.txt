@@ -1,3 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_python_test(Kafka.schema_registry registry_test.py PYTHON ${CMAKE_CURRENT_SOURCE_DIR}/python.sh)
-set_tests_properties(Kafka.schema_registry PROPERTIES LABELS servers TIMEOUT 900)

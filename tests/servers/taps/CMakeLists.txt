@@ -1,3 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_python_test(Taps.real real_test.py PYTHON /usr/bin/python3)
-set_tests_properties(Taps.real PROPERTIES LABELS servers TIMEOUT 900)

@@ -38,7 +38,7 @@ class Selection(unittest.TestCase):
         self.assertLessEqual({"postgres", "mysql_sink"}, self.selected("connectors/lib/sql/CMakeLists.txt"))
 
     def test_a_connector_selects_its_suite_and_the_pins(self):
-        self.assertEqual(self.selected("connectors/sinks/mongodb_sink/src/plugin.cpp"), {"connect", "mongodb", "upgrade"})
+        self.assertEqual(self.selected("connectors/sinks/mongodb_sink/src/plugin.cpp"), {"connect", "control", "mongodb", "upgrade"})
 
     def test_a_test_module_selects_the_suites_that_import_it(self):
         self.assertLessEqual({"postgres", "debezium", "iceberg"}, self.selected("tests/support/postgres_server.py"))
@@ -47,7 +47,8 @@ class Selection(unittest.TestCase):
         self.assertEqual(self.selected("tests/servers/s3/install.sh"), {"s3", "iceberg", "parquet", "copy", "connect"})
 
     def test_a_page_selects_only_the_suite_that_runs_it(self):
-        self.assertEqual(self.selected("connectors/sinks/kafka_sink/README.md"), set())
+        self.assertEqual(self.selected("connectors/sinks/kafka_sink/README.md"), {"examples"})
+        self.assertEqual(self.selected("connectors/lib/kafka/README.md"), set())
         self.assertEqual(self.selected("docs/tutorials/postgres-to-iceberg.md"), {"iceberg"})
 
     def test_every_path_names_a_file(self):
@@ -56,17 +57,20 @@ class Selection(unittest.TestCase):
 
     def test_a_test_that_test_sh_omits_is_in_a_suite_that_its_file_selects(self):
         registered = suites.registered_tests(BUILD)
-        omitted = suites.registered_tests(BUILD, "-L", "^servers$")
-        for pattern in re.findall(r"^[^#].*", Path("tests/slow_tests").read_text(), re.MULTILINE):
-            slow = {name: test for name, test in registered.items() if re.fullmatch(pattern, name)}
-            self.assertTrue(slow, f"tests/slow_tests: {pattern} matches no test")
-            omitted |= slow
+        omitted = suites.registered_tests(BUILD, "-L", "^suite$")
+        self.assertIn("Compat.cluster_test", omitted)
         contents = {name: {test for check in suite.core + suite.long for test in suites.resolve(check, registered)} for name, suite in SUITES.items()}
         for name, test in omitted.items():
             with self.subTest(name):
                 module = test.command[test.command.index("-m") + 1]
                 owners = {owner: suite for owner, suite in SUITES.items() if name in contents[owner]}
-                self.assertTrue(suites.touched(owners, {Path(*module.split(".")).with_suffix(".py")}, self.graph))
+                self.assertTrue(suites.touched(owners, {Path(*module.split(".")).with_suffix(".py")}, self.graph),
+                                "add the test to a suite in .ci/suites.toml, and its folder to the suite's paths")
+
+    def test_test_sh_runs_exactly_the_listed_python_modules(self):
+        lines = re.findall(r"^(\w\S*)(.*)", Path("tests/quick_tests").read_text(), re.MULTILINE)
+        run = {name for name, test in suites.registered_tests(BUILD, "-LE", "^suite$").items() if "-m" in test.command}
+        self.assertEqual(run, {f"{name}.quick" if selection else name for name, selection in lines})
 
 
 class Rotation(unittest.TestCase):
@@ -76,7 +80,10 @@ class Rotation(unittest.TestCase):
             steps = [name for name, _ in suites.rotation(SUITES, STAGES, {"s3"}, str(seed))]
             self.assertIn("s3:long", steps[:3])
             first.add(steps[0])
-        self.assertLessEqual({*STAGES, *(f"{name}:long" for name in SUITES)}, first)
+        self.assertLessEqual({*STAGES, *(f"{name}:long" for name, suite in SUITES.items() if suite.long)}, first)
+
+    def test_every_step_has_a_duration(self):
+        self.assertEqual([name for name, minutes in suites.rotation(SUITES, STAGES, set(), "") if minutes <= 0], [])
 
 
 class Margins(unittest.TestCase):
