@@ -15,6 +15,7 @@ import tidy
 ROOT = Path(__file__).resolve().parents[2]
 FIRST_RELEASE = "c36166b"
 NEEDS_ARROW = "connectors/lib/parquet/arrow"  # clang-tidy cannot parse it without Arrow's headers, which are optional
+NEEDS_PYICEBERG = "connectors/sinks/iceberg_sink"  # the check `iceberg` runs mypy on it
 
 
 def git_paths(command: str, *arguments: str) -> set[Path]:
@@ -59,13 +60,27 @@ def check_format(files: list[Path]) -> bool:
     return run(["clang-format-19", "--dry-run", "--Werror"], sources)
 
 
+def check_types(scripts: list[Path], *options: str) -> bool:
+    # Older modules have no annotations: mypy follows imports into them without reporting, and allows calls to them.
+    mypy = ["mypy", "--strict", "--allow-untyped-calls", "--follow-imports=silent", "--scripts-are-modules", *options]
+    os.environ["MYPYPATH"] = "scripts/lib:sdk/python"
+    return run(mypy, scripts)
+
+
 def check_python(files: list[Path]) -> bool:
     scripts = scripts_in(files, ".py", rb"python")
-    # Older modules have no annotations: mypy follows imports into them without reporting, and allows calls to them.
-    mypy = ["mypy", "--strict", "--allow-untyped-calls", "--follow-imports=silent", "--scripts-are-modules", "--cache-dir=build/lint/mypy"]
-    os.environ["MYPYPATH"] = "scripts/lib:sdk/python"
     typed = [file for file in scripts if "tests" not in file.parts or file.parts[:2] in (("tests", "support"), ("tests", "bench"))]
-    return all([run(["ruff", "check", "--quiet"], scripts), run(mypy, typed)])
+    typed = [file for file in typed if not file.is_relative_to(NEEDS_PYICEBERG)]
+    return all([run(["ruff", "check", "--quiet"], scripts), check_types(typed, "--cache-dir=build/lint/mypy")])
+
+
+def check_iceberg(files: list[Path]) -> bool:
+    """Type-checks the Iceberg sink against the libraries that its tests use."""
+    python = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "sluice/iceberg/python/bin/python")
+    if not python.exists():
+        sys.exit(f"lint: {python} is missing; run tests/servers/iceberg/install.sh")
+    modules = [file for file in files if file.suffix == ".py" and file.is_relative_to(NEEDS_PYICEBERG)]
+    return check_types(modules, f"--python-executable={python}", "--config-file=tests/servers/iceberg/mypy.ini", "--cache-dir=build/lint/mypy-iceberg")
 
 
 def check_shell(files: list[Path]) -> bool:
@@ -98,13 +113,14 @@ def check_cpp(files: list[Path]) -> bool:
 
 CHECKS: dict[str, Callable[[list[Path]], bool]] = {
     "format": check_format, "python": check_python, "shell": check_shell, "javascript": check_javascript, "tidy": check_cpp, "headers": check_headers,
+    "iceberg": check_iceberg,
 }
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="scripts/lint.sh", description=__doc__)
     parser.add_argument("paths", nargs="*", type=Path, metavar="PATH", help="limit the run to these files and folders")
-    parser.add_argument("--only", action="append", choices=CHECKS, help="run this check; repeatable (default: all but headers)")
+    parser.add_argument("--only", action="append", choices=CHECKS, help="run this check; repeatable (default: all but headers and iceberg)")
     parser.add_argument("--format-only", action="append_const", const="format", dest="only", help="same as --only format")
     arguments = parser.parse_args()
     paths = [path.resolve() for path in arguments.paths]

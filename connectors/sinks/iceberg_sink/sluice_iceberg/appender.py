@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Tables that get one row per record."""
 import itertools
 from collections.abc import Callable, Iterable

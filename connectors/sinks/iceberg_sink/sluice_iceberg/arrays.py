@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Converts between rows and Arrow's arrays."""
 from collections.abc import Iterator, Sequence
 from typing import Any

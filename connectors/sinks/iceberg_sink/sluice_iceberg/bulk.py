@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Converts many rows at once with Arrow. It gives the result of values.py, or gives up and leaves the rows to that module."""
 from collections.abc import Collection, Mapping
 

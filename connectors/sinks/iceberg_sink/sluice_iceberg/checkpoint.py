@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """What a connector stores in each of its tables, in the same commit as the rows."""
 import dataclasses
 import json

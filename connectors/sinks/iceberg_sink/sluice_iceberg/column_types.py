@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Chooses the Iceberg type of a new column. A `kind` is the name of a primitive type, or Iceberg's JSON for a nested one."""
 import functools
 import itertools

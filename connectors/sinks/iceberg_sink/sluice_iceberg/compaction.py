@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Merges small data files, and rewrites those with many deleted rows.
 
 Only files of a similar size are merged, so a row is rewritten a few times in all, and a partition has a bounded number of small files.
@@ -14,7 +13,7 @@ from .data_files import read_file, write_like
 from .deletes import data_file_of, own_deletes
 from .manifests import current_entries, plan_files
 from .policy import DELETED_SHARE_MAX, number, writes_deletes
-from .snapshot import FileChanges
+from .snapshot import FileChanges, snapshot_of, summary_of
 
 _FAN_IN = 8
 _TIERS = 3
@@ -50,7 +49,7 @@ def _groups(tasks: list[FileScanTask], target_bytes: int) -> Iterator[list[FileS
 
 def _dangling(table: Table, tasks: list[FileScanTask]) -> set[str]:
     """Another engine's compaction can leave delete files whose data files are gone."""
-    if table.current_snapshot().summary["total-delete-files"] == "0":
+    if summary_of(snapshot_of(table))["total-delete-files"] == "0":
         return set()
     data = {task.file.file_path for task in tasks}
     return {entry.data_file.file_path for entry in current_entries(table) if (path := data_file_of(entry.data_file)) and path not in data}

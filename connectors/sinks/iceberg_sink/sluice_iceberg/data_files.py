@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Reads and writes data files a piece at a time. Columns are identified by field id, so that a rename changes nothing."""
 import itertools
 import uuid

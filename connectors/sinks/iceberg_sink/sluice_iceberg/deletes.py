@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Position delete files. The sink keeps at most one per data file, and replaces it when more rows are deleted."""
 import uuid
 

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Chooses the snapshots that expire, by the retention policy of Iceberg's specification, and finds the files that only they use."""
 import dataclasses
 import threading
@@ -47,12 +46,13 @@ def find_expired(metadata: TableMetadata, now_ms: int, kept_sequence: int, kept_
         while snapshot and ref.snapshot_ref_type == SnapshotRefType.BRANCH:
             is_kept = is_kept and (count < (ref.min_snapshots_to_keep or min_count)
                                    or now_ms - snapshot.timestamp_ms <= (ref.max_snapshot_age_ms or max_age)
-                                   or (name == "main" and snapshot.sequence_number >= kept_sequence))
+                                   or (name == "main" and (snapshot.sequence_number or 0) >= kept_sequence))
             if is_kept:
                 kept.add(snapshot.snapshot_id)
                 cutoff = min(cutoff, snapshot.timestamp_ms) if name == "main" else cutoff
             on_branches.add(snapshot.snapshot_id)
-            snapshot, count = snapshots.get(snapshot.parent_snapshot_id), count + 1
+            snapshot = None if snapshot.parent_snapshot_id is None else snapshots.get(snapshot.parent_snapshot_id)
+            count += 1
     # A snapshot on no branch may await an audit, or the undoing of a rollback. It stays while the main branch keeps an older one.
     return Expired(refs, [snapshot for each, snapshot in snapshots.items() if each not in kept and (each in on_branches or snapshot.timestamp_ms < cutoff)])
 
@@ -61,12 +61,12 @@ def _weight(items: Collection[object]) -> int:
     return len(items) + 1
 
 
-@cachetools.cached(cachetools.LRUCache(_CACHED_MANIFESTS_MAX, _weight), key=lambda _, snapshot: snapshot.manifest_list, lock=threading.Lock())  # type: ignore[untyped-decorator]
+@cachetools.cached(cachetools.LRUCache(_CACHED_MANIFESTS_MAX, _weight), key=lambda _, snapshot: snapshot.manifest_list, lock=threading.Lock())
 def _manifests(io: FileIO, snapshot: Snapshot) -> list[ManifestFile]:
     return list(read_manifest_list(io.new_input(snapshot.manifest_list)))
 
 
-@cachetools.cached(cachetools.LRUCache(_CACHED_PATHS_MAX, _weight), key=lambda _, manifest: manifest.manifest_path, lock=threading.Lock())  # type: ignore[untyped-decorator]
+@cachetools.cached(cachetools.LRUCache(_CACHED_PATHS_MAX, _weight), key=lambda _, manifest: manifest.manifest_path, lock=threading.Lock())
 def _paths(io: FileIO, manifest: ManifestFile) -> list[str]:
     return [entry.data_file.file_path for entry in live_entries(io, manifest)]
 

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Checks what other writers have done to a table since the connector's last snapshot."""
 import contextlib
 from collections.abc import Iterator

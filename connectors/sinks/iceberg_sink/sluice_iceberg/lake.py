@@ -1,20 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """The namespace in the REST catalog."""
 import contextlib
 import functools
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from http import HTTPStatus
-from typing import Any
+from typing import Any, cast
 
 import requests
 from pyiceberg import exceptions
 from pyiceberg.catalog.rest import RestCatalog
-from pyiceberg.catalog.rest.auth import LegacyOAuth2AuthManager
+from pyiceberg.catalog.rest.auth import AuthManagerAdapter, LegacyOAuth2AuthManager
 from pyiceberg.io.pyarrow import PyArrowFileIO
 from pyiceberg.schema import Schema
 from pyiceberg.table import Table
 from pyiceberg.table.update import AssertTableUUID, TableRequirement, TableUpdate
+from pyiceberg.typedef import EMPTY_DICT
 from pyiceberg.types import NestedField
 from sluice import ConfigError, ConnectorError, TransientError
 
@@ -27,7 +27,7 @@ _TABLE_PROPERTIES = {"write.metadata.delete-after-commit.enabled": "true", "writ
 _CREDENTIALS = (".access-key-id", ".secret-access-key", ".session-token", ".role-arn", ".profile-name", ".anonymous")
 
 
-class _S3FileIO(PyArrowFileIO):  # type: ignore[misc]
+class _S3FileIO(PyArrowFileIO):
     """A table's location must not lead to the daemon's own files."""
 
     def _initialize_fs(self, scheme: str, netloc: str | None = None) -> Any:
@@ -42,7 +42,7 @@ def _file_io(properties: frozenset[tuple[str, str]]) -> _S3FileIO:
     return _S3FileIO(dict(properties))
 
 
-class _Catalog(RestCatalog):  # type: ignore[misc]
+class _Catalog(RestCatalog):
     """Adds timeouts, and keeps the catalog's responses from choosing code, files or the daemon's credentials."""
 
     def __init__(self, timeout: float, properties: dict[str, Any]) -> None:
@@ -52,7 +52,7 @@ class _Catalog(RestCatalog):  # type: ignore[misc]
         super().__init__("sluice", **properties)
         self._can_renew = "credential" in properties
 
-    def _load_file_io(self, properties: dict[str, str], location: str | None = None) -> _S3FileIO:
+    def _load_file_io(self, properties: dict[str, Any] = EMPTY_DICT, location: str | None = None) -> _S3FileIO:
         """The settings take precedence over the catalog's properties. pyiceberg would import the class that an `impl` names."""
         has_key = "s3.access-key-id" in self._own
         offered = {name: value for name, value in {**self.properties, **properties}.items()
@@ -69,7 +69,7 @@ class _Catalog(RestCatalog):  # type: ignore[misc]
     def _config_headers(self, session: requests.Session) -> None:
         super()._config_headers(session)
         session.trust_env = False  # REQUESTS_CA_BUNDLE would override tls.ca_file
-        session.send = functools.partial(self._send, session.send)
+        session.send = functools.partial(self._send, session.send)  # type: ignore[method-assign]
 
     def _send(self, send: Callable[..., requests.Response], request: requests.PreparedRequest, **options: Any) -> requests.Response:
         """pyiceberg renews the token after a 401, but some gateways respond to an expired one with 403."""
@@ -77,12 +77,12 @@ class _Catalog(RestCatalog):  # type: ignore[misc]
         response = send(request, **options)
         if response.status_code == HTTPStatus.FORBIDDEN and self._can_renew:
             self._refresh_token()
-            response = send(self._session.auth(request), **options)
+            response = send(cast(AuthManagerAdapter, self._session.auth)(request), **options)
         return response
 
     def _refresh_token(self) -> None:
         """pyiceberg would send the expired token along, which a gateway rejects again."""
-        auth, could_renew = self._session.auth, self._can_renew
+        auth, could_renew = cast(AuthManagerAdapter, self._session.auth), self._can_renew
         self._session.auth, self._can_renew = None, False
         try:
             if isinstance(auth.auth_manager, LegacyOAuth2AuthManager):
@@ -96,7 +96,7 @@ class _Catalog(RestCatalog):  # type: ignore[misc]
 
         try:
             super()._init_sigv4(session)
-            aws = session.get_adapter(self.uri)._boto_session
+            aws = session.get_adapter(self.uri)._boto_session  # type: ignore[attr-defined]  # the class is local to _init_sigv4
             if not self.properties.get("rest.signing-region") and not aws.region_name:
                 raise ConfigError("/properties", "SigV4 needs the catalog's region", hint='Add "rest.signing-region" to `properties`.')
             problem = "" if aws.get_credentials() else "none were found"
@@ -170,7 +170,7 @@ class Lake:
         table.metadata.properties.pop("write.py-location-provider.impl", None)  # pyiceberg would import that class
         return table
 
-    def commit(self, table: Table, requirements: list[TableRequirement], updates: list[TableUpdate]) -> None:
+    def commit(self, table: Table, requirements: Sequence[TableRequirement], updates: Sequence[TableUpdate]) -> None:
         """Makes one attempt, and updates `table` if it succeeds."""
         response = self._catalog.commit_table(table, (AssertTableUUID(uuid=table.metadata.table_uuid), *requirements), tuple(updates))
         table.metadata, table.metadata_location = response.metadata, response.metadata_location

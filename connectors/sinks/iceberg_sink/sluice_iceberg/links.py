@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Links the columns of a source table to the fields of its copy, and derives the copy's next schema.
 
 Checkpoint.layout["columns"] holds for each column: its origin, its name at the source, the field id, and the type that it called for.
@@ -37,7 +36,8 @@ class Wanted:
 
 def pinned_fields(metadata: TableMetadata) -> set[int]:
     """The ids of the fields that cannot be dropped."""
-    sources = {field.source_id for group in (*metadata.partition_specs, *metadata.sort_orders) for field in group.fields}
+    sources = {field.source_id for spec in metadata.partition_specs for field in spec.fields}
+    sources |= {field.source_id for order in metadata.sort_orders for field in order.fields}
     return sources.union(metadata.schema().identifier_field_ids)
 
 

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Compacts a table and expires its snapshots, right after a commit.
 
 Each step is a commit that requires the connector's last snapshot to be the head. If it fails, the rows are unaffected, and the next commit tries again.
@@ -97,7 +96,7 @@ class Maintenance:
         if expired.refs or len(expired.snapshots) >= _EXPIRED_SHARE_MIN * len(metadata.snapshots):
             self._uncleaned |= {snapshot.snapshot_id: snapshot for snapshot in expired.snapshots}
             unchanged = [rest.AssertRefSnapshotId(ref=name, snapshot_id=ref.snapshot_id) for name, ref in metadata.refs.items()]
-            updates = [rest.RemoveSnapshotRefUpdate(ref_name=name) for name in expired.refs]
+            updates: list[rest.TableUpdate] = [rest.RemoveSnapshotRefUpdate(ref_name=name) for name in expired.refs]
             updates += [rest.RemoveSnapshotsUpdate(snapshot_ids=[each.snapshot_id]) for each in expired.snapshots]  # older catalogs take only one
             self._target.session.lake.commit(table, unchanged, updates)
         if self._uncleaned:

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Lists the files of a snapshot. Manifests never change, so the recent ones are cached."""
 import threading
 from collections.abc import Iterator
@@ -18,7 +17,7 @@ def _weight(entries: list[ManifestEntry]) -> int:
     return 1 + sum(2 + len(entry.data_file.value_counts or ()) for entry in entries)
 
 
-@cachetools.cached(cachetools.LRUCache(_CACHED_STATISTICS_MAX, _weight), key=lambda _, manifest: manifest.manifest_path, lock=threading.Lock())  # type: ignore[untyped-decorator]
+@cachetools.cached(cachetools.LRUCache(_CACHED_STATISTICS_MAX, _weight), key=lambda _, manifest: manifest.manifest_path, lock=threading.Lock())
 def live_entries(io: FileIO, manifest: ManifestFile) -> list[ManifestEntry]:
     return list(manifest.fetch_manifest_entry(io)) if has_live_files(manifest) else []
 

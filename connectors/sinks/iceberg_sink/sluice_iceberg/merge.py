@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Collects the changes of a mirrored table, and applies them by deleting the old rows and adding the new ones."""
 import bisect
 import collections
@@ -56,6 +55,8 @@ class Matcher:
         self._first_array: pa.Array | None = None
 
     def may_match(self, task: FileScanTask) -> bool:
+        low: Any
+        high: Any
         low, high = ((bounds or {}).get(self._first.field_id) for bounds in (task.file.lower_bounds, task.file.upper_bounds))
         if not self._can_filter or low is None or high is None:
             return True

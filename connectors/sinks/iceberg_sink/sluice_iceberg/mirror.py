@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """The namespace as a target of the mirror engine."""
 import contextlib
 import dataclasses

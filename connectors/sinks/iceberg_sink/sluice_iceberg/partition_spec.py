@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Derives a table's partition spec from `partition_by`."""
 from collections.abc import Sequence
 

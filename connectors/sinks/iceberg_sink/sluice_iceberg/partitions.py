@@ -1,17 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Splits rows by partition, in one pass. pyiceberg filters all rows once per partition, and fails for NaN, UUIDs and two transforms of one column."""
 import array
 import dataclasses
 import functools
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, cast
 
 import pyarrow as pa
 import pyarrow.compute as pc
 from pyiceberg.manifest import DataFile
-from pyiceberg.partitioning import PartitionField, PartitionSpec
-from pyiceberg.schema import Schema
+from pyiceberg.partitioning import PartitionField, PartitionKey, PartitionSpec
+from pyiceberg.schema import Accessor, Schema
 from pyiceberg.table import Table
 from pyiceberg.transforms import TruncateTransform
 from pyiceberg.typedef import Record
@@ -34,11 +33,11 @@ class Partition:
         return self.path
 
 
-def _partition(record: Record, spec: PartitionSpec, schema: Schema) -> Partition:
-    return Partition(record, "/".join(part[:_DIRECTORY_MAX] for part in spec.partition_to_path(record, schema).split("/")))
+def _partition(record: Record, spec: PartitionSpec, schema: Schema) -> PartitionKey:
+    return cast(PartitionKey, Partition(record, "/".join(part[:_DIRECTORY_MAX] for part in spec.partition_to_path(record, schema).split("/"))))
 
 
-def partition_of(table: Table, file: DataFile) -> Partition | None:
+def partition_of(table: Table, file: DataFile) -> PartitionKey | None:
     spec = table.specs()[file.spec_id]
     return _partition(file.partition, spec, table.schema()) if spec.fields else None
 
@@ -54,14 +53,15 @@ def _transform(field: PartitionField, schema: Schema) -> Callable[[Any], Any]:
 
 def _source(rows: pa.Table, field: PartitionField, schema: Schema) -> pa.ChunkedArray:
     """The source may be a member of a struct."""
-    positions, accessor = [], schema.accessor_for_field(field.source_id)
+    positions = []
+    accessor: Accessor | None = schema.accessor_for_field(field.source_id)
     while accessor:
         positions.append(accessor.position)
         accessor = accessor.inner
     return functools.reduce(lambda column, position: pc.struct_field(column, [position]), positions[1:], rows.column(positions[0]))
 
 
-def split(rows: pa.Table, spec: PartitionSpec, schema: Schema) -> Iterator[tuple[Partition | None, pa.Table]]:
+def split(rows: pa.Table, spec: PartitionSpec, schema: Schema) -> Iterator[tuple[PartitionKey | None, pa.Table]]:
     if not spec.fields:
         yield None, rows
         return

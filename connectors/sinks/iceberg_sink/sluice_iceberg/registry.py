@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Remembers what a connector's tables cannot tell after they are gone: that they existed, and the partitions' epochs. Also reports their problems.
 
 The entries are properties of a table, because not every catalog has namespace properties. Problems are lasting conditions of the daemon.

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Collects a table's reload on a branch, and publishes it in one commit.
 
 The head of the branch has the reload's schema, and its checkpoint in the summary. The claim on the main branch fences both.
@@ -17,7 +16,7 @@ from sluice import ConnectorError, TransientError, mirror
 from .checkpoint import Checkpoint, decode_checkpoint
 from .links import Links, Wanted
 from .maintenance import RELOAD_BRANCH as BRANCH
-from .snapshot import FileChanges, SnapshotWriter, view_of
+from .snapshot import FileChanges, SnapshotWriter, snapshot_of, summary_of, view_of
 from .table_copy import Copy
 from .target import Attempt
 
@@ -44,7 +43,7 @@ class Reload(Copy):
         return self._view[1]
 
     def _stored(self) -> Checkpoint:
-        return decode_checkpoint(self.table.current_snapshot().summary[self.property_name] or "", self.property_name, self.label)
+        return decode_checkpoint(summary_of(snapshot_of(self.table))[self.property_name] or "", self.property_name, self.label)
 
     def inspect(self) -> None:
         if self.exists() and not self.buffered_logs:
@@ -128,7 +127,7 @@ class Reload(Copy):
             schema_id = self._schema_id(self._published_schema(stored, staged))
             live.state = dataclasses.replace(stored, offsets=stored.offsets | staged.offsets, positions=staged.positions, layout=staged.layout, loss="",
                                              emptied_us=max(self.session.registry.now_us(self.name), stored.emptied_us + 1))
-            changes = FileChanges(removes_all=True, adopted=self.table.current_snapshot().manifests(self.table.io))
+            changes = FileChanges(removes_all=True, adopted=snapshot_of(self.table).manifests(self.table.io))
             try:
                 live.send_snapshot(changes, [], schema_id, [rest.SetCurrentSchemaUpdate(schema_id=schema_id), rest.RemoveSnapshotRefUpdate(ref_name=BRANCH)])
             finally:
@@ -171,9 +170,11 @@ class Reload(Copy):
         snapshot = writer.write()
         state = copy.copy(state)
         state.snapshot = writer.id
-        snapshot.summary[self.property_name] = state.encode()
+        summary_of(snapshot)[self.property_name] = state.encode()
         attempts.append(Attempt(writer.id, writer.paths, sum(file.file_size_in_bytes for file in changes.added)))
-        self._send_to_branch([rest.AddSnapshotUpdate(snapshot=snapshot), rest.SetSnapshotRefUpdate(ref_name=BRANCH, type="branch", snapshot_id=writer.id)])
+        advance = rest.SetSnapshotRefUpdate(ref_name=BRANCH, type="branch", snapshot_id=writer.id,
+                                            max_ref_age_ms=None, max_snapshot_age_ms=None, min_snapshots_to_keep=None)
+        self._send_to_branch([rest.AddSnapshotUpdate(snapshot=snapshot), advance])
 
     def _send_to_branch(self, updates: list[rest.TableUpdate]) -> None:
         head = self._head()

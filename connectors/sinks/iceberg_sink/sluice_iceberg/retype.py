@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Gives a column a type that Iceberg cannot evolve to, such as double for long. One commit replaces the column and every data file."""
 import contextlib
 import copy

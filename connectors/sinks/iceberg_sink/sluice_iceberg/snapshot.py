@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Writes the manifests of one snapshot.
 
 pyiceberg's transactions cannot be used for this. They retry a commit on top of whatever another writer has added, which would defeat the fencing.
@@ -36,13 +35,28 @@ class FileChanges:
         self.removed.update(file.file_path for file in (task.file, *own_deletes(task)))
 
 
-class _DeleteManifestWriter(ManifestWriterV2):  # type: ignore[misc]
+class _DeleteManifestWriter(ManifestWriterV2):
     def content(self) -> ManifestContent:
         return ManifestContent.DELETES
 
     @property
     def _meta(self) -> dict[str, str]:
         return {**super()._meta, "content": "deletes"}
+
+
+def snapshot_of(table: Table, snapshot_id: int | None = None) -> Snapshot:
+    """Returns a snapshot that must exist, by default the current one."""
+    snapshot = table.current_snapshot() if snapshot_id is None else table.snapshot_by_id(snapshot_id)
+    if snapshot is None:
+        raise RuntimeError(f"table {'.'.join(table.name())} has no snapshot {snapshot_id or 'on its branch'}")
+    return snapshot
+
+
+def summary_of(snapshot: Snapshot) -> Summary:
+    """Returns the summary, which format version 2 requires."""
+    if snapshot.summary is None:
+        raise RuntimeError(f"snapshot {snapshot.snapshot_id} has no summary")
+    return snapshot.summary
 
 
 def view_of(table: Table, snapshot_id: int | None, schema_id: int | None = None) -> Table:

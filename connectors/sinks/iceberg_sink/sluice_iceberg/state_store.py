@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Stores the mirror engine's state in the registry table.
 
 A small value is a property. Every commit rewrites all properties, so a large value is the only row of a snapshot, whose id is the property.
@@ -14,7 +13,7 @@ from sluice import FatalError
 
 from .data_files import FileWriter, read_file
 from .names import REGISTRY_TABLE
-from .snapshot import FileChanges, SnapshotWriter, view_of
+from .snapshot import FileChanges, SnapshotWriter, snapshot_of, view_of
 from .target import Session
 
 _PREFIX = "sluice-mirror:"
@@ -98,12 +97,13 @@ class StateStore:
         files.add_rows([{view.schema().fields[0].field_id: value}])
         snapshot = SnapshotWriter(view, FileChanges(files.finish())).write()
         updates += [rest.AddSnapshotUpdate(snapshot=snapshot),
-                    rest.SetSnapshotRefUpdate(ref_name=_tag(snapshot.snapshot_id), type="tag", snapshot_id=snapshot.snapshot_id)]
+                    rest.SetSnapshotRefUpdate(ref_name=_tag(snapshot.snapshot_id), type="tag", snapshot_id=snapshot.snapshot_id,
+                                              max_ref_age_ms=None, max_snapshot_age_ms=None, min_snapshots_to_keep=None)]
         self._remember(key, snapshot.snapshot_id, value)
         return f"{_SNAPSHOT}{snapshot.snapshot_id}"
 
     def _files_of(self, table: Table, snapshot_id: int) -> list[str]:
-        snapshot = table.snapshot_by_id(snapshot_id)
+        snapshot = snapshot_of(table, snapshot_id)
         manifests = snapshot.manifests(table.io)
         data = [entry.data_file.file_path for manifest in manifests for entry in manifest.fetch_manifest_entry(table.io)]
         return [*data, *(manifest.manifest_path for manifest in manifests), snapshot.manifest_list]

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Reads a copy for `sluice mirror verify`, and spells its values as change events do."""
 import datetime
 import decimal
@@ -111,7 +110,7 @@ class RowReader:
     def _rows(self, query: RowQuery) -> Iterator[tuple[str, tuple[Any, ...]]]:
         """Yields each row with its cursor."""
         snapshot_id, first_file, first_row = map(int, query.cursor.split()) if query.cursor else (self._table.metadata.current_snapshot_id, 0, 0)
-        if query.cursor and not self._table.snapshot_by_id(snapshot_id):
+        if query.cursor and snapshot_id is not None and not self._table.snapshot_by_id(snapshot_id):
             raise RecordError("mirror.compare", f"snapshot {snapshot_id} expired during the comparison")
         table, matcher = view_of(self._table, snapshot_id), self._matcher(query)
         tasks = sorted(plan_files(table), key=lambda task: task.file.file_path)

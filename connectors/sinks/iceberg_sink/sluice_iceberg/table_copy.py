@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """The copy of one source table. It converts the engine's row operations, and buffers those that it does not have yet."""
 import functools
 import time

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Gives an existing table the partitioning and properties of the settings, and reports each setting that the table contradicts.
 
 A table property records the settings that the table has had. One that is unchanged since then does not overrule the table's owner.

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """One table of a connector, and the commit protocol. docs/adr/0051-iceberg-commits.md explains it."""
 import contextlib
 import copy
@@ -21,7 +20,7 @@ from .message import Log, Message
 from .names import REGISTRY_TABLE
 from .registry import Registry
 from .settings import Settings
-from .snapshot import FileChanges, SnapshotWriter, live_rows, view_of
+from .snapshot import FileChanges, SnapshotWriter, live_rows, summary_of, view_of
 
 _ATTEMPTS = 5
 
@@ -208,7 +207,7 @@ class Target:
         for known in self.table.metadata.schemas:
             if known.fields == schema.fields and set(known.identifier_field_ids) == set(identifiers):
                 return known.schema_id, []
-        return -1, [rest.AddSchemaUpdate(schema=Schema(*schema.fields, schema_id=max(self.table.schemas()) + 1, identifier_field_ids=identifiers))]
+        return -1, [rest.AddSchemaUpdate(schema_=Schema(*schema.fields, schema_id=max(self.table.schemas()) + 1, identifier_field_ids=identifiers))]
 
     @property
     def property_name(self) -> str:
@@ -271,7 +270,7 @@ class Target:
         state = copy.copy(self.state)
         state.snapshot, state.sequence, state.rows = writer.id, writer.sequence, live_rows(snapshot)
         state.epochs = state.epochs | {log.id: log.epoch for log in self.session.logs.values() if log.id in state.offsets}
-        snapshot.summary[self.property_name] = state.encode(with_layout=False)
+        summary_of(snapshot)[self.property_name] = state.encode(with_layout=False)
         main = self.table.metadata.refs.get("main")
         retention = main.model_dump(include={"min_snapshots_to_keep", "max_snapshot_age_ms", "max_ref_age_ms"}) if main else {}
         attempts.append(Attempt(writer.id, writer.paths, sum(file.file_size_in_bytes for file in changes.added)))

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Converts JSON values to those of Iceberg's types, exactly or not at all. Dates and times become Iceberg's integers."""
 import base64
 import datetime

@@ -1,5 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
-# mypy: disable-error-code="import-not-found, import-untyped"
 """Checks the history of idle tables, before another engine's expiry removes it."""
 import contextlib
 import threading
