@@ -6,7 +6,7 @@ import unittest
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector
 from tests.support.daemon import ApiError, Daemon
-from tests.support.postgres_mirror import mirror_connectors
+from tests.support.postgres_mirror import mirror_files
 from tests.support.postgres_server import Postgres
 from tests.support.waiting import wait_for
 
@@ -81,7 +81,7 @@ class WithoutModules(unittest.TestCase):
         server = self.enterContext(Postgres())
         server.sql("postgres", "CREATE DATABASE shop; CREATE DATABASE mirror")
         server.sql("shop", "CREATE TABLE items (id int PRIMARY KEY); INSERT INTO items VALUES (1)")
-        daemon = self.enterContext(SmallDaemon(BUILD, mirror_connectors(server, ["public.items"]))).start()
+        daemon = self.enterContext(SmallDaemon(BUILD, mirror_files(server, ["public.items"]))).start()
         wait_for(lambda: server.digest("mirror", "items") == server.digest("shop", "items"), "the row")
         wait_for(lambda: "module.absent" in str(daemon.status("mirror")["conditions"]), "the condition")
         self.assert_needs("mirror", daemon.output("why", "mirror"))
