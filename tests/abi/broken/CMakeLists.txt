@@ -54,7 +54,7 @@ target_include_directories(frozen_splits PRIVATE ../frozen/1.1 ../frozen/splits-
 
 get_property(broken_plugins GLOBAL PROPERTY SLUICE_BROKEN_PLUGINS)
 file(GLOB broken_tests CONFIGURE_DEPENDS *.cpp ../frozen/*.cpp)
-sluice_test(abi_broken SOURCES ${broken_tests} LABELS abi TIMEOUT 60
+sluice_test(abi_broken SOURCES ${broken_tests} LABELS abi
   DEPS sluice::runtime_contract sluice::runtime_isolation sluice::runtime_plugin)
 add_dependencies(abi_broken ${broken_plugins} frozen_1_1 frozen_splits sluice-plugin-host)
 target_compile_definitions(abi_broken PRIVATE SLUICE_BROKEN_PLUGINS="${broken_plugin_folder}" SLUICE_PROBE_PROGRAM="$<TARGET_FILE:sluice-plugin-host>"
