@@ -19,5 +19,3 @@ file(GLOB fuzzer_definitions CONFIGURE_DEPENDS *_fuzz.cmake)
 foreach(definition IN LISTS fuzzer_definitions)
   include(${definition})
 endforeach()
-
-sluice_add_subdirectories()
