@@ -68,6 +68,30 @@ class LifecycleTest(unittest.TestCase):
         self.assertEqual(daemon.run("connector", "list")[0], 0)
         self.assertEqual(daemon.stop(), 0, daemon.read("daemon.log"))
 
+    def test_a_command_of_a_stopped_job_spares_the_job_at_its_address(self):
+        running, stopped = self.make({}).start(), self.make({})
+        running.command("topic", "create", "a/b")
+        running.command("produce", "a/b", "--lines", stdin="kept\n")
+        own = stopped.read("sluice.toml")
+        for has_run in False, True:
+            if has_run:
+                stopped.write("sluice.toml", own)
+                self.assertEqual(stopped.start().stop(), 0)
+            for address in f'address = "127.0.0.1:{running.port()}"', f'address = "127.0.0.1:0"\nsocket = "{running.data}/sluice.sock"':
+                stopped.write("sluice.toml", f'data_dir = "data"\n[http]\n{address}\n')
+                for command in "topic purge a/b --yes", "topic delete a/b --yes", "connector pause drain", "status":
+                    self.assertIn(f"no daemon runs on {stopped.data}", stopped.cli(*command.split(), code=4))
+        self.assertEqual(running.command("consume", "a/b", "--payloads"), "kept\n")
+
+    def test_the_port_serves_its_own_job_and_a_file_that_only_names_it(self):
+        daemon = self.make({}).start()
+        (daemon.data / "sluice.sock").unlink()
+        daemon.command("topic", "create", "a/b")
+        (daemon.root / "client").mkdir()
+        daemon.config = daemon.root / "client/sluice.toml"
+        daemon.config.write_text(f'data_dir = "data"\n[http]\naddress = "127.0.0.1:{daemon.port()}"\n')
+        self.assertIn("a/b", daemon.command("topic", "list"))
+
     def test_invalid_configuration_is_exit_5_with_the_place(self):
         daemon = self.make()
         daemon.write("sluice.toml", 'data_dir = "data"\ndata_dri = 1\n')

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/commands/online/remote.hpp"
 
+#include <fcntl.h>
+#include <sys/file.h>
+
+#include <cerrno>
 #include <cstdlib>
 #include <system_error>
 #include <utility>
@@ -8,11 +12,13 @@
 #include <fmt/format.h>
 #include <boost/json.hpp>
 #include <sluice/line_decoder.hpp>
+#include <sluice/os/file_descriptor.hpp>
 
 #include "core/client/topic.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/config/client_config.hpp"
+#include "runtime/config/judges.hpp"
 
 namespace sluice::app {
 
@@ -69,10 +75,42 @@ Result<http::Endpoint> configured_endpoint(const config::DaemonConfig& daemon) {
   return endpoint;
 }
 
+// Whether the configuration describes a job on this machine. Otherwise it only names a daemon, which may be behind a tunnel or in a
+// container.
+bool is_local_job(const config::DaemonConfig& daemon) {
+  std::error_code ignored;
+  const std::string host = daemon.http.address.substr(0, daemon.http.address.rfind(':'));
+  const bool is_private = !daemon.http.tcp || config::is_loopback(host);
+  if (std::filesystem::exists(daemon.data_dir / "LOCK", ignored)) return is_private || host == "0.0.0.0" || host == "[::]";
+  return is_private && std::filesystem::is_directory(daemon.connectors_dir, ignored);
+}
+
+// False if the caller may not read the directory.
+bool is_unused_data_dir(const std::filesystem::path& data_dir) {
+  const std::filesystem::path file = data_dir / "LOCK";
+  const FileDescriptor lock(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
+  return lock ? ::flock(lock.get(), LOCK_SH | LOCK_NB) == 0 : errno == ENOENT;
+}
+
+// Several jobs can have one address, and the job that runs answers there.
+Result<void> refuse_other_daemon(const config::DaemonConfig& daemon, const http::Endpoint& endpoint) {
+  constexpr std::chrono::seconds kProbeTimeout{1};
+  if (endpoint.socket == daemon.data_dir / "sluice.sock" || !is_local_job(daemon)) return {};
+  // Testing the lock holds it briefly, which could fail the job's start. While the address is taken, the job cannot start anyway.
+  auto probe = http::call(endpoint, {.target = "/health", .timeout = kProbeTimeout});
+  if (!probe && probe.error().is(http::Errc::kNoDaemon)) return fail(std::move(probe).error());
+  if (!is_unused_data_dir(daemon.data_dir)) return {};
+  return fail(http::Errc::kNoDaemon,
+              fmt::format("no daemon runs on {}, and another process listens at {}; give each job its own [http] address",
+                          daemon.data_dir.string(), http::to_string(endpoint)));
+}
+
 Result<http::Endpoint> find_endpoint(const ServerOptions& options, const config::Environment& environment) {
   if (!options.server.empty()) return http::parse_endpoint(options.server);
   SLUICE_TRY(const auto daemon, config::load_client_config(options.config, environment));
-  return configured_endpoint(daemon);
+  SLUICE_TRY(auto endpoint, configured_endpoint(daemon));
+  SLUICE_CHECK(refuse_other_daemon(daemon, endpoint));
+  return endpoint;
 }
 
 std::string trim_api_key(std::string key) {

@@ -29,7 +29,7 @@ struct ServerOptions {
 class Remote {
  public:
   // Finds the address: the URL; else the Unix socket of the configuration if it exists, else its port (http.port for port 0).
-  // Errors: those of the configuration; http.no_daemon if a port of 0 was never bound.
+  // Errors: those of the configuration; http.no_daemon if a port of 0 was never bound, or if the configuration is of a stopped local job.
   [[nodiscard]] static Result<Remote> find(const ServerOptions& options);
   // For code inside the daemon: `transport` answers each call.
   using Transport = std::function<Result<http::Response>(const http::Call&)>;
