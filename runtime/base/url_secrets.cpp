@@ -34,10 +34,12 @@ std::size_t userinfo_end(std::string_view url) {
 // The results are in order and do not overlap.
 std::vector<UrlSecret> find_url_secrets(std::string_view text) {
   std::vector<UrlSecret> found;
+  // JDBC drivers accept spaces, quotes and "://" in a password, so only & ends it.
+  const bool is_jdbc = text.substr(std::min(text.find_first_not_of(" \t\r\n"), text.size())).starts_with("jdbc:");
   for (std::size_t at = text.find("://"); at != std::string_view::npos; at = text.find("://")) {
     text.remove_prefix(at + 3);
     std::string_view url = text.substr(0, text.find("://"));
-    url = url.substr(0, url.find_first_of(" \t\r\n\""));
+    if (!is_jdbc) url = url.substr(0, url.find_first_of(" \t\r\n\""));
     if (const std::size_t end = userinfo_end(url); end != std::string_view::npos) {
       found.push_back({{}, url.substr(0, end)});
       url.remove_prefix(end);
@@ -46,8 +48,14 @@ std::vector<UrlSecret> find_url_secrets(std::string_view text) {
       url.remove_prefix(start + 1);
       const std::string_view parameter = url.substr(0, url.find('&'));
       const std::string_view name = parameter.substr(0, parameter.find('='));
-      if (name != parameter && (is_secret_name(name) || name == "key" || name == "sig" || name == "code"))
-        found.push_back({name, parameter.substr(name.size() + 1)});
+      if (name != parameter && (is_secret_name(name) || name == "key" || name == "sig" || name == "code")) {
+        const std::string_view rest(name.end() + 1, is_jdbc ? text.end() : parameter.end());
+        found.push_back({name, rest.substr(0, rest.find('&'))});
+        if (found.back().value.end() > url.end()) {
+          text = std::string_view(found.back().value.end(), text.end());
+          url = text.substr(0, text.find("://"));
+        }
+      }
     }
   }
   return found;
