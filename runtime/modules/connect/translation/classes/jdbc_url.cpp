@@ -204,7 +204,7 @@ void map_mysql_tls(Job& job, JdbcUrl& url) {
 bool map_mysql_url(Job& job, JdbcUrl& url) {
   if (url.hosts.size() > 1) throw JdbcUrlError("a MySQL URL can have only one host");
   job.plugin_config["host"] = url.hosts.front().name;
-  job.plugin_config["port"] = url.hosts.front().port;
+  job.plugin_config["port"] = std::int64_t{url.hosts.front().port};  // a definition has no unsigned numbers
   job.plugin_config["database"] = url.database;
   // MySQL's driver prefers the login outside the URL.
   if (const auto user = url.take("user")) job.plugin_config.emplace("username", *user);
