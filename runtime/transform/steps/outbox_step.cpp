@@ -110,7 +110,7 @@ class OutboxRouter final : public Step {
     if (op == "t") return {};
     // The deletes and updates of another table must not vanish.
     if (row.table_lacks(payload_column_) && row.value().find(payload_column_) == nullptr) return fail(no_outbox_column(payload_column_));
-    if (op == "d") return {};
+    if (op == "d" || (op == "r" && event.source->headers.find(cdc::kRepeatHeader))) return {};
     if (op == "u" || event.source->headers.find(cdc::kOldKeyHeader))
       return drops_updates_ ? Result<void>() : fail(Errc::kDecode, std::string(changes::kOutboxUpdate));
     if (op != "c" && op != "r") return fail(Errc::kDecode, "the payload is not the change of a row: `op` must be c, r, u, d or t");

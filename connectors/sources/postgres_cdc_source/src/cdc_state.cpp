@@ -131,6 +131,7 @@ std::string encode_table(const TableState& table) {
   if (!table.filled.empty()) out += fmt::format(R"(,"filled":[{}])", fmt::join(table.filled, ","));
   if (!table.removed.empty()) out += fmt::format(R"(,"removed":[{}])", fmt::join(table.removed, ","));
   if (table.omitted != TableState::Omitted::kNothing) out += fmt::format(R"(,"omitted":{})", static_cast<int>(table.omitted));
+  if (table.repeats) out += R"(,"repeats":true)";
   if (table.swapped) out += R"(,"swapped":true)";
   out += encode_shape_members(*table.shape) + table.losses.encode();
   if (const Problem& trouble = table.trouble) {
@@ -172,6 +173,7 @@ TableState decode_table(JsonValue entry) {
   table.filled = state_numbers(entry["filled"]);
   table.removed = state_numbers(entry["removed"]);
   table.omitted = static_cast<TableState::Omitted>(std::min<std::uint64_t>(optional_number(entry["omitted"]), 2));
+  table.repeats = entry["repeats"].as_bool().value_or(false);
   table.swapped = entry["swapped"].as_bool().value_or(false);
   table.losses = debezium::Losses::decode(entry);
   table.unsent = static_cast<TableState::Unsent>(std::min<std::uint64_t>(optional_number(entry["unsent"]), 3));

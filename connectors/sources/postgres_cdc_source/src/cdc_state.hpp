@@ -73,6 +73,7 @@ struct TableState {
   Numbers removed = {};                            // partitions of `shape` whose removal has been sent
   Omitted omitted = Omitted::kNothing;
   bool swapped = false;  // see cdc::TableInfo
+  bool repeats = false;  // only a migration caused the snapshot, and every row has had an event; see cdc::kRepeatHeader
 
   std::string legacy_version = {};
   std::uint64_t legacy_lsn = 0;  // a snapshot of release 0.1 covers the earlier transactions

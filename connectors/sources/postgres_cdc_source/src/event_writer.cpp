@@ -117,6 +117,11 @@ const cdc::EventTable& EventWriter::described(TableLayout& table, const Stamp& s
                              .snapshot = known ? known->progress() : cdc::SnapshotProgress{.waiting = config_.snapshot},
                              .generation = capture.generation,
                              .revision = capture.revision});
+  if (known && known->repeats) {
+    auto destination = std::make_shared<cdc::Destination>(*events.destination);
+    destination->headers.emplace_back(cdc::kRepeatHeader, "true");
+    events.destination = std::move(destination);
+  }
   return events;
 }
 
@@ -220,7 +225,10 @@ void EventWriter::report(const TableName& table, std::string code, std::string_v
   const auto known = state_.table(table.oid);
   if (!known || known->trouble) return;
   const Problem trouble = emitter_.incomplete(std::move(code), table.label(), known->name.label(), cause, cure);
-  state_.update(table.oid, [&](TableState& t) { t.trouble = trouble; });
+  state_.update(table.oid, [&](TableState& t) {
+    t.trouble = trouble;
+    t.repeats = false;
+  });
 }
 
 }  // namespace sluice::postgres

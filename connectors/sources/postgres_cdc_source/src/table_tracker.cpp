@@ -38,7 +38,28 @@ bool has_successor(const TableName& name, const Observation& observation) {
   });
 }
 
+// Whether every row of a table that stayed published has had an event, although a migration since `known` may have changed its values.
+bool has_sent_every_row(const TableState& known, const TableDefinition& table) {
+  const Shape& before = *known.shape;
+  if ((known.has_work() && !known.repeats) || known.trouble || table.blocked) return false;
+  // The snapshot of a table without a key replaces the inserts that arrive meanwhile.
+  if (before.key.empty() || table.shape.key.empty()) return false;
+  const auto brings_rows = [&](const TableDefinition::Member& m) { return m.oid > before.newest_member && !m.new_is_harmless; };
+  if (std::ranges::any_of(table.members, brings_rows)) return false;
+  // Without an altered column, a new file or partition may hold rows that were never logged.
+  return table.shape.attributes != before.attributes ||
+         (table.partitioned ? table.fingerprint_of_members(before.newest_member) == before.members
+                            : table.shape.filenode == before.filenode);
+}
+
 }  // namespace
+
+void TableTracker::mark_repeat(const TableState& known, const TableDefinition& table) {
+  const Oid oid = known.name.oid;
+  const bool stayed_published = table.shape.basis == known.shape->basis || facts_[oid].stayed_published;
+  if (state_.table(oid)->step == Step::kWaiting && stayed_published && has_sent_every_row(known, table))
+    state_.update(oid, [](TableState& t) { t.repeats = true; });
+}
 
 void TableTracker::start(Observation first, bool reloads) {
   reloads_ = reloads;
@@ -121,6 +142,7 @@ void TableTracker::adopt(const std::shared_ptr<const TableDefinition>& table, co
   if (!same || !facts.definition) facts.valid_from = from.visibility.horizon();
   if (known->shape && known->name != table->name && consumers_have_rows(*known)) events_.note_dropped(known->name);
   bulk_.forget(oid);
+  facts.stayed_published = facts.definition && facts.definition->publishing == table->publishing;
   facts.definition = table;
   facts.observed_xmin = from.visibility.xmin();
   if (same && known->entry == table->entry && known->legacy_version == table->legacy_version && known->partitions.empty() &&
@@ -190,8 +212,10 @@ void TableTracker::compare(const TableState& known, const std::shared_ptr<const 
   adopt(table, from);
   if (!reason.empty()) {
     reread(oid, reason);
+    mark_repeat(known, *table);
   } else if (altered && known.step != Step::kStreaming) {
     reread(oid, known.reason, /*requested=*/true);
+    mark_repeat(known, *table);
   } else if (announces && known.step != Step::kWaiting && !table->blocked) {
     TableLayout layout = layout_of(*table, sql_);
     events_.marker(layout, cdc::Marker::Kind::kSchema, events_.next_stamp());
@@ -285,6 +309,7 @@ std::optional<Numbers> TableTracker::identify_columns(const StreamedRelation& re
       // A snapshot has one set of columns.
       adopt(found->second, observation);
       reread(oid, known->reason, /*requested=*/true);
+      mark_repeat(*known, table);
       return ids;
     }
     if (!unlogged.empty()) reason = unlogged;
@@ -292,6 +317,7 @@ std::optional<Numbers> TableTracker::identify_columns(const StreamedRelation& re
     adopt(found->second, observation);
   }
   reread(oid, reason);
+  if (found != observation.tables.end()) mark_repeat(*known, *found->second);
   known = state_.table(oid);
   if (!describes(relation, *known)) return std::nullopt;
   shape = *known->shape;
@@ -461,6 +487,7 @@ bool TableTracker::saw_partition(Oid table, Oid partition, Transaction transacti
 
 void TableTracker::reread(Oid table, const std::string& reason, bool requested, bool drops) {
   const auto known = state_.table(table);
+  if (known->repeats) state_.update(table, [](TableState& t) { t.repeats = false; });
   if (known->shape->filenode == 0 && !known->trouble) stale_roots_.insert(table);
   if (!config_.snapshot && !requested && known->step == Step::kStreaming) {
     return events_.report(known->name, "postgres.snapshot_needed", reason + ", and `snapshot` is off", "");

@@ -96,6 +96,7 @@ class TableTracker {
     std::shared_ptr<const TableDefinition> definition;
     std::uint64_t valid_from = 0;     // an LSN
     std::uint32_t observed_xmin = 0;  // of the last observation that showed `definition`
+    bool stayed_published = false;    // from the previous definition to `definition`
     std::uint64_t required_revision = 0;
     std::optional<Transaction> last_relation;
   };
@@ -108,6 +109,8 @@ class TableTracker {
   void add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from, bool is_streamed);
   void apply(const Observation& observation);
   void compare(const TableState& known, const std::shared_ptr<const TableDefinition>& table, const Observation& from);
+  // Sets TableState::repeats if it applies. Call it after adopt() and reread(); `known` is the state before both.
+  void mark_repeat(const TableState& known, const TableDefinition& table);
   [[nodiscard]] std::string unlogged_change(const TableState& known, const TableDefinition& observed);
   [[nodiscard]] std::vector<EnumColumn> enum_columns(Oid table, const Numbers& ids) const;
   void excuse_vacuums(const Facts& facts, TableDefinition& table);

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <limits>
 
+#include <sluice/change/headers.hpp>
+
 #include "runtime/changes/records.hpp"
 #include "runtime/modules/connect/smt/expanded_json.hpp"
 #include "runtime/modules/connect/smt/smt.hpp"
@@ -105,7 +107,8 @@ struct EventRouter {
     target.require_fields();
     const std::string_view op = target.get("op", true).text();
     if (op == "u" && fails_updates) throw DataError("a row of the outbox table was updated, and table.op.invalid.behavior is fatal");
-    message.is_dropped = op == "u" || op == "d";
+    const auto marks_repeat = [](const auto& header) { return header.first == cdc::kRepeatHeader; };
+    message.is_dropped = op == "u" || op == "d" || (op == "r" && std::ranges::any_of(message.headers, marks_repeat));
     if (message.is_dropped) return;
     const Datum row{&target.schema->require("after"), target.get("after", true)};
     if (is_null(row.value)) throw DataError("the event has no row; skip truncates of the outbox table in the source");

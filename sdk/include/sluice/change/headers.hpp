@@ -24,6 +24,7 @@ inline constexpr std::string_view kCaptureHeader = "sluice.capture";  // kTableH
 inline constexpr std::string_view kGenerationHeader = "postgres.generation";
 inline constexpr std::string_view kPositionHeader = "sluice.position";  // in Debezium's envelope: GENERATION COMMIT INDEX
 inline constexpr std::string_view kSlotHeader = "postgres.slot";
+inline constexpr std::string_view kRepeatHeader = "sluice.repeat";  // the table's snapshot has only rows that have had an event
 
 // Markers, and events that take several records.
 inline constexpr std::string_view kMarkerHeader = "sluice.marker";

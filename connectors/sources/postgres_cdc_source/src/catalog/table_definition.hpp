@@ -81,6 +81,7 @@ struct TableDefinition {
   std::map<std::int64_t, std::string> generated;  // the names of the generated columns, without those that are left out on purpose
   std::vector<Member> members;
   Shape shape;
+  std::uint64_t publishing = 0;  // like shape.basis, without the key; not stored
   // If the table lacks an excluded column: the entry of `exclude_columns` for each that it should have. No row may be sent then.
   std::vector<std::string> unmet_exclusions;
   std::string legacy_version;  // release 0.1 compares it, so it is stored for a rollback

@@ -86,10 +86,14 @@ TableDefinition TableDescriber::describe(const ListedTable& table, const std::ve
 
   cdc::Fingerprint basis;
   basis.add(table.name.topic(config)).add(table.name.sql()).add(config.whole_transactions ? 1 : 0).add(listing.publication.version);
-  basis.add(out.published ? 1 : 0).add(out.blocked ? 1 : 0).add(table.identity == 'f' ? table.key_constraint : "");
+  basis.add(out.published ? 1 : 0).add(out.blocked ? 1 : 0);
+  cdc::Fingerprint publishing = basis;
+  basis.add(table.identity == 'f' ? table.key_constraint : "");
   for (const ListedTable* level = &table; level != nullptr; level = listing.parent(*level)) {
-    basis.add(level->listed_entry).add(level->schema_entry).add(level->placement).add(level->partition_of == 0 ? "" : level->attachment);
+    for (cdc::Fingerprint* const print : {&basis, &publishing})
+      print->add(level->listed_entry).add(level->schema_entry).add(level->placement).add(level->partition_of == 0 ? "" : level->attachment);
   }
+  out.publishing = publishing.value();
   cdc::Fingerprint attributes;
   for (const ListedColumn& column : columns) attributes.add(column.xmin);
   // A snapshot resumes by the order of the key.

@@ -99,7 +99,7 @@ void TableSnapshot::finish() {
   parts_.events.end_snapshot(layout_);
   parts_.state.update(oid_, [](TableState& t) {
     t.step = SnapshotStep::kStreaming;
-    t.reload = t.marks_end = t.swapped = false;
+    t.reload = t.marks_end = t.swapped = t.repeats = false;
     t.unsent = TableState::Unsent::kNothing;
     t.reason.clear();
     t.cursor.clear();
