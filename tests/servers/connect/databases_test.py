@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Database connectors that are posted to Connect's REST API, on Debian's PostgreSQL and MariaDB."""
+import json
+import unittest
+
+from tests.support.command_line import BUILD, main
+from tests.support.connect_api import CONNECT_API, STRING_CONVERTER, call
+from tests.support.connector_files import connector_file
+from tests.support.daemon import Daemon
+from tests.support.kafka_listener import LISTENER
+from tests.support.mysql_server import PASSWORD, MysqlServer
+from tests.support.postgres_server import Postgres
+from tests.support.waiting import wait_for
+
+JSON = "org.apache.kafka.connect.json.JsonConverter"
+
+
+class Jdbc(unittest.TestCase):
+    def test_a_mysql_source_feeds_a_mysql_sink(self):
+        server = MysqlServer.launch(self.addCleanup)
+        server.sql("CREATE DATABASE shop")
+        server.sql("CREATE TABLE items (id int PRIMARY KEY); CREATE TABLE copied LIKE items; INSERT INTO items VALUES (73)", "shop")
+        daemon = self.enterContext(Daemon(BUILD, settings=LISTENER + CONNECT_API)).start()
+        common = {"connection.url": f"jdbc:mysql://127.0.0.1:{server.port}/shop", "connection.user": "sluice", "connection.password": PASSWORD,
+                  "key.converter": JSON, "value.converter": JSON}
+        call(daemon, "PUT /connectors/in/config", common | {
+            "connector.class": "io.confluent.connect.jdbc.JdbcSourceConnector", "table.whitelist": "items", "topic.prefix": "shop-",
+            "mode": "incrementing", "incrementing.column.name": "id"})
+        call(daemon, "PUT /connectors/out/config", common | {
+            "connector.class": "io.confluent.connect.jdbc.JdbcSinkConnector", "topics": "shop-items", "table.name.format": "copied"})
+        wait_for(lambda: "73" in str(server.sql("SELECT id FROM copied", "shop")), "the row", interval=0.2)
+
+
+class OutboxCases:
+    def setUp(self):
+        self.server = self.enterContext(Postgres())
+        self.sql("CREATE TABLE box (id int PRIMARY KEY, aggregatetype text DEFAULT 'pay', aggregateid text, payload text);"
+                 "CREATE PUBLICATION own FOR TABLE box; INSERT INTO box (id, payload) VALUES (1, 'a')")
+        self.daemon = self.enterContext(Daemon(BUILD, settings=LISTENER + CONNECT_API))
+        self.start()
+        self.snapshots = self.seen = 0
+        self.expect_snapshot(["a"])
+
+    def sql(self, script):
+        self.server.sql("postgres", script)
+
+    def expect_snapshot(self, expected):
+        """Waits for the end of a snapshot, and compares the new messages. A last message shows that all have arrived."""
+        def messages():
+            found = [json.loads(line)["payload"] for line in self.daemon.run("consume", self.topic)[1].splitlines()][self.seen:]
+            return "end" in found and found
+
+        self.snapshots += 1
+        wait_for(lambda: self.daemon.log().count('"box" is complete') >= self.snapshots, "the snapshot", interval=0.1)
+        self.sql("BEGIN; INSERT INTO box (id, payload) VALUES (0, 'end'); DELETE FROM box WHERE id = 0; COMMIT")
+        self.assertEqual(wait_for(messages, "the last message", interval=0.2), [*expected, "end"])
+        self.seen += len(expected) + 1
+
+    def test_a_snapshot_is_published_unless_a_migration_caused_it(self):
+        self.sql("ALTER TABLE box ALTER id TYPE bigint; INSERT INTO box (id, payload) VALUES (2, 'b')")
+        self.expect_snapshot(["b"])
+
+        self.sql("ALTER TABLE box REPLICA IDENTITY FULL, ALTER id TYPE numeric")
+        self.expect_snapshot([])
+
+        self.daemon.stop()
+        self.sql("INSERT INTO box (id, payload) VALUES (3, 'c'); ALTER TABLE box ADD n float DEFAULT random();"
+                 "INSERT INTO box (id, payload) VALUES (4, 'd')")
+        self.daemon.start()
+        self.expect_snapshot(["c", "d"])
+
+        self.daemon.command("connector", "snapshot", "capture", "public.box")
+        self.expect_snapshot(["a", "b", "c", "d"])
+
+        # Only the snapshot has a row that was inserted outside the publication.
+        self.daemon.stop()
+        self.sql("ALTER PUBLICATION own DROP TABLE box; INSERT INTO box (id, payload) VALUES (5, 'e');"
+                 "ALTER TABLE box ALTER id TYPE int; ALTER PUBLICATION own ADD TABLE box")
+        self.daemon.start()
+        self.expect_snapshot(["a", "b", "c", "d", "e"])
+
+
+class EventRouter(OutboxCases, unittest.TestCase):
+    topic = "outbox/event.pay"
+
+    def start(self):
+        call(self.daemon.start(), "PUT /connectors/capture/config", {
+            "connector.class": "io.debezium.connector.postgresql.PostgresConnector", "database.hostname": "127.0.0.1",
+            "database.port": self.server.env["PGPORT"], "database.user": "postgres", "database.dbname": "postgres", "topic.prefix": "shop",
+            "database.password": self.server.env["PGPASSWORD"], "publication.name": "own",
+            "key.converter": STRING_CONVERTER, "value.converter": STRING_CONVERTER,
+            "transforms": "box", "transforms.box.type": "io.debezium.transforms.outbox.EventRouter"})
+
+
+class RouteOutbox(OutboxCases, unittest.TestCase):
+    """Sluice's own step follows the same rule."""
+    topic = "db/outbox.event.pay"
+
+    def start(self):
+        self.daemon.deploy("capture", connector_file("capture", "postgres_cdc_source", 'topic = "state"', 'transforms = [{ type = "route_outbox" }]',
+                                                     connection=self.server.uri("postgres"), publication="own"))
+        self.daemon.start()
+
+
+if __name__ == "__main__":
+    main()
