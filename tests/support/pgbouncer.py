@@ -13,9 +13,9 @@ from tests.support.server import Server
 class PgBouncer(Server):
     """Use in a `with` statement. It serves every database of `server` to the user postgres."""
 
-    def __init__(self, server: Postgres, pool_mode: str) -> None:
+    def __init__(self, server: Postgres, pool_mode: str, **settings: int) -> None:
         super().__init__(Path(tempfile.mkdtemp(prefix="sluice-pgbouncer-")))
-        self.server, self.pool_mode = server, pool_mode
+        self.server, self.pool_mode, self.settings = server, pool_mode, settings
 
     def __enter__(self) -> Self:
         self.prepare()
@@ -31,7 +31,8 @@ class PgBouncer(Server):
         (self.directory / "pgbouncer.ini").write_text(
             f"[databases]\n* = host=127.0.0.1 port={self.server.env['PGPORT']}\n"
             f"[pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {self.port}\nunix_socket_dir =\n"
-            f"auth_type = scram-sha-256\nauth_file = users\npool_mode = {self.pool_mode}\n")
+            f"auth_type = scram-sha-256\nauth_file = users\npool_mode = {self.pool_mode}\n"
+            + "".join(f"{name} = {value}\n" for name, value in self.settings.items()))
         if os.geteuid() == 0:
             shutil.chown(self.directory, "postgres")
 

@@ -18,6 +18,10 @@ constexpr int kOldestServer = 130000;
 constexpr const char* kSessionSettings =
     "SET DateStyle = ISO; SET IntervalStyle = postgres; SET TimeZone = UTC; SET extra_float_digits = 3; SET bytea_output = hex;"
     "SET standard_conforming_strings = on; SET default_transaction_isolation = 'read committed'";
+// Process ids can repeat between the servers behind one proxy.
+constexpr const char* kSessionIdentity = "SELECT pg_backend_pid() || ' ' || extract(epoch FROM pg_postmaster_start_time())";
+// An idle pool is detected in the first round. In a busy pool, another client can take the session between two queries.
+constexpr int kPoolerProbeRounds = 8;
 
 [[noreturn]] void throw_connection_error(std::string reason) {
   std::erase(reason, '\t');
@@ -88,7 +92,43 @@ Connection::Connection(const ConnectionConfig& config, const Context& context, K
   }
   require(PQsetnonblocking(get(), 1) == 0);
   if (PQserverVersion(get()) < kOldestServer) throw ConfigError("/connection", "the server is older than PostgreSQL 13");
+  if (kind == Kind::kProbe) return;
+  if (kind == Kind::kSql && shares_session(config)) {
+    throw ConfigError("/connection",
+                      fmt::format("{}:{} is a pooler in transaction or statement mode, which would pass this connector's session "
+                                  "settings and locks to other clients",
+                                  PQhost(get()), PQport(get())),
+                      "Connect directly to PostgreSQL, or use a pool in session mode (PgBouncer: pool_mode = session).");
+  }
   query(kSessionSettings);
+}
+
+// A pooler does not report its mode. The session is shared if this client moves to another one, or a second client gets it.
+bool Connection::shares_session(const ConnectionConfig& config) {
+  // A pooler makes up the process id that it sends at login.
+  if (query("SELECT pg_backend_pid()").view(0, 0) == std::to_string(PQbackendPID(get()))) return false;
+  // Some proxies pin a client to its session at the first SET.
+  query("SET debug_pretty_print TO DEFAULT");
+  const std::string session = query(kSessionIdentity).text(0, 0);
+  std::optional<Connection> other;
+  bool may_use_other = true;
+  for (int round = 0; round < kPoolerProbeRounds; ++round) {
+    if (query(kSessionIdentity).view(0, 0) != session) return true;
+    if (!may_use_other) continue;
+    try {
+      if (!other) other.emplace(config, context_, Kind::kProbe, same_server(), stop_);
+      // A full session pool never responds, so the query can stay pending for several rounds.
+      if (PQisBusy(other->get()) == 0) other->send(kSessionIdentity, {});
+      other->flush();
+      if (other->wait(POLLIN)) other->require(PQconsumeInput(other->get()) == 1);
+      if (PQisBusy(other->get()) == 0 && other->finish().view(0, 0) == session) return true;
+    } catch (const CancelledError&) {
+      throw;
+    } catch (const OutcomeError&) {
+      may_use_other = false;  // a session pool at its client limit is still usable
+    }
+  }
+  return false;
 }
 
 bool Connection::connect(const ConnectionConfig& config, const Options& options) {

@@ -102,7 +102,8 @@ class Rows {
 // written by one server is read back exactly by another. One thread at a time.
 class Connection {
  public:
-  enum class Kind : std::uint8_t { kSql, kReplication };
+  // A kSql connection refuses a pooler that shares server sessions between clients. A kProbe connection sets no session state.
+  enum class Kind : std::uint8_t { kSql, kReplication, kProbe };
   using Parameters = std::vector<std::string>;
 
   // libpq options that override those of the connection string.
@@ -142,6 +143,8 @@ class Connection {
   [[nodiscard]] bool connect(const ConnectionConfig& config, const Options& options);
   // Adds options that leave out the current host. Returns false if none is left.
   [[nodiscard]] bool skip_host(Options& options) const;
+  // Detects a pooler in transaction or statement mode, and leaves no session state.
+  [[nodiscard]] bool shares_session(const ConnectionConfig& config);
   void send(const std::string& sql, const Parameters& parameters);
   // Waits briefly for input. `deadline` starts as 0, and bounds all calls that share it by the configured timeout.
   void await_input(std::uint64_t& deadline);

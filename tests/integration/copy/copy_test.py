@@ -9,11 +9,14 @@ import subprocess
 
 from tests.integration.copy.copy_case import SHOP, WAREHOUSE, CopyCase, documented_commands
 from tests.support.command_line import PROGRAM, main
+from tests.support.pgbouncer import PgBouncer
 from tests.support.ports import reserve_port
 from tests.support.waiting import wait_for
 
 ORDERS = "id,zip,total\n1,007,10\n2,10115,19.99\n"
 ROWS = 30_000
+SESSION_STATE = """SELECT pg_backend_pid(); SHOW ALL; TABLE pg_prepared_statements; SELECT * FROM pg_locks WHERE locktype = 'advisory';
+    SELECT relname FROM pg_class WHERE relpersistence = 't'"""
 # Blocks the last row while `gate` has a row. The batches before it are committed.
 GATE = f"""
     CREATE TABLE gate AS SELECT 1 AS closed;
@@ -229,6 +232,23 @@ class Databases(CopyCase):
         self.assertEqual(self.copy(*command, "--replace", "--table", "orders")["rows"], 1)
         self.assertTrue(self.is_equal())
         self.assertIn("the same database", self.refusal(SHOP, "postgres://127.0.0.1/shop", "--replace"))
+
+    def test_a_pool_that_shares_sessions_is_refused_and_left_unchanged(self):
+        for mode in ("transaction", "statement"):
+            with self.subTest(mode), PgBouncer(self.postgres, mode, default_pool_size=1) as pooler:
+                shop, warehouse = pooler.uri("shop"), pooler.uri("warehouse")
+                before = [self.sql(SESSION_STATE, pooled) for pooled in (shop, warehouse)]
+                self.assertRegex(self.refusal(SHOP, warehouse), "(?s)destination: .*pooler.*session mode")
+                self.assertRegex(self.refusal(shop, WAREHOUSE), "(?s)source: .*pooler.*session mode")
+                self.assertEqual([self.sql(SESSION_STATE, pooled) for pooled in (shop, warehouse)], before)
+
+    def test_a_session_pool_needs_no_spare_connection(self):
+        for limit in ({}, {"default_pool_size": 1}, {"max_client_conn": 1}):
+            with self.subTest(limit), PgBouncer(self.postgres, "session", **limit) as pooler:
+                self.sql("UPDATE orders SET total = total + 1")
+                self.copy(SHOP, pooler.uri("warehouse"), "--replace")
+                self.assertTrue(self.is_equal())
+                self.assertEqual(self.sql("SHOW session_replication_role", pooler.uri("warehouse")), "origin")
 
     def test_follow_names_a_held_table_at_once_and_fails(self):
         self.sql("ALTER TABLE crm.notes REPLICA IDENTITY DEFAULT")

@@ -88,6 +88,13 @@ class Polling(MirrorCase):
         job.capture["connection"] = self.enterContext(PgBouncer(shared_server(), "session")).uri(job.source.name)
         job.start().arrives("items")
 
+    def test_a_transaction_pool_is_refused_and_stays_writable(self):
+        job = self.job(EVENTS.format("timestamptz"), job_class=PollingJob)
+        pooled = job.capture["connection"] = self.enterContext(PgBouncer(shared_server(), "transaction", default_pool_size=1)).uri(job.source.name)
+        job.start().complains("pooler in transaction", "session mode")
+        self.assertIn("pooler in transaction", job.daemon.output("doctor"))
+        self.assertEqual(shared_server().sql(pooled, "SHOW default_transaction_read_only"), "off")
+
 
 if __name__ == "__main__":
     main()
