@@ -193,8 +193,10 @@ class Daemon {
     departure_.set_step("drain");
     services_.request_stop();
     if (drain_watch_) drain_watch_->stop();
+    if (options_.observer != nullptr) options_.observer->before_stop();
     if (placer_) placer_->request_stop();
     if (supervisor_) report = supervisor_->stop();
+    if (options_.observer != nullptr) options_.observer->after_stop();
     if (placer_) placer_->leave();
     departure_.set_step("start of the connectors");
     if (starter_.joinable()) starter_.join();

@@ -14,12 +14,16 @@ class JobObserver {
  public:
   virtual ~JobObserver() = default;
 
-  // Called before the connectors start. The references are valid until the last call of observe() or conclude().
+  // Called before the connectors start. The references are valid until after_stop() returns.
   [[nodiscard]] virtual Result<void> start(pipeline::Supervisor& supervisor, const store::Store& store) = 0;
   // Called several times a second while the job runs. Returns false to end the job.
   [[nodiscard]] virtual bool observe(std::span<const pipeline::ConnectorStatus> statuses) = 0;
   // Called once when the job has ended, unless a signal ends it. Returns whether it has succeeded.
   [[nodiscard]] virtual bool conclude(const EndedJob& job) = 0;
+  // Called at shutdown while the connectors still run. Its time counts towards the shutdown deadline.
+  virtual void before_stop() = 0;
+  // Called after the connectors have stopped, while the log is still open.
+  virtual void after_stop() = 0;
   // Called after the connectors have stopped, with the daemon's exit code. Returns the exit code of the process.
   [[nodiscard]] virtual ExitCode finish(ExitCode code) = 0;
 };

@@ -124,7 +124,7 @@ class CopyRun {
           fmt::format("Resuming the copy that began at {}Z.{}", attempt_.began.substr(0, 19),
                       job_.destination.is_database() ? "" : " If you have deleted any of its files, run it with --fresh instead."));
     }
-    CopyWatch watch(console_, job_, [this](CopyOutcome outcome) { return finish(std::move(outcome)); });
+    CopyWatch watch(console_, job_, endpoints_.sink(), [this](CopyOutcome outcome) { return finish(std::move(outcome)); });
     if (must_truncate_) watch.hold_sink(attempt_.run, [this] { return truncate(); });
     logging::divert([&watch, shows_log](logging::Level level, std::string_view connector, std::string_view message) {
       if (shows_log) fmt::print(stderr, "{:<5} [{}] {}\n", logging::to_string(level), connector, message);
@@ -234,15 +234,27 @@ class CopyRun {
     return fail(std::move(outcome.failure->with("copied", counted_noun(outcome.delivered, job_.source.is_database() ? "record" : "row"))));
   }
 
-  ExitCode finish(CopyOutcome outcome) {
-    const Result<void> settled = settle(outcome);
-    work_.remove_if_unused();
-    if (job_.options.follow && job_.source.kind == CopyAddress::Kind::kPostgres) {
+  void add_follow_warnings(bool is_caught_up) {
+    if (!is_caught_up)
+      warnings_.emplace_back("the copy has not caught up with the source, so rows at the destination may be missing or outdated");
+    if (job_.source.kind != CopyAddress::Kind::kPostgres) return;
+    if (is_caught_up) {
       warnings_.push_back(
           fmt::format("the replication slot keeps the source's WAL until you resume. To stop for good, run there: "
                       "SELECT pg_drop_replication_slot('{0}'); DROP PUBLICATION {0};",
                       attempt_.slot));
+    } else {
+      warnings_.push_back(
+          fmt::format("the replication slot {} keeps the source's WAL until you resume. "
+                      "Drop it and the publication of that name only to abandon the incomplete copy.",
+                      attempt_.slot));
     }
+  }
+
+  ExitCode finish(CopyOutcome outcome) {
+    const Result<void> settled = settle(outcome);
+    work_.remove_if_unused();
+    if (job_.follows_database()) add_follow_warnings(settled && outcome.is_caught_up);
     if (settled) warnings_.insert(warnings_.begin(), outcome.warnings.begin(), outcome.warnings.end());
     for (const std::string& warning : console_.json() ? std::vector<std::string>() : warnings_) console_.warn("warning: " + warning);
     if (!settled) return console_.report(settled.error());
@@ -259,17 +271,19 @@ class CopyRun {
     std::string text = fmt::format("Copied {} to {} in {}.", counted_noun(outcome.rows, "row"), table, destination);
     if (job_.options.follow) {
       text = fmt::format("Stopped after {}. Run the same command again to resume.", counted_noun(outcome.delivered, "record"));
+      if (outcome.is_caught_up) text += " The destination has every change that was committed before you stopped the copy.";
     } else if (job_.source.is_database()) {
       text = fmt::format("Copied {} of {} to {}.", counted_noun(outcome.rows, "row"), counted_noun(tables.size(), "table"), destination);
     } else if (outcome.rows == 0) {
       text = "The input has no rows, so no table was created.";
     }
-    console_.print_result(boost::json::object{{"rows", outcome.rows},
-                                              {"tables", tables},
-                                              {"resumed", resumes_},
-                                              {"seconds", std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count()},
-                                              {"warnings", boost::json::value_from(warnings_)}},
-                          printable(text) + "\n");
+    boost::json::object result{{"rows", outcome.rows},
+                               {"tables", tables},
+                               {"resumed", resumes_},
+                               {"seconds", std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count()},
+                               {"warnings", boost::json::value_from(warnings_)}};
+    if (job_.follows_database()) result["caught_up"] = outcome.is_caught_up;
+    console_.print_result(result, printable(text) + "\n");
   }
 
   const Console& console_;

@@ -22,6 +22,7 @@ struct CopyJob {
 
   config::Environment secrets{};  // from the arguments, by the variable that `request` references
 
+  [[nodiscard]] bool follows_database() const { return options.follow && source.is_database(); }
   // The start of the key of each attempt's sink. It is equal for all copies of files into one table.
   [[nodiscard]] std::string run_prefix() const;
   // Equal for two commands that copy the same data to the same place.

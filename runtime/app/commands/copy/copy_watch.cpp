@@ -22,6 +22,8 @@ using pipeline::ConnectorStatus;
 
 // How long a connector may retry without moving a record. With --follow there is no limit.
 constexpr std::chrono::seconds kCopyRetryLimit{10};
+// The rest of the shutdown deadline must suffice to cancel a blocked sink.
+constexpr std::chrono::seconds kCopyCatchUpLimit{5};
 constexpr std::chrono::milliseconds kCopyProgressInterval{200};
 constexpr std::size_t kCopyProgressColumns = 78;
 constexpr std::size_t kCopyMessagesMax = 10;
@@ -108,8 +110,8 @@ std::string counted_noun(std::uint64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", digits, noun, count == 1 ? "" : "s");
 }
 
-CopyWatch::CopyWatch(const Console& console, const CopyJob& job, Finish finish)
-    : console_(console), job_(job), finish_(std::move(finish)), is_terminal_(!console.json() && isatty(STDERR_FILENO) != 0) {}
+CopyWatch::CopyWatch(const Console& console, const CopyJob& job, const config::ConnectorConfig& sink, Finish finish)
+    : console_(console), job_(job), sink_(sink), finish_(std::move(finish)), is_terminal_(!console.json() && isatty(STDERR_FILENO) != 0) {}
 
 void CopyWatch::hold_sink(std::string key, std::function<Result<void>()> prepare) {
   held_sink_ = std::move(key);
@@ -118,6 +120,7 @@ void CopyWatch::hold_sink(std::string key, std::function<Result<void>()> prepare
 
 Result<void> CopyWatch::start(pipeline::Supervisor& supervisor, const store::Store& store) {
   supervisor_ = &supervisor;
+  if (job_.follows_database()) catch_up_.emplace(supervisor, store, sink_);
   return held_sink_.empty() ? Result<void>() : store.connectors.set_paused(held_sink_, true);
 }
 
@@ -242,6 +245,17 @@ bool CopyWatch::conclude(const EndedJob& job) {
       outcome_.has_bad_input |= condition.code.ends_with(".unreadable") || condition.code == "s3.object_changed";
   }
   return !outcome_.failure;
+}
+
+void CopyWatch::before_stop() {
+  if (!catch_up_ || outcome_.has_ended || latest_.empty() || find_failure(latest_)) return;
+  outcome_.is_caught_up = catch_up_->wait(Steady::now() + kCopyCatchUpLimit);
+  count(supervisor_->list());
+}
+
+void CopyWatch::after_stop() {
+  // s3_sink commits its open files when it stops.
+  if (catch_up_ && !job_.destination.is_database()) outcome_.is_caught_up = catch_up_->is_committed();
 }
 
 ExitCode CopyWatch::finish(ExitCode code) {

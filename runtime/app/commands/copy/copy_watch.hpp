@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/app/commands/copy/catch_up.hpp"
 #include "runtime/app/commands/copy/copy_job.hpp"
 #include "runtime/app/daemon/job_observer.hpp"
 #include "runtime/base/logging.hpp"
@@ -21,6 +22,7 @@ struct CopyOutcome {
   std::optional<Error> failure{};
   bool has_ended = false;      // by itself, and not by a signal or an outage
   bool has_bad_input = false;  // a file is malformed
+  bool is_caught_up = false;   // the destination has all changes of a followed database from before the signal
   std::uint64_t delivered = 0;
   std::uint64_t rows = 0;
   std::map<std::string, std::uint64_t> tables{};  // the rows read from each table of a database
@@ -36,7 +38,7 @@ class CopyWatch final : public JobObserver {
   using Finish = std::function<ExitCode(CopyOutcome)>;
 
   // The references outlive the watch.
-  CopyWatch(const Console& console, const CopyJob& job, Finish finish);
+  CopyWatch(const Console& console, const CopyJob& job, const config::ConnectorConfig& sink, Finish finish);
 
   // Keeps the sink paused until the source has read all its input, or as much as the log may hold. Then calls `prepare`, and resumes
   // the sink. If the source fails before that, `prepare` is never called.
@@ -45,6 +47,8 @@ class CopyWatch final : public JobObserver {
   Result<void> start(pipeline::Supervisor& supervisor, const store::Store& store) override;
   bool observe(std::span<const pipeline::ConnectorStatus> statuses) override;
   bool conclude(const EndedJob& job) override;
+  void before_stop() override;
+  void after_stop() override;
   ExitCode finish(ExitCode code) override;
   // Receives the daemon's log. [any thread]
   void on_log(logging::Level level, std::string_view connector, std::string_view message);
@@ -62,6 +66,7 @@ class CopyWatch final : public JobObserver {
 
   const Console& console_;
   const CopyJob& job_;
+  const config::ConnectorConfig& sink_;
   Finish finish_;
   const bool is_terminal_;
   CopyOutcome outcome_;
@@ -69,6 +74,7 @@ class CopyWatch final : public JobObserver {
   std::map<std::string, Steady::time_point> failing_since_;  // by connector; reset when records move
   bool has_timed_out_ = false;
   pipeline::Supervisor* supervisor_ = nullptr;
+  std::optional<CopyCatchUp> catch_up_;  // only for a followed database
   std::string held_sink_;
   std::function<Result<void>()> prepare_sink_;
   bool source_was_ready_ = false;

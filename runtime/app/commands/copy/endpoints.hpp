@@ -37,6 +37,7 @@ class CopyEndpoints {
   [[nodiscard]] Result<void> configure(const CopyAttempt& attempt);
   [[nodiscard]] std::filesystem::path config_file() const { return work_.path() / "sluice.toml"; }
   [[nodiscard]] const std::shared_ptr<plugin::PluginCatalog>& plugins() const { return plugins_; }
+  [[nodiscard]] const config::ConnectorConfig& sink() const { return sink_; }
   // Checks that the source can be read, and lists its tables. Call it before the functions below.
   [[nodiscard]] Result<void> check_source();
 
