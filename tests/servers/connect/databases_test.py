@@ -79,6 +79,24 @@ class OutboxCases:
         self.daemon.start()
         self.expect_snapshot(["a", "b", "c", "d", "e"])
 
+    def test_a_row_that_was_inserted_while_unlogged_is_published(self):
+        self.daemon.stop()
+        self.sql("DROP PUBLICATION own; CREATE PUBLICATION own FOR ALL TABLES")
+        self.daemon.start()
+        self.expect_snapshot(["a"])
+
+        self.daemon.stop()
+        self.sql("ALTER TABLE box SET UNLOGGED; INSERT INTO box (id, payload) VALUES (2, 'b');"
+                 "ALTER TABLE box SET LOGGED; ALTER TABLE box ALTER payload SET DEFAULT ''")
+        self.daemon.start()
+        self.expect_snapshot(["a", "b"])
+
+    def test_a_snapshot_is_published_after_an_insert_between_two_migrations(self):
+        self.daemon.stop()
+        self.sql("ALTER TABLE box ADD n int; INSERT INTO box (id, payload) VALUES (2, 'b'); ALTER TABLE box ALTER n TYPE bigint")
+        self.daemon.start()
+        self.expect_snapshot(["b", "a", "b"])
+
 
 class EventRouter(OutboxCases, unittest.TestCase):
     topic = "outbox/event.pay"

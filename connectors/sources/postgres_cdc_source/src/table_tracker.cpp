@@ -46,10 +46,10 @@ bool has_sent_every_row(const TableState& known, const TableDefinition& table) {
   if (before.key.empty() || table.shape.key.empty()) return false;
   const auto brings_rows = [&](const TableDefinition::Member& m) { return m.oid > before.newest_member && !m.new_is_harmless; };
   if (std::ranges::any_of(table.members, brings_rows)) return false;
-  // Without an altered column, a new file or partition may hold rows that were never logged.
-  return table.shape.attributes != before.attributes ||
-         (table.partitioned ? table.fingerprint_of_members(before.newest_member) == before.members
-                            : table.shape.filenode == before.filenode);
+  // A partition that was attached or rewritten may hold rows that were never sent.
+  if (table.partitioned) return table.fingerprint_of_members(before.newest_member) == before.members;
+  // A new file may come from SET UNLOGGED, unless a change of the columns explains it.
+  return table.shape.filenode == before.filenode || table.stays_logged || table.shape.signature != before.signature;
 }
 
 }  // namespace
@@ -317,7 +317,8 @@ std::optional<Numbers> TableTracker::identify_columns(const StreamedRelation& re
     adopt(found->second, observation);
   }
   reread(oid, reason);
-  if (found != observation.tables.end()) mark_repeat(*known, *found->second);
+  // Only the snapshot can replace an event whose columns are unknown.
+  if (found != observation.tables.end() && describes(relation, *state_.table(oid))) mark_repeat(*known, *found->second);
   known = state_.table(oid);
   if (!describes(relation, *known)) return std::nullopt;
   shape = *known->shape;
@@ -538,6 +539,7 @@ void TableTracker::restart_keyless(Oid table) {
 
 void TableTracker::reread_rows(Oid table, std::vector<Key> keys, bool requested) {
   const auto known = state_.table(table);
+  if (known && known->repeats && requested) state_.update(table, [](TableState& t) { t.repeats = false; });
   if (!known || known->step == Step::kWaiting) return;
   keys.insert(keys.begin(), known->keys.begin(), known->keys.end());
   std::size_t bytes = 0;
