@@ -46,6 +46,22 @@ class StoppedFollow(CopyCase):
         self.assertIn("pg_drop_replication_slot", err)
         self.assertEqual((self.count(), self.count("late")), (2000, 1))
 
+    def test_a_rewrite_just_before_the_signal_arrives_or_is_reported(self):
+        self.sql(f"{ORDERS}; CREATE TABLE prices (id int PRIMARY KEY, cents int); INSERT INTO prices VALUES (1, 1)")
+        rows = 1
+        for number, pause in enumerate((0.02, 0.05, 0.11)):
+            self.sql(f"INSERT INTO orders VALUES ({rows + 1})")
+            process = self.follow(SHOP, "--json", rows=rows + 1)
+            rows += 2
+            # The first migration makes the source read the catalog just before the second.
+            self.sql(f"ALTER TABLE orders ADD c{number} int; INSERT INTO orders VALUES ({rows}); SELECT pg_sleep({pause});"
+                     f"ALTER TABLE prices ALTER cents TYPE bigint USING cents + 1;\n\\! kill -INT {process.pid}\n")
+            result = json.loads(self.finish(process)[0])
+            if result["caught_up"]:
+                self.assertEqual(self.sql("TABLE prices", "warehouse"), self.sql("TABLE prices"))
+            else:
+                self.assertIn("has not caught up", str(result["warnings"]))
+
     def test_mysql_is_caught_up_only_if_the_source_confirms_it(self):
         mysql = MysqlServer.launch(self.addCleanup)
         mysql.sql(f"CREATE DATABASE shop; USE shop; {ORDERS}")

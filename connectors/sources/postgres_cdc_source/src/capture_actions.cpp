@@ -97,7 +97,9 @@ std::string run_action(const ActionRequest& request, const ActionSubject& captur
   if (request.name == "snapshot") return request_snapshot({kActionDialect, arguments.parse(request.arguments)}, capture);
   const std::uint64_t current = capture.session.catch_up();
   if (request.name == "tables") return list_tables(capture);
-  return cdc::position_response(static_cast<std::int64_t>(current), static_cast<std::int64_t>(capture.progress.stored.position.lsn));
+  std::string response =
+      cdc::position_response(static_cast<std::int64_t>(current), static_cast<std::int64_t>(capture.progress.stored.position.lsn));
+  return response.insert(response.size() - 1, fmt::format(R"(,"compared":{})", capture.session.compared_lsn()));
 }
 
 }  // namespace sluice::postgres

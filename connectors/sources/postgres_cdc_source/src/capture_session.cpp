@@ -244,6 +244,10 @@ std::uint64_t CaptureSession::catch_up() {
   return lsn;
 }
 
+std::uint64_t CaptureSession::compared_lsn() const {
+  return progress_.stored.capture && progress_.stored.capture->revision == state_.capture->revision ? tracker_.compared_lsn() : 0;
+}
+
 void CaptureSession::on_stored() {
   if (stream_) stream_->confirm(progress_.stored.position.lsn);
   show_status();

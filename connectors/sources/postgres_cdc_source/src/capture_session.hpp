@@ -38,6 +38,8 @@ class CaptureSession {
   [[nodiscard]] std::uint64_t lag_bytes() const { return lag_bytes_; }
 
   [[nodiscard]] bool reads_keyless_table() const { return snapshots_.reads_keyless_table(); }
+  // Every migration before this position has been noticed, and the log has the result. Returns 0 while a result is on its way.
+  [[nodiscard]] std::uint64_t compared_lsn() const;
   [[nodiscard]] TableTracker& tracker() { return tracker_; }
   [[nodiscard]] Connection& sql() { return sql_; }
 

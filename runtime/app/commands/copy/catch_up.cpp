@@ -22,6 +22,12 @@ void wait_for_catch_up_poll() {
   std::condition_variable().wait_for(lock, kCopyCatchUpInterval, [] { return false; });
 }
 
+// A PostgreSQL migration can change rows without events. The source finds it by comparing the catalog.
+std::uint64_t complete_position(const boost::json::value& position) {
+  const std::uint64_t stored = number_or_zero(position, "stored");
+  return value_field(position, "compared").is_null() ? stored : std::min(stored, number_or_zero(position, "compared"));
+}
+
 }  // namespace
 
 bool CopyCatchUp::wait(std::chrono::steady_clock::time_point deadline) {
@@ -56,7 +62,7 @@ bool CopyCatchUp::wait_for_source(std::chrono::steady_clock::time_point deadline
       goal.reset();
     } else if (!goal) {
       goal = number_or_zero(position, "current");
-    } else if (number_or_zero(position, "stored") >= *goal) {
+    } else if (complete_position(position) >= *goal) {
       return true;
     }
   }
