@@ -110,23 +110,15 @@ bool Connection::shares_session(const ConnectionConfig& config) {
   // Some proxies pin a client to its session at the first SET.
   query("SET debug_pretty_print TO DEFAULT");
   const std::string session = query(kSessionIdentity).text(0, 0);
-  std::optional<Connection> other;
-  bool may_use_other = true;
+  // If this connection fails, the mode is unknown, so the caller must retry.
+  Connection other(config, context_, Kind::kProbe, same_server(), stop_);
   for (int round = 0; round < kPoolerProbeRounds; ++round) {
     if (query(kSessionIdentity).view(0, 0) != session) return true;
-    if (!may_use_other) continue;
-    try {
-      if (!other) other.emplace(config, context_, Kind::kProbe, same_server(), stop_);
-      // A full session pool never responds, so the query can stay pending for several rounds.
-      if (PQisBusy(other->get()) == 0) other->send(kSessionIdentity, {});
-      other->flush();
-      if (other->wait(POLLIN)) other->require(PQconsumeInput(other->get()) == 1);
-      if (PQisBusy(other->get()) == 0 && other->finish().view(0, 0) == session) return true;
-    } catch (const CancelledError&) {
-      throw;
-    } catch (const OutcomeError&) {
-      may_use_other = false;  // a session pool at its client limit is still usable
-    }
+    // A full session pool never responds, so the query can stay pending for several rounds.
+    if (PQisBusy(other.get()) == 0) other.send(kSessionIdentity, {});
+    other.flush();
+    if (other.wait(POLLIN)) other.require(PQconsumeInput(other.get()) == 1);
+    if (PQisBusy(other.get()) == 0 && other.finish().view(0, 0) == session) return true;
   }
   return false;
 }

@@ -242,8 +242,13 @@ class Databases(CopyCase):
                 self.assertRegex(self.refusal(shop, WAREHOUSE), "(?s)source: .*pooler.*session mode")
                 self.assertEqual([self.sql(SESSION_STATE, pooled) for pooled in (shop, warehouse)], before)
 
-    def test_a_session_pool_needs_no_spare_connection(self):
-        for limit in ({}, {"default_pool_size": 1}, {"max_client_conn": 1}):
+    def test_a_pool_whose_mode_cannot_be_checked_is_not_used(self):
+        with PgBouncer(self.postgres, "transaction", max_client_conn=1) as pooler:
+            self.assertIn("max_client_conn", self.refusal(SHOP, pooler.uri("warehouse")))
+            self.assertEqual(self.sql("SHOW session_replication_role", pooler.uri("warehouse")), "origin")
+
+    def test_a_session_pool_needs_no_spare_server_connection(self):
+        for limit in ({}, {"default_pool_size": 1}):
             with self.subTest(limit), PgBouncer(self.postgres, "session", **limit) as pooler:
                 self.sql("UPDATE orders SET total = total + 1")
                 self.copy(SHOP, pooler.uri("warehouse"), "--replace")
