@@ -101,7 +101,8 @@ Result<void> refuse_other_daemon(const config::DaemonConfig& daemon, const http:
   if (!probe && probe.error().is(http::Errc::kNoDaemon)) return fail(std::move(probe).error());
   if (!is_unused_data_dir(daemon.data_dir)) return {};
   return fail(http::Errc::kNoDaemon,
-              fmt::format("no daemon runs on {}, and another process listens at {}; give each job its own [http] address",
+              fmt::format("no daemon runs on {}, and another process listens at {}; give each job its own [http] address, or "
+                          "use --server if that process is the daemon that you mean",
                           daemon.data_dir.string(), http::to_string(endpoint)));
 }
 
