@@ -24,7 +24,9 @@ bool require_module_of_type(const Tree& setting, std::vector<Finding>& findings)
   const std::string subject = fmt::format("`{}`", type);
   if (type.contains('.') || std::isupper(static_cast<unsigned char>(type[0])) != 0)
     return require_module("connect", subject, setting, findings);
-  return std::ranges::count(transform::kFactoryFormats, type) == 0 || require_module("formats", subject, setting, findings);
+  // route_outbox reads Debezium's envelope with the connect_json codec.
+  const bool uses_codec = type == "route_outbox" || std::ranges::count(transform::kFactoryFormats, type) > 0;
+  return !uses_codec || require_module("formats", subject, setting, findings);
 }
 
 }  // namespace

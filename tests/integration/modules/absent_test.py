@@ -68,7 +68,7 @@ class WithoutModules(unittest.TestCase):
     def test_a_setting_of_a_connector_names_its_module(self):
         for setting, module in [('input_format = "csv"', "formats"), ('output_key_format = {type = "avro", schema = "a.avsc"}', "formats"),
                                 ('input_format = "org.apache.kafka.connect.json.JsonConverter"', "connect"),
-                                ('transforms = [{type = "RegexRouter"}]', "connect"),
+                                ('transforms = [{type = "RegexRouter"}]', "connect"), ('transforms = [{type = "route_outbox"}]', "formats"),
                                 ("request_snapshots = true", "mirror"), ('verify = {interval = "1d"}', "mirror")]:
             with self.subTest(setting), SmallDaemon(BUILD, {"drain": connector("drain", "null_sink", "s/t", setting)}) as daemon:
                 self.assert_needs(module, daemon.cli("check", code=CONFIG_INVALID))
