@@ -41,7 +41,9 @@ def declarations():
 
 class ReleasedDeclarations(unittest.TestCase):
     def test_none_has_changed(self):
-        self.assertEqual(set((HERE / "frozen/3522de02.txt").read_text().splitlines()) - set(declarations()), set())
+        current = set(declarations())
+        for release in "3522de02", "055c8a1a":
+            self.assertEqual(set((HERE / f"frozen/{release}.txt").read_text().splitlines()) - current, set(), release)
 
 
 if __name__ == "__main__":
