@@ -73,5 +73,19 @@ class BackupsOf3522de02(sample.KafkaSampleTest, BackupTest):
         self.restore("backup")
 
 
+class BackupsOf055c8a1a(sample.ApiSampleTest, BackupTest):
+    """cluster_test.py restores the backup of the cluster."""
+
+    topics, partitions = 12, 14
+
+    def test_a_backup_of_a_running_daemon(self):
+        self.replace_data_with("backup-online.tar.xz")
+        self.restore("backup")
+
+    def test_a_backup_of_a_stopped_daemon(self):
+        self.replace_data_with("backup-offline.tar.xz")
+        self.restore("backup")
+
+
 if __name__ == "__main__":
     main()

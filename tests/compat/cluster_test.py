@@ -30,5 +30,13 @@ class ClusterBackupOf3522de02(sample.KafkaSampleTest):
         self.check(cluster)
 
 
+class ClusterOf055c8a1a(ClusterOfAeaeaf7):
+    release, feature_level = "055c8a1a", 3
+
+
+class ClusterBackupOf055c8a1a(ClusterBackupOf3522de02):
+    release, feature_level = "055c8a1a", 3
+
+
 if __name__ == "__main__":
     main()

@@ -71,5 +71,9 @@ class DataOf3522de02(sample.KafkaSampleTest, DataOfAeaeaf7):
     pass
 
 
+class DataOf055c8a1a(sample.ApiSampleTest, DataOfAeaeaf7):
+    pass
+
+
 if __name__ == "__main__":
     main()

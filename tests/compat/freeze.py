@@ -29,15 +29,16 @@ def back_up(node: Node, archive: Path) -> None:
 def back_up_node(cluster: Cluster, target: Path) -> None:
     node = cluster.nodes[0]
     sample.extract(target / "data-clean.tar.xz", node.root)
+    sample.add_settings(node, sample.ApiSampleTest.settings)
     node.start()
-    sample.await_connectors(node)
+    sample.await_connectors(node, sample.ApiSampleTest.states)
     back_up(node, target / "backup-online.tar.xz")
     node.stop()
     back_up(node, target / "backup-offline.tar.xz")
 
 
 def back_up_cluster(cluster: Cluster, target: Path) -> None:
-    """Adds the compacted topic and the consumer group first, so that all backups have the same content."""
+    """Adds the compacted topic and the consumer group first, which only the samples of a single node have."""
     sample.extract_cluster(target / "cluster-killed.tar.xz", cluster)
     cluster.start()
     node = cluster.nodes[0]
@@ -49,18 +50,19 @@ def back_up_cluster(cluster: Cluster, target: Path) -> None:
     back_up(node, target / "backup-cluster.tar.xz")
 
 
-def scaffold(archive: Path, *options: str) -> None:
-    names = {kind: f"r{archive.parent.name}_{kind}" for kind in ("sink", "source")}  # a name must start with a letter
+def scaffold(archive: Path, **arguments: str) -> None:
+    """Each keyword is the suffix of a project's name, and its value has the arguments of `sluice new`."""
+    names = {kind: f"r{archive.parent.name}_{kind}" for kind in arguments}  # a name must start with a letter
     with tempfile.TemporaryDirectory() as folder:
         for kind, name in names.items():
-            subprocess.run([PROGRAM, "new", kind, name, *options], cwd=folder, stdout=subprocess.DEVNULL, check=True)
+            subprocess.run([PROGRAM, "new", *arguments[kind].split(), name], cwd=folder, stdout=subprocess.DEVNULL, check=True)
         pack(archive, Path(folder), *names.values())
 
 
 def main(release: str) -> None:
     target = Path(__file__).resolve().parent / release
-    scaffold(target / "scaffolds.tar.xz")
-    scaffold(target / "python-scaffolds.tar.xz", "--lang", "python")
+    scaffold(target / "scaffolds.tar.xz", sink="sink", source="source", mirror="sink --mirror")
+    scaffold(target / "python-scaffolds.tar.xz", sink="sink --lang python", source="source --lang python")
     pack(target / "python-sdk.tar.xz", BUILD / "share/sluice", "python")
     for size, write_backups in (1, back_up_node), (3, back_up_cluster):
         cluster = Cluster(BUILD, size)

@@ -7,8 +7,10 @@ import sys
 import unittest
 from pathlib import Path
 
+from tests.support import connect_api, kafka_configs, schema_registry
 from tests.support.cluster import Cluster, Node, eventually
 from tests.support.kafka_listener import LISTENER, bootstrap, kcat
+from tests.support.kafka_wire import Wire
 
 STATES = {"generate": "running", "drain": "running", "idle": "paused", "stored": "running", "strict": "running"}
 
@@ -31,8 +33,12 @@ def extract_cluster(archive, cluster):
     return unpacked
 
 
-def await_connectors(node):
-    eventually(lambda: {row["key"]: row["state"] for row in node.get("connectors")["connectors"]} == STATES, f"the states {STATES}")
+def add_settings(node, settings):
+    node.write("sluice.toml", node.read("sluice.toml") + settings)
+
+
+def await_connectors(node, states=STATES):
+    eventually(lambda: {row["key"]: row["state"] for row in node.get("connectors")["connectors"]} == states, f"the states {states}")
 
 
 def read(node, path):
@@ -44,6 +50,8 @@ class SampleTest(unittest.TestCase):
     """The content that all samples share."""
 
     release, feature_level = "aeaeaf7", 1
+    states = STATES
+    settings = ""  # added to the sluice.toml of a single node
 
     def archive(self, name):
         return Path(__file__).parent / self.release / name
@@ -61,6 +69,7 @@ class SampleTest(unittest.TestCase):
     def single_node(self, archive):
         cluster = self.new_cluster(1)
         extract(self.archive(archive), cluster.nodes[0].root)
+        add_settings(cluster.nodes[0], self.settings)
         self.load_expected(cluster.nodes[0].root)
         return cluster
 
@@ -77,7 +86,7 @@ class SampleTest(unittest.TestCase):
             self.assertEqual(read(cluster.nodes[0], "cluster")["feature_level"], self.feature_level)
         for node in cluster.nodes:
             eventually(lambda: cluster.check_alive() and node.request("GET", "/ready"), "a ready daemon")
-            await_connectors(node)
+            await_connectors(node, self.states)
 
     def check(self, cluster):
         """Checks the content on every node, appends a record, restarts, and checks again."""
@@ -140,12 +149,7 @@ class KafkaSampleTest(SampleTest):
     """Samples that also have a compacted topic and a consumer group."""
 
     release, feature_level = "3522de02", 2
-
-    def check(self, cluster):
-        if len(cluster.nodes) == 1:
-            node = cluster.nodes[0]
-            node.write("sluice.toml", node.read("sluice.toml") + LISTENER + 'offsets_retention = "36500d"\n')
-        super().check(cluster)
+    settings = LISTENER + 'offsets_retention = "36500d"\n'
 
     def assert_content(self, node):
         super().assert_content(node)
@@ -156,3 +160,33 @@ class KafkaSampleTest(SampleTest):
         self.assertEqual([(row["topic"], row["committed_offset"]) for row in read(node, "groups/readers")["partitions"]], [("s/z", 1000)])
         if node.port("kafka"):
             self.assertEqual(kcat(bootstrap(node), "-C", "-t", "s.c", "-o", "beginning", "-c", "10").split(), [record["payload"] for record in records])
+
+
+class ApiSampleTest(KafkaSampleTest):
+    """Samples that also have a topic config, registered schemas and a connector from Kafka Connect's API."""
+
+    release, feature_level = "055c8a1a", 3
+    states = STATES | {"posted": "stopped"}
+    settings = KafkaSampleTest.settings + schema_registry.REGISTRY + connect_api.CONNECT_API
+
+    def assert_content(self, node):
+        super().assert_content(node)
+        with Wire(node.port("kafka")) as wire:
+            self.assertEqual(kafka_configs.overrides(wire, "orders")["max.message.bytes"], "77777")
+        self.assert_schemas(node)
+        self.assertEqual(connect_api.call(node, "GET /connectors"), ["posted"])
+        config = connect_api.call(node, "GET /connectors/posted/config")
+        self.assertEqual([config[key] for key in ("connector.class", "topics", "connection.password")],
+                         ["io.confluent.connect.jdbc.JdbcSinkConnector", "orders", "***"])
+        connect_api.await_state(node, "posted", "STOPPED")
+
+    def assert_schemas(self, node):
+        """A known schema keeps its id, and a new schema gets an unused one."""
+        eventually(lambda: schema_registry.call(node, "GET /subjects/orders-value/versions") == [1, 2], "the two versions")
+        self.assertEqual(schema_registry.call(node, "GET /config/orders-value")["compatibilityLevel"], "FULL")
+        for number, kind in (1, "int"), (2, "long"):
+            schema = schema_registry.record("r", a=kind)
+            version = schema_registry.call(node, f"GET /subjects/orders-value/versions/{number}")
+            self.assertEqual((version["id"], json.loads(version["schema"])), (number, json.loads(schema)))
+            self.assertEqual(schema_registry.register(node, "orders-value", schema), number)
+        self.assertGreater(schema_registry.register(node, "later-value", schema_registry.record("Later", n="int")), 2)
