@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks the Python SDK, scaffolds and process protocol of release 3522de02 against this build. Usage: python_sdk_test.py BUILD"""
+"""Checks the Python SDK, scaffolds and process protocol of the releases against this build. Usage: python_sdk_test.py BUILD"""
 import json
 import os
 import shutil
@@ -17,8 +17,8 @@ from tests.support.command_line import BUILD, SOURCE, main
 from tests.support.connector_files import toml
 from tests.support.daemon import Daemon
 
-RELEASE = Path(__file__).parent / "3522de02"
-CURSORS = ("id", "time", "token", "page")
+HERE = Path(__file__).parent
+RELEASES = (HERE / "3522de02", HERE / "055c8a1a")
 
 
 class CurrentSdk(unittest.TestCase):
@@ -30,7 +30,8 @@ class CurrentSdk(unittest.TestCase):
 
     def test_no_name_or_signature_was_removed(self):
         current = Facts.parse(self.python(SOURCE, "tests.compat.observe.python_sdk").splitlines())
-        self.assertEqual(current.missing((RELEASE / "python-surface.txt").read_text().splitlines()), [])
+        for release in RELEASES:
+            self.assertEqual(current.missing((release / "python-surface.txt").read_text().splitlines()), [], release.name)
 
     def test_only_an_incompatible_signature_is_reported(self):
         released = set(signature_facts(lambda a, b=1: None))
@@ -40,12 +41,16 @@ class CurrentSdk(unittest.TestCase):
 
     def test_the_released_scaffolds_pass_their_own_tests(self):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        sample.extract(RELEASE / "python-scaffolds.tar.xz", folder)
-        for kind in "sink", "source":
-            self.python(folder / f"r{RELEASE.name}_{kind}", "pytest", "--quiet")
+        for release in RELEASES:
+            sample.extract(release / "python-scaffolds.tar.xz", folder)
+            for kind in "sink", "source":
+                self.python(folder / f"r{release.name}_{kind}", "pytest", "--quiet")
 
 
-class ReleasedSdk(unittest.TestCase):
+class SdkOf3522de02(unittest.TestCase):
+    release, version = RELEASES[0], "0.2.0"
+    cursors = dict.fromkeys(("id", "time", "token", "page"), "paged_plugin")  # the plugin that has each kind of cursor
+
     def setUp(self):
         """The daemon takes the SDK from its own prefix, so the programs get a prefix with the released SDK."""
         prefix = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -53,9 +58,9 @@ class ReleasedSdk(unittest.TestCase):
             (prefix / folder).mkdir(0o755, parents=True)
         for program in "sluice", "sluice-plugin-host":
             shutil.copy(BUILD / "bin" / program, prefix / "bin")
-        sample.extract(RELEASE / "python-sdk.tar.xz", prefix / "share/sluice")
+        sample.extract(self.release / "python-sdk.tar.xz", prefix / "share/sluice")
         self.plugins = prefix / "plugins"
-        for plugin in RELEASE.glob("*_plugin.py"):
+        for plugin in {*RELEASES[0].glob("*_plugin.py"), *self.release.glob("*_plugin.py")}:
             shutil.copyfile(plugin, self.plugins / plugin.name)
         self.daemon = self.enterContext(Daemon(prefix))
         self.daemon.write("sluice.toml", self.daemon.read("sluice.toml") + f'python = {toml(sys.executable)}\nprobe_timeout = "1m"\n')
@@ -90,7 +95,7 @@ class ReleasedSdk(unittest.TestCase):
 
     def test_it_serves_this_daemon(self):
         daemon, plugin = self.daemon, self.plugins / "protocol_plugin.py"
-        self.assertEqual(daemon.run_json("plugin", "inspect", plugin.stem)["sdk_version"], "0.2.0")
+        self.assertEqual(daemon.run_json("plugin", "inspect", plugin.stem)["sdk_version"], self.version)
         self.deploy("lines", "sink", plugin.stem, "t", file="../out.txt")
         self.assertIn("file must end in .ndjson", daemon.cli("check", code=5))
         self.deploy("lines", "sink", plugin.stem, "t", file="../out.ndjson")
@@ -114,13 +119,18 @@ class ReleasedSdk(unittest.TestCase):
     def test_the_current_sdk_resumes_from_its_cursors(self):
         for build, count in (self.daemon.build, 3), (BUILD, 5):
             self.daemon.build = build
-            for cursor in CURSORS:
-                self.deploy(cursor, "source", "paged_plugin", cursor, cursor=cursor, count=count)
+            for cursor, plugin in self.cursors.items():
+                self.deploy(cursor, "source", plugin, cursor, cursor=cursor, count=count)
             self.daemon.start()
-            for cursor in CURSORS:
+            for cursor in self.cursors:
                 eventually(lambda: str(count) in self.payloads(cursor), f"the last record of {cursor}")
                 self.assertEqual(self.payloads(cursor), [str(n + 1) for n in range(count)], cursor)
             self.assertEqual(self.daemon.stop(), 0)
+
+
+class SdkOf055c8a1a(SdkOf3522de02):
+    release, version = RELEASES[1], "0.3.0"
+    cursors = SdkOf3522de02.cursors | dict.fromkeys(("next_token", "numbered", "newest_first", "lookback"), "listing_plugin")
 
 
 if __name__ == "__main__":

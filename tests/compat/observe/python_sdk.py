@@ -9,7 +9,8 @@ from inspect import Parameter
 from .facts import Facts, word
 
 PROTOCOL_METHODS = ("__init__", "__iter__", "__len__", "__enter__", "__exit__")
-ABSTRACT_METHODS_MAX = 3
+ABSTRACT_METHODS_MAX = 16
+MODULES = ("sluice", "sluice.testing", "sluice.mirror", "sluice.mirror_conformance", "sluice.mock_api", "sluice.table_schema")
 
 
 def is_literal(value):
@@ -58,10 +59,15 @@ def note_class(facts, subject, cls, exported):
             facts[subject].add(f"{name}:default={word(member)}" if is_literal(member) else name)
 
 
+def exported_names(module):
+    defined = [name for name, value in vars(module).items() if not name.startswith("_") and getattr(value, "__module__", "") == module.__name__]
+    return getattr(module, "__all__", defined)
+
+
 def observe(facts):
-    for module in map(importlib.import_module, ("sluice", "sluice.testing")):
-        facts[module.__name__].update(module.__all__)
-        exported = {f"{module.__name__}.{name}": getattr(module, name) for name in module.__all__}
+    for module in map(importlib.import_module, MODULES):
+        facts[module.__name__].update(exported_names(module))
+        exported = {f"{module.__name__}.{name}": getattr(module, name) for name in exported_names(module)}
         for subject, value in exported.items():
             if inspect.isclass(value):
                 note_class(facts, subject, value, exported.values())
