@@ -14,7 +14,7 @@ from tests.support.command_line import BUILD, PROGRAM, main
 
 HERE = Path(__file__).parent
 # The files of each release set the keys that it added.
-RELEASES = ("aeaeaf7", "3522de02")
+RELEASES = ("aeaeaf7", "3522de02", "055c8a1a")
 
 
 def dotted_keys(value, prefix=""):

@@ -2,13 +2,13 @@
 """Prints the public names of a build as a pin file. Usage: surface.py BUILD [--kafka]"""
 import sys
 
-from tests.compat.observe import access, cluster, commands, declarations, kafka, kafka_api, management, mirror, pipeline
+from tests.compat.observe import access, cluster, commands, connect, declarations, jobs, kafka, kafka_api, management, mirror, pipeline, registry
 from tests.compat.observe.facts import Facts
 
 
 def observe() -> Facts:
     facts = Facts()
-    for scenario in commands, declarations, pipeline, management, access, kafka_api, mirror, cluster:
+    for scenario in commands, declarations, pipeline, management, access, kafka_api, registry, connect, jobs, mirror, cluster:
         scenario.observe(facts)
     return facts
 

@@ -8,16 +8,16 @@ import json
 import re
 
 JSON_TYPES = {bool: "bool", int: "number", float: "number", str: "string", list: "array", dict: "object"}
-# The keys below these fields are data. The plugin and configuration pins cover them.
-OPAQUE = (".config_schema", ".definition")
+# The keys below these fields are data, or come and go. The plugin, configuration and OpenAPI pins cover them.
+OPAQUE = (".config_schema", ".definition", ".health_cause")
 # In a cluster, an election or a rebalance can fill or empty these fields at any moment.
 TRANSIENT = re.compile(r"\.(last_error|problems?|conditions|waiting|standby|plugin_metrics|partitions|source|splits|topics)[.\[]")
 
 
 def json_fields(value, path=""):
-    """Yields `path:type` for each value; a null, or a time that can be null at any moment, yields only its path."""
+    """Yields `path:type` for each value; a null, or a value that can be null at any moment, yields only its path."""
     if path:
-        yield path if value is None or path.endswith("_at") else f"{path}:{JSON_TYPES[type(value)]}"
+        yield path if value is None or path.endswith(("_at", ".health_cause")) else f"{path}:{JSON_TYPES[type(value)]}"
     if isinstance(value, dict) and not path.endswith(OPAQUE):
         for name, child in value.items():
             yield from json_fields(child, f"{path}.{'*' if path.endswith('.replicas') else name}")
@@ -64,7 +64,7 @@ class Facts(collections.defaultdict):
         for name, labels in re.findall(r"^(\w+)\{(.*)\}", text, re.MULTILINE):
             if name.startswith(prefixes):
                 for label, value in re.findall(r'(\w+)="([^"]*)"', labels):
-                    self[f"metric: {name}"].add(f"{label}={value}" if label in ("state", "outcome", "name") else label)
+                    self[f"metric: {name}"].add(f"{label}={value}" if label in ("state", "outcome", "name", "health", "stage") else label)
 
     def lines(self):
         return [f"{subject}\t{' '.join(sorted(facts))}" for subject, facts in sorted(self.items())]

@@ -10,12 +10,13 @@ SECONDS = 120
 
 
 class Observer:
-    def __init__(self, facts, daemon):
+    def __init__(self, facts, daemon, environment=None):
         self.facts = facts
         self.daemon = daemon
+        self.environment = environment
 
     def run(self, *words, stdin=""):
-        return subprocess.run([PROGRAM, *words], cwd=self.daemon.root, input=stdin, capture_output=True, text=True, timeout=SECONDS)
+        return subprocess.run([PROGRAM, *words], cwd=self.daemon.root, env=self.environment, input=stdin, capture_output=True, text=True, timeout=SECONDS)
 
     def cli(self, command, stdin="", subject=None):
         """`subject` names a command whose arguments differ between runs."""
