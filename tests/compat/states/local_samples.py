@@ -16,8 +16,48 @@ from tests.support.ports import reserve_port
 INPUT = Path("/tmp/sluice-frozen-input")
 
 
+def reserve_input(case):
+    """Gives the test an empty INPUT until it ends."""
+    lock = os.open(INPUT.parent, os.O_RDONLY)
+    case.addCleanup(os.close, lock)
+    fcntl.flock(lock, fcntl.LOCK_EX)  # another build may run these tests too
+    shutil.rmtree(INPUT, ignore_errors=True)
+    INPUT.mkdir()
+    case.addCleanup(shutil.rmtree, INPUT)
+
+
 def varint(number):
     return bytes([number]) if number < 0x80 else bytes([number & 0x7F | 0x80]) + varint(number >> 7)
+
+
+def rebind(envelope, files):
+    """Replaces the device and inode numbers in a state with those of the new files. All other bytes stay as they are."""
+    old, position = base64.b64decode(envelope["bytes_base64"]), 12
+
+    def take():
+        nonlocal position
+        start = position
+        position = next(i for i in range(start, len(old)) if old[i] < 0x80) + 1
+        return sum((byte & 0x7F) << 7 * i for i, byte in enumerate(old[start:position]))
+
+    has_csv_columns, count = divmod(int.from_bytes(old[8:12], "little"), 1 << 31)
+    columns = take() if has_csv_columns else 0
+    position += 8 * columns
+    here = {inode: (INPUT / name).stat() for name, (_, inode) in files.items()}
+    new, old_inode, new_inode = old[:position], 0, 0
+    for _ in range(count):
+        tag = take()
+        has_device = bool(tag & 2)
+        if has_device:
+            take()
+        old_inode ^= take()
+        status = here[old_inode]
+        new += varint(tag) + (varint(status.st_dev) if has_device else b"") + varint(status.st_ino ^ new_inode) + varint(take())
+        new += old[position:position + 12]
+        new_inode, position = status.st_ino, position + 12
+        if envelope["state_version"] >= 3:
+            new += varint(take())
+    envelope["bytes_base64"] = base64.b64encode(new + old[position:]).decode()
 
 
 class Random(SourceSample):
@@ -47,12 +87,7 @@ class Tail(SourceSample):
     logs: dict  # the name of each log, and the id of its first row
 
     def setUp(self):
-        lock = os.open(INPUT.parent, os.O_RDONLY)
-        self.addCleanup(os.close, lock)
-        fcntl.flock(lock, fcntl.LOCK_EX)  # another build may run these tests too
-        shutil.rmtree(INPUT, ignore_errors=True)
-        INPUT.mkdir()
-        self.addCleanup(shutil.rmtree, INPUT)
+        reserve_input(self)
         super().setUp()
 
     def write(self, first, end, suffix=""):
@@ -70,37 +105,11 @@ class Tail(SourceSample):
         state = self.state_after(100 * len(self.logs))
         self.freeze(state=state, files={name: [(INPUT / name).stat().st_dev, (INPUT / name).stat().st_ino] for name in self.logs})
 
-    def rebind(self, envelope, files):
-        """Replaces the device and inode numbers in a state with those of the new files. All other bytes stay as they are."""
-        old, position = base64.b64decode(envelope["bytes_base64"]), 12
-
-        def take():
-            nonlocal position
-            start = position
-            position = next(i for i in range(start, len(old)) if old[i] < 0x80) + 1
-            return sum((byte & 0x7F) << 7 * i for i, byte in enumerate(old[start:position]))
-
-        here = {inode: (INPUT / name).stat() for name, (_, inode) in files.items()}
-        new, old_inode, new_inode = old[:position], 0, 0
-        for _ in range(int.from_bytes(old[8:12], "little")):
-            tag = take()
-            has_device = bool(tag & 2)
-            if has_device:
-                take()
-            old_inode ^= take()
-            status = here[old_inode]
-            new += varint(tag) + (varint(status.st_dev) if has_device else b"") + varint(status.st_ino ^ new_inode) + varint(take())
-            new += old[position:position + 12]
-            new_inode, position = status.st_ino, position + 12
-            if envelope["state_version"] >= 3:
-                new += varint(take())
-        envelope["bytes_base64"] = base64.b64encode(new + old[position:]).decode()
-
     def test_continues_files_that_grew(self):
         frozen = self.thaw()
         self.write(0, 105)
         for envelope in frozen["state"]["splits"] or [frozen["state"]["state"]]:
-            self.rebind(envelope, frozen["files"])
+            rebind(envelope, frozen["files"])
         self.resume_from(frozen["state"], self.settings)
         self.expect_exactly(self.unread(105))
 

@@ -4,6 +4,7 @@ import json
 
 from bson import json_util
 
+from tests.compat.states.init_job import InitMirror
 from tests.compat.states.mirror_job import LIMIT, MirrorJob
 from tests.compat.states.sample import SinkSample
 from tests.support.catalogue import PASSWORD
@@ -72,3 +73,15 @@ class Job(Database, MirrorJob):
 
     def rows(self, table):
         return list(self.db[table].find({}, {"_id": False}))
+
+
+class Init(Database, InitMirror):
+    file = "postgres-to-mongodb-init.json.xz"
+
+    def setUp(self):
+        super().setUp()
+        self.settings["url"] = self.settings.pop("uri")
+
+    def described_tables(self):
+        """Each value has its own type."""
+        return {name: {"rows": sorted(documents, key=lambda row: str(row["_id"]))} for name, documents in self.dump().items() if "sluice" not in name}

@@ -3,6 +3,7 @@
 import json
 from urllib.parse import quote
 
+from tests.compat.states.init_job import InitMirror
 from tests.compat.states.mirror_job import MirrorJob
 from tests.compat.states.sample import SinkSample
 from tests.support.catalogue_http import request
@@ -71,24 +72,19 @@ class Mirror(Index):
         self.assertCountEqual([(row["id"], row["name"], row["price"]) for row in self.documents().values()], expected)
 
 
-class Job(MirrorJob):
-    plugin, file, reloads = "elasticsearch_sink", "postgres-to-elasticsearch.json", True
-    tables = ("items", "loading", "rejected", "oversized")
+class Indexes:
+    plugin = "elasticsearch_sink"
+    pattern: str  # matches all indexes of the job
 
     def setUp(self):
         super().setUp()
-        request("DELETE", f"{self.server.url}/copy-*")
-        self.settings = {"url": self.server.url, "index": "copy-{topic}", "checkpoint_index": "copy-checkpoints", "apply_truncates": True}
+        request("DELETE", f"{self.server.url}/{self.pattern}")
 
     def create_index(self, index, mappings):
         request("PUT", f"{self.server.url}/{index}", json.dumps({"mappings": mappings}))
 
-    def create_tables(self):
-        for table in self.tables:
-            self.create_index(f"copy-public.{table}", {"dynamic": False, "properties": {"n": {"type": "integer"}}})
-
     def dump(self):
-        indexes = json.loads(request("GET", f"{self.server.url}/copy-*/_mapping"))
+        indexes = json.loads(request("GET", f"{self.server.url}/{self.pattern}/_mapping"))
         return {index: indexes[index] | {"documents": read_index(self.server, index)} for index in sorted(indexes)}
 
     def load(self, dump):
@@ -96,5 +92,31 @@ class Job(MirrorJob):
             self.create_index(index, frozen["mappings"])
             fill_index(self.server, index, frozen["documents"])
 
+
+class Job(Indexes, MirrorJob):
+    pattern, file, reloads = "copy-*", "postgres-to-elasticsearch.json", True
+    tables = ("items", "loading", "rejected", "oversized")
+
+    def setUp(self):
+        super().setUp()
+        self.settings = {"url": self.server.url, "index": "copy-{topic}", "checkpoint_index": "copy-checkpoints", "apply_truncates": True}
+
+    def create_tables(self):
+        for table in self.tables:
+            self.create_index(f"copy-public.{table}", {"dynamic": False, "properties": {"n": {"type": "integer"}}})
+
     def rows(self, table):
         return list(read_index(self.server, f"copy-public.{table}").values())
+
+
+class Init(Indexes, InitMirror):
+    pattern, file = "*", "postgres-to-elasticsearch-init.json.xz"
+
+    def setUp(self):
+        super().setUp()
+        self.settings = {"url": self.server.url}
+        self.addCleanup(request, "DELETE", f"{self.server.url}/*")  # other samples also use the default checkpoint index
+        self.addCleanup(self.daemon.kill)
+
+    def described_tables(self):
+        return {name: {"types": index["mappings"]["properties"], "rows": index["documents"]} for name, index in self.dump().items() if "sluice" not in name}

@@ -5,12 +5,13 @@ import re
 import unittest
 
 from tests.compat.states.capture import WHOLE_TRANSACTIONS
+from tests.compat.states.init_job import InitMirror
 from tests.compat.states.mirror_job import DebeziumJob, SqlMirrorJob
 from tests.compat.states.source_databases import MysqlSource, postgres_rows
 from tests.compat.states.sql_dump import dump_postgres
 from tests.support.postgres_server import Postgres
 
-# What version 0.2 stores to recognize a target table. Both values depend on OIDs, which a dump does not keep.
+# What versions 0.2 and 0.3 store to recognize a target table. Both values depend on OIDs, which a dump does not keep.
 IDENTITIES = """
 SELECT c.oid, hashtextextended(concat(
     (SELECT string_agg(concat_ws(' ', attnum, attname, atttypid, atttypmod, attgenerated, attidentity), ',' ORDER BY attnum)
@@ -39,8 +40,6 @@ class PostgresTarget:
     def rows(self, table):
         return postgres_rows(target_server(), self.target, table)
 
-
-class Job(PostgresTarget, SqlMirrorJob):
     def identities(self):
         return re.findall(r"-?\d+", self.sql(IDENTITIES))
 
@@ -48,10 +47,23 @@ class Job(PostgresTarget, SqlMirrorJob):
         return {"script": dump_postgres(target_server(), self.target), "identities": self.identities()}
 
     def load(self, dump):
-        rows = [line for line in dump["script"] if line.startswith("INSERT ")]
-        self.sql("\n".join(line for line in dump["script"] if line not in rows))
+        rows = [line for line in dump["script"] if re.match(r"INSERT INTO \w+\.sluice_", line)]
+        script = "\n".join(line for line in dump["script"] if line not in rows)
+        self.sql(script.replace(");\nINSERT ", ")\\;\nINSERT "))  # psql sends these statements in one request
         here = dict(zip(dump["identities"], self.identities(), strict=True))
         self.sql(re.sub(r'("(?:identity|revision)": ")(-?\d+)', lambda found: found[1] + here[found[2]], "\n".join(rows)))
+
+    def described_tables(self):
+        def describe(table):
+            types = self.sql(f"SELECT attname, format_type(atttypid, atttypmod), attnotnull FROM pg_attribute WHERE attrelid = '{table}'::regclass "
+                             f"AND attnum > 0 ORDER BY attnum; SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = '{table}'::regclass")
+            return {"types": types.splitlines(), "rows": self.sql(f"SET TimeZone = 'UTC'; COPY (TABLE {table} ORDER BY id) TO STDOUT").split("\n")}
+
+        return {table: describe(table) for table in self.sql("SELECT relid::regclass FROM pg_stat_user_tables WHERE relname !~ '^sluice_'").split()}
+
+
+class Job(PostgresTarget, SqlMirrorJob):
+    pass
 
 
 class FromPostgres(Job):
@@ -64,3 +76,11 @@ class FromMysql(Job):
 
 class Debezium(DebeziumJob, Job):
     file = "postgres-to-postgres-debezium.json"
+
+
+class InitFromPostgres(PostgresTarget, InitMirror):
+    file = "postgres-to-postgres-init.json.xz"
+
+
+class InitFromMysql(PostgresTarget, InitMirror):
+    file, source_type = "mysql-to-postgres-init.json.xz", MysqlSource

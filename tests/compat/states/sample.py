@@ -83,8 +83,8 @@ class Sample(catalogue.Case):
         with self.open(file or self.file, "rt") as frozen:
             return json.load(frozen)
 
-    def unpack(self, archive):
-        catalogue.run("tar", "--extract", "--no-same-owner", "--file", self.release / archive, "--directory", self.daemon.root)
+    def unpack(self, archive, folder=None):
+        catalogue.run("tar", "--extract", "--no-same-owner", "--file", self.release / archive, "--directory", folder or self.daemon.root)
 
     def pause(self, key=name):
         self.daemon.command("connector", "pause", key)

@@ -35,8 +35,9 @@ class FixedPostgres(Postgres):
 class PostgresSource:
     plugin, namespace = "postgres_cdc_source", "public"
 
-    def __init__(self, case, schema):
+    def __init__(self, case, schema, slot="sluice_capture"):
         """The state has checksums of the catalog's OIDs and transaction IDs, so nothing else may use any before the publication exists."""
+        self.slot = slot  # also the publication's name
         self.server = case.enterContext(FixedPostgres(autovacuum="off"))
         self.server.sql("postgres", "CREATE DATABASE shop")
         self.advance_transaction_id(1000)
@@ -44,7 +45,7 @@ class PostgresSource:
         for table in self.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public' AND NOT hasindexes ORDER BY 1").split():
             self.sql(f"ALTER TABLE {table} REPLICA IDENTITY FULL")
         tables = self.sql("SELECT string_agg(tablename, ', ' ORDER BY tablename) FROM pg_tables WHERE schemaname = 'public'")
-        self.sql(f"CREATE PUBLICATION sluice_capture FOR TABLE {tables} WITH (publish_via_partition_root)")
+        self.sql(f"CREATE PUBLICATION {slot} FOR TABLE {tables} WITH (publish_via_partition_root)")
         self.settings = {"connection": self.server.uri("shop"), "tables": ["public.*"]}
 
     def sql(self, script):
@@ -67,10 +68,19 @@ class PostgresSource:
 
     def restore(self, history, _folder):
         """The slot still has the history, and only the stored position excludes it."""
-        self.sql("SELECT pg_create_logical_replication_slot('sluice_capture', 'pgoutput')")
+        self.sql(f"SELECT pg_create_logical_replication_slot('{self.slot}', 'pgoutput')")
         self.sql(history)
         self.advance_transaction_id(2000)
         advance_wal(self.server, "0/5000000")
+
+
+class ManagedPostgresSource(PostgresSource):
+    """The publication has the comment of one that the source created, so the source adds new tables to it."""
+
+    def __init__(self, *arguments):
+        super().__init__(*arguments)
+        self.sql(f"COMMENT ON PUBLICATION {self.slot} IS 'Managed by Sluice for the slots: {self.slot}'")
+        self.settings |= {"slot": self.slot, "publication": self.slot}
 
 
 class MysqlSource:

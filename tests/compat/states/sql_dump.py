@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Dumps a database as the lines of a script that recreates it."""
+import re
 
 
 def dump_postgres(server, database):
@@ -7,13 +8,21 @@ def dump_postgres(server, database):
     return [line for line in lines if line and not line.startswith(("--", "SET ", "SELECT pg_catalog.set_config", "\\"))]
 
 
+def mysql_rows(sql, table):
+    """Returns each row as one line of SQL literals."""
+    def literal(name, kind, *_):
+        if re.search("blob|binary|bit|point|geometry", kind):
+            return f"IF(`{name}` IS NULL, 'NULL', CONCAT('x', QUOTE(HEX(BINARY `{name}`))))"
+        return rf"REPLACE(CONVERT(QUOTE(`{name}`) USING utf8mb4), '\n', '\\n')"
+
+    values = ", ".join(literal(*line.split("\t")) for line in sql(f"SHOW COLUMNS FROM `{table}`"))
+    return sql(f"SELECT CONCAT_WS(', ', {values}) FROM `{table}`")
+
+
 def dump_mysql(sql):
     """`sql` returns the output lines of a script. mariadb-dump is not in the client package that the tests install."""
     lines = []
     for table in sql("SHOW TABLES"):
         lines += ("\n".join(sql(f"SHOW CREATE TABLE `{table}`")).split("\t", 1)[1] + ";").splitlines()
-        columns = [line.split("\t")[:2] for line in sql(f"SHOW COLUMNS FROM `{table}`")]
-        values = ", ".join(f"IFNULL(CONCAT('x', QUOTE(HEX(`{name}`))), 'NULL')" if "blob" in kind else f"CONVERT(QUOTE(`{name}`) USING utf8mb4)"
-                           for name, kind in columns)
-        lines += [f"INSERT INTO `{table}` VALUES ({row});" for row in sql(f"SELECT CONCAT_WS(', ', {values}) FROM `{table}`")]
+        lines += [f"INSERT INTO `{table}` VALUES ({row});" for row in mysql_rows(sql, table)]
     return lines
