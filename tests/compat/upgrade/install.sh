@@ -18,9 +18,10 @@ if [[ -z ${SLUICE_PREVIOUS_BUILD:-} && ! -d $target ]]; then
   cd "$staging"
   scripts/setup.sh --build >&2 # that release has its own dependencies
   cmake --preset quick -DCMAKE_UNITY_BUILD_BATCH_SIZE=32 >&2
-  cmake --build --preset quick --target sluice sluice-plugin-host random_source null_sink >&2
+  cmake --build --preset quick --target sluice sluice-plugin-host random_source null_sink file_sink >&2
   mkdir kept
   mv build/quick/{bin,plugins} kept
+  if [[ -d build/quick/share ]]; then cp --recursive --dereference build/quick/share kept; fi # has links to the sources
   mv -T kept "$target"
 fi
 echo "$target"

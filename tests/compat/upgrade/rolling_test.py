@@ -12,7 +12,7 @@ import threading
 from pathlib import Path
 
 from tests.compat.upgrade.kafka_load import GroupConsumer, KeyedProducer
-from tests.support import kafka_configs, large_state
+from tests.support import connect_api, kafka_configs, large_state, schema_registry
 from tests.support.cluster import ClusterTest, eventually
 from tests.support.command_line import main
 from tests.support.connector_files import connector
@@ -22,7 +22,8 @@ from tests.support.kafka_listener import KafkaCluster, kafka_address
 from tests.support.kafka_wire import Wire
 
 NEW = Path(sys.argv[1]).resolve()
-RELEASE = sys.argv.pop(2) if sys.argv[2:3] in (["aeaeaf7"], ["3522de02"]) else sys.exit("usage: rolling_test.py BUILD aeaeaf7|3522de02 [-k NAME]")
+RELEASES = ("aeaeaf7", "3522de02", "055c8a1a")
+RELEASE = sys.argv.pop(2) if sys.argv[2:] and sys.argv[2] in RELEASES else sys.exit(f"usage: rolling_test.py BUILD {'|'.join(RELEASES)} [-k NAME]")
 OLD = Path(subprocess.check_output([Path(__file__).parent / "install.sh", RELEASE], text=True).strip())
 
 
@@ -43,7 +44,19 @@ def refusal_of_a_gap(node, partition):
         return is_final_refusal(error) and error.code
 
 
+def registered_schemas(node):
+    rows = schema_registry.call(node, "GET /schemas")
+    return isinstance(rows, list) and {row["id"]: json.loads(row["schema"]) for row in rows}
+
+
+def stopped_connectors(node):
+    rows = connect_api.call(node, "GET /connectors?expand=info&expand=status")
+    return {name: row["info"]["config"] for name, row in rows.items() if row["status"]["connector"]["state"] == "STOPPED"}
+
+
 class RollingUpgrade(ClusterTest):
+    plugins = ("random_source", "null_sink")
+
     def install(self, node, build):
         node.build = build
         self.cluster.configure()
@@ -102,7 +115,10 @@ class RollingUpgrade(ClusterTest):
         prefix = self.cluster.root / "prefix"
 
         def unpack(build):
-            for name in "bin/sluice", "bin/sluice-plugin-host", "bin/sluice-jq", "plugins/random_source.so", "plugins/null_sink.so":
+            if (build / "share/sluice/python").exists():
+                shutil.rmtree(prefix / "share", ignore_errors=True)
+                shutil.copytree(build / "share/sluice/python", prefix / "share/sluice/python")
+            for name in "bin/sluice", "bin/sluice-plugin-host", "bin/sluice-jq", *(f"plugins/{plugin}.so" for plugin in self.plugins):
                 (prefix / name).parent.mkdir(parents=True, exist_ok=True)
                 (prefix / name).unlink(missing_ok=True)
                 shutil.copy(build / name, prefix / name)
@@ -233,9 +249,11 @@ class FromAeaeaf7(RollingUpgrade):
 class From3522de02(RollingUpgrade):
     """The load includes Kafka clients, a compacted topic and consumer groups."""
 
+    cluster_type = KafkaCluster
+
     def setUp(self):
         self.cluster.remove()
-        self.cluster = KafkaCluster(NEW)
+        self.cluster = self.cluster_type(NEW)
         self.nodes, self.clients = self.cluster.nodes, []
 
     def start_load(self):
@@ -253,6 +271,15 @@ class From3522de02(RollingUpgrade):
         for client in self.clients:
             client.check()
 
+    def finish_upgrade(self):
+        """The previous release cannot read a state that is a patch, so patches begin with the new level."""
+        n1, _, n3 = self.nodes
+        large_state.deploy(self.cluster, partitions=1)
+        eventually(lambda: n1.run("reload")[0] == 0, "the reload")
+        self.assertGreater(large_state.await_records(n1, 10), large_state.STATE_BYTES_MIN / 2)
+        self.raise_level(n3)
+        self.assertLess(large_state.await_records(n1, 30), large_state.STATE_BYTES_MIN / 2)
+
     def test_upgrade_under_load(self):
         n1, n2, n3 = self.nodes
         self.form(OLD)
@@ -269,12 +296,7 @@ class From3522de02(RollingUpgrade):
             self.await_load(self.writers)
         self.roll(n2, NEW)
         self.roll(n3, NEW)
-        # The previous release cannot read a state that is a patch.
-        large_state.deploy(self.cluster, partitions=1)
-        eventually(lambda: n1.run("reload")[0] == 0, "the reload")
-        self.assertGreater(large_state.await_records(n1, 10), large_state.STATE_BYTES_MIN / 2)
-        self.raise_level(n3)
-        self.assertLess(large_state.await_records(n1, 30), large_state.STATE_BYTES_MIN / 2)
+        self.finish_upgrade()
         self.cluster.kill_all()
         self.cluster.start()
         large_state.await_records(n1, 10)
@@ -309,8 +331,62 @@ class From3522de02(RollingUpgrade):
         self.check_load()
 
 
+class ApiCluster(KafkaCluster):
+    """Each node also serves the schema registry and Kafka Connect's API."""
+
+    def configure(self):
+        super().configure()
+        for node in self.nodes:
+            node.write("sluice.toml", node.read("sluice.toml") + schema_registry.REGISTRY + connect_api.CONNECT_API +
+                       f'[definitions]\nallowed_paths = ["{self.root}/output"]\n')
+
+
+class From055c8a1a(From3522de02):
+    """Both releases have feature level 3. They also exchange schemas, Connect's connectors, and source states that are patches."""
+
+    cluster_type = ApiCluster
+    plugins = (*RollingUpgrade.plugins, "file_sink")
+
+    def form(self, build):
+        self.schemas, self.posted = {}, {}
+        (self.cluster.root / "output").mkdir()
+        large_state.deploy(self.cluster, partitions=1)
+        super().form(build)
+        self.await_level(3)
+        self.use_apis(self.nodes[0])
+
+    def use_apis(self, writer):
+        """Adds a schema and a stopped connector through one node. Every node must serve them and all earlier ones."""
+        name = f"n{len(self.schemas)}"
+        schema, config = schema_registry.record(name, id="int"), connect_api.file_sink(self.cluster.root / "output" / name, "s.t")
+        number = eventually(lambda: schema_registry.register(writer, name, schema), "the new schema")
+        self.assertNotIn(number, self.schemas)
+        self.schemas[number], self.posted[name] = json.loads(schema), config | {"name": name}
+        body = {"name": name, "config": config, "initial_state": "STOPPED"}
+        # An election can hide the success of an earlier request.
+        eventually(lambda: connect_api.request(writer.port("connect"), "POST /connectors", body)[0] in (201, 409), "the new connector")
+        for node in self.nodes:
+            eventually(lambda: registered_schemas(node) == self.schemas, f"the schemas on {node.name}")
+            eventually(lambda: stopped_connectors(node) == self.posted, f"the posted connectors on {node.name}")
+
+    def roll(self, node, build, wipe=False):
+        super().roll(node, build, wipe)
+        self.use_apis(node)
+        eventually(lambda: node.post("connectors/bookmarks/move", node=node.name), "the move")
+        large_state.await_records(node, 10)
+
+    def finish_upgrade(self):
+        self.await_level(3)
+        eventually(lambda: "already 3" in self.nodes[2].output("cluster", "upgrade", "--yes"), "the unchanged level")
+
+    def check_load(self):
+        super().check_load()
+        self.use_apis(self.nodes[0])
+        large_state.check_every_step_once(self.nodes[0])
+
+
 def load_tests(loader, *_):
-    return loader.loadTestsFromTestCase({"aeaeaf7": FromAeaeaf7, "3522de02": From3522de02}[RELEASE])
+    return loader.loadTestsFromTestCase({"aeaeaf7": FromAeaeaf7, "3522de02": From3522de02, "055c8a1a": From055c8a1a}[RELEASE])
 
 
 if __name__ == "__main__":
