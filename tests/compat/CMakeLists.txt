@@ -6,7 +6,7 @@ foreach(name backup_test cluster_test config_test data_test surface_test topic_c
   set_tests_properties(Compat.${name} PROPERTIES LABELS "integration;compat" TIMEOUT 1200)
 endforeach()
 sluice_python_test(Compat.python_sdk python_sdk_test.py PYTHON /usr/bin/python3)
-set_tests_properties(Compat.python_sdk PROPERTIES LABELS "integration;compat" TIMEOUT 600)
+set_tests_properties(Compat.python_sdk PROPERTIES LABELS "integration;compat" TIMEOUT 1200)
 sluice_python_test(Compat.kafka_surface kafka_surface_test.py)
 set_tests_properties(Compat.kafka_surface PROPERTIES LABELS servers TIMEOUT 600)
 

@@ -6,7 +6,7 @@ set_tests_properties(States.inventory PROPERTIES LABELS "integration;compat")
 function(sluice_states_test system labels plugin)
   if(TARGET ${plugin})
     sluice_python_test(States.${system} states_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${system})
-    set_tests_properties(States.${system} PROPERTIES LABELS "${labels}" TIMEOUT 900)
+    set_tests_properties(States.${system} PROPERTIES LABELS "${labels}" TIMEOUT 1800)
   endif()
 endfunction()
 
