@@ -75,15 +75,27 @@ std::string Planner::run(const ActionRequest& request) {
   const bool apply = arguments["apply"].as_bool().value_or(false);
   name_ = sink_.target_of(compare::text_argument(arguments["schema"], "schema"), compare::text_argument(arguments["name"], "name"));
   if (stage == "status") {
-    return fmt::format(R"({{"retired":{},"busy":{},"session":{}}})", is_retired(find_job()), !try_lock(), json_of(session_settings()));
+    return fmt::format(R"({{"retired":{},"busy":{},"session":{}}})", is_retired(find_job()), !acquire_lock(), json_of(session_settings()));
   }
-  if (apply && !try_lock()) compare::reject_request("a statement of another cut-over is still running on the target");
+  if (apply && !acquire_lock()) compare::reject_request("a statement of another cut-over is still running on the target");
   if (stage == "retire" && apply) return retire(find_job());
   decided_ = arguments["decided"].as_bool().value_or(false);
   source_ = Table::from_json(arguments["table"]);
   target_ = read(name_, !source_.database_notes.empty());
   plan_stage(stage);
   return response(apply);
+}
+
+// Each action has its own session, and the server may still be closing that of the previous action.
+bool Planner::acquire_lock() {
+  constexpr std::uint64_t kWaitNs = 3'000'000'000;
+  constexpr std::uint64_t kIntervalNs = 50'000'000;
+  const std::uint64_t deadline = context_.monotonic_ns() + kWaitNs;
+  while (!try_lock()) {
+    if (context_.monotonic_ns() >= deadline) return false;
+    context_.wait_until_ns(context_.monotonic_ns() + kIntervalNs);
+  }
+  return true;
 }
 
 // Jobs of several daemons may share a key and an offsets table. An action does not know its job, so this asks which one writes the table.

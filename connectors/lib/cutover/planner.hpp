@@ -80,6 +80,7 @@ class Planner {
  private:
   // Empty if it is not known.
   [[nodiscard]] std::string find_job();
+  [[nodiscard]] bool acquire_lock();
   [[nodiscard]] bool is_retired(const std::string& job);
   [[nodiscard]] std::string retire(const std::string& job);
   void plan_stage(std::string_view stage);

@@ -97,7 +97,9 @@ class Cutover(unittest.TestCase):
         return out + err
 
     def report(self, *arguments, code=0):
-        return json.loads(self.cutover("--json", *arguments, code=code))
+        report = json.loads(self.cutover("--json", *arguments, code=code))
+        self.assertNotIn("error", report)
+        return report
 
     def assert_left_out(self, report, *names):
         """Every note names one of these objects, and each object has a note."""
@@ -239,6 +241,16 @@ class Cutover(unittest.TestCase):
         self.assertEqual((result["statements"], len(result["notes"])), ([], 1 + len(expressions)))
         table = {"dialect": "mysql", "indexes": [{"name": "odd", "parts": [{"expression": "1", "prefix": 5}]}]}
         job.daemon.post("connectors/mirror/actions/cutover", stage="table", schema="public", name="film", table=table)
+
+    def test_an_action_waits_for_the_lock_of_an_ending_session(self):
+        job = self.start(PostgresIntoMysql(), POSTGRES_SCHEMA)
+        lock = "CONCAT('sluice_cutover_', MD5(CONCAT(DATABASE(), 'mirror')))"
+        holder = threading.Thread(target=job.target, args=[f"DO GET_LOCK({lock}, 0), SLEEP(1)"])
+        holder.start()
+        self.addCleanup(holder.join)
+        job.wait(lambda: job.target(f"SELECT IS_USED_LOCK({lock})")[0][0] or not holder.is_alive(), "the lock")
+        result = job.daemon.post("connectors/mirror/actions/cutover", stage="retire", apply=True, schema="public", name="film")
+        self.assertTrue(result["retired"])
 
     def test_postgres_into_mysql(self):
         job = self.start(PostgresIntoMysql(), POSTGRES_SCHEMA)
