@@ -80,7 +80,7 @@ Result<Properties> named_config(const json::object& map, const std::string& name
   SLUICE_TRY(Properties config, config_from(map));
   if (const auto [included, added] = config.try_emplace("name", name); included->second != name) {
     return bad_connect_request(fmt::format("Connector name configuration ({}) doesn't match connector name in the URL ({})",
-                                           clean_text(included->second, kNameInProblemBytesMax), clean_text(name, kShownNameBytesMax)));
+                                           clean_text(included->second, kNameInProblemBytesMax), clean_text(name, kNameInProblemBytesMax)));
   }
   return config;
 }
