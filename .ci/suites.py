@@ -137,7 +137,7 @@ def print_margins(tests: dict[str, Test], results: Path) -> None:
 
 
 def run_tests(tests: dict[str, Test], folder: Path) -> int:
-    """Runs the tests of several suites as one CTest project. Server tests mostly wait, so it runs one more than there are processors."""
+    """Runs the tests of several suites as one CTest project. Server tests mostly wait, so it runs two more than there are processors."""
     folder.mkdir(parents=True, exist_ok=True)
     (folder / "CTestTestfile.cmake").write_text("".join(
         f"add_test({quoted(name, *test.command)})\n"
@@ -145,7 +145,7 @@ def run_tests(tests: dict[str, Test], folder: Path) -> int:
         for name, test in tests.items()))
     results = folder.resolve() / "results.xml"
     results.unlink(missing_ok=True)
-    status = subprocess.call(["ctest", "--test-dir", folder, "--parallel", str((os.cpu_count() or 1) + 1), "--output-on-failure", "--no-tests=error",
+    status = subprocess.call(["ctest", "--test-dir", folder, "--parallel", str((os.cpu_count() or 1) + 2), "--output-on-failure", "--no-tests=error",
                               "--output-junit", results, "--test-output-truncation", "head"])
     if results.exists():
         print_margins(tests, results)
