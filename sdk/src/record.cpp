@@ -4,6 +4,9 @@
 #include <array>
 #include <charconv>
 
+#include <boost/uuid/name_generator_sha1.hpp>
+#include <boost/uuid/uuid_io.hpp>
+
 namespace sluice {
 namespace {
 
@@ -51,6 +54,11 @@ std::string dedup_key(const Batch& batch, const Record& record) {
   std::string key;
   append_dedup_key(batch, record, key);
   return key;
+}
+
+std::string dedup_uuid(const Batch& batch, const Record& record) {
+  const std::string name = "sluice:" + dedup_key(batch, record);
+  return to_string(boost::uuids::name_generator_sha1(boost::uuids::ns::url())(name.data(), name.size()));
 }
 
 std::string Assignment::cluster_id() const {

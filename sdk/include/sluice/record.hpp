@@ -155,6 +155,8 @@ class Batch {
 // different for every other record of every cluster. A redriven dead letter has the key of its origin.
 void append_dedup_key(const Batch& batch, const Record& record, std::string& out);
 [[nodiscard]] std::string dedup_key(const Batch& batch, const Record& record);
+// The dedup key as a version 5 UUID, for destinations that restrict the length or the characters of an id.
+[[nodiscard]] std::string dedup_uuid(const Batch& batch, const Record& record);
 
 // What the operator wants kept; abi/sink.h says what each means.
 enum class Ordering : std::uint32_t {

@@ -37,7 +37,7 @@ struct GivenUp {
 
 // In open: whether the back end is there and lets us in. `probe` authenticates as the real requests do. Throws the last error; a transient
 // one as scope connector, so that the host says `retrying` and opens again, patiently. An answer that another attempt does not change, such
-// as 401, 403 or 404, ends it at once: its hint is to say what to do. [worker]
+// as 401, 403 or 404, ends it at once: its hint is to say what to do. A client library's exception is retried. [worker]
 void check_connectivity(const Context& context, const RetryPolicy& policy, const std::function<void()>& probe);
 
 // The sections that a connector declares if it has them, so that all have the same keys:

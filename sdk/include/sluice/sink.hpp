@@ -75,8 +75,8 @@ class FlushResult {
 
 // A connector that takes records out. One object lives from open to close: the SDK makes it with its parsed configuration and its Context,
 // calls open, and destroys it after close or after a failed open. All functions are [worker]: one at a time, they may block, but must end
-// within a second after Context::stop() is requested. To fail, throw an error of outcome.hpp; any other exception is fatal for the
-// connector.
+// within a second after Context::stop() is requested. To fail, throw an error of outcome.hpp; a client library's exception counts as a
+// ConnectorError, and a std::logic_error is fatal. When connector errors repeat, the host closes the object and opens a new one.
 class Sink {
  public:
   Sink() = default;

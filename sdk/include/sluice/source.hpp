@@ -87,8 +87,8 @@ enum class BatchResult : std::int32_t { kAcked = SLUICE_BATCH_ACKED, kNacked = S
 
 // A connector that brings records in. One object lives from open to close: the SDK makes it with its parsed configuration and its Context,
 // calls open, and destroys it after close or after a failed open. All functions are [worker]: one at a time, they may block, but must end
-// within a second after Context::stop() is requested. To fail, throw an error of outcome.hpp; any other exception is fatal for the
-// connector.
+// within a second after Context::stop() is requested. To fail, throw an error of outcome.hpp; a client library's exception counts as a
+// ConnectorError, and a std::logic_error is fatal. When connector errors repeat, the host closes the object and opens a new one.
 //
 // A source whose descriptor has a state_version above 1 also has `static std::string migrate_state(std::uint32_t from_version,
 // std::string_view state)`.

@@ -20,6 +20,7 @@ extern "C" {
 
 // Sources: the origin cannot repeat what the source has received. Before a clean stop the host polls with wait_until_ns = SLUICE_POLL_DRAIN
 // until such a poll is empty or the shutdown deadline is near. The source stops receiving, and the poll waits for the last records.
+// The host never reopens such a source after connector errors, so the source must reconnect by itself.
 #define SLUICE_TRAIT_DRAINS (UINT64_C(1) << 2)
 #define SLUICE_POLL_DRAIN UINT64_C(0)
 
