@@ -60,7 +60,7 @@ class Connector(abc.ABC, Generic[S]):
         raise FatalError("plugin.contract", f"{cls.__name__} declares the action {name}, but has no act_detached")
 
     def close(self) -> None:
-        """Releases what `open` took. It is also called after a failed `open`, and its errors are then ignored."""
+        """Releases what `open` took. It is also called after a failed `open` and before a reconnection, and its errors are then ignored."""
 
 
 class Source(Connector[S]):

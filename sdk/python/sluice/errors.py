@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The errors that a connector raises, and how any other exception becomes one of them."""
 import json
+import re
 import sys
 import traceback
 from pathlib import Path
@@ -9,6 +10,12 @@ from typing import ClassVar
 _SDK = str(Path(__file__).parent) + "/"
 _FRAMES_SHOWN = 8
 RETRY_AFTER_LIMIT = 86_400.0  # seconds
+LIBRARY_ERROR = "plugin.library_error"
+_LIBRARY_PATH = re.compile(r"/lib(64)?/python3|/site-packages/")
+_NEUTRAL_BASES = (object, BaseException, Exception, RuntimeError, EOFError)
+_LANGUAGE_MODULES = ("builtins", "re", "struct")
+_DB_API_MISTAKES = ("DataError", "IntegrityError", "NotSupportedError", "ProgrammingError")
+_CAUSES_MAX = 16
 
 
 class SluiceError(Exception):
@@ -72,7 +79,7 @@ class _Cancelled(SluiceError):
 def describe(error: BaseException) -> str:
     """Returns the exception and its traceback on one line. The innermost frames come first, so truncation keeps them."""
     frames = [frame for frame in traceback.extract_tb(error.__traceback__) if not frame.filename.startswith((_SDK, "<frozen"))]
-    own = [frame for frame in frames if "/lib/python3" not in frame.filename]
+    own = [frame for frame in frames if not _LIBRARY_PATH.search(frame.filename)]
     shown = [frame for frame in frames if frame is frames[-1] or frame in own][::-1][:_FRAMES_SHOWN]
     places = "; ".join(f"{Path(frame.filename).name}:{frame.lineno} in {frame.name}: {frame.line}" for frame in shown)
     return f"{type(error).__name__}: {error}" + (f". Traceback, innermost first: {places}" if places else "")
@@ -85,8 +92,24 @@ def _is_io_error(error: BaseException) -> bool:
     return isinstance(error, (OSError, *named))
 
 
+def _has_io_cause(error: BaseException) -> bool:
+    for _ in range(_CAUSES_MAX):
+        error = error.__cause__ or error.__context__ or error
+        if _is_io_error(error):
+            return True
+    return False
+
+
+def _is_library_error(error: BaseException) -> bool:
+    if type(error) in (Exception, RuntimeError):
+        files = [frame.f_code.co_filename for frame, _ in traceback.walk_tb(error.__traceback__)]
+        return any(_LIBRARY_PATH.search(file) and not file.startswith(_SDK) for file in files[-1:]) or _has_io_cause(error)
+    bases = (base for base in type(error).__mro__ if base not in _NEUTRAL_BASES)
+    return isinstance(error, Exception) and not any(base.__module__ in _LANGUAGE_MODULES or base.__name__ in _DB_API_MISTAKES for base in bases)
+
+
 def classify(error: BaseException, call: str) -> SluiceError:
-    """Returns what the daemon is told about an exception in `call`. An I/O or HTTP error is retried; an unknown one stops the connector."""
+    """Returns what the daemon is told about an exception in `call`. An error of I/O or of a library is retried; a bug stops the connector."""
     if isinstance(error, SluiceError):
         return error
     if isinstance(error, CancelledError):
@@ -95,7 +118,13 @@ def classify(error: BaseException, call: str) -> SluiceError:
 
     if isinstance(error, json.JSONDecodeError) and (unreadable := http_errors.decode_error(error, is_read=call == "poll")):
         return unreadable
+    if isinstance(error, ExceptionGroup):
+        members = [classify(member, call) for member in error.exceptions]
+        if all(member.scope == "connector" for member in members):
+            return next((member for member in members if member.outcome_class != "transient"), members[0])
     if not _is_io_error(error):
+        if _is_library_error(error):
+            return ConnectorError(LIBRARY_ERROR, describe(error))
         return FatalError("plugin.exception", f"uncaught exception in {call}: {describe(error)}", hint="`sluice connector logs` shows the whole traceback")
     if refusal := http_errors.response_error(error):
         return refusal

@@ -7,7 +7,7 @@ from datetime import timedelta
 from typing import TypeVar
 
 from .context import Context
-from .errors import RETRY_AFTER_LIMIT, ConfigError, classify
+from .errors import LIBRARY_ERROR, RETRY_AFTER_LIMIT, ConfigError, ConnectorError, SluiceError, classify, describe
 from .settings import Settings, setting
 
 T = TypeVar("T")
@@ -53,12 +53,33 @@ def retry(context: Context, policy: RetryPolicy, operation: Callable[[], T]) -> 
             wait = policy.delay(attempt, error.retry_after)
             is_late = wait > policy.max_delay.total_seconds() or (context.deadline is not None and time.monotonic() + wait >= context.deadline)
             if error.http_status not in _TRANSIENT_STATUSES or attempt >= policy.max_attempts or is_late:
+                if error is not raised and error.code == LIBRARY_ERROR:
+                    raise  # the caller may handle the library's own class
                 error.text += f" (after {attempt} attempts)" if attempt > 1 else ""
-                raise error from None if error is raised else raised
+                raise error from error.__cause__ if error is raised else raised
             context.retrying(attempt, wait, error)
         context.sleep(wait)
 
 
+def _run_probe(probe: Callable[[], T]) -> T:
+    try:
+        return probe()
+    except MemoryError:
+        raise
+    except Exception as raised:
+        error = classify(raised, "the connectivity check")
+        if error.code == "plugin.exception" and not isinstance(raised, SluiceError):
+            error = ConnectorError(LIBRARY_ERROR, describe(raised))
+        elif error.scope == "record":
+            error = ConnectorError(error.code, error.text, hint=error.hint, http_status=error.http_status, retry_after=error.retry_after)
+        if error is raised:
+            raise
+        raise error from raised
+
+
 def check_connectivity(context: Context, policy: RetryPolicy, probe: Callable[[], T]) -> T:
-    """Call it in `open`, with a probe that authenticates like the real requests. After the last attempt the daemon reopens the connector."""
-    return retry(context, policy, probe)
+    """Call it in `open`, with a probe that authenticates like the real requests. It retries any exception except ConfigError and FatalError.
+
+    After the last attempt, or at once for a status such as 401 or 404, it raises ConnectorError, and the daemon reopens the connector.
+    """
+    return retry(context, policy, lambda: _run_probe(probe))

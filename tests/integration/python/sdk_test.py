@@ -342,7 +342,7 @@ class Retries(unittest.TestCase):
         self.assertEqual(self.attempts(sluice.ConnectorError("a", "busy", http_status=503, retry_after=2)), (3, [2, 2]))
         self.assertEqual(self.attempts(sluice.ConnectorError("a", "busy", http_status=503, retry_after=60)), (1, []))
         self.assertEqual(self.attempts(sluice.ConnectorError("a", "denied", http_status=401))[0], 1)
-        self.assertEqual(self.attempts(KeyError())[0], 1)
+        self.assertEqual(self.attempts(sluice.FatalError("a", "corrupt"))[0], 1)
 
 
 if __name__ == "__main__":
