@@ -41,6 +41,7 @@ def page_of(items: Sequence[Item], rank: Rank, paging: Paging, request: Request,
     if paging == "token":
         return Response(body={"items": listed, "next": token})
     if paging == "link" and token:
-        target = f"{base_url}{request.path}?{urllib.parse.urlencode({**query, 'page_token': token})}"
+        origin = f"http://{request.headers['host']}" if "host" in request.headers else base_url  # the client may come through a proxy
+        target = f"{origin}{request.path}?{urllib.parse.urlencode({**query, 'page_token': token})}"
         return Response(body={"items": listed}, headers={"Link": f'<{target}>; rel="next"'})
     return Response(body={"items": listed})

@@ -8,6 +8,8 @@ from ..connector import Connector, Sink, Source
 from ..errors import ConfigError, SluiceError
 from ..exact_json import to_json
 from ..records import Record
+from ._connection_cases import CASES
+from ._jobs import SinkJob, SourceJob
 from .drivers import SinkDriver, SourceDriver
 
 
@@ -17,6 +19,15 @@ def _contents(records: Sequence[Record]) -> list[tuple[bytes | None, bytes | Non
 
 class _Conformance:
     connector: ClassVar[type[Connector[Any]]]
+    # The key of `config` that holds the server's address or port, such as "url" or "brokers.0". It adds the cases that break the connection.
+    server_setting = ""
+    recovery_timeout = 30.0  # seconds that those cases wait for the records after each fault
+
+    def __init_subclass__(cls, **keywords: Any) -> None:
+        super().__init_subclass__(**keywords)
+        for case in CASES:
+            if cls.server_setting and not hasattr(cls, case.__name__):
+                setattr(cls, case.__name__, case)
 
     def config(self) -> dict[str, Any]:
         """Returns a `[plugin_config]` for the test's back end."""
@@ -35,7 +46,7 @@ class _Conformance:
 
 
 class SourceConformance(_Conformance):
-    """Set `connector`, and implement `config` and `produce`."""
+    """Set `connector` and, if it has a server, `server_setting`. Then implement `config` and `produce`."""
 
     connector: ClassVar[type[Source[Any]]]
 
@@ -45,6 +56,9 @@ class SourceConformance(_Conformance):
 
     def _driver(self) -> SourceDriver:
         return SourceDriver(self.connector, self.config())
+
+    def _job(self, config: dict[str, Any]) -> SourceJob:
+        return SourceJob(lambda: SourceDriver(self.connector, config), self.recovery_timeout, self.produce)
 
     def test_emits_every_item_once(self) -> None:
         self.produce(250)
@@ -94,7 +108,7 @@ class SourceConformance(_Conformance):
 
 
 class SinkConformance(_Conformance):
-    """Set `connector`, and implement `config` and `stored`."""
+    """Set `connector` and, if it has a server, `server_setting`. Then implement `config` and `stored`."""
 
     connector: ClassVar[type[Sink[Any]]]
 
@@ -108,6 +122,9 @@ class SinkConformance(_Conformance):
 
     def _driver(self) -> SinkDriver:
         return SinkDriver(self.connector, self.config())
+
+    def _job(self, config: dict[str, Any]) -> SinkJob:
+        return SinkJob(lambda: SinkDriver(self.connector, config), self.recovery_timeout, self.record, self.stored)
 
     def test_delivers_every_record(self) -> None:
         with self._driver() as driver:

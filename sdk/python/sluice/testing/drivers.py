@@ -77,10 +77,10 @@ class SourceDriver:
         self.source.close()
         self._open()
 
-    def poll(self, *, max_records: int = 1000, store: bool = True) -> list[Record]:
-        """Polls once and reports the result. With `store=False`, the log rejects the batch."""
+    def poll(self, *, max_records: int = 1000, store: bool = True, wait: float = 0) -> list[Record]:
+        """Polls once and reports the result. With `store=False`, the log rejects the batch. The source may wait for `wait` seconds."""
         self._batch_id += 1
-        writer = SourceWriter(self._batch_id, max_records=max_records, max_bytes=1 << 20, wait_until=time.monotonic())
+        writer = SourceWriter(self._batch_id, max_records=max_records, max_bytes=1 << 20, wait_until=time.monotonic() + wait)
         with _as_daemon("poll"):
             self.source.poll(writer)
         if store:
@@ -121,7 +121,12 @@ class SinkDriver:
         assignment = Assignment(self.partition, self._epoch, self.committed)
         with _as_daemon("open"):
             self.sink = instance.open_connector(self._class, self._config, self.context)
-            self._next = self._durable = instance.assign(self.sink, [assignment])[0]
+            try:
+                self._next = self._durable = instance.assign(self.sink, [assignment])[0]
+            except Exception:
+                with contextlib.suppress(Exception):
+                    self.sink.close()
+                raise
 
     def __enter__(self) -> Self:
         return self

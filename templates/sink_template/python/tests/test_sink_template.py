@@ -7,9 +7,10 @@ from sink_template import SinkTemplate
 
 
 class TestConformance(SinkConformance):
-    """The SDK's cases: durability, restarts and replays."""
+    """The SDK's cases: durability, restarts, replays and dropped connections."""
 
     connector = SinkTemplate
+    server_setting = "url"  # the cases put a proxy in front of this address, and break its connections
 
     @pytest.fixture(autouse=True)
     def back_end(self, api, config):

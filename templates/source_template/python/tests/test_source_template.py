@@ -9,9 +9,10 @@ from source_template import SourceTemplate
 
 
 class TestConformance(SourceConformance):
-    """The SDK's cases: restarts, rejected batches and corrupt state."""
+    """The SDK's cases: restarts, rejected batches, corrupt state and dropped connections."""
 
     connector = SourceTemplate
+    server_setting = "url"  # the cases put a proxy in front of this address, and break its connections
 
     @pytest.fixture(autouse=True)
     def back_end(self, api, config):
