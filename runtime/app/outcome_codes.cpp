@@ -86,6 +86,8 @@ std::span<const ErrorInfo> outcome_codes() {
       {"plugin.cancelled", kGiveUp, "The plugin call was cancelled because the connector is stopping."},
       {"plugin.contract", kGiveUp,
        "The plugin violated the plugin API, so the result of the call was discarded. Report the message to its author."},
+      {"plugin.library_error", kRetry,
+       "The connector's client library threw an exception, usually for a lost connection. The connector is reopened with back-off."},
       {"plugin.no_reason", kGiveUp, "A call of the plugin failed and gave no reason. Report it to its author."},
       {"plugin.poll_turned_away", kRetry,
        "An isolated source returned more data in one poll than the log accepts at once. The records are polled again."},

@@ -94,8 +94,10 @@ Worker::Worker(WorkerContext context)
 
 Worker::~Worker() = default;
 
-Ending Worker::run() {
-  context_.board->enter(StateTracker::Phase::kStarting);
+Ending Worker::run(const std::optional<Handover>& previous) {
+  if (previous) handover_ = *previous;
+  enter(StateTracker::Phase::kStarting);
+  while (reconnect().back_off().waiting(now()) && !stopping() && !paused()) wait(reconnect().back_off().due_at());
   if (paused()) std::ignore = load_conditions();  // a paused connector shows them too; its start repeats a failed read
   wait_while_paused();
   if (stopping()) return {};
@@ -196,6 +198,23 @@ Instant Worker::end_by() {
   return Instant(deadline_.load());
 }
 
+void Worker::count_failure(const plugin::Outcome& outcome) {
+  if (!stops_connector(outcome) && !ends_session(outcome)) reconnect().failed(outcome, now(), random_.next());
+}
+
+Ending Worker::reopen() {
+  if (!stopping()) log_.info("reconnecting: closing the connector and opening it again");
+  reconnect().begin_reopening();
+  return {.failure = std::nullopt, .reconnects = true};
+}
+
+void Worker::enter(StateTracker::Phase phase) {
+  context_.board->update([&](ConnectorStatus&, StateTracker& tracker, Instant at) {
+    tracker.enter(reconnect().is_reopening() && !stopping() ? StateTracker::Phase::kConnecting : phase, at);
+    if (reconnect().back_off().attempts() > 0) tracker.set_retry(reconnect().back_off().due_at());
+  });
+}
+
 void Worker::wait_while_paused() {
   if (!paused() || stopping()) return;
   context_.board->enter(StateTracker::Phase::kPaused);
@@ -203,6 +222,10 @@ void Worker::wait_while_paused() {
 }
 
 std::optional<Ending> Worker::persist(const std::function<std::optional<plugin::Outcome>(std::uint32_t)>& attempt) {
+  const auto clear_retry = [this] {
+    if (reconnect().back_off().attempts() > 0) return;  // the outage lasts until a write or a poll succeeds
+    context_.board->update([](ConnectorStatus&, StateTracker& tracker, Instant) { tracker.clear_retry(); });
+  };
   context_.board->enter(StateTracker::Phase::kConnecting);
   while (!stopping()) {
     if (paused()) {
@@ -210,15 +233,14 @@ std::optional<Ending> Worker::persist(const std::function<std::optional<plugin::
       context_.board->enter(StateTracker::Phase::kConnecting);
       continue;
     }
+    if (reconnect().is_due(now())) return reopen();
     auto failure = attempt(retry_.attempts() + 1);
     maintain_conditions();
     if (!failure) {
       if (retry_.attempts() > 0) log_.info("recovered: attempt {} succeeded", retry_.attempts() + 1);
       retry_.succeeded();
-      context_.board->update([](ConnectorStatus& status, StateTracker& tracker, Instant) {
-        status.connect_attempts = 0;
-        tracker.clear_retry();
-      });
+      context_.board->update([](ConnectorStatus& status, StateTracker&, Instant) { status.connect_attempts = 0; });
+      clear_retry();
       return std::nullopt;
     }
     if (stopping()) break;
@@ -227,7 +249,7 @@ std::optional<Ending> Worker::persist(const std::function<std::optional<plugin::
     context_.board->retrying(*failure, retry_.due_at() - now());
     log_.warn("attempt {} failed: {}", retry_.attempts(), failure->text);
     while (retry_.waiting(now()) && !stopping() && !paused()) wait(retry_.due_at());
-    context_.board->update([](ConnectorStatus&, StateTracker& tracker, Instant) { tracker.clear_retry(); });
+    clear_retry();
   }
   return Ending{};
 }
@@ -289,6 +311,13 @@ Ending Worker::failed(plugin::Outcome outcome, bool restartable) {
   // With a placement epoch, another start cannot fence the rightful owner. Without one it would.
   if (context_.placement != Epoch{} && outcome.code == client::error_info(client::Errc::kFenced).name) restartable = true;
   locate(outcome, config());
+  if (reconnect().tolerates(outcome)) {
+    outcome.outcome_class = plugin::OutcomeClass::kTransient;
+    count_failure(outcome);
+    context_.board->retrying(outcome, reconnect().back_off().due_at() - now());
+    log_.warn("attempt {} failed: {}", reconnect().back_off().attempts(), outcome.text);
+    return reopen();
+  }
   context_.board->report(outcome);
   log_.error("{} [{}]{}{}", outcome.text, outcome.code, outcome.hint.empty() ? "" : " ", outcome.hint);
   return {std::move(outcome), restartable};

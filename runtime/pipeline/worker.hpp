@@ -20,6 +20,7 @@
 #include "runtime/pipeline/call_gate.hpp"
 #include "runtime/pipeline/inbox.hpp"
 #include "runtime/pipeline/layout_watch.hpp"
+#include "runtime/pipeline/reconnect_policy.hpp"
 #include "runtime/pipeline/retry_schedule.hpp"
 #include "runtime/pipeline/status_board.hpp"
 #include "runtime/pipeline/topic_set.hpp"
@@ -89,10 +90,21 @@ struct WorkerContext {
 // For an instance that has no worker: only its log lines go anywhere.
 [[nodiscard]] plugin::InstanceOptions detached_instance_options(const config::ConnectorConfig& config);
 
+// The state that a session passes to the next one when it ends in order to reconnect.
+struct Handover {
+  struct Redrive {
+    std::optional<Offset> only;
+  };
+  ReconnectPolicy reconnect;
+  std::optional<Redrive> redrive{};  // sinks: the unfinished retry of dead letters
+  bool has_read_records = false;     // sources
+};
+
 // How a worker's session ended.
 struct Ending {
   std::optional<plugin::Outcome> failure;  // nothing: it was asked to stop
   bool restartable = true;                 // by policy, without anybody changing anything
+  bool reconnects = false;                 // the next session starts at once, with this one's handover
 };
 
 // One session of one connector: from the creation of its plugin instance to its destruction. run() is called once, on the worker's thread,
@@ -104,7 +116,9 @@ class Worker {
   Worker(const Worker&) = delete;
   Worker& operator=(const Worker&) = delete;
 
-  [[nodiscard]] Ending run();
+  [[nodiscard]] Ending run(const std::optional<Handover>& previous);
+  // Call it after run().
+  [[nodiscard]] const Handover& handover() const { return handover_; }
 
   // Drain and end by `deadline`. The first deadline counts.
   void stop(Instant deadline);
@@ -130,6 +144,13 @@ class Worker {
   // Repeats `attempt` (attempt number → failure or nothing) until it succeeds, waiting between attempts. Returns an ending if it was asked
   // to stop or the failure is one that waiting does not mend. Visible as `connecting` and `retrying`; makes no attempt while paused.
   [[nodiscard]] std::optional<Ending> persist(const std::function<std::optional<plugin::Outcome>(std::uint32_t)>& attempt);
+  [[nodiscard]] ReconnectPolicy& reconnect() { return handover_.reconnect; }
+  // Counts a failed call of the open instance towards reopening it.
+  void count_failure(const plugin::Outcome& outcome);
+  // The ending that replaces the instance with a new one.
+  [[nodiscard]] Ending reopen();
+  // Shows a phase. A connector that reconnects is not shown as stopping or starting, and runs only after its first success.
+  void enter(StateTracker::Phase phase);
   // Waits while the connector is paused; answers of the core are taken meanwhile.
   void wait_while_paused();
   // Stops this session if a topic in layouts_ has changed, and returns whether it did. The next session uses the new layout.
@@ -179,6 +200,7 @@ class Worker {
   // What a source has last told a one-off job.
   std::shared_ptr<std::atomic<Input>> reported_input_ = std::make_shared<std::atomic<Input>>(Input::kUnknown);
   RetrySchedule retry_;  // of the connector as a whole
+  Handover handover_{ReconnectPolicy(context_.retries.connector)};
   CallGate gate_;
   ActionQueue actions_;
   LayoutWatch layouts_{context_.store->topics};

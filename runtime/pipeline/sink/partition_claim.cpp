@@ -80,7 +80,7 @@ Result<void> check_redrivable(store::RecordReader& reader, const client::TopicIn
 plugin::CallResult<std::optional<std::vector<PartitionClaim>>> claim_inputs(SinkSession& session, LayoutWatch& layouts) {
   bool restarted = false;
   session.board().update([&](ConnectorStatus& status, StateTracker& tracker, Instant) {
-    restarted = status.restarts > 0;
+    restarted = status.restarts > 0 || session.reconnect().is_reopening();
     status.partitions.clear();
     tracker.set_blocked(false);
   });

@@ -9,6 +9,10 @@ void SinkSession::fail(plugin::Outcome outcome, bool restartable) {
   if (!ending_) ending_ = worker_.failed(std::move(outcome), restartable);
 }
 
+void SinkSession::reopen_if_due(Instant now) {
+  if (!ending_ && reconnect().is_due(now)) ending_ = worker_.reopen();
+}
+
 void SinkSession::store_failed(RetrySchedule& retry, const Error& error) {
   retry.failed(now(), random().next());  // also if the session ends, so that its shutdown does not wait for this operation
   const plugin::Outcome outcome = to_outcome(error);

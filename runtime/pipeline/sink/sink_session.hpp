@@ -20,6 +20,7 @@ class SinkSession {
   [[nodiscard]] const logging::Logger& log() const { return worker_.log_; }
   [[nodiscard]] Random& random() const { return worker_.random_; }
   [[nodiscard]] RecordTransformer* transformer() const { return worker_.transformer_.get(); }
+  [[nodiscard]] ReconnectPolicy& reconnect() const { return worker_.reconnect(); }
   [[nodiscard]] Instant now() const { return worker_.now(); }
   [[nodiscard]] bool stopping() const { return worker_.stopping(); }
 
@@ -40,6 +41,8 @@ class SinkSession {
 
   // Ends the session. Only the first failure is kept.
   void fail(plugin::Outcome outcome, bool restartable);
+  // Ends the session if its instance is due to be replaced.
+  void reopen_if_due(Instant now);
   [[nodiscard]] const std::optional<Ending>& ending() const { return ending_; }
   // Schedules `retry` after a transient error of the store, and ends the session after any other.
   void store_failed(RetrySchedule& retry, const Error& error);

@@ -53,6 +53,7 @@ std::optional<Ending> SinkWorker::start(const std::shared_ptr<plugin::LoadedPlug
                           "every input partition of the sink is offline", "`sluice topic describe` shows why."));
   }
   if (auto ended = open_instance(plugin)) return ended;
+  reconnect().opened(ReconnectPolicy::Reopen::kAfterErrors);
   return assign(*std::move(claims));
 }
 
@@ -115,7 +116,10 @@ std::optional<Ending> SinkWorker::assign(std::vector<PartitionClaim> claims) {
   std::vector<Offset> resume_next;
   auto ended = persist([&](std::uint32_t attempt) -> std::optional<plugin::Outcome> {
     auto assigned = call([&] { return instance_->assign(parts, call_options(attempt)); });
-    if (!assigned) return assigned.error();
+    if (!assigned) {
+      count_failure(assigned.error());
+      return assigned.error();
+    }
     resume_next = *std::move(assigned);
     return std::nullopt;
   });
@@ -170,7 +174,8 @@ Ending SinkWorker::rest() {
 
 Ending SinkWorker::serve() {
   actions_.open();
-  context_.board->enter(StateTracker::Phase::kRunning);
+  writer_->continue_retries();
+  enter(StateTracker::Phase::kRunning);
   log_.info("running, {} partitions", partitions_.size());
   const std::uint64_t read_bytes_max =
       std::clamp(kReadAheadBytesMax / (2 * partitions_.size()), kReadBytesMin, std::max(config().batching.bytes_max, kReadBytesMin));
@@ -182,6 +187,7 @@ Ending SinkWorker::serve() {
       pause();
       continue;
     }
+    continue_redrive();
     inbox_->run(Instant{0});
     run_action();
     if (session_.ending()) break;
@@ -214,7 +220,7 @@ void SinkWorker::run_action() {
 
 void SinkWorker::pause() {
   log_.info("pausing");
-  if (writer_->has_unflushed()) writer_->flush(now());
+  if (writer_->has_unflushed() && !reconnect().instance_is_unsafe()) writer_->flush(now());
   context_.board->enter(StateTracker::Phase::kPaused);
   while (paused() && !stopping() && !session_.ending()) {
     const Instant turn = now();
@@ -231,10 +237,12 @@ void SinkWorker::wind_down() {
   for (const auto& partition : partitions_) partition->reader.stop();
   const std::optional<Ending>& ending = session_.ending();
   const Instant end = end_by();
-  context_.board->enter(StateTracker::Phase::kStopping);
+  enter(StateTracker::Phase::kStopping);
+  // A flush after a lost connection could confirm records that were lost with it. The next instance gets them again.
+  const bool is_discarded = reconnect().is_reopening() || reconnect().instance_is_unsafe();
   // A plugin that broke its contract, or whose process has ended, is not asked for more.
-  const bool broken =
-      ending && ending->failure && (ending->failure->outcome_class == plugin::OutcomeClass::kFatal || ends_session(*ending->failure));
+  const bool broken = is_discarded || (ending && ending->failure &&
+                                       (ending->failure->outcome_class == plugin::OutcomeClass::kFatal || ends_session(*ending->failure)));
   bool completes = !broken;  // what is under way may still be done
   if (writer_->has_unflushed() && !broken) {
     if (const auto failure = writer_->flush_instance()) {
@@ -257,7 +265,7 @@ void SinkWorker::wind_down() {
     if (settled() || now() >= end) break;
     wait(end);
   }
-  if (flying()) instance_->cancel();  // nothing that it waits for may hold up what follows
+  if (flying() || (is_discarded && writer_->in_flight())) instance_->cancel();  // nothing that it waits for may hold up what follows
   writer_->show(now());
   std::vector<client::PartitionRef> owned;
   owned.reserve(partitions_.size());
@@ -269,7 +277,7 @@ void SinkWorker::wind_down() {
     if (!revoked && revoked.error().outcome_class != plugin::OutcomeClass::kCancelled) log_.warn("revoke failed: {}", revoked.error().text);
   }
   const auto closed = call([&] { return instance_->close(call_options()); });
-  if (!closed && !ends_session(closed.error())) log_.warn("close failed: {}", closed.error().text);
+  if (!closed && !ends_session(closed.error()) && !is_discarded) log_.warn("close failed: {}", closed.error().text);
   writer_.reset();
   destroy(std::move(instance_));
 }
@@ -295,14 +303,26 @@ Result<std::uint64_t> SinkWorker::begin_redrive(std::optional<Offset> only) {
   if (claim.position.committed_next == claim.redrive_end) return 0;
 
   const auto resume_next = call([&] { return instance_->assign(std::span(&claim.assignment, 1), call_options()); });
-  if (!resume_next) return fail(Errc::kBusy, resume_next.error().text);
+  if (!resume_next) {
+    count_failure(resume_next.error());
+    return fail(Errc::kBusy, resume_next.error().text);
+  }
   if (const auto failure = PositionValidator(session_, descriptor_.own_positions).validate(claim, resume_next->front())) {
     revoke_dead_letters(claim.assignment.ref);
     return fail(Errc::kNotRedrivable, failure->text);
   }
   log_.info("retrying {} dead letters from offset {}", letters.records, claim.position.committed_next);
   add_partition(std::move(claim));
+  handover_.redrive = Handover::Redrive{only};
   return letters.records;
+}
+
+void SinkWorker::continue_redrive() {
+  if (!handover_.redrive || partitions_.back()->reader.is_redrive() || retry_.waiting(now())) return;
+  const auto begun = begin_redrive(handover_.redrive->only);
+  if (!begun) log_.warn("cannot continue to retry dead letters: {}", begun.error().message());
+  if (!begun && (begun.error().is(Errc::kBusy) || begun.error().kind() == ErrorKind::kRetry)) return retry_.failed(now(), random_.next());
+  if (!partitions_.back()->reader.is_redrive()) handover_.redrive.reset();
 }
 
 void SinkWorker::revoke_dead_letters(client::PartitionRef ref) {
@@ -315,6 +335,7 @@ void SinkWorker::end_redrive() {
   log_.info("finished retrying dead letters");
   context_.board->update([](ConnectorStatus& status, StateTracker&, Instant) { status.partitions.pop_back(); });
   partitions_.pop_back();
+  handover_.redrive.reset();
 }
 
 }  // namespace sluice::pipeline

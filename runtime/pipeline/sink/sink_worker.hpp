@@ -40,6 +40,7 @@ class SinkWorker final : public Worker {
   void wind_down();
 
   [[nodiscard]] Result<std::uint64_t> begin_redrive(std::optional<Offset> only);
+  void continue_redrive();
   void revoke_dead_letters(client::PartitionRef ref);
   void end_redrive();
 

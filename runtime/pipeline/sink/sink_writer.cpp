@@ -38,11 +38,24 @@ bool log_record_retry(const logging::Logger& log, const plugin::Outcome& failure
 
 }  // namespace
 
+void SinkWriter::continue_retries() {
+  retry_ = session_.reconnect().back_off();
+  failing_ = is_unproven_ = retry_.attempts() > 0;
+  session_.board().update([&](ConnectorStatus& status, StateTracker&, Instant) { connector_problem_ = status.last_error; });
+}
+
 bool SinkWriter::step(Instant start) {
   stepped_at_ = start;
+  session_.reopen_if_due(start);
   if (session_.ending() || backing_off(start)) return false;
   // After a failed flush, nothing is added until a flush succeeds.
   if (flush_retry_.attempts() == 0 && write_next(start)) return true;
+  // A new instance may find that the failed write was stored, and so have nothing to repeat.
+  const auto is_done = [](const auto& partition) { return partition->caught_up() && partition->lane.progress().drained(); };
+  if (is_unproven_ && std::ranges::all_of(partitions_, is_done)) {
+    end_outage();
+    log_recovery();
+  }
   if (!flush_due(session_.now())) return false;
   flush(session_.now());
   return true;
@@ -162,7 +175,10 @@ void SinkWriter::reassign(SinkPartition& partition) {
 
 void SinkWriter::apply_result(SinkPartition& partition, const LaneVerdict& verdict, Instant now) {
   // What was under way when another failed does not end the wait.
-  if (!verdict.connector_failure && !retry_.waiting(now)) retry_.succeeded();
+  if (!verdict.connector_failure && !retry_.waiting(now)) {
+    retry_.succeeded();
+    if (!verdict.stop && flush_retry_.attempts() == 0 && !(is_unproven_ && partition.lane.unflushed())) end_outage();
+  }
   if (verdict.record_failure) partition.problem = to_problem(*verdict.record_failure, session_.context().clock->wall());
   if (verdict.record_failure && verdict.retries > 0 && log_record_retry(session_.log(), *verdict.record_failure)) failing_ = true;
   if (verdict.taken > 0 && !verdict.record_failure && !verdict.connector_failure && !verdict.stop) log_recovery();
@@ -181,10 +197,11 @@ void SinkWriter::apply_result(SinkPartition& partition, const LaneVerdict& verdi
 }
 
 void SinkWriter::connector_failed(RetrySchedule& retry, const plugin::Outcome& outcome, Instant now) {
+  session_.reconnect().failed(outcome, now, session_.random().next());
   if (session_.stopping()) return;
   if (ends_session(outcome)) return session_.fail(outcome, /*restartable=*/true);
   if (retry.waiting(now)) return;  // it was under way when another failed, and says the same
-  retry.failed(now, session_.random().next(), outcome.retry_after);
+  retry = session_.reconnect().back_off();
   session_.log().warn("attempt {} failed, backing off on all partitions: {}", retry.attempts(), outcome.text);
   failing_ = true;
   connector_problem_ = to_problem(outcome, session_.context().clock->wall());
@@ -192,6 +209,13 @@ void SinkWriter::connector_failed(RetrySchedule& retry, const plugin::Outcome& o
     ++status.retries;
     status.last_error = connector_problem_;
   });
+}
+
+void SinkWriter::end_outage() {
+  is_unproven_ = false;
+  retry_.succeeded();
+  session_.reconnect().connection_works();
+  session_.reconnect().reset_back_off();
 }
 
 void SinkWriter::log_recovery() {
@@ -208,7 +232,8 @@ SinkPartition* SinkWriter::find(client::PartitionRef ref) const {
 
 const RetrySchedule* SinkWriter::connector_retry() const {
   if (flush_retry_.attempts() > 0) return &flush_retry_;
-  return retry_.attempts() > 0 ? &retry_ : nullptr;
+  if (retry_.attempts() > 0) return &retry_;
+  return is_unproven_ ? &session_.reconnect().back_off() : nullptr;
 }
 
 bool SinkWriter::flush_due(Instant now) const {
@@ -226,7 +251,7 @@ bool SinkWriter::flush_due(Instant now) const {
   }
   const std::atomic<bool>* const input_has_ended = session_.context().input_has_ended;
   if (idle && flush_timer_.holds_when_idle() && input_has_ended != nullptr && *input_has_ended) return true;
-  return idle && (blocked || (!flush_timer_.holds_when_idle() && now >= flush_timer_.idle_flush_at()));
+  return idle && (blocked || is_unproven_ || (!flush_timer_.holds_when_idle() && now >= flush_timer_.idle_flush_at()));
 }
 
 std::optional<plugin::Outcome> SinkWriter::flush_instance() {
@@ -249,8 +274,9 @@ void SinkWriter::flush(Instant now) {
     return connector_failed(flush_retry_, *failure, now);
   }
   flush_timer_.flushed(now);
-  const bool was_retried = flush_retry_.attempts() > 0;
+  const bool was_retried = flush_retry_.attempts() > 0 || is_unproven_;
   flush_retry_.succeeded();
+  if (retry_.attempts() == 0) end_outage();
   if (was_retried) log_recovery();
   if (instance_.completes_later()) return flush_timer_.progressed(now, in_flight());
   session_.board().progressed(/*delivered=*/false);
@@ -284,9 +310,7 @@ Instant SinkWriter::wake_at(Instant now) const {
 void SinkWriter::show(Instant now) {
   std::optional<Instant> retry_at;
   const auto consider = [&](Instant at) { retry_at = retry_at ? std::min(*retry_at, at) : at; };
-  for (const RetrySchedule* retry : {&retry_, &flush_retry_}) {
-    if (retry->attempts() > 0) consider(retry->due_at());
-  }
+  if (const RetrySchedule* retry = connector_retry()) consider(retry->due_at());
   for (const auto& partition : partitions_) {
     if (const auto record = partition->lane.holdup()) consider(record->due_at);
     for (const RetrySchedule* retry : partition->store_retries()) {

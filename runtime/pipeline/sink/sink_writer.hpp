@@ -29,6 +29,8 @@ class SinkWriter {
         retry_(session.context().retries.connector),
         flush_retry_(session.context().retries.connector) {}
 
+  // Continues the retries of the previous instance, if there was one. Call it before the first step.
+  void continue_retries();
   // Writes one batch or flushes. Returns false if there was nothing to do; wake_at() then says when to call again.
   [[nodiscard]] bool step(Instant start);
   [[nodiscard]] Instant wake_at(Instant now) const;
@@ -55,6 +57,7 @@ class SinkWriter {
   void reassign(SinkPartition& partition);
   void apply_result(SinkPartition& partition, const LaneVerdict& verdict, Instant now);
   void connector_failed(RetrySchedule& retry, const plugin::Outcome& outcome, Instant now);
+  void end_outage();
   [[nodiscard]] bool flush_due(Instant now) const;
   [[nodiscard]] bool backing_off(Instant now) const { return retry_.waiting(now) || flush_retry_.waiting(now); }
   // The retry that holds up all partitions, or null.
@@ -80,6 +83,7 @@ class SinkWriter {
   RetrySchedule flush_retry_;                 // separate, because an accepted write does not show that flushing works again
   std::optional<Problem> connector_problem_;  // the reason for either retry
   bool failing_ = false;                      // a retry was logged, and no recovery since
+  bool is_unproven_ = false;                  // this instance replaces a failed one, and has made nothing durable yet
 };
 
 }  // namespace sluice::pipeline

@@ -93,7 +93,11 @@ std::optional<plugin::Outcome> SourceWorker::assign_split(const std::string& nam
   if (shown_input_ == Input::kFinished) show_input(Input::kPending);
   if (auto failure = restore(split)) return failure;
   const auto assigned = call([&] { return instance_->assign_split(name, split.saved(), call_options()); });
-  if (!assigned) return assigned.error();
+  if (!assigned) {
+    // One unreadable split must not interrupt the others, whose polls notice a lost connection.
+    if (splits_.empty() || name == plugin::kWholeOrigin) count_failure(assigned.error());
+    return assigned.error();
+  }
   context_.roster->show(name, split.state);
   splits_.insert_or_assign(name, std::move(split));
   return std::nullopt;
@@ -130,7 +134,10 @@ std::optional<plugin::Outcome> SourceWorker::update_splits() {
   next_list_ = listed_at_ + context_.list_splits_every;
   const auto listed = call([&] { return instance_->list_splits(call_options()); });
   has_listed_ = listed.has_value();
-  if (!listed) return listed.error();
+  if (!listed) {
+    count_failure(listed.error());
+    return listed.error();
+  }
   if (listed->contains(plugin::kWholeOrigin)) return read_whole();
 
   if (!context_.roster->begun()) {

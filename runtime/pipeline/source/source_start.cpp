@@ -10,6 +10,15 @@
 #include "runtime/plugin/loaded_plugin.hpp"
 
 namespace sluice::pipeline {
+namespace {
+
+ReconnectPolicy::Reopen when_to_reopen(const plugin::ConnectorDescriptor& source) {
+  if (source.drains) return ReconnectPolicy::Reopen::kNever;
+  // Closing a local source would drop its listening port, and the unread rest of a file that was deleted.
+  return source.node_local ? ReconnectPolicy::Reopen::kIfUnsafe : ReconnectPolicy::Reopen::kAfterErrors;
+}
+
+}  // namespace
 
 SourceWorker::SourceWorker(WorkerContext context) : Worker(std::move(context)), rate_(rate_of(context_), now()) {}
 SourceWorker::~SourceWorker() = default;
@@ -122,6 +131,7 @@ std::optional<Ending> SourceWorker::restore_and_open() {
     return failure;
   });
   if (ended) return ended;
+  reconnect().opened(when_to_reopen(descriptor_));
   return persist([&](std::uint32_t) { return update_splits(); });
 }
 

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 #include <array>
-#include <tuple>
 #include <utility>
 
 #include <sluice/abi/traits.h>
@@ -21,7 +20,8 @@ Ending SourceWorker::serve() {
   actions_.open();
   shown_input_ = *reported_input_ == Input::kUnknown ? Input::kUnknown : Input::kPending;
   context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) { status.input = shown_input_; });
-  context_.board->enter(StateTracker::Phase::kRunning);
+  if (!splits_.empty() && !reconnect().back_off().waiting(now())) retry_ = reconnect().back_off();
+  enter(StateTracker::Phase::kRunning);
   log_.info("running");
   show_retry();
   while (!stopping() && !ending_) {
@@ -42,6 +42,10 @@ Ending SourceWorker::serve() {
       continue;
     }
     if (!ahead_) look_for_splits();
+    if (!ahead_ && !ending_ && (unstored_action_ ? reconnect().instance_is_unsafe() : reconnect().is_due(now()))) {
+      ending_ = reopen();
+      break;
+    }
     if (splits_.empty() || ending_) {
       context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant at) {
         idle_since_ = idle_since_.value_or(at);
@@ -128,7 +132,7 @@ Instant SourceWorker::poll_deadline() const {
 
 void SourceWorker::poll_ahead() {
   if (descriptor_.batches_in_flight_max < 2 || stopping() || paused() || ending_ || splits_are_due()) return;
-  if (restart_for_new_layout()) return;  // a busy source always has a batch ahead
+  if (reconnect().is_due(now()) || restart_for_new_layout()) return;  // a busy source always has a batch ahead
   if (!actions_.empty() || (signals_ && signals_->has_result()) || (backlog_ && backlog_->check(now()))) return;
   // Without waiting: the answer for the batch before it must not wait for input.
   ahead_ = poll(now());
@@ -149,11 +153,11 @@ void SourceWorker::take(Polled polled) {
   }
   if (report.failure || polled.records.incomplete) forget(polled);
   if (report.failure) return poll_failed(*report.failure);
-  has_read_records_ = has_read_records_ || report.records > 0;
+  handover_.has_read_records = handover_.has_read_records || report.records > 0;
   if (polled.records.incomplete) {
     report_result(polled, /*stored=*/false);
     context_.board->update([](ConnectorStatus& status, StateTracker&, Instant) { ++status.nacks; });
-    if (polled.records.back_off) poll_failed(*polled.records.back_off);
+    if (polled.records.back_off) poll_failed(*polled.records.back_off, Culprit::kHost);
     return;
   }
   // A source that says the same at every idle poll must not fill the log with it.
@@ -163,6 +167,7 @@ void SourceWorker::take(Polled polled) {
   if (report.records == 0 && !report.state) {
     if (retry_.attempts() > 0) log_.info("recovered: attempt {} succeeded", retry_.attempts() + 1);
     retry_.succeeded();
+    if (has_listed_) reconnect().reset_back_off();
     report_result(polled, /*stored=*/true);
     finish_action(/*stored=*/true);
     if (is_empty) show_input(polled.input);
@@ -182,8 +187,10 @@ void SourceWorker::show_input(Input input) {
 
 void SourceWorker::give_back(const Polled& polled) {
   forget(polled);
+  if (polled.report.failure) count_failure(*polled.report.failure);
   if (!polled.report.needs_result()) return;
-  std::ignore = gate_.pass([&] { return instance_->on_result(polled.batch_id, /*acknowledged=*/false, call_options()); });
+  const auto told = gate_.pass([&] { return instance_->on_result(polled.batch_id, /*acknowledged=*/false, call_options()); });
+  if (!told) count_failure(told.error());
 }
 
 void SourceWorker::forget(const Polled& polled) {
@@ -199,13 +206,13 @@ void SourceWorker::idle(Instant until) {
 void SourceWorker::limit_refusals(plugin::Outcome& outcome) {
   constexpr std::uint32_t kRefusalsMax = 3;
   constexpr std::array kRefusalStatuses{400, 401, 403, 404, 405, 406, 410, 415, 422};
-  if (!context_.is_one_off || has_read_records_ || stops_connector(outcome)) return;
+  if (!context_.is_one_off || handover_.has_read_records || stops_connector(outcome)) return;
   const bool is_refusal = std::ranges::count(kRefusalStatuses, outcome.http_status) > 0 && !outcome.retry_after;
   refusals_ = is_refusal ? std::min(refusals_, retry_.attempts()) + 1 : 0;
   if (refusals_ >= kRefusalsMax) outcome.outcome_class = plugin::OutcomeClass::kFatal;
 }
 
-void SourceWorker::poll_failed(plugin::Outcome outcome) {
+void SourceWorker::poll_failed(plugin::Outcome outcome, Culprit culprit) {
   if (stopping()) {
     ++failures_while_stopping_;
     return;
@@ -213,7 +220,13 @@ void SourceWorker::poll_failed(plugin::Outcome outcome) {
   limit_refusals(outcome);
   if (stops_connector(outcome)) return fail_session(outcome, /*restartable=*/false);
   if (ends_session(outcome)) return fail_session(outcome, /*restartable=*/true);
-  retry_.failed(now(), random_.next(), outcome.retry_after);
+  // A new instance would restart the count of refusals.
+  if (culprit == Culprit::kPlugin && (refusals_ == 0 || handover_.has_read_records)) {
+    count_failure(outcome);
+    retry_ = reconnect().back_off();
+  } else {
+    retry_.failed(now(), random_.next(), outcome.retry_after);
+  }
   log_.warn("attempt {} failed: {}", retry_.attempts(), outcome.text);
   context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) {
     ++status.retries;
@@ -221,14 +234,16 @@ void SourceWorker::poll_failed(plugin::Outcome outcome) {
   });
 }
 
-void SourceWorker::report_result(const Polled& polled, bool stored) {
-  if (!polled.report.needs_result()) return;
+bool SourceWorker::report_result(const Polled& polled, bool stored) {
+  if (!polled.report.needs_result()) return true;
   const auto told = call([&] { return instance_->on_result(polled.batch_id, stored, call_options()); });
   if (!told) {
     log_.warn("on_result failed, {}: {}", stored ? "the records are in the log" : "the records are not in the log", told.error().text);
     context_.board->report(told.error());
     if (stops_connector(told.error()) || ends_session(told.error())) fail_session(told.error(), ends_session(told.error()));
+    count_failure(told.error());
   }
+  return told.has_value();
 }
 
 void SourceWorker::deliver(Polled& polled) {
@@ -242,7 +257,10 @@ void SourceWorker::deliver(Polled& polled) {
     fail_session(to_outcome(appended.error()), /*restartable=*/true);
   }
   if (uncertain_) return;  // the log knows; on_result would be a guess
-  report_result(polled, appended.has_value());
+  if (report_result(polled, appended.has_value())) {
+    if (report.records > 0) reconnect().connection_works();
+    reconnect().reset_back_off();
+  }
   context_.board->update([&](ConnectorStatus& status, StateTracker& tracker, Instant now) {
     tracker.set_lagging(false, now);
     status.bytes_in += report.bytes;
@@ -271,7 +289,7 @@ void SourceWorker::deliver(Polled& polled) {
   if (appended.error().is(client::Errc::kStateSequence)) return fail_session(outcome, /*restartable=*/true);
   if (stops_connector(outcome)) return fail_session(outcome, /*restartable=*/false);
   if (partition_is_gone(appended.error())) return fail_session(outcome, /*restartable=*/true);
-  poll_failed(outcome);
+  poll_failed(outcome, Culprit::kHost);
 }
 
 bool SourceWorker::pause() {
@@ -302,9 +320,9 @@ void SourceWorker::show_retry() {
 
 void SourceWorker::wind_down() {
   (void)end_by();
-  context_.board->enter(StateTracker::Phase::kStopping);
+  enter(StateTracker::Phase::kStopping);
   const auto closed = call([&] { return instance_->close(call_options()); });
-  if (!closed && !ends_session(closed.error())) log_.warn("close failed: {}", closed.error().text);
+  if (!closed && !ends_session(closed.error()) && !reconnect().is_reopening()) log_.warn("close failed: {}", closed.error().text);
   destroy(std::move(instance_));
 }
 

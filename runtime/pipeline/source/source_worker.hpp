@@ -128,7 +128,8 @@ class SourceWorker final : public Worker {
   void idle(Instant until);
   [[nodiscard]] bool pause();
   void deliver(Polled& polled);
-  void report_result(const Polled& polled, bool stored);
+  // Returns false if the plugin failed.
+  bool report_result(const Polled& polled, bool stored);
   // Not in the log: the source hands the same records out again.
   void give_back(const Polled& polled);
   // Stores what a source with the trait `drains` has received.
@@ -137,7 +138,9 @@ class SourceWorker final : public Worker {
   void forget(const Polled& polled);
   void wind_down();
   void show_retry();
-  void poll_failed(plugin::Outcome outcome);
+  // Backs off after a failure of the plugin, which counts towards reopening it, or of the host.
+  enum class Culprit : std::uint8_t { kPlugin, kHost };
+  void poll_failed(plugin::Outcome outcome, Culprit culprit = Culprit::kPlugin);
   // Makes the outcome fatal once the server of a one-off job has refused several attempts in a row before the first record.
   void limit_refusals(plugin::Outcome& outcome);
   void fail_session(plugin::Outcome outcome, bool restartable);
@@ -195,7 +198,6 @@ class SourceWorker final : public Worker {
   bool instance_paused_ = false;
   std::uint32_t failures_while_stopping_ = 0;
   std::uint32_t refusals_ = 0;
-  bool has_read_records_ = false;
   RejectionRatio rejections_;
   std::optional<Ending> ending_;
 };

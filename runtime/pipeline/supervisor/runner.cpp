@@ -50,10 +50,12 @@ void Runner::run() {
 }
 
 void Runner::run_sessions() {
+  std::optional<Handover> handover;
   for (;;) {
     std::shared_ptr<Worker> worker;
     {
       const std::lock_guard lock(mutex_);
+      if (restart_) handover.reset();
       restart_ = false;
       if (stop_) return;
       if (config().type == config::ConnectorType::kSink) {
@@ -66,7 +68,8 @@ void Runner::run_sessions() {
       worker = worker_;
     }
     const Instant began = context_.clock->monotonic();
-    const Ending ending = worker->run();
+    const Ending ending = worker->run(handover);
+    handover = ending.reconnects ? std::optional(worker->handover()) : std::nullopt;
     {
       const std::lock_guard lock(mutex_);
       worker_.reset();
@@ -80,6 +83,7 @@ void Runner::run_sessions() {
 bool Runner::between_sessions(const Ending& ending, Instant session_began) {
   std::unique_lock lock(mutex_);
   if (stop_) return false;
+  if (ending.reconnects && !restart_) return true;
   if (ending.failure && !restart_) {
     context_.board->enter(StateTracker::Phase::kError);
     const auto called = [&] { return stop_ || restart_; };
