@@ -139,6 +139,8 @@ std::span<const ErrorInfo> outcome_codes() {
        "The Python connector needs UTF-8 text, and the payload is not. The record is handled by `failure.record`."},
       {"record.tombstone", kInvalidInput,
        "The Python connector needs a payload, and the record has none. It is handled by `failure.record`."},
+      {"record.unencodable", kInvalidInput,
+       "The Python connector made a value that cannot be encoded, such as NaN in JSON. The record is handled by `failure.record`."},
       {"sdk.binding", kGiveUp, "The plugin declares its configuration keys incorrectly. Report it to the plugin's author."},
       {"source.corrupt_state", kGiveUp, "The Python source's stored state is not JSON. Import a valid state or use a new connector key."},
       {"source.invalid_record", kGiveUp,

@@ -85,6 +85,15 @@ sluice_status PollWriter::request_result() noexcept {
   return SLUICE_OK;
 }
 
+bool PollWriter::reject_next(const sluice_source_writer& writer, const sluice_outcome& why) {
+  if (writer.append != &PollWriter::on_append) return false;
+  auto& self = *static_cast<PollWriter*>(writer.host_data);
+  Outcome outcome = read_outcome(&why, self.secrets_);
+  if (outcome.scope != Scope::kRecord || outcome.outcome_class != OutcomeClass::kPermanent) return false;
+  self.rejection_ = std::move(outcome);
+  return true;
+}
+
 std::uint64_t PollWriter::max_record_bytes() const {
   constexpr std::uint64_t kHeaderOverhead = 16 * HeadersView::kPrefixBytes;
   return std::max<std::uint64_t>(options_.record_bytes_max, kHeaderOverhead + 1) - kHeaderOverhead;
@@ -128,7 +137,7 @@ std::int32_t PollWriter::append(const sluice_record& record, std::uint32_t outpu
     }
     output = *routed;
   }
-  std::optional<Outcome> fault;
+  std::optional<Outcome> fault = std::exchange(rejection_, std::nullopt);
   headers_.clear();
   for (const sluice_header& header : std::span(record.headers, record.header_count)) {
     const auto name = header.name.ptr == nullptr && header.name.len > 0 ? std::nullopt

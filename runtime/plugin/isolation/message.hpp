@@ -92,6 +92,7 @@ inline constexpr std::uint8_t kOffersLasting = 1;
 inline constexpr std::uint8_t kOffersOneOff = 2;
 inline constexpr std::uint8_t kOffersSecretState = 4;
 inline constexpr std::uint8_t kOffersTopicCopy = 8;
+inline constexpr std::uint8_t kOffersRejection = 16;  // a poll's list may contain kRecordFailed
 
 void put_text(ByteWriter& out, sluice_text text);
 void put_bytes(ByteWriter& out, sluice_bytes bytes);

@@ -31,9 +31,10 @@ std::unique_ptr<PluginProcess> RemoteInstance::create(const RemoteOptions& optio
   out.put(options.record_bytes_max);
   out.put(options.state_bytes_max);
   const auto offers = [&](const char* id, std::uint8_t bit) { return host.get_extension(host.host_data, id) != nullptr ? bit : 0; };
-  out.put(static_cast<std::uint8_t>(
-      offers(SLUICE_EXTENSION_LASTING_CONDITIONS, kOffersLasting) | offers(SLUICE_EXTENSION_ONE_OFF, kOffersOneOff) |
-      offers(SLUICE_EXTENSION_SECRET_STATE, kOffersSecretState) | offers(SLUICE_EXTENSION_TOPIC_COPY, kOffersTopicCopy)));
+  out.put(static_cast<std::uint8_t>(offers(SLUICE_EXTENSION_LASTING_CONDITIONS, kOffersLasting) |
+                                    offers(SLUICE_EXTENSION_ONE_OFF, kOffersOneOff) |
+                                    offers(SLUICE_EXTENSION_SECRET_STATE, kOffersSecretState) |
+                                    offers(SLUICE_EXTENSION_TOPIC_COPY, kOffersTopicCopy) | kOffersRejection));
   const sluice_call call{.struct_size = sizeof(sluice_call), .attempt = 1, .deadline_ns = SLUICE_NO_DEADLINE};
   if (instance.run(CallKind::kCreate, call, failure) != SLUICE_OK) return nullptr;
   return std::move(instance.process_);

@@ -7,6 +7,7 @@
 #include <sluice/abi/splits.h>
 
 #include "runtime/plugin/isolation/remote_instance.hpp"
+#include "runtime/plugin/poll_writer.hpp"
 
 namespace sluice::isolation {
 
@@ -66,6 +67,11 @@ struct RemoteSource {
           sluice_text topic{};
           if (source.poll_options == nullptr || !get(in, topic)) return false;
           (void)source.poll_options->set_topic(source.poll_options->host_data, topic);
+          continue;
+        }
+        if (tag == static_cast<std::uint8_t>(ListTag::kRecordFailed)) {
+          const auto why = get_outcome(in);
+          if (!why || !plugin::PollWriter::reject_next(*writer, abi_outcome(*why))) return false;
           continue;
         }
         std::uint32_t output = 0;

@@ -6,8 +6,9 @@ from collections.abc import Sequence
 
 from .connector import S, Sink
 from .errors import RecordError
+from .exact_json import JsonValueError
 from .http_errors import response_error
-from .records import Batch, SinkRecord
+from .records import Batch, SinkRecord, unencodable
 from .results import WriteResult
 
 _WRITE_SECONDS = 10  # a slow or paced write returns after this time, so that its progress is committed
@@ -44,6 +45,8 @@ class ChunkedSink(Sink[S]):
     def __push(self, batch: Batch, records: Sequence[SinkRecord]) -> None:
         try:
             self.push(batch, records)
+        except JsonValueError as error:
+            raise unencodable("value", error) from error
         except Exception as error:
             if self.http_errors_reject_records and isinstance(rejection := response_error(error, RecordError), RecordError):
                 raise rejection from error

@@ -26,7 +26,10 @@ UNIQUE_HINT = "if no two items can share a cursor, set `unique_cursors = True` i
 
 def as_stored(cursor: Any) -> Any:
     """Returns the value that the cursor has after a restart, so that `fetch` always gets the same types."""
-    return cursor if cursor is None or type(cursor) in (int, str) else from_json(to_json(cursor))
+    try:
+        return cursor if cursor is None or type(cursor) in (int, str) else from_json(to_json(cursor))
+    except (TypeError, ValueError) as error:
+        raise FatalError("paging.cursor_kind", f"a cursor cannot be stored: {error}", hint="use a number, a text or a list of them") from None
 
 
 def is_opaque(cursor: Any) -> bool:

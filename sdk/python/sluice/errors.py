@@ -125,7 +125,9 @@ def classify(error: BaseException, call: str) -> SluiceError:
     if not _is_io_error(error):
         if _is_library_error(error):
             return ConnectorError(LIBRARY_ERROR, describe(error))
-        return FatalError("plugin.exception", f"uncaught exception in {call}: {describe(error)}", hint="`sluice connector logs` shows the whole traceback")
+        is_decimal = call in ("write", "flush") and isinstance(error, TypeError) and "Decimal" in str(error)
+        hint = "record.plain_json() returns floats instead of Decimals" if is_decimal else "`sluice connector logs` shows the whole traceback"
+        return FatalError("plugin.exception", f"uncaught exception in {call}: {describe(error)}", hint=hint)
     if refusal := http_errors.response_error(error):
         return refusal
     failure = http_errors.transport_error(error)

@@ -2,14 +2,19 @@
 """JSON that keeps numbers exact."""
 import datetime
 import json
+import math
 import sys
 import uuid
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from decimal import Decimal
 from typing import Any
 
 # The standard encoder cannot write a Decimal, so one becomes a string between these marks, which are then removed with its quotes.
 _NUMBER = uuid.uuid4().hex
+
+
+class JsonValueError(ValueError):
+    """A value has no JSON form although its types do: it holds NaN, an infinity or a cycle, or is nested too deeply."""
 
 
 def _reject_constant(name: str) -> None:
@@ -20,14 +25,32 @@ def _parse_int(text: str) -> int | Decimal:
     return Decimal(text) if 0 < sys.get_int_max_str_digits() < len(text) else int(text)
 
 
-def from_json(text: bytes | str) -> Any:
-    """Parses JSON. A number with a fraction or an exponent becomes a Decimal, so it is not rounded."""
+def _parse_exactly(text: bytes | str, parse_constant: Callable[[str], object]) -> Any:
     try:
-        return json.loads(text, parse_float=Decimal, parse_constant=_reject_constant)
+        return json.loads(text, parse_float=Decimal, parse_constant=parse_constant)
     except json.JSONDecodeError:
         raise
     except ValueError:  # possibly an integer with more digits than int() accepts
-        return json.loads(text, parse_float=Decimal, parse_int=_parse_int, parse_constant=_reject_constant)
+        return json.loads(text, parse_float=Decimal, parse_int=_parse_int, parse_constant=parse_constant)
+
+
+def from_json(text: bytes | str) -> Any:
+    """Parses JSON. A number with a fraction or an exponent becomes a Decimal, so it is not rounded."""
+    return _parse_exactly(text, _reject_constant)
+
+
+def from_json_with_nan(text: bytes | str) -> Any:
+    """Also accepts NaN and Infinity, which some servers write."""
+    return _parse_exactly(text, Decimal)
+
+
+def _parse_finite_float(text: str) -> float:
+    if math.isinf(value := float(text)):
+        raise ValueError(f"the number {text[:40]} is too large for a float")
+    return value
+
+
+from_plain_json = json.JSONDecoder(parse_float=_parse_finite_float, parse_constant=_reject_constant).decode
 
 
 def _convert(value: object) -> object:
@@ -49,7 +72,10 @@ _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",",
 
 def to_json(value: object) -> bytes:
     """Returns compact JSON in UTF-8. A Decimal is written as a number, and a date, time or UUID as a string. NaN raises ValueError."""
-    text = _encode(value)
+    try:
+        text = _encode(value)
+    except (ValueError, RecursionError) as error:
+        raise JsonValueError("NaN and Infinity are not valid JSON" if "Out of range float" in str(error) else str(error)) from None
     if _NUMBER in text:
         text = text.replace(f'"{_NUMBER}', "").replace(f'{_NUMBER}"', "")
     # UTF-8 has no lone surrogates. Their backslash form is also their JSON escape.

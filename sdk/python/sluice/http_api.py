@@ -10,12 +10,13 @@ from typing import Any
 
 from .context import Context
 from .errors import AmbiguousError, ConnectorError, RecordError, SluiceError, TransientError
-from .exact_json import to_json
+from .exact_json import JsonValueError, to_json
 from .http_errors import is_record_status, is_transient_status, status_error
 from .http_login import HttpLogin, with_retry_after
 from .http_settings import HttpApiSettings, origin_of
 from .http_transport import HttpResponse, Transport
 from .json_response import parse_json_response
+from .records import unencodable
 
 __all__ = ["HttpApi", "HttpApiSettings", "HttpResponse"]
 
@@ -98,6 +99,8 @@ class HttpApi:
         """Delivers records as JSON. Returns a 2xx response, and otherwise raises the error for a sink, such as RecordError for 400."""
         try:
             response = self.send("POST", self.url_of(target, query), headers=_POST_HEADERS, body=to_json(value))
+        except JsonValueError as error:
+            raise unencodable("value", error) from error
         except ConnectorError as error:
             if error.code == "http.no_answer" and not error.retry_after:
                 raise AmbiguousError(error.code, error.text, hint=error.hint) from None

@@ -3,8 +3,9 @@
 from collections.abc import Mapping
 from typing import Any, NoReturn
 
+from ._lenient_json import lenient_json
 from .errors import ConnectorError
-from .exact_json import from_json, to_json
+from .exact_json import from_json_with_nan
 from .http_errors import not_json_error
 
 RESPONSE_BYTES_MAX = 16 << 20
@@ -15,7 +16,7 @@ class _MissingMember(ConnectorError, KeyError):
 
 
 def _raise_wrong_shape(value: object, expected: str, kind: type[ConnectorError] = ConnectorError) -> NoReturn:
-    raise kind("http.invalid_response", f"expected {expected}, got {to_json(value)[:200].decode(errors='replace')}",
+    raise kind("http.invalid_response", f"expected {expected}, got {lenient_json(value)[:200].decode(errors='replace')}",
                hint="the API returned an error with a success status, or its format has changed")
 
 
@@ -43,7 +44,7 @@ class _JsonArray(list[Any]):
 def parse_json_response(body: bytes, headers: Any, url: str) -> Any:
     """Returns a dict or a list that also has the attributes `headers` and `url`."""
     try:
-        value = from_json(body)
+        value = from_json_with_nan(body)  # only the item that holds one becomes a dead letter
     except (ValueError, RecursionError) as error:
         raise not_json_error(body, error) from None
     if not isinstance(value, dict | list):

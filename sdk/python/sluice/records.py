@@ -1,13 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
 """The records that a source emits and a sink receives."""
 import enum
+import operator
 import uuid
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ._lenient_json import lenient_json
 from .errors import RecordError
-from .exact_json import from_json, to_json
+from .exact_json import from_json, from_plain_json, to_json
 
 
 class Format(enum.IntEnum):
@@ -29,36 +31,82 @@ def _key_bytes(key: object) -> bytes:
     return str(key).encode() if isinstance(key, str | uuid.UUID) else to_json(key)
 
 
+def _header_bytes(value: object) -> bytes:
+    if isinstance(value, str):
+        return value.encode()
+    if isinstance(value, bytes | bytearray | memoryview):
+        return bytes(value)
+    raise TypeError(f"expected text or bytes, got {type(value).__name__}")
+
+
+def unencodable(part: str, cause: Exception) -> RecordError:
+    return RecordError("record.unencodable", f"cannot encode the record's {part}: {cause}",
+                       hint="convert the value in the connector, for example to None or to text")
+
+
 class Record:
     """A record for a source to emit.
 
     `value` is bytes, text, None for a tombstone, or anything else, which is written as JSON at once. So is `key`. `topic` is a topic in the
     connector's first stream. `cursor` is for PagedSource: the position at which to resume after this record. So is `children`, which
     maps each kind of child resource to the id or path that `fetch_children` needs, as in {"comments": 17}.
+
+    If a part cannot be encoded, as with NaN, `error` says why, and the record becomes a dead letter that shows the part as text.
     """
 
-    __slots__ = ("children", "cursor", "event_time_us", "format", "headers", "key", "payload", "topic")
+    __slots__ = ("children", "cursor", "error", "event_time_us", "format", "headers", "key", "payload", "topic")
 
     def __init__(self, value: object, *, key: object = None, cursor: Any = None, headers: Sequence[tuple[str, bytes | str]] = (),
                  event_time_us: int = 0, topic: str = "", format: Format | None = None, children: Mapping[str, Any] | None = None) -> None:
         self.payload: bytes | None
-        if type(value) is dict:
-            self.payload, natural = to_json(value), _JSON
-        elif value is None or isinstance(value, bytes):
-            self.payload, natural = value, _RAW
-        elif isinstance(value, str):
-            self.payload, natural = value.encode(), _TEXT
-        elif isinstance(value, bytearray | memoryview):
-            self.payload, natural = bytes(value), _RAW
-        else:
-            self.payload, natural = to_json(value), _JSON
-        self.format = natural if format is None else format
-        self.key = None if key is None else str(key).encode() if type(key) in (int, str) else _key_bytes(key)
-        self.headers = [(name, text.encode() if isinstance(text, str) else text) for name, text in headers] if headers else ()
+        self.error: RecordError | None = None
+        try:
+            if type(value) is dict:
+                self.payload, natural = to_json(value), _JSON
+            elif value is None or isinstance(value, bytes):
+                self.payload, natural = value, _RAW
+            elif isinstance(value, str):
+                self.payload, natural = value.encode(), _TEXT
+            elif isinstance(value, bytearray | memoryview):
+                self.payload, natural = bytes(value), _RAW
+            else:
+                self.payload, natural = to_json(value), _JSON
+            self.format = natural if format is None else format
+        except (TypeError, ValueError) as error:
+            self.payload, self.format = self._reject("value", value, error), _TEXT
+        try:
+            self.key = None if key is None else str(key).encode() if type(key) in (int, str) else _key_bytes(key)
+        except (TypeError, ValueError) as error:
+            self.key = self._reject("key", key, error)
+        self.headers = [self._encoded_header(name, text) for name, text in headers] if headers else ()
         self.cursor = cursor
         self.children = children
-        self.event_time_us = event_time_us
+        self.event_time_us = self._checked_time(event_time_us) if event_time_us else 0
         self.topic = topic
+
+    def _reject(self, part: str, value: object, cause: Exception) -> bytes:
+        """Keeps the first error, and returns what the dead letter holds instead of `value`."""
+        self.error = self.error or unencodable(part, cause)
+        return value.encode(errors="backslashreplace") if isinstance(value, str) else lenient_json(value)
+
+    def _encoded_header(self, name: str, value: object) -> tuple[str, bytes]:
+        try:
+            name = _header_bytes(name).decode()
+        except (TypeError, ValueError) as error:
+            name = self._reject("header name", name, error).decode()
+        try:
+            return name, _header_bytes(value)
+        except (TypeError, ValueError) as error:
+            return name, self._reject(f"header {name[:100]!r}", value, error)
+
+    def _checked_time(self, time_us: int) -> int:
+        try:
+            if operator.index(time_us).bit_length() > 63:
+                raise ValueError("it does not fit into 64 bits")
+            return time_us
+        except (TypeError, ValueError) as error:
+            self._reject("event_time_us", time_us, error)
+            return 0
 
     def __repr__(self) -> str:
         return f"Record({self.payload!r}, key={self.key!r})"
@@ -116,8 +164,15 @@ class SinkRecord:
 
     def json(self) -> Any:
         """Returns the payload as `from_json` parses it. Raises RecordError if it is not JSON."""
+        return self._parse(from_json)
+
+    def plain_json(self) -> Any:
+        """The same with floats instead of Decimals, for a library that calls `json.dumps`. A float keeps about 15 digits."""
+        return self._parse(from_plain_json)
+
+    def _parse(self, parse: Callable[[str], Any]) -> Any:
         try:
-            return from_json(self.text().removeprefix("\ufeff"))
+            return parse(self.text().removeprefix("\ufeff"))
         except (ValueError, ArithmeticError, RecursionError) as error:
             raise RecordError("record.not_json", f"the payload is not JSON: {error}") from None
 
@@ -145,3 +200,7 @@ class Batch:
         origin, offset = record.redriven_from or (self.partition, record.offset)
         key = f"{origin.cluster_id}:{origin.stream}:{origin.topic}:{origin.partition}:{origin.incarnation}:{offset}"
         return key if record.part is None else f"{key}:{record.part}"
+
+    def dedup_uuid(self, record: SinkRecord) -> str:
+        """Returns `dedup_key` as a version 5 UUID, for a back end that restricts its ids. It equals that of the C++ SDK."""
+        return str(uuid.uuid5(uuid.NAMESPACE_URL, f"sluice:{self.dedup_key(record)}"))

@@ -9,6 +9,9 @@ _POLL_BYTES_MAX = 32 << 20
 _RECORD_OVERHEAD = 64
 _HEADER_OVERHEAD = 6
 _RECORD_BYTES_MAX = 48 << 20
+# The daemon takes 8 MiB of dead letters per poll. The overhead covers the headers that give the reason.
+_DEAD_LETTER_BYTES_MAX = 4 << 20
+_DEAD_LETTER_OVERHEAD = 2048
 
 
 class SourceWriter:
@@ -21,6 +24,7 @@ class SourceWriter:
         self.state: bytes | None = None
         self._free_bytes = min(max_bytes, _POLL_BYTES_MAX - min(max_records * _RECORD_OVERHEAD, _POLL_BYTES_MAX // 2))
         self._free_records = min(max_records, _POLL_BYTES_MAX // 2 // _RECORD_OVERHEAD)
+        self._dead_letter_bytes = 0
         self._record_bytes_max, self._state_bytes_max = record_bytes_max, state_bytes_max
 
     def append(self, record: Record) -> bool:
@@ -37,6 +41,10 @@ class SourceWriter:
             if size > _RECORD_BYTES_MAX:
                 raise FatalError("record.too_large", f"a record has {size} bytes; a plugin process can pass at most {_RECORD_BYTES_MAX}")
             self._free_records = 0  # the daemon dead-letters it, and takes only a few such records per poll
+        if record.error is not None:
+            self._dead_letter_bytes += size + _DEAD_LETTER_OVERHEAD
+            if self._dead_letter_bytes >= _DEAD_LETTER_BYTES_MAX:
+                self._free_records = 0
         self.records.append(record)
         return True
 

@@ -34,7 +34,8 @@ class SinkTemplate(sluice.ChunkedSink[SinkTemplateSettings]):
 
     def push(self, batch: sluice.Batch, records: Sequence[sluice.SinkRecord]) -> None:
         # TODO(connector-author): send the records to your API. Return only when it has stored them all.
-        self.post([{"id": batch.dedup_key(record), "data": record.json()} for record in records])
+        # json() keeps 19.90 exact, as a Decimal. If a client library writes the JSON, give it record.plain_json(), which has floats.
+        self.post([{"id": batch.dedup_uuid(record), "data": record.json()} for record in records])
 
     def post(self, events: Sequence[object]) -> None:
         headers = {"Authorization": f"Bearer {self.settings.token.reveal()}", "Content-Type": "application/json"}

@@ -104,6 +104,7 @@ class Client(WithApi):
         for status, kind in {400: sluice.RecordError, 404: sluice.ConnectorError, 503: sluice.TransientError, 0: sluice.AmbiguousError}.items():
             self.always(status)
             self.assertRaises(kind, api.post, "/events", [])
+        self.assertRaisesRegex(sluice.RecordError, "NaN", api.post, "/events", [float("nan")])
         self.assertEqual(len(self.seen), 4)
 
     def test_nothing_is_sent_before_retry_after(self):

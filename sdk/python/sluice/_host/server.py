@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from ..connector import Source
-from ..errors import CancelledError, SluiceError, classify
+from ..errors import CancelledError, FatalError, SluiceError, classify
 from ..exact_json import from_json, to_json
 from ..results import SourceWriter, WriteResult
 from . import instance, wire
@@ -27,7 +27,7 @@ _NO_DEADLINE = 2**64 - 1
 _OK, _FAILED = 0, 1
 _OUT_OF_MEMORY_EXIT = 71
 _CANCEL_EVENT, _RESPONSE_EVENT = 1, 2
-_OFFERS_LASTING, _OFFERS_ONE_OFF, _OFFERS_SECRET_STATE = 1, 2, 4
+_OFFERS_LASTING, _OFFERS_ONE_OFF, _OFFERS_SECRET_STATE, _OFFERS_REJECTION = 1, 2, 4, 16
 _EVENT_BYTES_MAX = 64 << 10
 _NO_POLL = bytes(7)  # no records, no state and no result
 _CALLS = {1: "create", 2: "open", 3: "close", 4: "assign", 5: "write", 6: "flush", 7: "revoke", 8: "migrate_state", 9: "poll", 10: "on_result", 11: "pause",
@@ -50,6 +50,7 @@ class Server:
         self._class: ConnectorClass
         self._connector: Any = None
         self._limits = (0, 0)
+        self._can_reject = False
         self._results = b""
         self._interruptible = False
 
@@ -109,6 +110,7 @@ class Server:
         self._context = DaemonContext(key, log_level, self._events, self._requests if offers & _OFFERS_LASTING else None,
                                       self._requests if offers & _OFFERS_SECRET_STATE else None)
         self._context.is_one_off = bool(offers & _OFFERS_ONE_OFF)
+        self._can_reject = bool(offers & _OFFERS_REJECTION)
         self._class = Plugin(self._file).connectors[index]
 
     def _call_has_splits(self, _arguments: wire.Reader) -> None:
@@ -140,6 +142,8 @@ class Server:
                               state_bytes_max=self._limits[1])
         self._connector.poll(writer)
         self._interruptible = False
+        if not self._can_reject and (error := next((record.error for record in writer.records if record.error), None)):
+            raise FatalError(error.code, error.text, hint="the running daemon is older than its Python SDK; restart it")
         has_state = bytes([writer.state is not None])
         self._results = b"".join((wire.polled_records(writer.records), b"\0", has_state, wire.sized(writer.state or b""), has_state))
 

@@ -52,6 +52,8 @@ def polled_records(records: Sequence[Record]) -> bytes:
         if record.topic != topic:
             topic = record.topic
             parts += (b"\6", texts(topic))
+        if record.error is not None:
+            parts += (b"\2", outcome(record.error, of_record=True))
         key, payload = record.key, record.payload
         flags = (0 if key is None else _HAS_KEY) | (0 if payload is None else _HAS_PAYLOAD)
         key, payload = key or b"", payload or b""

@@ -64,6 +64,7 @@ class SourceConformance(_Conformance):
         self.produce(250)
         with self._driver() as driver:
             emitted = _contents(driver.drain())
+        assert not driver.dead_letters, f"an item became a dead letter: {driver.dead_letters[0][1]}"
         assert len(emitted) == len(set(emitted)) == 250, f"250 items gave {len(emitted)} records, of which {len(set(emitted))} differ"
 
     def test_empty_back_end_gives_no_records(self) -> None:

@@ -53,12 +53,13 @@ class TestContext(Context):
 
 
 class SourceDriver:
-    """Opens a source. `records` and `state` are what the log has stored."""
+    """Opens a source. `records`, `dead_letters` and `state` are what the log has stored."""
 
     def __init__(self, source: type[Source[Any]], config: Mapping[str, Any], state: bytes | None = None) -> None:
         self._class, self._config, self.state = source, config, state
         self.context = TestContext()
         self.records: list[Record] = []
+        self.dead_letters: list[tuple[Record, SluiceError]] = []
         self._batch_id = 0
         self._open()
 
@@ -84,7 +85,8 @@ class SourceDriver:
         with _as_daemon("poll"):
             self.source.poll(writer)
         if store:
-            self.records += writer.records
+            self.records += [record for record in writer.records if record.error is None]
+            self.dead_letters += [(record, record.error) for record in writer.records if record.error is not None]
             self.state = writer.state or self.state
         if writer.records or writer.state is not None:
             with _as_daemon("on_result"):

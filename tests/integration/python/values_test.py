@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Values that JSON or a client library cannot take. It needs sdk/python on PYTHONPATH."""
+import functools
+import itertools
+import json
+import math
+import unittest
+from datetime import timedelta
+from decimal import Decimal
+
+import sluice
+from sluice.json_response import parse_json_response
+from sluice.testing import SinkDriver, SourceDriver
+
+from tests.support.command_line import main
+
+
+def source_of(fetch, **members):
+    return SourceDriver(type("Scripted", (sluice.PagedSource,), {"fetch": fetch, **members}), {})
+
+
+class Sources(unittest.TestCase):
+    def test_a_rejected_record_keeps_its_item(self):
+        cycle, shared = {"id": 1}, [1]
+        cycle["self"] = cycle
+        for value, kept in [({"v": math.nan, "p": Decimal("19.90"), "t": "é"}, '{"v":NaN,"p":19.90,"t":"é"}'),
+                            ([-math.inf, Decimal("NaN"), Decimal("Infinity"), shared, shared], "[-Infinity,NaN,Infinity,[1],[1]]"),
+                            ({(1, 2): object(), 3: {"b", "a"}, None: b"x"}, '{"[1,2]":"<object object>","3":["a","b"],"null":"b\'x\'"}'),
+                            (type("Broken", (), {"__repr__": None})(), '"<Broken>"'), ("a\ud800", "a\\ud800"), (10**5000, "1" + "0" * 5000),
+                            (cycle, '{"id":1,"self":"<repeated>"}'),
+                            (functools.reduce(lambda inner, _: [inner], range(100_000), 1), "[" * 100_000 + "1" + "]" * 100_000)]:
+            record = sluice.Record(value, key=7)
+            self.assertEqual((record.payload.decode(), record.key, record.format, record.error.code), (kept, b"7", sluice.Format.TEXT, "record.unencodable"))
+
+    def test_a_dense_graph_is_written_once(self):
+        nodes = [[] for _ in range(30)]
+        for node in nodes:
+            node += nodes
+        self.assertEqual(sluice.Record(nodes).payload.count(b"["), 31)
+
+    def test_the_error_names_the_part(self):
+        cases = {"key": [math.nan, "\ud800", object()], "event_time_us": [math.nan, 1.5, 2**63],
+                 "headers": [[("a", 1)], [("a", None)], [("a", "\ud800")], [("\ud800", "a")], [(1, "a")]]}
+        for part, values in cases.items():
+            for value in values:
+                record = sluice.Record({"id": 1}, **{part: value})
+                self.assertIn(f"record's {part.removesuffix('s')}", record.error.text)
+                self.assertEqual(record.payload, b'{"id":1}')
+
+    def test_each_kind_of_paging_passes_a_bad_item_once(self):
+        objects = []  # each response has a new one, at another address
+
+        def fetch(source, cursor):
+            objects.append(object())
+            records = [sluice.Record({"n": n, "v": 0 if n % 2 else [math.nan, objects[-1]]}, cursor=cursor_of(n)) for n in range(1, 5)]
+            if source.newest_first:
+                return [each for each in records[::-1] if source.page_request.before is None or each.cursor < source.page_request.before]
+            return [each for each in records if cursor is None or each.cursor > cursor]
+
+        for newest_first, seconds, cursor_of in itertools.product((False, True), (0, 60), (int, lambda n: [n, n])):
+            driver = source_of(fetch, newest_first=newest_first, cursor_lookback=timedelta(seconds=seconds))
+            driver.poll(store=False)
+            for _ in range(8):
+                driver.poll(max_records=1)
+                driver.restart()
+            driver.drain()
+            found = [sorted(json.loads(each.payload)["n"] for each in records) for records in (driver.records, dict(driver.dead_letters))]
+            self.assertEqual(found, [[1, 3], [2, 4]], (newest_first, seconds, cursor_of))
+
+    def test_nan_in_a_response_rejects_only_its_item(self):
+        page = parse_json_response(b'{"items": [1.5, NaN, -Infinity]}', {}, "")
+        self.assertEqual([sluice.Record(item).error is None for item in page["items"]], [True, False, False])
+        self.assertRaisesRegex(sluice.ConnectorError, "NaN", sluice.require_array, page, "rows")
+
+    def test_nan_in_a_cursor_stops_the_source(self):
+        self.assertRaisesRegex(sluice.FatalError, "cursor cannot be stored: NaN", source_of(lambda *_: [sluice.Record("a", cursor=math.nan)]).poll)
+
+
+class Sinks(unittest.TestCase):
+    def test_plain_values_suit_the_standard_encoder(self):
+        record = sluice.SinkRecord(0, None, b'\xef\xbb\xbf{"a": [19.90, 1e2, 18446744073709551617]}\r\n')
+        self.assertEqual(json.dumps(record.plain_json()), '{"a": [19.9, 100.0, 18446744073709551617]}')
+
+    def test_a_library_that_refuses_a_decimal_gets_a_hint(self):
+        sink = type("Exact", (sluice.ChunkedSink,), {"push": lambda self, batch, records: json.dumps(records[0].json())})
+        with self.assertRaises(sluice.FatalError) as raised:
+            SinkDriver(sink, {}).write([sluice.Record("19.90")])
+        self.assertIn("plain_json()", raised.exception.hint)
+
+    def test_a_payload_without_a_plain_value_is_a_record_error(self):
+        for payload in b"NaN", b"[-Infinity]", b"1e999", b"9" * 5000, b"[" * 100_000, b"\xff", b"", None:
+            self.assertRaises(sluice.RecordError, sluice.SinkRecord(0, None, payload).plain_json)
+
+    def test_a_computed_nan_rejects_only_its_record(self):
+        sink = type("Floats", (sluice.ChunkedSink,), {"push": lambda self, batch, records: sluice.to_json([float(each.text()) for each in records])})
+        driver = SinkDriver(sink, {})
+        driver.write(map(sluice.Record, ["1", "nan", "3"]))
+        self.assertEqual(([(record.offset, error.code) for record, error in driver.dead_letters], driver.committed), ([(1, "record.unencodable")], 3))
+
+    def test_the_dedup_uuid_never_changes(self):
+        self.assertEqual(sluice.Batch(SinkDriver.partition, 1, []).dedup_uuid(sluice.SinkRecord(42, None, b"")), "2b2e2040-89d1-5e30-b523-1384e618be0a")
+
+
+if __name__ == "__main__":
+    main()
