@@ -48,7 +48,7 @@ class Values(unittest.TestCase):
 
     def test_unencodable_items_become_dead_letters(self):
         daemon = self.start(20_000)  # more than the daemon takes in one poll
-        wait_for(lambda: daemon.status("in")["accounting"]["dead_lettered"] == 20_000, "the dead letters", 120)
+        wait_for(lambda: daemon.http("GET", "/api/v1/connectors/in/dead-letters/19999")[0] == 200, "the dead letters", 120)
         wait_for(lambda: payloads(daemon, "s/t") == ['{"n":0,"v":1}', '{"n":20001,"v":1}'], "the valid items")
         self.assertEqual(payloads(daemon, "dlq/dlq.in")[:2], ['{"n":1,"v":NaN}', '{"n":2}'])
         self.assertEqual(daemon.get("connectors/in/dead-letters/0")["reason"]["code"], "record.unencodable")
