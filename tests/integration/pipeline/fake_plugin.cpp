@@ -183,7 +183,8 @@ struct FakeSourceInstance {
     table.poll = [](void* self, const sluice_call*, const sluice_poll_request* request, const sluice_source_writer* writer) {
       return get(self).poll(*request, *writer);
     };
-    table.on_result = [](void* self, const sluice_call*, std::uint64_t batch_id, std::int32_t result, const sluice_outcome_writer*) {
+    table.on_result = [](void* self, const sluice_call*, std::uint64_t batch_id, std::int32_t result,
+                         const sluice_outcome_writer* failure) {
       FakeSourceInstance& source = get(self);
       const std::uint64_t end = source.in_flight.extract(batch_id).mapped();
       if (result == SLUICE_BATCH_ACKED) {
@@ -193,7 +194,8 @@ struct FakeSourceInstance {
         source.position = source.acked;
         ++source.backend.nacks;
       }
-      return sluice_status{SLUICE_OK};
+      const auto why = source.backend.on_result ? source.backend.on_result() : std::nullopt;
+      return why ? fail_with(failure, *why) : sluice_status{SLUICE_OK};
     };
     table.pause = [](void* self, const sluice_call*, const sluice_outcome_writer*) {
       ++get(self).backend.pauses;
@@ -309,6 +311,8 @@ std::shared_ptr<plugin::LoadedPlugin> fake_plugin(FakeBackend& backend) {
     connector.ordered = (from.capabilities & SLUICE_CAPABILITY_ORDERED) != 0;
     connector.own_positions = (from.capabilities & SLUICE_CAPABILITY_OWN_POSITIONS) != 0;
     connector.bulk = backend.bulk;
+    connector.node_local = backend.node_local;
+    connector.drains = !connector.is_sink && backend.source_drains;
     connector.parallel = (from.capabilities & SLUICE_CAPABILITY_PARALLEL) != 0;
     connector.replay_idempotent = (from.capabilities & SLUICE_CAPABILITY_REPLAY_IDEMPOTENT) != 0;
     connector.state_version = from.state_version;

@@ -52,6 +52,8 @@ class FakeBackend {
   // Descriptors, before the first connector starts.
   std::uint64_t sink_capabilities = SLUICE_CAPABILITY_ORDERED;
   bool bulk = false;
+  bool node_local = false;
+  bool source_drains = false;
   std::uint32_t source_state_version = 1;
   std::uint32_t source_batches_in_flight = 1;
 
@@ -60,6 +62,7 @@ class FakeBackend {
   std::function<WriteAnswer(const sluice_batch&)> on_write;
   std::function<std::optional<sluice_outcome>()> on_flush;
   std::function<std::optional<sluice_outcome>()> on_poll;  // fails the poll
+  std::function<std::optional<sluice_outcome>()> on_result;
   std::function<std::uint64_t(const std::string& topic, std::uint32_t partition, std::uint64_t committed_next)> resume_at;
   std::function<std::string(const std::string& old)> on_migrate;
   std::function<std::optional<std::string>()> on_idle;  // a state that comes without records

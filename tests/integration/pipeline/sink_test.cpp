@@ -378,7 +378,7 @@ TEST_F(SinkPipeline, LateDurabilityIsFlushedAndOnlyThenCommitted) {
   };
   failing_ = true;
   backend_.on_flush = [&]() -> std::optional<sluice_outcome> {
-    if (failing_) return make_outcome(SLUICE_CLASS_TRANSIENT, SLUICE_SCOPE_CONNECTOR, "disk full");
+    if (failing_) return make_outcome(SLUICE_CLASS_TRANSIENT, SLUICE_SCOPE_CONNECTOR, "disk full", 507);
     return std::nullopt;
   };
   start({sink()});
@@ -397,7 +397,7 @@ TEST_F(SinkPipeline, WhatIsOnlyAcceptedIsNoSuccessAndNothingIsWrittenWhileFlushe
     answer.durable = false;
     return answer;
   };
-  backend_.on_flush = [] { return make_outcome(SLUICE_CLASS_TRANSIENT, SLUICE_SCOPE_CONNECTOR, "disk full"); };
+  backend_.on_flush = [] { return make_outcome(SLUICE_CLASS_TRANSIENT, SLUICE_SCOPE_CONNECTOR, "disk full", 507); };
   start({sink()});
   ASSERT_TRUE(eventually([&] { return backend_.flushes >= 1; }));
   produce(30, 60);
