@@ -11,6 +11,7 @@ _SDK = str(Path(__file__).parent) + "/"
 _FRAMES_SHOWN = 8
 RETRY_AFTER_LIMIT = 86_400.0  # seconds
 LIBRARY_ERROR = "plugin.library_error"
+CHECK_RESULT = "_sluice_check_result"  # the attribute that check_connectivity sets on an exception that it has retried
 _LIBRARY_PATH = re.compile(r"/lib(64)?/python3|/site-packages/")
 _NEUTRAL_BASES = (object, BaseException, Exception, RuntimeError, EOFError)
 _LANGUAGE_MODULES = ("builtins", "re", "struct")
@@ -112,6 +113,8 @@ def classify(error: BaseException, call: str) -> SluiceError:
     """Returns what the daemon is told about an exception in `call`. An error of I/O or of a library is retried; a bug stops the connector."""
     if isinstance(error, SluiceError):
         return error
+    if isinstance(checked := vars(error).get(CHECK_RESULT), SluiceError):
+        return checked
     if isinstance(error, CancelledError):
         return _Cancelled("plugin.cancelled", f"{call} was cancelled")
     from . import http_errors  # it imports this module

@@ -7,7 +7,7 @@ from datetime import timedelta
 from typing import TypeVar
 
 from .context import Context
-from .errors import LIBRARY_ERROR, RETRY_AFTER_LIMIT, ConfigError, ConnectorError, SluiceError, classify, describe
+from .errors import CHECK_RESULT, LIBRARY_ERROR, RETRY_AFTER_LIMIT, ConfigError, ConnectorError, SluiceError, classify, describe
 from .settings import Settings, setting
 
 T = TypeVar("T")
@@ -80,6 +80,14 @@ def _run_probe(probe: Callable[[], T]) -> T:
 def check_connectivity(context: Context, policy: RetryPolicy, probe: Callable[[], T]) -> T:
     """Call it in `open`, with a probe that authenticates like the real requests. It retries any exception except ConfigError and FatalError.
 
-    After the last attempt, or at once for a status such as 401 or 404, it raises ConnectorError, and the daemon reopens the connector.
+    After the last attempt, or at once for a status such as 401 or 404, it raises the last error, and the daemon reopens the connector.
+    A library's exception keeps its class, so the caller can catch it.
     """
-    return retry(context, policy, lambda: _run_probe(probe))
+    try:
+        return retry(context, policy, lambda: _run_probe(probe))
+    except ConnectorError as error:
+        original = error.__cause__
+        if error.code != LIBRARY_ERROR or original is None:
+            raise
+        vars(original)[CHECK_RESULT] = error
+    raise original

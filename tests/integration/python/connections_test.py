@@ -60,7 +60,10 @@ class Errors(unittest.TestCase):
 
     def test_the_connectivity_check_retries_any_exception(self):
         for error in DriverError(), KeyError(), RuntimeError(), sqlite3.ProgrammingError(), sluice.AmbiguousError("a", "b"), sluice.RecordError("a", "b"):
-            self.assertEqual(self.attempts(sluice.check_connectivity, error, sluice.ConnectorError), 3, repr(error))
+            is_own = isinstance(error, sluice.errors.SluiceError)
+            self.assertEqual(self.attempts(sluice.check_connectivity, error, sluice.ConnectorError if is_own else type(error)), 3, repr(error))
+            if not is_own:
+                self.assertIsInstance(sluice.errors.classify(error, "open"), sluice.ConnectorError)
 
     def test_the_connectivity_check_does_not_retry_a_refusal(self):
         for error in sluice.ConfigError("/a", "b"), sluice.FatalError("plugin.exception", "b"), sluice.CancelledError(), MemoryError():
