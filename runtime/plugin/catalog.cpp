@@ -4,6 +4,7 @@
 #include <future>
 #include <map>
 #include <mutex>
+#include <set>
 #include <system_error>
 #include <thread>
 
@@ -21,6 +22,8 @@
 #include "runtime/plugin/loaded_plugin.hpp"
 #include "runtime/plugin/open_plugin.hpp"
 #include "runtime/plugin/plugin.hpp"
+#include "runtime/plugin/projects/project_directory.hpp"
+#include "runtime/plugin/projects/releases.hpp"
 #include "runtime/plugin/trial.hpp"
 
 namespace sluice::plugin {
@@ -61,24 +64,58 @@ bool is_there(const fs::path& file) {
   return fs::exists(file, ignored);
 }
 
-// Every path that `plugin` may mean, in the order of the search.
-std::vector<fs::path> candidate_files(std::string_view plugin, const std::vector<fs::path>& places) {
-  const bool has_folder = plugin.contains('/');
-  const bool has_suffix = plugin.ends_with(kSuffix) || plugin.ends_with(kPythonSuffix);
-  std::vector<fs::path> candidates;
-  if (has_folder || has_suffix) candidates.push_back(fs::absolute(fs::path(plugin)));
-  if (has_folder) return candidates;
-  for (const fs::path& place : places) {
-    candidates.push_back(place / fmt::format("{}{}", plugin, has_suffix ? "" : kSuffix));
-    if (!has_suffix) candidates.push_back(place / fmt::format("{}{}", plugin, kPythonSuffix));
-  }
-  return candidates;
-}
-
 fs::path link_target(const fs::path& file) {
   std::error_code error;
   const fs::path target = fs::canonical(file, error);
   return error ? file : target;
+}
+
+// Every path that `plugin` may mean, in the order of the search. Project directories that were not installed come last, so that a
+// checkout below the search path hides no plugin.
+std::vector<fs::path> candidate_files(std::string_view plugin, const std::vector<fs::path>& places) {
+  const bool has_folder = plugin.contains('/');
+  const bool has_suffix = plugin.ends_with(kSuffix) || plugin.ends_with(kPythonSuffix);
+  std::vector<fs::path> candidates;
+  if (has_folder || has_suffix) {
+    const fs::path path = fs::absolute(fs::path(plugin));
+    candidates.push_back(pinned_to_release(project_entry(path).value_or(path)));
+  }
+  if (has_folder) return candidates;
+  std::vector<fs::path> projects;
+  for (const fs::path& place : places) {
+    if (const auto entry = plugin.starts_with('.') ? std::nullopt : project_entry(place / plugin)) {
+      const fs::path file = pinned_to_release(*entry);
+      (is_in_release(file) ? candidates : projects).push_back(file);
+    }
+    candidates.push_back(place / fmt::format("{}{}", plugin, has_suffix ? "" : kSuffix));
+    if (!has_suffix) candidates.push_back(place / fmt::format("{}{}", plugin, kPythonSuffix));
+  }
+  candidates.insert(candidates.end(), projects.begin(), projects.end());
+  return candidates;
+}
+
+// Files of the same name are in the order of the search.
+std::vector<fs::path> listed_files(const std::vector<fs::path>& places) {
+  std::vector<fs::path> files;
+  std::vector<fs::path> projects;
+  for (const fs::path& place : places) {
+    for (const fs::path& path : sorted_entries(place)) {
+      if (path.extension() == kSuffix || (is_python_file(path) && !path.filename().string().starts_with('_'))) {
+        files.push_back(path);
+      } else if (const auto entry = project_entry(path)) {
+        const fs::path file = pinned_to_release(*entry);
+        (is_in_release(file) ? files : projects).push_back(file);
+      }
+    }
+  }
+  // A project may itself be on the search path.
+  std::set<fs::path> seen;
+  for (const fs::path& file : files) seen.insert(link_target(file));
+  for (const fs::path& file : projects) {
+    if (seen.insert(link_target(file)).second) files.push_back(file);
+  }
+  files.resize(std::min(files.size(), kListedFilesMax));
+  return files;
 }
 
 std::string code_digest_of(std::string_view contents) {
@@ -200,7 +237,7 @@ std::vector<fs::path> PluginCatalog::Impl::python_sources(const fs::path& file) 
 // Paths count relative to the plugin, so that the same files in another directory have the same digest.
 std::string PluginCatalog::Impl::python_digest(const fs::path& file) const {
   const fs::path directory = link_target(file).parent_path();
-  std::string listing;
+  std::string listing = project_packages(link_target(file));
   for (const fs::path& source : python_sources(file)) {
     listing += fmt::format("{} {}\n", source.lexically_relative(directory).string(),
                            code_digest_of(files::read(source, kPluginFileBytesMax).value_or("")));
@@ -261,11 +298,17 @@ Result<fs::path> PluginCatalog::resolve(std::string_view plugin) const {
   const bool has_folder = plugin.find('/') != std::string_view::npos;
   std::string tried;
   for (const fs::path& candidate : candidate_files(plugin, impl_->places)) {
+    if (is_there(candidate / "pyproject.toml") || is_there(candidate / "CMakeLists.txt")) {
+      return fail(Errc::kNotFound, fmt::format("the project {} has no plugin file with the directory's name; use `sluice plugin install`",
+                                               candidate.string()));
+    }
     if (is_there(candidate)) return candidate;
     if (is_python_file(candidate) && !plugin.ends_with(kPythonSuffix)) continue;  // the message names each directory once
     tried += fmt::format("{}{}", tried.empty() ? "" : ", ", candidate.string());
   }
-  const char* const advice = has_folder ? "" : ". To search another directory, add it to [plugins] path and restart the daemon";
+  const char* const advice = has_folder ? ""
+                                        : ". Install a project with `sluice plugin install DIR`. To search another directory, add it to "
+                                          "[plugins] path and restart the daemon";
   return fail(Errc::kNotFound, fmt::format("plugin '{}' was not found; searched: {}{}", plugin, tried, advice));
 }
 
@@ -276,17 +319,7 @@ bool PluginCatalog::is_python(std::string_view plugin) const {
 
 std::vector<std::pair<fs::path, Result<PluginDescription>>> PluginCatalog::list() {
   std::vector<std::pair<fs::path, Result<PluginDescription>>> out;
-  for (const fs::path& place : impl_->places) {
-    std::error_code ignored;
-    std::vector<fs::path> files;
-    for (fs::directory_iterator entry(place, ignored), end; !ignored && entry != end && out.size() + files.size() < kListedFilesMax;
-         entry.increment(ignored)) {
-      const bool is_script = is_python_file(entry->path()) && !entry->path().filename().string().starts_with('_');
-      if (entry->path().extension() == kSuffix || is_script) files.push_back(entry->path());
-    }
-    std::ranges::sort(files);
-    for (fs::path& file : files) out.emplace_back(std::move(file), fail(Errc::kLoadFailed, "not inspected"));
-  }
+  for (fs::path& file : listed_files(impl_->places)) out.emplace_back(std::move(file), fail(Errc::kLoadFailed, "not inspected"));
   std::atomic<std::size_t> next{0};
   const auto work = [&] {
     for (std::size_t i = next++; i < out.size(); i = next++) out[i].second = impl_->inspect_file(out[i].first);
@@ -326,6 +359,7 @@ std::string PluginCatalog::file_stamps(std::string_view plugin) const {
     if (is_python_file(candidate)) {
       parts = impl_->python_sources(candidate);
       parts.push_back(link_target(candidate).parent_path() / "pyproject.toml");  // it may hold the version
+      stamps += project_packages(link_target(candidate));
     }
     for (const fs::path& part : parts) {
       const FileStamp stamp = stamp_of(part).value_or(FileStamp());

@@ -9,13 +9,15 @@ const ErrorInfo& error_info(Errc code) {
   using enum ErrorKind;
   static constexpr std::array<ErrorInfo, 19> kTable{{
       {"plugin.not_found", kNotFound,
-       "No such plugin file. The message lists every place searched. Correct the name, or add the directory to `[plugins] path` in "
+       "No such plugin file. The message lists every place searched. Correct the name, run `sluice plugin install DIR`, or add the "
+       "directory to `[plugins] path` in "
        "sluice.toml and restart the daemon: `sluice reload` does not apply that setting."},
       {"plugin.not_a_library", kInvalidInput,
        "The file is not a shared library. Point `plugin` at the .so that the build of the connector made."},
       {"plugin.wrong_architecture", kInvalidInput, "The library was built for another processor or word size. Build it for this machine."},
       {"plugin.missing_library", kInvalidInput,
-       "The plugin needs a shared library or a Python module that is not installed. Install the one that the message names."},
+       "The plugin needs a shared library or a Python module that is not installed. Install the one that the message names. A Python "
+       "project lists its packages in `dependencies` in pyproject.toml."},
       {"plugin.no_entry_symbol", kInvalidInput,
        "The library does not export sluice_entry_v1: it is not a Sluice plugin, or one of another major version of the interface."},
       {"plugin.too_new", kInvalidInput,

@@ -33,6 +33,8 @@ TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?Z?")
 DURATION = re.compile(r"(?<![\w.\"])(\d+(\.\d+)? ?(us|ms|sec|s|min|m|h)\b ?)+")
 INSTALLED = ("bin/sluice*", "include/sluice", "share/sluice", "share/doc/sluice*", "lib*/sluice", "lib*/libsluice*", "lib/*/libsluice*",
              "lib*/cmake/sluice-sdk", "lib/*/cmake/sluice-sdk")
+SYSTEM_PATH = "/usr/local/bin:/usr/bin:/bin"
+PLUGINS = "lib/sluice/plugins"
 # The last unshare drops root, which servers such as PostgreSQL refuse.
 SANDBOX = f"""set -e
 mount --bind "$1" /opt
@@ -43,7 +45,7 @@ ip link set lo up
 mkdir {TERMINALS}
 cp -R /opt/.home /home/you
 cd /home/you
-exec unshare --user --map-user=1000 --map-group=1000 env -i PATH=/opt/sluice/bin:/usr/local/bin:/usr/bin:/bin HOME=/home/you USER=you \\
+exec unshare --user --map-user=1000 --map-group=1000 env -i PATH=/opt/sluice/bin:{SYSTEM_PATH} HOME=/home/you USER=you \\
   LANG=C.UTF-8 TZ=UTC CMAKE_BUILD_PARALLEL_LEVEL=2 "$@" bash
 """
 
@@ -325,12 +327,67 @@ class Player:
         raise Failed("\n".join(report))
 
 
+def copy_environment(source: Path, target: Path) -> None:
+    """If the post cannot see the environment's interpreter, the system's interpreter of the same version replaces it."""
+    shutil.copytree(source, target, symlinks=True, dirs_exist_ok=True)
+    python = target / "bin/python"
+    if python.is_symlink() and python.resolve().parts[1] in ("home", "opt", "tmp"):
+        version = next(target.glob("lib/python3*"), Path("python3")).name
+        if system := shutil.which(version, path=SYSTEM_PATH):
+            python.unlink()
+            python.symlink_to(system)
+            settings = target / "pyvenv.cfg"
+            settings.write_text(re.sub(r"(?m)^home *=.*", f"home = {Path(system).parent}", settings.read_text()))
+
+
 def copy(source: Path, target: Path) -> None:
+    """Follows links, except those of `sluice plugin install` and of virtual environments."""
     target.parent.mkdir(parents=True, exist_ok=True)
-    if source.is_dir():
-        shutil.copytree(source, target, dirs_exist_ok=True)
-    else:
+    if source.is_symlink() and source.readlink().parent == Path(".releases"):
+        target.unlink(missing_ok=True)
+        target.symlink_to(source.readlink())
+    elif not source.is_dir():
         shutil.copy2(source, target)
+    elif (source / "pyvenv.cfg").exists():
+        copy_environment(source, target)
+    else:
+        target.mkdir(exist_ok=True)
+        for entry in source.iterdir():
+            if entry.is_dir() or (entry.is_file() and source.name != ".releases"):  # The lock there is private.
+                copy(entry, target / entry.name)
+        shutil.copymode(source, target)
+
+
+def add_plugin_file(file: Path, prefix: Path) -> None:
+    """A Python file brings the modules and the .venv beside it, and the other files of its project."""
+    target = prefix / PLUGINS / file.name
+    target.parent.mkdir(parents=True, exist_ok=True)
+    if target.with_suffix("").is_symlink():  # An installed release would take precedence.
+        target.with_suffix("").unlink()
+    target.unlink(missing_ok=True)
+    source = file.resolve(strict=True)
+    is_project = source.with_name("pyproject.toml").exists()
+    if file.suffix != ".py" or not (is_project or source.with_name(".venv").exists()):
+        copy(source, target)
+        return
+    for entry in source.parent.iterdir():
+        is_content = is_project and not entry.name.startswith(".") and entry.name not in ("build", "example", "tests")
+        if is_content or entry.name == ".venv" or entry.suffix == ".py" or os.path.exists(entry / "__init__.py"):
+            copy(entry, prefix / PLUGINS / ".projects" / file.stem / entry.name)
+    target.symlink_to(Path(".projects", file.stem, source.name))
+
+
+def add_project(project: Path, prefix: Path) -> None:
+    """Installs the project while the network is available, unless it already loads with its own .venv."""
+    def sluice_plugin(*words: str | Path) -> subprocess.CompletedProcess[str]:
+        variables = os.environ | {"PATH": f"{SYSTEM_PATH}:{os.environ.get('PATH', '')}"}
+        return subprocess.run([prefix / "bin/sluice", "plugin", *words], cwd=prefix, env=variables, capture_output=True, text=True, check=False)
+
+    script = project / f"{project.name}.py"
+    if (project / ".venv").exists() and sluice_plugin("inspect", script).returncode == 0:
+        add_plugin_file(script, prefix)
+    elif (installed := sluice_plugin("install", project, "--plugin-path", prefix / PLUGINS)).returncode != 0:
+        raise Failed(f"cannot install {project}:\n{installed.stderr}")
 
 
 def prepare(stage: Path, options: Options) -> None:
@@ -342,7 +399,12 @@ def prepare(stage: Path, options: Options) -> None:
         for path in options.prefix.glob(pattern):
             copy(path, stage / "sluice" / path.relative_to(options.prefix))
     for plugin in options.plugins:
-        copy(plugin, stage / "sluice/lib/sluice/plugins" / plugin.name)
+        if (plugin / "pyproject.toml").exists() or (plugin / "CMakeLists.txt").exists():
+            add_project(plugin.resolve(), stage / "sluice")
+        elif plugin.is_dir():
+            copy(plugin, stage / "sluice" / PLUGINS / plugin.name)
+        else:
+            add_plugin_file(plugin, stage / "sluice")
     (stage / ".home").mkdir()
     for path in options.copies:
         copy(path, stage / ".home" / path.resolve().name)
@@ -380,7 +442,7 @@ def main() -> int:
     parser.add_argument("posts", nargs="+", type=Path, metavar="POST.md")
     parser.add_argument("--prefix", type=Path, metavar="DIR", default=Path(shutil.which("sluice") or "/usr/bin/sluice").resolve().parent.parent,
                         help="Sluice's installation (default: that of the sluice on PATH)")
-    parser.add_argument("--plugin", type=Path, metavar="FILE", action="append", default=[], help="install this plugin in the private copy")
+    parser.add_argument("--plugin", type=Path, metavar="PATH", action="append", default=[], help="install this project or plugin file in the private copy")
     parser.add_argument("--copy", type=Path, metavar="PATH", action="append", default=[], help="copy this into the post's home directory")
     parser.add_argument("--timeout", type=float, metavar="SECONDS", default=Options.timeout, help="limit of each wait (default: %(default)s)")
     parser.add_argument("--update", action="store_true", help="write output that differs into the post")

@@ -33,7 +33,7 @@ endfunction()
 
 # sluice_add_connector(NAME [DEPS target…]): the plugin NAME.so from src/*.cpp of the current folder, exporting the plugin's entry and nothing
 # else. If BUILD_TESTING, the same objects and tests/*.cpp become NAME_test, which runs them without dlopen; each test is known to CTest, and
-# SLUICE_CONNECTOR_DIR is the folder. DEPS are the libraries of the back end.
+# SLUICE_CONNECTOR_DIR is the folder. DEPS are the libraries of the back end. The macro SLUICE_PROJECT_VERSION is the VERSION of project().
 function(sluice_add_connector name)
   cmake_parse_arguments(ARG "" "" "DEPS" ${ARGN})
   file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cpp)
@@ -41,10 +41,16 @@ function(sluice_add_connector name)
   add_library(${name}_objects OBJECT ${sources})
   target_include_directories(${name}_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/src)
   target_link_libraries(${name}_objects PUBLIC sluice::sdk ${ARG_DEPS})
+  if(NOT PROJECT_NAME STREQUAL "sluice")  # the bundled connectors have versions of their own
+    target_compile_definitions(${name}_objects PRIVATE SLUICE_PROJECT_VERSION="${PROJECT_VERSION}")
+  endif()
   set_target_properties(${name}_objects PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)
   add_library(${name} MODULE $<TARGET_OBJECTS:${name}_objects>)
   target_link_libraries(${name} PRIVATE sluice::sdk ${ARG_DEPS})
   set_target_properties(${name} PROPERTIES PREFIX "")
+  if(SLUICE_PLUGIN_OUTPUT_DIRECTORY)  # set by `sluice plugin install`
+    set_target_properties(${name} PROPERTIES LIBRARY_OUTPUT_DIRECTORY "${SLUICE_PLUGIN_OUTPUT_DIRECTORY}")
+  endif()
   sluice_embed_job_declarations(${name})
   target_link_options(${name} PRIVATE -Wl,--version-script=${CMAKE_CURRENT_FUNCTION_LIST_DIR}/plugin.version)
   # What a sanitizer needs is in the program that loads the plugin.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Started by `sluice-plugin-host --python`. Running it from this directory makes the SDK beside it the one that plugins import."""
+"""Started by `sluice-plugin-host --python` and `sluice plugin install`. Running it from this directory makes plugins import the SDK beside it."""
 import json
 import os
 import sys
@@ -7,7 +7,15 @@ import sys
 if __name__ == "__main__":
     if sys.hexversion < 0x030B0000:
         message = sys.executable + " is Python " + sys.version.split()[0] + ", not 3.11 or later"
+        if sys.argv[1] == "--build":
+            sys.exit(message)
         os.write(2 if "--serve" in sys.argv else 3, (json.dumps({"ok": False, "code": "plugin.no_interpreter", "message": message}) + "\n").encode())
+        sys.exit(0)
+    if sys.argv[1] == "--build":
+        from _build import METADATA
+        from sluice._host import release
+
+        release.main(sys.argv[2:], METADATA)
         sys.exit(0)
     from sluice._host.main import main
 

@@ -15,6 +15,7 @@
 #include "runtime/config/judges.hpp"
 #include "runtime/config/referenced_files.hpp"
 #include "runtime/pipeline/topic_set.hpp"
+#include "runtime/plugin/projects/releases.hpp"
 
 namespace sluice::app {
 namespace {
@@ -31,6 +32,16 @@ std::vector<config::RejectedConnector> timed_out_connectors(const pipeline::Desi
     found.push_back({connector.config.key, connector.config.origin.file, connector.config_rejected});
   std::erase_if(found, [](const config::RejectedConnector& rejected) { return !config::is_plugin_timeout(rejected.message); });
   return found;
+}
+
+std::vector<FileDescriptor> hold_plugin_releases(const pipeline::DesiredState& desired) {
+  std::set<std::string> seen;
+  std::vector<FileDescriptor> held;
+  for (const pipeline::DesiredConnector& connector : desired.connectors) {
+    const std::string& file = connector.config.resolved_plugin.file;
+    if (seen.insert(file).second) held.push_back(plugin::hold_release(file));
+  }
+  return held;
 }
 
 void log_reload(const pipeline::ReloadReport& report) {
@@ -227,6 +238,7 @@ pipeline::ReloadReport Reloader::apply_all(const ConnectorFiles::Loaded& files, 
     const auto refused = refused_restarts_.find(connector.config.key);
     if (refused != refused_restarts_.end()) connector.config_rejected = refused->second;
   }
+  held_releases_ = hold_plugin_releases(desired);
   upgrades_.mark_unstartable(desired);
   const pipeline::DesiredState before = std::exchange(applied_, desired);
   auto loaded = std::make_shared<definitions::Loaded>(stored_.describe(desired, files.daemon));

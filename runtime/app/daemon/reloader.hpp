@@ -10,6 +10,8 @@
 #include <thread>
 #include <vector>
 
+#include <sluice/os/file_descriptor.hpp>
+
 #include "runtime/app/daemon/connector_files.hpp"
 #include "runtime/app/daemon/directory_watch.hpp"
 #include "runtime/app/daemon/plugins/plugin_upgrades.hpp"
@@ -76,6 +78,7 @@ class Reloader final : public definitions::Loader {
   definitions::StoredConnectors stored_;
   Apply apply_;
   pipeline::DesiredState applied_;
+  std::vector<FileDescriptor> held_releases_;            // the plugin releases that applied_ starts from
   std::map<std::string, std::string> refused_restarts_;  // key → why; shown until the connector is loaded again
   std::chrono::seconds retry_delay_{0};
 

@@ -72,6 +72,15 @@ Result<FileStamp> stamp_of(const std::filesystem::path& file) {
                    .ctime_ns = status.st_ctim.tv_sec * std::int64_t{1'000'000'000} + status.st_ctim.tv_nsec};
 }
 
+std::vector<std::filesystem::path> sorted_entries(const std::filesystem::path& directory) {
+  std::vector<std::filesystem::path> entries;
+  std::error_code error;
+  for (std::filesystem::directory_iterator entry(directory, error), end; !error && entry != end; entry.increment(error))
+    entries.push_back(entry->path());
+  std::ranges::sort(entries);
+  return entries;
+}
+
 std::string sha256_hex(std::string_view contents) {
   std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
   unsigned int size = 0;
@@ -94,11 +103,9 @@ Result<std::filesystem::path> write_private_copy(const std::filesystem::path& co
 
 void remove_private_copies(const std::filesystem::path& copy_dir) {
   std::error_code ignored;
-  std::vector<std::filesystem::path> old;
-  for (std::filesystem::directory_iterator entry(copy_dir, ignored), end; !ignored && entry != end; entry.increment(ignored)) {
-    if (is_sha256_hex(entry->path().filename().string())) old.push_back(entry->path());
+  for (const auto& folder : sorted_entries(copy_dir)) {
+    if (is_sha256_hex(folder.filename().string())) std::filesystem::remove_all(folder, ignored);
   }
-  for (const auto& folder : old) std::filesystem::remove_all(folder, ignored);
 }
 
 }  // namespace sluice::plugin

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A plugin file on disk: who may change it, what identifies it, and its private copy. Internal to runtime/plugin.
+// A plugin file on disk: who may change it, what identifies it, and its private copy.
 #pragma once
 
 #include <compare>
@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "core/base/result.hpp"
 
@@ -28,6 +29,9 @@ struct FileStamp {
 // The stamp of a regular file that nobody but root and this process's user can change.
 // Errors: plugin.not_found, plugin.not_a_library, plugin.writable_by_others.
 [[nodiscard]] Result<FileStamp> stamp_of(const std::filesystem::path& file);
+
+// Empty if the directory cannot be read.
+[[nodiscard]] std::vector<std::filesystem::path> sorted_entries(const std::filesystem::path& directory);
 
 // 64 hex digits.
 [[nodiscard]] std::string sha256_hex(std::string_view contents);

@@ -12,6 +12,7 @@
 #include "runtime/plugin/isolation/message.hpp"
 #include "runtime/plugin/isolation/remote.hpp"
 #include "runtime/plugin/plugin.hpp"
+#include "runtime/plugin/projects/releases.hpp"
 
 namespace sluice::isolation {
 
@@ -20,7 +21,7 @@ namespace {
 class IsolatedPlugin final : public plugin::LoadedPlugin {
  public:
   IsolatedPlugin(plugin::PluginDescription description, RemoteOptions options)
-      : LoadedPlugin(std::move(description)), options_(std::move(options)) {}
+      : LoadedPlugin(std::move(description)), options_(std::move(options)), release_(plugin::hold_release(options_.process.file)) {}
 
   const sluice_sink* create_sink(std::uint32_t index, const sluice_host* host, const sluice_outcome_writer* failure) const override {
     if (is_refused(index, failure)) return nullptr;
@@ -49,6 +50,7 @@ class IsolatedPlugin final : public plugin::LoadedPlugin {
   }
 
   RemoteOptions options_;
+  FileDescriptor release_;  // an instance may still drain after a reload has chosen another release
 };
 
 }  // namespace

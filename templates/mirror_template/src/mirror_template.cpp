@@ -214,5 +214,5 @@ constexpr sluice::Code kCodes[] = {
 
 }  // namespace mirror_template_connector
 
-SLUICE_PLUGIN("mirror_template", "0.1.0", sluice::mirror::MirrorSink<mirror_template_connector::MirrorTemplate>);
+SLUICE_PLUGIN("mirror_template", SLUICE_PROJECT_VERSION, sluice::mirror::MirrorSink<mirror_template_connector::MirrorTemplate>);
 SLUICE_CODES(mirror_template_connector::kCodes, sluice::kMirrorCodes);

@@ -4,6 +4,8 @@ from collections.abc import Sequence
 
 import sluice
 
+__version__ = "0.1.0"
+
 
 class SinkTemplateSettings(sluice.Settings):
     url: str = sluice.setting("Base URL of the API.")

@@ -6,6 +6,8 @@ from typing import Any
 
 import sluice
 
+__version__ = "0.1.0"
+
 
 class SourceTemplateSettings(sluice.Settings):
     url: str = sluice.setting("Base URL of the API.")

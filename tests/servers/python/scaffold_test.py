@@ -54,7 +54,7 @@ class PythonScaffold(unittest.TestCase):
         _, daemon = self.run_project("source", "acme_2_x")
         wait_for(lambda: "pot" in daemon(), "the last item", 120)
         self.assertEqual([daemon().count(item) for item in ("tea", "cup", "pot")], [1, 1, 1], daemon())
-        self.assertLess(len((self.home / "acme_2_x/acme_2_x.py").read_text().splitlines()), 40)
+        self.assertLess(len((self.home / "acme_2_x/acme_2_x.py").read_text().splitlines()), 45)
 
     def test_sink_passes_its_tests_and_posts_to_the_api(self):
         api, _ = self.run_project("sink", "acme_events")

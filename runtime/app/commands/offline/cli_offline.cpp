@@ -8,6 +8,7 @@
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/app/commands/copy/copy.hpp"
 #include "runtime/app/commands/init/init.hpp"
+#include "runtime/app/commands/install/plugin_install.hpp"
 #include "runtime/app/commands/offline/backup.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/transforms/transform_commands.hpp"
@@ -123,7 +124,7 @@ void add_plugin_places(CLI::App& command, PluginPlaces& places) {
 }
 
 void add_plugin_commands(CLI::App& app, CommandLine& line) {
-  CLI::App* group = app.add_subcommand("plugin", "List and inspect plugins");
+  CLI::App* group = app.add_subcommand("plugin", "Install, list and inspect plugins");
   group->require_subcommand(1);
   auto& places = line.make<PluginPlaces>();
   auto& name = line.make<std::string>();
@@ -134,6 +135,13 @@ void add_plugin_commands(CLI::App& app, CommandLine& line) {
                                   [&places, &name](const Console& console) { return plugin_inspect(console, places, name); });
   inspect->add_option("PLUGIN", name, "Plugin id or path")->required();
   add_plugin_places(*inspect, places);
+  CLI::App* install = add_command(*group, line, "install", "Build a connector project, validate it and put it on the plugin path",
+                                  [&places, &name](const Console& console) { return plugin_install(console, places, name); });
+  install->add_option("DIR", name, "Project directory, with a pyproject.toml or a CMakeLists.txt")->required();
+  add_plugin_places(*install, places);
+  install->get_option("--plugin-path")
+      ->description("Install here instead of the first directory of [plugins] path")
+      ->allow_extra_args(false);
 }
 
 void add_new_commands(CLI::App& app, CommandLine& line) {

@@ -2,12 +2,12 @@
 #include <algorithm>
 #include <filesystem>
 #include <string>
-#include <system_error>
 #include <vector>
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
+#include "runtime/app/commands/install/build_project.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/offline/scaffold.hpp"
 #include "runtime/app/plugin_schemas.hpp"
@@ -32,18 +32,6 @@ std::string quoted(const std::string& word) {
   return out + "'";
 }
 
-// lib/cmake, or lib/<machine>/cmake as Debian has it.
-bool has_sdk(const fs::path& prefix) {
-  std::error_code error;
-  if (fs::exists(prefix / "lib" / "cmake" / "sluice-sdk", error)) return true;
-  fs::directory_iterator entries(prefix / "lib", error);
-  for (; !error && entries != fs::directory_iterator(); entries.increment(error)) {
-    std::error_code unknown;
-    if (fs::exists(entries->path() / "cmake" / "sluice-sdk", unknown)) return true;
-  }
-  return false;
-}
-
 // Where CMake and the shell look by themselves.
 bool is_system_prefix(const fs::path& prefix) {
   return prefix == "/usr" || prefix == "/usr/local";
@@ -51,7 +39,7 @@ bool is_system_prefix(const fs::path& prefix) {
 
 std::vector<std::string> cpp_project_commands(const Console& console, const fs::path& folder, const fs::path& prefix) {
   const std::string build = quoted((folder / "build").string());
-  const bool sdk_is_here = is_system_prefix(prefix) || has_sdk(prefix);
+  const bool sdk_is_here = is_system_prefix(prefix) || has_cpp_sdk(prefix);
   const std::string sdk_prefix = sdk_is_here ? quoted(prefix.string()) : "PREFIX";
   const std::string prefix_option = is_system_prefix(prefix) ? "" : fmt::format(" -DCMAKE_PREFIX_PATH={}", sdk_prefix);
   if (!sdk_is_here) {

@@ -11,6 +11,7 @@
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/app/plugin_schemas.hpp"
+#include "runtime/plugin/projects/releases.hpp"
 
 namespace sluice::app {
 
@@ -121,6 +122,12 @@ void print_plugin(const Console& console, const plugin::PluginDescription& plugi
   }
 }
 
+// False for a project that merely lies below the search path, such as an unfinished checkout.
+bool is_deployed_plugin(const plugin::PluginCatalog& catalog, const std::filesystem::path& file) {
+  return plugin::is_in_release(file) ||
+         std::ranges::any_of(catalog.places(), [&](const auto& place) { return place / file.filename() == file; });
+}
+
 Result<std::shared_ptr<plugin::PluginCatalog>> catalog_of(const PluginPlaces& places) {
   SLUICE_TRY(const config::DaemonConfig daemon, daemon_config_of(places));
   return make_plugin_catalog(daemon, {});
@@ -146,7 +153,8 @@ Result<ExitCode> plugin_list(const Console& console, const PluginPlaces& places)
   bool all_usable = true;
   for (const auto& [file, outcome] : found) {
     if (!outcome) {
-      all_usable = all_usable && outcome.error().is(plugin::Errc::kNoInterpreter);  // Python is optional
+      const bool is_optional = outcome.error().is(plugin::Errc::kNoInterpreter);  // Python is optional
+      all_usable = all_usable && (is_optional || !is_deployed_plugin(*catalog, file));
       json::object row;
       row["file"] = file.string();
       row["problem"] = outcome.error().to_string();

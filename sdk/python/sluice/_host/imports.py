@@ -12,7 +12,7 @@ _DEFINES_CONNECTOR = re.compile(rb"^(class \w+\([^)]*(Source|Sink)\b|CONNECTORS\
 _IMPORTS_SDK = re.compile(rb"^(import|from) sluice\b", re.MULTILINE)
 
 
-def _is_plugin(file: Path) -> bool:
+def is_plugin(file: Path) -> bool:
     try:
         source = file.read_bytes()
     except OSError:
@@ -60,7 +60,7 @@ class PluginFinder:
     def find_spec(self, name: str, path: Sequence[str] | None = None, target: ModuleType | None = None) -> ModuleSpec | None:
         if name == self._alias:
             return self.plugin_spec(name)
-        if path is None and (name == self._file.stem or _is_plugin(self._directory / f"{name}.py")):
+        if path is None and (name == self._file.stem or is_plugin(self._directory / f"{name}.py")):
             return self._library(name)
         return None
 
@@ -81,4 +81,4 @@ class PluginFinder:
         """`pip install .` leaves a copy of the plugin among the libraries, and the project's directory can pass for a namespace package."""
         if spec.submodule_search_locations is not None:
             return spec.origin is None and any(Path(each).resolve() == self._directory for each in spec.submodule_search_locations)
-        return bool(spec.has_location and spec.origin and (Path(spec.origin).resolve() == self._file.resolve() or _is_plugin(Path(spec.origin))))
+        return bool(spec.has_location and spec.origin and (Path(spec.origin).resolve() == self._file.resolve() or is_plugin(Path(spec.origin))))

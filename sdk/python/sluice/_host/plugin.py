@@ -41,7 +41,7 @@ def _describe_codes(codes: object) -> list[dict[str, str]]:
 
 
 def _project_version(file: Path) -> str:
-    """The version in the pyproject.toml beside the file. A plugin directory may be shared, so the project must name this plugin."""
+    """The version in the pyproject.toml beside the file. A plugin directory may be shared, so a copied project must name this plugin."""
     path = file.resolve().with_name("pyproject.toml")
     if not path.is_file():
         return "0"
@@ -51,7 +51,8 @@ def _project_version(file: Path) -> str:
         raise BadPlugin(f"it sets no __version__, and {path} cannot be read: {error}") from error
     project = document.get("project", {})
     names = [re.sub(r"[-.]", "_", str(project.get("name", ""))).lower(), *document.get("tool", {}).get("setuptools", {}).get("py-modules", [])]
-    return str(project.get("version", "0")) if file.stem in names else "0"
+    is_installed = path.parent.parent.name == ".releases"
+    return str(project.get("version", "0")) if file.stem in names or is_installed else "0"
 
 
 class Plugin:
