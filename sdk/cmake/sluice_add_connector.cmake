@@ -41,7 +41,7 @@ function(sluice_add_connector name)
   add_library(${name}_objects OBJECT ${sources})
   target_include_directories(${name}_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR}/src)
   target_link_libraries(${name}_objects PUBLIC sluice::sdk ${ARG_DEPS})
-  if(NOT PROJECT_NAME STREQUAL "sluice")  # the bundled connectors have versions of their own
+  if(NOT PROJECT_NAME STREQUAL "sluice")  # the bundled connectors use SLUICE_SDK_VERSION
     target_compile_definitions(${name}_objects PRIVATE SLUICE_PROJECT_VERSION="${PROJECT_VERSION}")
   endif()
   set_target_properties(${name}_objects PROPERTIES POSITION_INDEPENDENT_CODE ON CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON)

@@ -5,6 +5,7 @@ import random
 import subprocess
 import tempfile
 import unittest
+import venv
 from pathlib import Path
 
 from sdk.blog import check_post
@@ -119,6 +120,15 @@ class Posts(unittest.TestCase):
         text = console("$ cat mine.so /opt/sluice/lib/sluice/plugins/mine.so", "plugin", "plugin", "$ rm mine.so /opt/sluice/bin/sluice")
         self.assertEqual(self.check(text, "--plugin", plugin, "--copy", plugin).stderr, "")
         self.assertTrue(plugin.exists() and (self.folder / "bin/sluice").exists())
+
+    def test_a_python_file_brings_its_environment_and_modules(self):
+        project = self.folder / "shop"
+        venv.create(project / ".venv", symlinks=True)
+        (next(project.glob(".venv/lib/*/site-packages")) / "driver.py").write_text("print('driver')")
+        (project / "helper.py").write_text("import driver")
+        (project / "shop.py").write_text("import helper")
+        text = console("$ cd $(dirname $(realpath /opt/sluice/lib/sluice/plugins/shop.py))", "$ .venv/bin/python shop.py", "driver")
+        self.assertEqual(self.check(text, "--plugin", project / "shop.py").stderr, "")
 
 
 if __name__ == "__main__":

@@ -28,3 +28,4 @@ gtest_discover_tests(field_reports_test DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOU
 
 sluice_python_test(Scaffold.SurvivesTheFirstEdits editing_test.py)
 sluice_python_test(Scaffold.HeaderExamplesCompile header_examples_test.py)
+sluice_python_test(Scaffold.InstallsAsAProject install_test.py)
