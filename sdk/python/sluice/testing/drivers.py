@@ -53,12 +53,13 @@ class TestContext(Context):
 
 
 class SourceDriver:
-    """Opens a source. `records` and `state` are what the log has stored."""
+    """Opens a source. `records`, `dead_letters` and `state` are what the log has stored."""
 
     def __init__(self, source: type[Source[Any]], config: Mapping[str, Any], state: bytes | None = None) -> None:
         self._class, self._config, self.state = source, config, state
         self.context = TestContext()
         self.records: list[Record] = []
+        self.dead_letters: list[tuple[Record, SluiceError]] = []
         self._batch_id = 0
         self._open()
 
@@ -77,14 +78,15 @@ class SourceDriver:
         self.source.close()
         self._open()
 
-    def poll(self, *, max_records: int = 1000, store: bool = True) -> list[Record]:
-        """Polls once and reports the result. With `store=False`, the log rejects the batch."""
+    def poll(self, *, max_records: int = 1000, store: bool = True, wait: float = 0) -> list[Record]:
+        """Polls once and reports the result. With `store=False`, the log rejects the batch. The source may wait for `wait` seconds."""
         self._batch_id += 1
-        writer = SourceWriter(self._batch_id, max_records=max_records, max_bytes=1 << 20, wait_until=time.monotonic())
+        writer = SourceWriter(self._batch_id, max_records=max_records, max_bytes=1 << 20, wait_until=time.monotonic() + wait)
         with _as_daemon("poll"):
             self.source.poll(writer)
         if store:
-            self.records += writer.records
+            self.records += [record for record in writer.records if record.error is None]
+            self.dead_letters += [(record, record.error) for record in writer.records if record.error is not None]
             self.state = writer.state or self.state
         if writer.records or writer.state is not None:
             with _as_daemon("on_result"):
@@ -121,7 +123,12 @@ class SinkDriver:
         assignment = Assignment(self.partition, self._epoch, self.committed)
         with _as_daemon("open"):
             self.sink = instance.open_connector(self._class, self._config, self.context)
-            self._next = self._durable = instance.assign(self.sink, [assignment])[0]
+            try:
+                self._next = self._durable = instance.assign(self.sink, [assignment])[0]
+            except Exception:
+                with contextlib.suppress(Exception):
+                    self.sink.close()
+                raise
 
     def __enter__(self) -> Self:
         return self
