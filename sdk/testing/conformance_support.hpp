@@ -21,6 +21,10 @@ inline constexpr int kAttemptsMax = 50;                // without progress
   return outcome.text + " [" + outcome.code + "]";
 }
 
+[[nodiscard]] inline std::string payload_of(std::uint64_t offset) {
+  return "record " + std::to_string(offset);
+}
+
 // Runs the case; what the driver says of the contract is a finding, too, and so is what a subject throws.
 template <typename Case>
 [[nodiscard]] Findings judged(Case run) {

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "conformance_support.hpp"
+#include "reconnection.hpp"
 
 namespace sluice::testing {
 namespace {
@@ -14,10 +15,6 @@ constexpr std::uint64_t kLargestBatch = 1000;                // records: batchin
 constexpr std::size_t kLargestRecordBytes = 8 << 20;         // the most that max_record_bytes can be
 constexpr std::chrono::milliseconds kSlowCallMax(50);        // deadline of a call whose answer does not come
 constexpr std::chrono::milliseconds kAfterItsDeadline(100);  // when the host cancels it
-
-std::string payload_of(std::uint64_t offset) {
-  return "record " + std::to_string(offset);
-}
 
 // Brings records to the sink as a host does, and compares what the sink says with what the back end has.
 class Delivery {
@@ -363,6 +360,9 @@ constexpr ConformanceCase<SinkSubject> kSinkCases[] = {
     {"StopsInOrderWithDataInFlight", kNoLook, stops_in_order_with_data_in_flight},
     {"ForgetsWhatItGaveUp", kNoLook, forgets_what_it_gave_up},
     {"StoresNothingOfAnEpochThatIsOver", kNoLook | kOwnPositions, stores_nothing_of_an_epoch_that_is_over},
+    {"SurvivesAnIdleDisconnect", kNoLook | kNoConnectionFaults, survives_an_idle_disconnect},
+    {"SurvivesADisconnectDuringACall", kNoLook | kNoConnectionFaults, survives_a_disconnect_during_a_call},
+    {"StartsWithTheServerDown", kNoLook | kNoConnectionFaults, starts_with_the_server_down},
     {"RefusesAConfigurationThatIsNone", 0, refuses_a_configuration_that_is_none},
 };
 

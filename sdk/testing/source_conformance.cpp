@@ -4,6 +4,7 @@
 #include <map>
 
 #include "conformance_support.hpp"
+#include "reconnection.hpp"
 
 namespace sluice::testing {
 namespace {
@@ -290,6 +291,9 @@ constexpr ConformanceCase<SourceSubject> kSourceCases[] = {
     {"KeepsAStatePerSplit", kNoSplits, keeps_a_state_per_split},
     {"GoesOnWhileSplitsAreAskedFor", kNoSplits, goes_on_while_splits_are_asked_for},
     {"EndsAHangingPollAtACancel", kNoHanging, ends_a_hanging_poll_at_a_cancel},
+    {"SurvivesAnIdleDisconnect", kNoConnectionFaults, survives_an_idle_disconnect},
+    {"SurvivesADisconnectDuringACall", kNoConnectionFaults, survives_a_disconnect_during_a_call},
+    {"StartsWithTheServerDown", kNoConnectionFaults, starts_with_the_server_down},
     {"RefusesAConfigurationThatIsNone", 0, refuses_a_configuration_that_is_none},
 };
 

@@ -411,7 +411,7 @@ TEST(Conformance, HasNoCaseForWhatASubjectLacks) {
   const auto cases = cases_for<SinkWithoutABackEnd>(sink_cases());
   ASSERT_EQ(cases.size(), 1U);
   EXPECT_STREQ(cases[0].name, "RefusesAConfigurationThatIsNone");
-  EXPECT_EQ(cases_for<GoodSink>(sink_cases()).size(), sink_cases().size());
+  EXPECT_EQ(cases_for<GoodSink>(sink_cases()).size(), sink_cases().size() - 3) << "it has no connection to break";
 }
 
 TEST(Conformance, NamesWhatASubjectForgotToDefine) {

@@ -18,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include <sluice/testing/connection_faults.hpp>
 #include <sluice/testing/sink_driver.hpp>
 #include <sluice/testing/source_driver.hpp>
 
@@ -28,14 +29,15 @@ using Findings = std::vector<std::string>;
 
 // What a subject's other end is not able to do. Of a case that needs it there is no test for that subject: none passes without judging.
 enum Lack : std::uint32_t {
-  kNoLook = 1U << 0,         // sinks: nobody can see what has been stored
-  kNoFailures = 1U << 1,     // fail_store, fail_request
-  kNoHanging = 1U << 2,      // hang, wait_until_hanging, let_go
-  kNoRefusals = 1U << 3,     // sinks: refuse
-  kNoUnreadable = 1U << 4,   // sources: spoil
-  kNoOlderStates = 1U << 5,  // sources: older_states; known from the descriptor
-  kNoSplits = 1U << 7,       // sources: the origin is a whole; known from the class, and to be said if it is so by configuration
-  kOwnPositions = 1U << 6,   // sinks: where records go on is not for the host to say; known from the descriptor
+  kNoLook = 1U << 0,              // sinks: nobody can see what has been stored
+  kNoFailures = 1U << 1,          // fail_store, fail_request
+  kNoHanging = 1U << 2,           // hang, wait_until_hanging, let_go
+  kNoRefusals = 1U << 3,          // sinks: refuse
+  kNoUnreadable = 1U << 4,        // sources: spoil
+  kNoOlderStates = 1U << 5,       // sources: older_states; known from the descriptor
+  kNoSplits = 1U << 7,            // sources: the origin is a whole; known from the class, and to be said if it is so by configuration
+  kOwnPositions = 1U << 6,        // sinks: where records go on is not for the host to say; known from the descriptor
+  kNoConnectionFaults = 1U << 8,  // implied unless the subject derives from WithProxy or WithFakeConnection
 };
 
 // A connector and what it stands before. Made anew for each case. What a subject says that it lacks it need not define.
@@ -57,7 +59,7 @@ class ConformanceSubject {
   [[nodiscard]] virtual bool wait_until_hanging(std::chrono::milliseconds /*wait_max*/) { undefined("wait_until_hanging"); }
   // Ends the hanging: what hung is not done, what comes next is answered again. [any thread]
   virtual void let_go() { undefined("let_go"); }
-  // How long a call may take until its request is at the back end.
+  // How long a call may take until its request is at the back end, and how long the recovery from a connection failure may take.
   [[nodiscard]] virtual std::chrono::milliseconds reach_max() const { return kReachMax; }
 
   static constexpr std::chrono::milliseconds kReachMax{10'000};
@@ -106,6 +108,8 @@ class SourceSubject : public ConformanceSubject {
   virtual void spoil(std::size_t /*row*/) { undefined("spoil"); }
   // At least one of each version that was ever released.
   [[nodiscard]] virtual std::vector<OlderState> older_states() { undefined("older_states"); }
+  // Its `drains` and `node_local` decide whether the daemon reopens the source.
+  [[nodiscard]] virtual sluice::Descriptor source_descriptor() const { return {}; }
 };
 
 template <typename Subject>
@@ -126,9 +130,10 @@ struct ConformanceCase {
 // Those of `all` that can judge a subject of this type.
 template <typename Subject, typename Case>
 [[nodiscard]] std::vector<Case> cases_for(std::span<const Case> all) {
+  const std::uint32_t lacks = Subject::kLacks | (std::derived_from<Subject, ConnectedSubject> ? 0U : kNoConnectionFaults);
   std::vector<Case> out;
   for (const Case& one : all) {
-    if ((one.not_with & Subject::kLacks) == 0) out.push_back(one);
+    if ((one.not_with & lacks) == 0) out.push_back(one);
   }
   return out;
 }
@@ -153,6 +158,7 @@ class SourceSubjectOf : public SourceSubject {
 
   SourceDriver& make() override { return *source_.emplace(); }
   void discard() override { source_.reset(); }
+  [[nodiscard]] sluice::Descriptor source_descriptor() const override { return T::kDescriptor; }
 
  protected:
   // Of the instance made last.
