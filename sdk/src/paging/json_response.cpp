@@ -5,6 +5,7 @@
 #include <sluice/time/rfc3339.hpp>
 
 #include "../http_outcome.hpp"
+#include "json_repair.hpp"
 
 namespace sluice {
 namespace {
@@ -23,6 +24,15 @@ JsonValue member_or_self(JsonValue object, std::string_view name) {
                        {.hint = "the API returned an error with a success status, or its format has changed"});
 }
 
+// One NaN in one item would otherwise block its page for ever.
+JsonValue parse_or_repair(std::string_view body, JsonDocument& document) {
+  try {
+    return document.parse(body);
+  } catch (const RecordError&) {
+    return document.parse(detail::repair_json_values(body));
+  }
+}
+
 }  // namespace
 
 std::string response_excerpt(std::string_view body) {
@@ -36,7 +46,7 @@ JsonValue parse_json_response(const HttpResult& response, JsonDocument& document
                          {.hint = "request smaller pages, or raise max_response_size (HttpOptions::max_body in the connector)"});
   }
   try {
-    return document.parse(response.body);
+    return parse_or_repair(response.body, document);
   } catch (const RecordError& error) {
     // No http_status: the connectivity check would not retry a 200.
     throw ConnectorError("http.invalid_response",

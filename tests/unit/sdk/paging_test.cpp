@@ -223,6 +223,31 @@ TEST(JsonResponse, ReadsMembersAndRejectsOtherShapes) {
   EXPECT_THROW((void)parse_json_response(truncated, document), ConnectorError);
 }
 
+TEST(JsonResponse, OneNanOrHalfAnEmojiDoesNotBlockItsPage) {
+  const auto parsed = [](const char* body) {
+    JsonDocument document;
+    std::string json;
+    parse_json_response({.end = HttpEnd::kAnswered, .status = 200, .body = body, .problem = {}, .hint = {}}, document).append_json(json);
+    return json;
+  };
+  EXPECT_EQ(parsed(R"([{"v": NaN}, -Infinity, Infinity, "\" NaN \\", 1.10])"), R"([{"v":"NaN"},"-Infinity","Infinity","\" NaN \\",1.10])");
+  EXPECT_EQ(parsed(R"(["\ud83d", "\uDE00\ud83d\ud83d\ude00", "\\ud83d"])"), "[\"\uFFFD\",\"\uFFFD\uFFFD\U0001F600\",\"\\\\ud83d\"]");
+  EXPECT_EQ(parsed("\xEF\xBB\xBF[NaN]\r\n"), R"(["NaN"])");
+  for (const char* body : {"", "NaN", "[NaN", "[NaNa]", "[1NaN]", R"(["\ud83d)", R"(["\ud8)", "[\"\\", "[\"\xE9\"]"}) {
+    EXPECT_THROW(parsed(body), ConnectorError) << body;
+  }
+}
+
+TEST_F(PagedSourceTest, PassesOnAnItemThatIsNeitherJsonNorUtf8) {
+  const Item odd{.cursor = Cursor::timestamp(1, "\xff"), .key = "\xff", .payload = "[nan, \xff]", .format = Format::kJson};
+  ASSERT_FALSE(source_->open());
+  EXPECT_EQ(poll({odd}).records.at(0).payload, odd.payload);
+  ASSERT_FALSE(source_->ack());
+  ASSERT_FALSE(source_->close());
+  ASSERT_FALSE(source_->open("{}", source_->stored_state()));
+  EXPECT_EQ(poll({odd, {.cursor = Cursor::timestamp(2, "b"), .payload = "next"}}).records.at(0).payload, "next");
+}
+
 TEST(ReadmeTable, IsRewrittenOnRequest) {
   const testing::TempFolder folder;
   const std::string path = folder.file("README.md");
