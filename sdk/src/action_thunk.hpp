@@ -32,7 +32,7 @@ sluice_status run_action(Instance& instance, std::int32_t kind, const sluice_cal
   };
   // Not report_to(): scope record must survive, because it marks invalid arguments.
   const auto report = [failure](const sluice_outcome& outcome) noexcept { failure->fail(failure->host_data, &outcome); };
-  return guarded("an action", instance.context, call, body, report);
+  return guarded("an action", instance.context, call, [&] { with_library_errors("an action", body); }, report);
 }
 
 // Returns null if the connector has no actions. `Instance` has `registration`, `context` and `opened()`.

@@ -12,6 +12,8 @@
 #include <sluice/outcome.hpp>
 #include <sluice/size.hpp>
 
+#include "thunk.hpp"
+
 namespace sluice::detail {
 namespace {
 
@@ -311,7 +313,14 @@ void parse_into(const Schema& schema, std::string_view text, void* object) {
   const json::value root = json::parse(json::string_view(text.data(), text.size()), error);
   if (error) throw ConfigError("", "the configuration is not JSON: " + error.message());
   if (!root.is_object()) wrong_type("", "a table", root);
-  read_object(schema, root.get_object(), "", object);
+  try {
+    read_object(schema, root.get_object(), "", object);
+  } catch (const std::exception& thrown) {
+    if (!is_library_exception()) throw;
+    // Validation does no I/O, so open must not report this as an error to retry.
+    std::array<char, 2048> buffer{};
+    throw FatalError("plugin.exception", std::string(describe_uncaught("validate_config", thrown.what(), buffer)));
+  }
 }
 
 }  // namespace sluice::detail

@@ -95,7 +95,7 @@ void BulkBody::write(WriteResult& result, const std::function<void()>& add_and_s
   std::exception_ptr failure;
   try {
     add_and_send();
-  } catch (const OutcomeError&) {
+  } catch (...) {
     failure = std::current_exception();
   }
   for (const auto& [row, outcome] : rejected_) {

@@ -7,6 +7,8 @@
 
 #include <sluice/retry_progress.hpp>
 
+#include "thunk.hpp"
+
 namespace sluice {
 
 bool is_worth_another_attempt(const Outcome& error) {
@@ -35,7 +37,16 @@ std::optional<GivenUp> retry(const Context& context, const RetryOptions& options
 }
 
 void check_connectivity(const Context& context, const RetryPolicy& policy, const std::function<void()>& probe) {
-  std::optional<GivenUp> given_up = retry(context, {.policy = policy}, probe);
+  const auto attempt = [&probe] {
+    try {
+      probe();
+    } catch (const OutcomeError&) {
+      throw;
+    } catch (...) {
+      throw detail::library_error("the connectivity check");
+    }
+  };
+  std::optional<GivenUp> given_up = retry(context, {.policy = policy}, attempt);
   if (!given_up) return;
   Outcome& error = given_up->error;
   if (error.outcome_class == OutcomeClass::kTransient) error.scope = OutcomeScope::kConnector;

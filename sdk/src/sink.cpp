@@ -84,6 +84,7 @@ struct SinkInstance {
   Context context;
   std::shared_ptr<InFlight> in_flight;  // of an AsyncSink, else null
   std::unique_ptr<Sink> sink;           // from open to close
+  std::optional<Outcome> library_failure;
 
   SinkInstance(const Registration& from, const sluice_host& host) : registration(&from), context(host) {
     if (!from.completes_later) return;
@@ -95,6 +96,15 @@ struct SinkInstance {
   [[nodiscard]] Sink& opened() const {
     if (sink == nullptr) throw FatalError("host.contract", "the host used a sink that is not open");
     return *sink;
+  }
+  // A library's exception can leave the sink half-updated, for example with its buffer emptied but not stored.
+  // Daemons up to 0.4 would call it again, so the error repeats until the sink is reopened.
+  [[nodiscard]] Sink& intact() const {
+    if (library_failure) throw OutcomeError(*library_failure);
+    return opened();
+  }
+  sluice_status run(const char* call_name, const sluice_call& call, const auto& body, const auto& report) noexcept {
+    return guarded(call_name, context, call, [&] { with_library_errors(call_name, body, &library_failure); }, report);
   }
 };
 
@@ -113,11 +123,12 @@ sluice_status sink_open(void* self, const sluice_call* call, sluice_text config_
   SinkInstance& instance = sink_instance(self);
   const auto body = [&] {
     if (instance.sink != nullptr) throw FatalError("host.contract", "the host opened a sink twice");
+    instance.library_failure.reset();
     auto sink = instance.registration->make_sink(view(config_json), instance.context);
     sink->open();
     instance.sink = std::move(sink);
   };
-  return guarded("open", instance.context, *call, body, report_to(failure));
+  return instance.run("open", *call, body, report_to(failure));
 }
 
 sluice_status sink_assign(void* self, const sluice_call* call, const sluice_assignment* const* parts, std::uint32_t count,
@@ -125,10 +136,10 @@ sluice_status sink_assign(void* self, const sluice_call* call, const sluice_assi
   SinkInstance& instance = sink_instance(self);
   const auto body = [&] {
     const std::vector<Assignment> owned = assignments(parts, count);
-    instance.opened().assign(owned, {resume_next, count});
+    instance.intact().assign(owned, {resume_next, count});
     if (instance.in_flight != nullptr) instance.in_flight->assigned(owned);
   };
-  return guarded("assign", instance.context, *call, body, report_to(failure));
+  return instance.run("assign", *call, body, report_to(failure));
 }
 
 sluice_status sink_write(void* self, const sluice_call* call, const sluice_batch* abi_batch, sluice_write_result* abi_result) noexcept {
@@ -143,7 +154,7 @@ sluice_status sink_write(void* self, const sluice_call* call, const sluice_batch
       abi_result->call_failed(abi_result->host_data, &outcome);
     }
   };
-  const sluice_status status = guarded("write", instance.context, *call, [&] { instance.opened().write(batch, result); }, report);
+  const sluice_status status = instance.run("write", *call, [&] { instance.intact().write(batch, result); }, report);
   return record_failed ? SLUICE_OK : status;
 }
 
@@ -151,7 +162,7 @@ sluice_status sink_submit(void* self, const sluice_call* call, const sluice_batc
                           const sluice_outcome_writer* failure) noexcept {
   SinkInstance& instance = sink_instance(self);
   const auto body = [&] {
-    auto& sink = static_cast<AsyncSink&>(instance.opened());
+    auto& sink = static_cast<AsyncSink&>(instance.intact());
     const std::shared_ptr<FlyingBatch> batch = instance.in_flight->begin(*abi_batch, token);
     // Behind a failure that the host has not seen yet: it stays here until the host takes it back.
     if (!instance.in_flight->wanted(*batch, 0)) return;
@@ -162,7 +173,7 @@ sluice_status sink_submit(void* self, const sluice_call* call, const sluice_batc
       throw;
     }
   };
-  return guarded("submit", instance.context, *call, body, report_to(failure));
+  return instance.run("submit", *call, body, report_to(failure));
 }
 
 sluice_status sink_flush(void* self, const sluice_call* call, const sluice_flush_result* abi_result) noexcept {
@@ -173,11 +184,11 @@ sluice_status sink_flush(void* self, const sluice_call* call, const sluice_flush
     abi_result->call_failed(abi_result->host_data, &failure);
   };
   const auto body = [&] {
-    instance.opened().flush(result);
+    instance.intact().flush(result);
     // A sink that completes later may well return in peace from what a cancel has ended: its records are just not wanted any more.
     if (instance.in_flight != nullptr) instance.context.throw_if_cancelled();
   };
-  return guarded("flush", instance.context, *call, body, report);
+  return instance.run("flush", *call, body, report);
 }
 
 sluice_status sink_revoke(void* self, const sluice_call* call, const sluice_assignment* const* parts, std::uint32_t count,
@@ -197,7 +208,7 @@ sluice_status sink_revoke(void* self, const sluice_call* call, const sluice_assi
     }
     in_flight.forget(given_up);
   };
-  return guarded("revoke", instance.context, *call, body, report_to(failure));
+  return instance.run("revoke", *call, body, report_to(failure));
 }
 
 sluice_status sink_close(void* self, const sluice_call* call, const sluice_outcome_writer* failure) noexcept {
@@ -207,7 +218,7 @@ sluice_status sink_close(void* self, const sluice_call* call, const sluice_outco
   try {
     instance.context.begin_call(*call);
     if (instance.in_flight != nullptr) instance.in_flight->leave_all();
-    if (sink != nullptr) sink->close();
+    if (sink != nullptr) with_library_errors("close", [&] { sink->close(); });
   } catch (...) {
     report_thrown("close", instance.context.cancelled(), report_to(failure));
     status = SLUICE_FAILED;

@@ -139,12 +139,22 @@ struct SourceInstance {
   const Registration* registration;
   Context context;
   std::unique_ptr<Source> source;  // from open to close
+  std::optional<Outcome> library_failure;
 
   SourceInstance(const Registration& from, const sluice_host& host) : registration(&from), context(host) {}
 
   [[nodiscard]] Source& opened() const {
     if (source == nullptr) throw FatalError("host.contract", "the host used a source that is not open");
     return *source;
+  }
+  // A library's exception can leave the source half-updated, for example with its cursor past rows that it never emitted.
+  // Daemons up to 0.4 would call it again, so the error repeats until it is reopened. A source that drains is never reopened.
+  [[nodiscard]] Source& intact() const {
+    if (library_failure && !registration->drains) throw OutcomeError(*library_failure);
+    return opened();
+  }
+  sluice_status run(const char* call_name, const sluice_call& call, const auto& body, const auto& report) noexcept {
+    return guarded(call_name, context, call, [&] { with_library_errors(call_name, body, &library_failure); }, report);
   }
 };
 
@@ -185,6 +195,7 @@ sluice_status source_open(void* self, const sluice_call* call, sluice_text confi
   SourceInstance& instance = source_instance(self);
   const auto body = [&] {
     if (instance.source != nullptr) throw FatalError("host.contract", "the host opened a source twice");
+    instance.library_failure.reset();
     auto source = instance.registration->make_source(view(config_json), instance.context);
     const auto bytes = state == nullptr ? std::nullopt : std::optional(view(state->bytes));
     source->open(bytes);
@@ -193,7 +204,7 @@ sluice_status source_open(void* self, const sluice_call* call, sluice_text confi
     }
     instance.source = std::move(source);
   };
-  return guarded("open", instance.context, *call, body, report_to(failure));
+  return instance.run("open", *call, body, report_to(failure));
 }
 
 sluice_status source_poll(void* self, const sluice_call* call, const sluice_poll_request* abi,
@@ -213,7 +224,7 @@ sluice_status source_poll(void* self, const sluice_call* call, const sluice_poll
     const sluice_outcome failure = as_call_failure(outcome);
     abi_writer->fail(abi_writer->host_data, &failure);
   };
-  return guarded("poll", instance.context, *call, [&] { instance.opened().poll(request, writer); }, report);
+  return instance.run("poll", *call, [&] { instance.intact().poll(request, writer); }, report);
 }
 
 sluice_status source_on_result(void* self, const sluice_call* call, std::uint64_t batch_id, std::int32_t result,
@@ -221,17 +232,17 @@ sluice_status source_on_result(void* self, const sluice_call* call, std::uint64_
   SourceInstance& instance = source_instance(self);
   // Anything but an acknowledgement must not lead to destructive work.
   const BatchResult what = result == SLUICE_BATCH_ACKED ? BatchResult::kAcked : BatchResult::kNacked;
-  return guarded("on_result", instance.context, *call, [&] { instance.opened().on_result(batch_id, what); }, report_to(failure));
+  return instance.run("on_result", *call, [&] { instance.intact().on_result(batch_id, what); }, report_to(failure));
 }
 
 sluice_status source_pause(void* self, const sluice_call* call, const sluice_outcome_writer* failure) noexcept {
   SourceInstance& instance = source_instance(self);
-  return guarded("pause", instance.context, *call, [&] { instance.opened().pause(); }, report_to(failure));
+  return instance.run("pause", *call, [&] { instance.opened().pause(); }, report_to(failure));
 }
 
 sluice_status source_resume(void* self, const sluice_call* call, const sluice_outcome_writer* failure) noexcept {
   SourceInstance& instance = source_instance(self);
-  return guarded("resume", instance.context, *call, [&] { instance.opened().resume(); }, report_to(failure));
+  return instance.run("resume", *call, [&] { instance.opened().resume(); }, report_to(failure));
 }
 
 sluice_status source_close(void* self, const sluice_call* call, const sluice_outcome_writer* failure) noexcept {
@@ -240,7 +251,7 @@ sluice_status source_close(void* self, const sluice_call* call, const sluice_out
   try {
     instance.context.begin_call(*call);
     if (source != nullptr && instance.registration->has_splits) static_cast<SplitSource&>(*source).end_readers();
-    if (source != nullptr) source->close();
+    if (source != nullptr) with_library_errors("close", [&] { source->close(); });
     return SLUICE_OK;
   } catch (...) {
     report_thrown("close", instance.context.cancelled(), report_to(failure));
@@ -258,7 +269,7 @@ void source_cancel(void* self) noexcept {
 
 // Only of an instance whose registration has splits.
 SplitSource& opened_splits(void* self) {
-  return static_cast<SplitSource&>(source_instance(self).opened());
+  return static_cast<SplitSource&>(source_instance(self).intact());
 }
 
 sluice_status source_list_splits(void* self, const sluice_call* call, const sluice_split_writer* out,
@@ -269,7 +280,7 @@ sluice_status source_list_splits(void* self, const sluice_call* call, const slui
       throw FatalError("source.split", "the host rejected the split \"" + name + "\": its name is too long, or there are too many");
     }
   };
-  return guarded("list_splits", source_instance(self).context, *call, body, report_to(failure));
+  return source_instance(self).run("list_splits", *call, body, report_to(failure));
 }
 
 sluice_status source_assign_split(void* self, const sluice_call* call, const sluice_split* split,
@@ -278,7 +289,7 @@ sluice_status source_assign_split(void* self, const sluice_call* call, const slu
     opened_splits(self).assign(
         {.name = view(split->name), .state = split->state == nullptr ? std::nullopt : std::optional(view(split->state->bytes))});
   };
-  return guarded("assign_split", source_instance(self).context, *call, body, report_to(failure));
+  return source_instance(self).run("assign_split", *call, body, report_to(failure));
 }
 
 const void* source_get_extension(void* self, const char* id) noexcept {

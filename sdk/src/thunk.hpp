@@ -4,6 +4,7 @@
 
 #include <array>
 #include <exception>
+#include <optional>
 #include <span>
 #include <string_view>
 
@@ -64,6 +65,12 @@ template <typename Table>
 // Inside a catch block: writes "uncaught TYPE in CALL: WHAT" into `buffer`. It works without free memory too.
 [[nodiscard]] std::string_view describe_uncaught(const char* call_name, const char* what, std::span<char> buffer) noexcept;
 
+// Inside a catch block: whether the exception is a std::exception that is neither an OutcomeError nor an evident programming error.
+[[nodiscard]] bool is_library_exception() noexcept;
+
+// Inside a catch block: the exception, of any type, as the connector error plugin.library_error.
+[[nodiscard]] ConnectorError library_error(const char* call_name);
+
 // Inside a catch block: tells `report` what was thrown, without allocating. Once the host has cancelled, every failure is a consequence of
 // that.
 template <typename Report>
@@ -92,6 +99,18 @@ sluice_status guarded(const char* call_name, Context& context, const sluice_call
   } catch (...) {
     report_thrown(call_name, context.cancelled(), report);
     return SLUICE_FAILED;
+  }
+}
+
+// Runs `body`, and rethrows a client library's exception as a connector error. It also stores that error in `remembered`, unless null.
+template <typename Body>
+void with_library_errors(const char* call_name, Body&& body, std::optional<Outcome>* remembered = nullptr) {
+  try {
+    body();
+  } catch (...) {
+    if (!is_library_exception()) throw;
+    if (remembered != nullptr) *remembered = library_error(call_name).outcome();
+    throw library_error(call_name);
   }
 }
 

@@ -275,6 +275,25 @@ TEST_F(Retry, OfConnectivityBlamesTheConnectorAndCountsTheAttempts) {
   check_connectivity(context_, kThreeAtOnce, [] {});
 }
 
+TEST_F(Retry, OfConnectivityRepeatsALibrarysExceptionOfAnyType) {
+  try {
+    check_connectivity(context_, kThreeAtOnce, [this] {
+      if (++calls_ == 1) throw 42;
+      if (calls_ == 2) throw std::logic_error("not connected");
+      throw std::runtime_error("refused");
+    });
+    FAIL();
+  } catch (const OutcomeError& error) {
+    EXPECT_EQ(error.outcome().outcome_class, OutcomeClass::kTransient);
+    EXPECT_EQ(error.outcome().scope, OutcomeScope::kConnector);
+    EXPECT_EQ(error.outcome().code, "plugin.library_error");
+    EXPECT_EQ(error.outcome().text, "std::runtime_error in the connectivity check: refused (after 3 attempts)");
+  }
+  calls_ = 0;
+  EXPECT_THROW(check_connectivity(context_, kThreeAtOnce, failing(9, FatalError("test.fatal", "no"))), OutcomeError);
+  EXPECT_EQ(calls_, 1);
+}
+
 TEST_F(Retry, OfConnectivityEndsAtOnceWhereTheBackEndKnowsBetter) {
   for (const int status : {401, 403, 404}) {
     calls_ = 0;

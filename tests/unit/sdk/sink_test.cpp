@@ -5,6 +5,8 @@
 
 #include <functional>
 #include <string>
+#include <system_error>
+#include <variant>
 #include <vector>
 
 #include <sluice/testing/sink_driver.hpp>
@@ -173,12 +175,54 @@ TEST_F(SinkThunks, TurnEveryExceptionIntoAnOutcome) {
   EXPECT_EQ(report.failure->outcome_class, OutcomeClass::kTransient);
   EXPECT_EQ(report.failure->scope, OutcomeScope::kConnector);
   EXPECT_EQ(report.failure->retry_after, Duration(7));
-  report = write([](const Batch&, WriteResult&) { throw std::runtime_error("a bug"); }, three());
+  report = write([](const Batch&, WriteResult&) { throw std::logic_error("a bug"); }, three());
   EXPECT_EQ(report.failure->outcome_class, OutcomeClass::kFatal);
-  EXPECT_EQ(report.failure->text, "uncaught std::runtime_error in write: a bug");
+  EXPECT_EQ(report.failure->text, "uncaught std::logic_error in write: a bug");
   report = write([](const Batch&, WriteResult&) { throw 42; }, three());
   EXPECT_EQ(report.failure->code, "plugin.exception");
   EXPECT_EQ(report.failure->text, "uncaught int in write: not a std::exception");
+}
+
+TEST_F(SinkThunks, RetryALibrarysExceptionAndStopAtAProgrammingError) {
+  struct DriverError : std::exception {};
+  const auto is_retried = [this](auto error) {
+    ScriptedSink::on_open = [&error](Context&) { throw error; };
+    const Outcome failure = sink_->open().value();
+    const bool retried = failure.outcome_class == OutcomeClass::kTransient;
+    EXPECT_EQ(failure.code, retried ? "plugin.library_error" : "plugin.exception");
+    EXPECT_EQ(failure.scope, OutcomeScope::kConnector);
+    return retried;
+  };
+  EXPECT_TRUE(is_retried(std::runtime_error("reset")));
+  EXPECT_TRUE(is_retried(std::system_error(EPIPE, std::generic_category())));
+  EXPECT_TRUE(is_retried(DriverError()));
+  EXPECT_FALSE(is_retried(std::out_of_range("index")));
+  EXPECT_FALSE(is_retried(std::bad_alloc()));
+  EXPECT_FALSE(is_retried(std::bad_optional_access()));
+  EXPECT_FALSE(is_retried(std::bad_variant_access()));
+  EXPECT_FALSE(is_retried(std::bad_function_call()));
+}
+
+TEST_F(SinkThunks, ConfirmNothingAfterALibrarysExceptionUntilReopened) {
+  open();
+  const WriteReport report = write([](const Batch&, WriteResult&) { throw std::runtime_error("reset"); }, three());
+  EXPECT_EQ(report.failure.value().text, "std::runtime_error in write: reset");
+  EXPECT_EQ(sink_->flush().value().text, report.failure->text);
+  EXPECT_TRUE(write([](const Batch&, WriteResult&) { ADD_FAILURE(); }, three()).failure);
+  ASSERT_FALSE(sink_->close());
+  open();
+  EXPECT_FALSE(sink_->flush());
+}
+
+// The values are Python's uuid.uuid5(uuid.NAMESPACE_URL, "sluice:" + dedup_key).
+TEST_F(SinkThunks, GiveTheSameDedupUuidAsPython) {
+  open();
+  std::vector<std::string> ids;
+  const auto script = [&](const Batch& batch, WriteResult&) {
+    for (const Record& record : batch) ids.push_back(dedup_uuid(batch, record));
+  };
+  (void)write(script, {{.offset = 5}, {.offset = 6, .part_index = 2}});
+  EXPECT_EQ(ids, (std::vector<std::string>{"a93eba33-19ce-553f-bf8c-5ea6f255364f", "b5acc14d-b2b6-523f-b5cf-10b26cc8ca43"}));
 }
 
 TEST_F(SinkThunks, RetryARecordErrorFromOpen) {

@@ -33,8 +33,8 @@ struct SinkSettings {
   }
 };
 
-// The target's constructor connects, and is retried according to [plugin_config.connect]. After a ConnectorError, the same object gets
-// the next attempt, so it must reconnect by itself. `sluice mirror verify` constructs further objects, on other threads.
+// The target's constructor connects, and is retried according to [plugin_config.connect]. When connector errors repeat, the daemon
+// replaces the object, so it need not reconnect. `sluice mirror verify` constructs further objects, on other threads.
 template <typename T>
 concept SinkTarget = std::derived_from<T, TableTarget> && std::derived_from<typename T::Config, SinkSettings> &&
                      std::constructible_from<T, const typename T::Config&, Context&> && requires { Descriptor{T::kDescriptor}; };

@@ -63,7 +63,7 @@ void Workspace::recover() {
   layouts.forget();
   try {
     rollback();
-  } catch (const OutcomeError& error) {
+  } catch (const std::exception& error) {
     context.log(LogLevel::kDebug, std::string("cannot roll back: ") + error.what());
   }
 }
