@@ -8,7 +8,8 @@ class RealBackEnd final : public BackEnd {
  public:
   RealBackEnd(const Settings& settings, sluice::Context& context) : settings_(settings), context_(context) {}
 
-  // TODO(connector-author): make one cheap, authenticated request; throw sluice::ConnectorError if it fails.
+  // TODO(connector-author): connect with a timeout, keep the client in a member, and make one cheap, authenticated request.
+  // Write no reconnection code: when errors repeat, the daemon makes a new back end and calls this again.
   void connect() override { context_.throw_if_cancelled(); }
 
   // TODO(connector-author): request one page; back_end.hpp describes the cursors, and README.md has an example for a JSON API.

@@ -12,6 +12,7 @@ namespace source_template_connector {
 
 // All that is known of the back end. One thread at a time; a call may block, but ends within a second after Context::stop() is requested.
 // To fail, throw sluice::ConnectorError: the host decides when to try again, so nothing here waits and tries again.
+// A client library's exception counts as a ConnectorError. When those repeat, the host replaces the back end, so nothing here reconnects.
 class BackEnd {
  public:
   BackEnd() = default;
@@ -19,8 +20,8 @@ class BackEnd {
   BackEnd& operator=(const BackEnd&) = delete;
   virtual ~BackEnd() = default;
 
-  // Checks once that the back end is reachable and accepts the configured credentials. Throws ConnectorError if not.
-  // The source retries it at start-up according to [plugin_config.connect].
+  // Connects, and checks that the back end accepts the configured credentials. Throws if it cannot.
+  // The source calls it in open, and retries it according to [plugin_config.connect].
   virtual void connect() {}
   // Returns about request.limit items after request.after, oldest first, and changes nothing in the back end. Give each item the cursor
   // that the back end can filter by:

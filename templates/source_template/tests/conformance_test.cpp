@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What every source must do on a bad day, judged by what comes out of it in the end. Here its back end is a list, which fails and hangs
 // when it is told to. The same suite in front of your real back end, or of a server that speaks its protocol, knows more than this one.
+// The suite also breaks the connection. For a real server, use WithProxy of sluice/testing/fault_proxy.hpp in place of the two fakes.
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -19,6 +20,7 @@ namespace {
 
 struct ItemList {
   sluice::testing::Faults* faults = nullptr;
+  sluice::testing::FakeConnection* connection = nullptr;
   std::vector<sluice::Item> items;
 };
 
@@ -29,13 +31,17 @@ class ListBackEnd final : public BackEnd {
  public:
   explicit ListBackEnd(const sluice::Context& context) : context_(context) {}
 
+  void connect() override { listed->connection->connect(); }
+
   sluice::Page fetch(const sluice::PageRequest& request) override {
+    listed->connection->send();
     listed->faults->pass(context_);
     sluice::Page page;
     for (const sluice::Item& item : listed->items) {
       const bool is_wanted = !request.after || item.cursor->value() >= request.after->value();
       if (is_wanted && page.items.size() < request.limit) page.items.push_back(item);
     }
+    listed->connection->receive();
     return page;
   }
 
@@ -49,7 +55,8 @@ struct SourceOnList final : SourceTemplate {
   }
 };
 
-class SourceTemplateSubject final : public sluice::testing::WithFaults<sluice::testing::SourceSubjectOf<SourceOnList>> {
+class SourceTemplateSubject final
+    : public sluice::testing::WithFakeConnection<sluice::testing::WithFaults<sluice::testing::SourceSubjectOf<SourceOnList>>> {
  public:
   SourceTemplateSubject() {
     // Three items share each timestamp, so that pages end between equal ones.
@@ -57,6 +64,7 @@ class SourceTemplateSubject final : public sluice::testing::WithFaults<sluice::t
       list_.items.push_back({.cursor = sluice::Cursor::timestamp(i / 3, i), .payload = "item " + std::to_string(i)});
     }
     list_.faults = &faults_;
+    list_.connection = &connection_;
     listed = &list_;
   }
   [[nodiscard]] std::string config() const override { return valid_config({{"page_size", "4"}}); }
