@@ -17,21 +17,26 @@ std::shared_ptr<plugin::PluginCatalog> make_plugin_catalog(const config::DaemonC
                                                                                 .python_files = transform::python_script_files});
 }
 
+config::PluginConnector to_plugin_connector(const plugin::PluginDescription& plugin, const plugin::ConnectorDescriptor& connector) {
+  return {.id = connector.id,
+          .type = connector.is_sink ? config::ConnectorType::kSink : config::ConnectorType::kSource,
+          .config_schema_json = connector.config_schema_json,
+          .node_local = connector.node_local,
+          .parallel = connector.parallel,
+          .resolved = {.file = plugin.file.string(),
+                       .version = plugin.version,
+                       .code_digest = plugin.code_digest,
+                       .state_version = connector.state_version},
+          .ordered = connector.ordered,
+          .compares = connector.action("compare_describe") != nullptr};
+}
+
 config::SchemaSource schemas_of(std::shared_ptr<plugin::PluginCatalog> plugins) {
   return [plugins = std::move(plugins)](const std::string& name, const std::string& pin) -> Result<std::vector<config::PluginConnector>> {
     SLUICE_TRY(const auto description, plugins->select(name, pin));
     std::vector<config::PluginConnector> out;
-    for (const auto& connector : description.connectors) {
-      out.push_back({.id = connector.id,
-                     .type = connector.is_sink ? config::ConnectorType::kSink : config::ConnectorType::kSource,
-                     .config_schema_json = connector.config_schema_json,
-                     .node_local = connector.node_local,
-                     .parallel = connector.parallel,
-                     .resolved = {.file = description.file.string(),
-                                  .version = description.version,
-                                  .code_digest = description.code_digest,
-                                  .state_version = connector.state_version}});
-    }
+    out.reserve(description.connectors.size());
+    for (const auto& connector : description.connectors) out.push_back(to_plugin_connector(description, connector));
     return out;
   };
 }

@@ -16,4 +16,7 @@ namespace sluice::app {
                                                                          const std::filesystem::path& copy_dir);
 [[nodiscard]] config::SchemaSource schemas_of(std::shared_ptr<plugin::PluginCatalog> plugins);
 
+[[nodiscard]] config::PluginConnector to_plugin_connector(const plugin::PluginDescription& plugin,
+                                                          const plugin::ConnectorDescriptor& connector);
+
 }  // namespace sluice::app

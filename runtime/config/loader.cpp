@@ -90,6 +90,7 @@ ConnectorSet load_connectors(const DaemonConfig& daemon, const Environment& envi
     out.warnings.insert(out.warnings.end(), warnings.begin(), warnings.end());
     if (reading.config) {
       out.connectors.push_back(*std::move(reading.config));
+      out.job_records.merge(reading.job_records);
     } else {
       out.rejected.push_back(
           {.key = reading.key, .file = reading.file, .message = joined(of_severity(reading.findings, Severity::kError))});

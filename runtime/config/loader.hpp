@@ -33,6 +33,8 @@ struct PluginConnector {
   bool node_local = false;         // uses files or ports of the host that it runs on
   bool parallel = false;           // several instances of the sink may share its partitions
   ResolvedPlugin resolved{};
+  bool ordered = true;    // a sink keeps the order within a partition
+  bool compares = false;  // `sluice mirror verify` can read its tables
 };
 // `plugin` and `plugin_version` of a connector file → the connectors in that plugin. Called at most once per pair and load, for several
 // at once from threads of their own; its errors become the connector's error, at the position of `plugin`.
@@ -61,10 +63,14 @@ struct RejectedConnector {
   std::string message;  // every error of this definition, one a line, each with its place
 };
 
+// The contents of the files that remember job files. See jobs/history.hpp.
+using JobRecords = std::map<std::filesystem::path, std::string>;
+
 struct ConnectorSet {
   std::vector<ConnectorConfig> connectors;  // by key
   std::vector<RejectedConnector> rejected;  // by file
   std::vector<Finding> warnings;
+  JobRecords job_records{};  // to store before these connectors run
 };
 
 // Reads `file` and the SLUICE__ variables that do not name a connector. The error's message has every finding, one a line.

@@ -9,12 +9,16 @@
 #include <set>
 
 #include <fmt/format.h>
+#include <boost/json/serialize.hpp>
 
 #include "runtime/base/files.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/config/bind.hpp"
 #include "runtime/config/cluster_rules.hpp"
 #include "runtime/config/environment.hpp"
+#include "runtime/config/jobs/declaration.hpp"
+#include "runtime/config/jobs/job_file.hpp"
+#include "runtime/config/jobs/job_readings.hpp"
 #include "runtime/config/json_schema.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/keys/backend_schema.hpp"
@@ -33,6 +37,7 @@
 #include "runtime/config/suggest.hpp"
 #include "runtime/config/toml/toml_reader.hpp"
 #include "runtime/config/transform_config.hpp"
+#include "runtime/config/tree_json.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::config {
@@ -137,20 +142,6 @@ void reject_doubles(std::vector<ConnectorReading>& readings) {
   }
 }
 
-// Lays `under` below `over`: keys that `over` lacks.
-void merge_below(Tree& over, const Tree& under) {
-  auto* table = over.get<Tree::Table>();
-  const auto* from = under.get<Tree::Table>();
-  if (table == nullptr || from == nullptr) return;
-  for (const TreeMember& member : *from) {
-    if (Tree* present = over.find(member.key)) {
-      merge_below(*present, member.value);
-    } else {
-      table->push_back(member);
-    }
-  }
-}
-
 void apply_defaults(Tree& tree, const Tree& defaults) {
   Tree sections = defaults;
   std::erase_if(*sections.get<Tree::Table>(), [](const TreeMember& member) { return member.key == "topic"; });
@@ -189,6 +180,8 @@ class ConnectorReader {
   void read(const KnownPlugins& plugins, const std::vector<std::string>& keys, ReadFor purpose = ReadFor::kRunning) {
     Tree& tree = *reading_.tree;
     const std::optional<PluginConnector> plugin = find_plugin(tree, plugins);
+    if (plugin) apply_edition(*plugin, tree);
+    expansion_ = boost::json::serialize(tree_to_json(tree));
     std::vector<std::string> secret_files = secret_file_paths(tree);
     Tree plugin_tree = take_plugin_config(tree);
     if (purpose == ReadFor::kRunning && is_pinned_elsewhere(daemon_, text_at(tree, "node"))) {
@@ -239,7 +232,8 @@ class ConnectorReader {
   void describe(ConnectorConfig& config, const std::vector<std::string>& secret_files) {
     // A relative path has been made absolute, and nodes may keep their files in different directories.
     settings_["plugin"].value = std::filesystem::path(config.plugin).filename().string();
-    config.loaded = {reading_.text, settings_text(settings_), settings_text_without(settings_, secrets_.values)};
+    config.loaded = {reading_.text, settings_text(settings_), settings_text_without(settings_, secrets_.values), expansion_,
+                     reading_.is_of_job};
     config.referenced_files = referenced_files(config, secret_files, allowed_);
   }
 
@@ -291,8 +285,7 @@ class ConnectorReader {
   void resolve_plugin_path(Tree& tree) const {
     Tree* plugin = tree.find("plugin");
     std::string* path = plugin == nullptr ? nullptr : plugin->get<std::string>();
-    if (path == nullptr || path->find('/') == std::string::npos || path->starts_with('/') || path->find("${") != std::string::npos) return;
-    *path = (std::filesystem::path(reading_.file).parent_path() / *path).lexically_normal().string();
+    if (path != nullptr) *path = plugin_relative_to(reading_.file, *path);
   }
 
   Tree take_plugin_config(Tree& tree) {
@@ -325,47 +318,21 @@ class ConnectorReader {
     const std::string plugin = wanted_plugin(tree);
     const std::string type = text_at(tree, "type");
     if (plugin.empty()) return std::nullopt;
-    const Result<std::vector<PluginConnector>>& offered = plugins.at({plugin, pin_});
-    const Origin& origin = tree.find("plugin")->origin;
-    if (!offered) {
-      // The code precedes the message, which may be cut. See is_plugin_timeout().
-      const char* const when = offered.error().code() == "plugin.timeout" ? " yet [plugin.timeout]" : "";
-      reading_.findings.push_back(
-          error_at(origin, fmt::format("the plugin `{}` cannot be used{}: {}", plugin, when, offered.error().message())));
-      return std::nullopt;
-    }
-    const ConnectorType wanted = type == "sink" ? ConnectorType::kSink : ConnectorType::kSource;
-    std::vector<std::string> of_type;
-    std::vector<std::string> others;
-    for (const PluginConnector& connector : *offered) (connector.type == wanted ? of_type : others).push_back(connector.id);
-    if (of_type.empty()) {
-      const std::string has = others.empty() ? "nothing" : fmt::format("{}", fmt::join(others, ", "));
-      reading_.findings.push_back(
-          error_at(tree.find("type")->origin, fmt::format("the plugin `{}` has no {}; it has {}", plugin, type, has)));
-      return std::nullopt;
-    }
-    return choose(tree, *offered, wanted, of_type, plugin);
+    return choose_connector(plugins, {plugin, pin_}, type == "sink" ? ConnectorType::kSink : ConnectorType::kSource,
+                            text_at(tree, "connector"), tree, reading_.findings);
   }
 
-  std::optional<PluginConnector> choose(const Tree& tree, const std::vector<PluginConnector>& offered, ConnectorType wanted,
-                                        const std::vector<std::string>& ids, const std::string& plugin) {
-    std::string id = text_at(tree, "connector");
-    const std::string_view type = wanted == ConnectorType::kSink ? "sink" : "source";
-    if (id.empty() && ids.size() > 1) {
-      reading_.findings.push_back(error_at(
-          tree.find("plugin")->origin,
-          fmt::format("the plugin `{}` has the {}s {}: select one with `connector = \"{}\"`", plugin, type, fmt::join(ids, ", "), ids[0])));
-      return std::nullopt;
-    }
-    if (id.empty()) id = ids[0];
-    const auto found =
-        std::ranges::find_if(offered, [&](const PluginConnector& connector) { return connector.type == wanted && connector.id == id; });
-    if (found != offered.end()) return *found;
-    std::string hint = did_you_mean(id, ids);
-    if (hint.empty()) hint = fmt::format("; it has {}", fmt::join(ids, ", "));
-    reading_.findings.push_back(
-        error_at(tree.find("connector")->origin, fmt::format("the plugin `{}` has no {} `{}`{}", plugin, type, id, hint)));
-    return std::nullopt;
+  // A document without `edition` does not depend on the job declaration, which may even be invalid.
+  void apply_edition(const PluginConnector& plugin, Tree& tree) {
+    const Tree* const written = tree.find("edition");
+    if (written == nullptr) return;
+    if (written->get<std::string>() != nullptr)
+      return reading_.findings.push_back(error_at(written->origin, "`edition` must be a literal integer"));
+    if (written->get<std::int64_t>() == nullptr) return;
+    const boost::json::object settings = object_at(tree_to_json(tree).as_object(), kPluginConfigKey);
+    const auto declaration = declaration_for_settings(plugin, settings);
+    if (!declaration) return reading_.findings.push_back(error_at(written->origin, declaration.error().message()));
+    merge_below(tree, json_to_tree(default_settings(*declaration, *written->get<std::int64_t>(), /*is_in_job=*/false, settings), *written));
   }
 
   void read_plugin_config(const PluginConnector& plugin, Tree& tree) {
@@ -403,6 +370,7 @@ class ConnectorReader {
   const AllowList* allowed_;  // null for a connector file
   std::vector<EnvironmentVariable> for_plugin_;
   std::string pin_;
+  std::string expansion_;
   Secrets secrets_;
   PluginConfig plugin_config_;
   ResolvedSettings settings_;
@@ -424,7 +392,9 @@ ConnectorReading reading_of_stray_variable(const EnvironmentVariable& variable, 
 std::vector<ConnectorReading> read_connectors(const DaemonConfig& daemon, const Environment& environment, const SchemaSource& schemas,
                                               std::vector<Finding>& folder_findings, const std::set<std::string>& only_files) {
   std::vector<ConnectorReading> out;
-  for (const auto& file : connector_files(daemon.connectors_dir, folder_findings)) out.push_back(open_file(file));
+  for (const auto& file : runs_one_job_file(daemon) ? std::vector{daemon.file} : connector_files(daemon.connectors_dir, folder_findings))
+    out.push_back(open_file(file));
+  KnownPlugins plugins = expand_job_files(out, daemon, schemas, only_files);
   reject_doubles(out);
   std::vector<std::string> keys;
   for (const ConnectorReading& reading : out) keys.push_back(reading.key);
@@ -451,8 +421,10 @@ std::vector<ConnectorReading> read_connectors(const DaemonConfig& daemon, const 
     if (!reading.tree) continue;
     wanted.merge(readers.emplace_back(daemon, environment, reading).lay_over(variables[reading.key]));
   }
-  const KnownPlugins plugins = ask_plugins(wanted, schemas);
+  std::erase_if(wanted, [&](const WantedPlugin& plugin) { return plugins.contains(plugin); });
+  plugins.merge(ask_plugins(wanted, schemas));
   for (ConnectorReader& reader : readers) reader.read(plugins, keys);
+  reject_incomplete_jobs(out);
   std::ranges::move(strays, std::back_inserter(out));
   return out;
 }

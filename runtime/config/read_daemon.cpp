@@ -9,6 +9,7 @@
 #include "runtime/config/client_config.hpp"
 #include "runtime/config/encryption/key_file.hpp"
 #include "runtime/config/environment.hpp"
+#include "runtime/config/jobs/job_file.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/keys/backend_schema.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
@@ -92,7 +93,8 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
     out.config.file = absolute;
     return out;
   }
-  Tree tree = *std::move(parsed);
+  const bool is_job = is_job_file(*parsed);
+  Tree tree = is_job ? daemon_of_job(*parsed, out.findings) : *std::move(parsed);
   out.was_read = true;
   overlay(tree, daemon_schema(), daemon_variables(environment), 0, out.findings);
   if (for_client) remove_daemon_secrets(tree);
@@ -104,6 +106,7 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
   const ResolvedSettings settings = resolve_settings(tree, daemon_schema());
   fill_defaults(tree, daemon_schema());
   out.config = bind_daemon(tree, absolute);
+  if (is_job) out.config.connectors_dir = absolute;
   out.config.defaults = std::move(defaults);
   for (const auto& [path, setting] : settings) out.config.settings[path] = setting.value;
   if (!for_client) check_http(out.config, *tree.find("http"), out.findings);

@@ -25,6 +25,8 @@ struct ConnectorReading {
   std::optional<ConnectorConfig> config;  // present if there are no errors among the findings
   std::vector<Finding> findings;
   std::string text{};  // of the file
+  bool is_of_job = false;
+  JobRecords job_records{};
 };
 // By file; then one for each connector that only environment variables name. See load_connectors() for `only_files`.
 [[nodiscard]] std::vector<ConnectorReading> read_connectors(const DaemonConfig& daemon, const Environment& environment,

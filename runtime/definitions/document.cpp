@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
-#include "core/base/overload.hpp"
 #include "runtime/config/toml/toml_reader.hpp"
+#include "runtime/config/tree_json.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::definitions {
@@ -20,45 +20,6 @@ using config::Tree;
 
 constexpr int kDefinitionDepthMax = 20;
 constexpr std::size_t kDefinitionTextBytesMax = 256U << 10;  // with comments and white space
-
-json::value to_json(const Tree& tree) {
-  return std::visit(Overload{[](const Tree::Table& table) -> json::value {
-                               json::object out;
-                               for (const config::TreeMember& member : table) out[member.key] = to_json(member.value);
-                               return out;
-                             },
-                             [](const Tree::Array& items) -> json::value {
-                               json::array out;
-                               for (const Tree& item : items) out.push_back(to_json(item));
-                               return out;
-                             },
-                             [](const auto& scalar) { return json::value(scalar); }},
-                    tree.value);
-}
-
-// A value that `positions` lacks gets the position of its parent.
-Tree to_tree(const json::value& value, const Tree& positions) {
-  const Tree parent(false, positions.origin);
-  if (const auto* object = value.if_object()) {
-    Tree::Table table;
-    for (const auto& member : *object) {
-      const Tree* found = positions.find(member.key());
-      const Tree& at = found != nullptr ? *found : parent;
-      table.push_back({member.key(), at.origin, to_tree(member.value(), at)});
-    }
-    return {std::move(table), positions.origin};
-  }
-  if (const auto* array = value.if_array()) {
-    const auto* known = positions.get<Tree::Array>();
-    Tree::Array items;
-    for (const json::value& item : *array) items.push_back(to_tree(item, known != nullptr ? known->at(items.size()) : parent));
-    return {std::move(items), positions.origin};
-  }
-  if (value.is_bool()) return {value.get_bool(), positions.origin};
-  if (value.is_int64()) return {value.get_int64(), positions.origin};
-  if (value.is_double()) return {value.get_double(), positions.origin};
-  return {std::string(value.as_string()), positions.origin};
-}
 
 // Drops null members. Returns the first problem that keeps the value from being both TOML and JSON.
 std::optional<std::string> normalize(json::value& value, const std::string& path, int depth) {
@@ -110,7 +71,7 @@ std::string Document::text(std::string_view key) const {
 }
 
 Tree Document::tree() const {
-  return to_tree(values, positions);
+  return config::json_to_tree(values, positions);
 }
 
 std::expected<Document, config::Finding> parse_document(const json::value& input, const std::string& name) {
@@ -132,7 +93,7 @@ std::expected<Document, config::Finding> parse_document(const json::value& input
       auto parsed = config::parse_toml(text, name);
       if (!parsed) return std::unexpected(std::move(parsed).error());
       out.positions = *std::move(parsed);
-      value = to_json(out.positions);
+      value = config::tree_to_json(out.positions);
     }
   }
   if (!value.is_object()) return refuse("a definition must be a JSON object or a string of TOML");

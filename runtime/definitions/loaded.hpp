@@ -21,6 +21,7 @@ struct Entry {
   std::string running_key{};  // differs from the definition's key with node = "*"
   std::vector<config::StreamConfig> streams{};
   std::string file_text{};  // of the version in use, not masked; empty if there is none
+  std::string job_part{};   // if that is a job file: this connector as JSON, not masked
   std::string rejected{};   // why the latest version is not in use
   std::string note{};       // of the latest version, not masked; see note_of()
 };

@@ -74,7 +74,7 @@ Result<Shown> Service::show(const std::string& key, std::optional<std::uint64_t>
     if (version) return fail(Errc::kNotFound, fmt::format("connector '{}' is managed by a file and has no versions", key));
     const Result<std::string> on_disk = files::read(entry.file);
     SLUICE_TRY(const std::string text, entry.file_text.empty() ? on_disk : Result<std::string>(entry.file_text));
-    SLUICE_TRY(const Document document, require_document(boost::json::value(text), entry.file));
+    SLUICE_TRY(const Document document, require_document(boost::json::value(entry.job_part.empty() ? text : entry.job_part), entry.file));
     return Shown{entry, mask_secrets(document, options_.schemas), !on_disk || *on_disk != text};
   }
   SLUICE_TRY(const Version found, find_version(key, history, version.value_or(history.active_number())));

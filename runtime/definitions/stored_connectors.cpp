@@ -121,6 +121,7 @@ Loaded StoredConnectors::describe(const pipeline::DesiredState& merged, const co
     Entry& entry = out.entries.try_emplace(settings.key, Entry{.file = settings.origin.file}).first->second;
     entry.streams = settings.streams;
     entry.file_text = settings.loaded.file_text;
+    if (settings.loaded.is_of_job) entry.job_part = settings.loaded.expansion;
     entry.rejected = connector.config_rejected;
     out.is_valid = out.is_valid && entry.rejected.empty();
     if (daemon.cluster && settings.node == config::kEveryNode) entry.running_key = config::key_on_node(settings.key, daemon.cluster->node);

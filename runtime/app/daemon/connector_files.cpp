@@ -9,6 +9,7 @@
 
 #include "runtime/base/logging.hpp"
 #include "runtime/base/printable.hpp"
+#include "runtime/config/jobs/history.hpp"
 
 namespace sluice::app {
 namespace {
@@ -25,6 +26,11 @@ std::vector<std::string> changed_start_settings(const config::DaemonConfig& runn
   }
   if (running.http.tls.has_value() != edited.http.tls.has_value()) names.insert("http.tls");
   return {names.begin(), names.end()};
+}
+
+void remember_jobs(const config::ConnectorSet& set) {
+  if (const auto stored = config::store_job_records(set.job_records); !stored)
+    logging::Logger().warn("a later edit of a job file cannot be compared with this run: {}", stored.error().message());
 }
 
 }  // namespace
@@ -58,6 +64,7 @@ ConnectorFiles::Loaded ConnectorFiles::load(bool dry_run) {
     set = config::load_connectors(daemon, environment_, schemas_);
   }
   for (const config::Finding& warning : set.warnings) loaded.warnings.push_back(config::to_string(warning));
+  if (!dry_run) remember_jobs(set);
   loaded.desired = accept(std::move(set), previous_);
   loaded.daemon = daemon;
 
@@ -90,6 +97,7 @@ pipeline::DesiredState ConnectorFiles::accept(config::ConnectorSet set, const pi
 pipeline::DesiredState ConnectorFiles::load_again(const std::set<std::string>& files) {
   if (files.empty()) return previous_;
   config::ConnectorSet set = config::load_connectors(daemon_, environment_, schemas_, files);
+  remember_jobs(set);
   // A file that has disappeared, or has taken the key of another connector, keeps its state until the next load().
   std::erase_if(set.rejected, [&](const config::RejectedConnector& rejected) { return !files.contains(rejected.file); });
   std::erase_if(set.connectors, [&](const config::ConnectorConfig& next) {

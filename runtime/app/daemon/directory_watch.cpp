@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "runtime/config/referenced_files.hpp"
+
 namespace sluice::app {
 
 bool DirectoryWatch::poll() {
@@ -17,6 +19,7 @@ bool DirectoryWatch::poll() {
 DirectoryWatch::Listing DirectoryWatch::scan() const {
   Listing listing;
   std::error_code error;
+  if (std::filesystem::is_regular_file(directory_, error)) return {{".", config::file_version(directory_)}};  // a job that runs by itself
   for (std::filesystem::directory_iterator entry(directory_, error), end; !error && entry != end; entry.increment(error)) {
     const std::string name = entry->path().filename().string();
     if (name.starts_with('.') || !name.ends_with(".toml")) continue;

@@ -2,6 +2,7 @@
 #include <sluice/size.hpp>
 
 #include "core/client/topic.hpp"
+#include "runtime/config/jobs/declaration.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/kafka_topics.hpp"
 #include "runtime/config/schemas.hpp"
@@ -419,6 +420,12 @@ std::vector<Schema> topic_members() {
 const Schema& connector_schema() {
   static const Schema schema = [] {
     Schema out{.kind = Kind::kTable, .members = connector_head()};
+    out.members.push_back({.name = "edition",
+                           .kind = Kind::kInteger,
+                           .description = "Selects the defaults of the plugin's settings. Use the newest edition for a new connector.",
+                           .default_toml = "1",
+                           .minimum = 1,
+                           .maximum = kNewestEdition});
     out.members.push_back({.name = "node",
                            .description = "Cluster member that runs this connector, or `\"*\"` to run it on every node.",
                            .default_note = "any one node",

@@ -10,6 +10,7 @@
 #include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/printable.hpp"
+#include "runtime/config/judges.hpp"
 
 namespace sluice::app {
 namespace fs = std::filesystem;
@@ -33,16 +34,21 @@ void print_job_summary(const Console& console, const JobPlan& plan, const fs::pa
     return;
   }
   const std::string directory = root.string();
-  console.print(text + fmt::format("\n{} in the connector files, then run{}:\n"
-                                   "  sluice doctor   # checks the settings and connections\n"
-                                   "  sluice run      # starts the job, with its console at http://127.0.0.1:8090\n",
-                                   report.ok() ? "Review [plugin_config]" : "Fix these errors",
-                                   directory.empty() ? "" : " in " + printable(directory)));
+  const std::string job = plan.files.size() == 1 ? " " + plan.files.front().path.string() : "";
+  const char* const review = job.empty() ? "Review [plugin_config]" : "Review the settings";
+  console.print(text + fmt::format("\n{0} in the {1}, then run{2}:\n"
+                                   "  sluice doctor{3}   # checks the settings and connections\n"
+                                   "  sluice run{3}      # starts the job, with its console at http://127.0.0.1:8090\n",
+                                   report.ok() ? review : "Fix these errors", job.empty() ? "connector files" : "job file",
+                                   directory.empty() ? "" : " in " + printable(directory), job));
 }
 
 }  // namespace
 
 Result<ExitCode> init_job(const Console& console, const InitOptions& options) {
+  const std::string job_name = options.job.ends_with(".toml") ? options.job.substr(0, options.job.rfind('.')) : options.job;
+  if (!options.job.empty() && !config::is_connector_key(job_name))
+    return fail(Errc::kInvalidArgument, "--job needs a name of lower-case words joined by underscores, such as `orders`");
   config::DaemonConfig daemon;
   daemon.plugin_path = options.plugin_path;
   const auto catalog = make_plugin_catalog(daemon, {});
@@ -50,7 +56,9 @@ Result<ExitCode> init_job(const Console& console, const InitOptions& options) {
                                                      .sink = {.plugin = options.sink},
                                                      .topic = options.topic,
                                                      .plugin_path = options.plugin_path,
-                                                     .full = options.full}));
+                                                     .full = options.full,
+                                                     .edition = options.edition,
+                                                     .job_name = job_name}));
   const fs::path root = options.dir == "." ? fs::path() : options.dir;
   SLUICE_CHECK(write_job(plan, root));
 

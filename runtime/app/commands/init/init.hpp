@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "runtime/app/console.hpp"
+#include "runtime/config/jobs/declaration.hpp"
 
 namespace sluice::app {
 
@@ -16,6 +17,8 @@ struct InitOptions {
   std::filesystem::path dir = ".";
   std::vector<std::filesystem::path> plugin_path{};
   bool full = false;  // list every setting
+  std::int64_t edition = config::kNewestEdition;
+  std::string job{};  // the name of a job file to write instead
 };
 
 // `sluice init`: writes sluice.toml and two connector files, then validates them. Writes nothing if one of them exists.

@@ -72,12 +72,50 @@ std::string plugin_config_section(const plugin::ConnectorDescriptor& connector, 
   return out + "\n# ---- Optional settings, with their defaults where they have one ----\n" + settings.optional;
 }
 
+std::string plugin_path_section(std::string_view header, const std::vector<std::filesystem::path>& plugin_path) {
+  json::array directories;
+  for (const auto& directory : plugin_path) directories.emplace_back(std::filesystem::absolute(directory).lexically_normal().string());
+  return directories.empty() ? "" : fmt::format("\n[{}]\n{}", header, toml_assignment("path", directories));
+}
+
+void show_as_defaults(json::value& schema, const json::object& values) {
+  if (!schema.is_object() || !schema.get_object()["properties"].is_object()) return;
+  if (json::array* const required = schema.get_object()["required"].if_array()) {
+    const auto implied =
+        std::ranges::remove_if(*required, [&](const json::value& key) { return key.is_string() && values.contains(key.get_string()); });
+    required->erase(implied.begin(), implied.end());
+  }
+  for (const auto& member : values) {
+    json::value* const rules = schema.at("properties").get_object().if_contains(member.key());
+    if (rules == nullptr || !rules->is_object()) continue;
+    rules->get_object().erase("x-sluice-required");
+    rules->get_object()["default"] = member.value();
+    if (member.value().is_object()) show_as_defaults(*rules, member.value().get_object());
+  }
+}
+
 }  // namespace
 
 std::string daemon_file_text(const std::vector<std::filesystem::path>& plugin_path) {
-  json::array directories;
-  for (const auto& directory : plugin_path) directories.emplace_back(std::filesystem::absolute(directory).lexically_normal().string());
-  return kDaemonTemplate + (directories.empty() ? "" : "\n[plugins]\n" + toml_assignment("path", directories));
+  return kDaemonTemplate + plugin_path_section("plugins", plugin_path);
+}
+
+std::string job_end_text(const plugin::ConnectorDescriptor& connector, const std::string& plugin, const json::object& settings,
+                         const json::object& implied, bool full) {
+  boost::system::error_code no_schema;
+  json::value schema = json::parse(connector.config_schema_json, no_schema);
+  show_as_defaults(schema, implied);
+  const SettingsText text = commented_settings(schema, settings);
+  return fmt::format("\n{}[{}]\n{}{}{}{}", toml_comment(connector.summary), connector.is_sink ? "sink" : "source",
+                     toml_assignment("plugin", json::value(plugin)),
+                     connector.id == plugin ? "" : toml_assignment("connector", json::value(connector.id)), text.active,
+                     full ? text.optional : "");
+}
+
+std::string job_file_text(const std::string& name, std::int64_t edition, const std::string& ends,
+                          const std::vector<std::filesystem::path>& plugin_path) {
+  return fmt::format("# Keep secrets out of this file with \"${{env:NAME}}\" or \"${{file:/path}}\".\n{}edition = {}\n{}{}",
+                     toml_assignment("name", json::value(name)), edition, ends, plugin_path_section("daemon.plugins", plugin_path));
 }
 
 std::string connector_file_text(const plugin::ConnectorDescriptor& connector, const json::object& file, std::string_view streams_comment,

@@ -10,9 +10,11 @@
 #include <boost/json.hpp>
 
 #include "core/client/topic.hpp"
-#include "runtime/app/commands/init/job_declaration.hpp"
 #include "runtime/app/commands/init/job_files.hpp"
+#include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/files.hpp"
+#include "runtime/config/jobs/planner.hpp"
+#include "runtime/config/tree_json.hpp"
 
 namespace sluice::app {
 namespace fs = std::filesystem;
@@ -22,35 +24,9 @@ namespace {
 constexpr std::string_view kLogOfRows = "writes a log, not a table: a row that the source sends again is added again, and none is deleted";
 
 struct JobConnector {
-  std::string key{};
-  std::string plugin{};  // an id or an absolute path
+  config::JobMember member{};
   plugin::ConnectorDescriptor descriptor{};
-  JobDeclaration declaration{};
 };
-
-// What the two ends have agreed on.
-struct JobTerms {
-  JobAcceptance acceptance{};
-  std::vector<JobOffer> offers{};
-  std::string topics{};  // empty if the sink reads the source's own topic
-  bool is_mirror = false;
-  bool can_verify = false;
-  bool ignores_keys = false;
-};
-
-// RFC 7396.
-void merge_job_patch(json::object& target, const json::object& patch) {
-  for (const auto& member : patch) {
-    if (member.value().is_null()) {
-      target.stable_erase(member.key());
-    } else if (member.value().is_object()) {
-      json::value& table = target[member.key()];
-      merge_job_patch(table.is_object() ? table.get_object() : table.emplace_object(), member.value().get_object());
-    } else {
-      target[member.key()] = member.value();
-    }
-  }
-}
 
 const plugin::ConnectorDescriptor* connector_of_type(const plugin::PluginDescription& plugin, const std::string& type) {
   const auto found = std::ranges::find(plugin.connectors, type == "sink", &plugin::ConnectorDescriptor::is_sink);
@@ -60,11 +36,12 @@ const plugin::ConnectorDescriptor* connector_of_type(const plugin::PluginDescrip
 Result<JobConnector> make_job_connector(const std::string& plugin, const plugin::ConnectorDescriptor& descriptor,
                                         std::string_view variant) {
   const std::string suffix = descriptor.is_sink ? "_sink" : "_source";
-  SLUICE_TRY(JobDeclaration declaration, read_job_declaration(descriptor, variant));
-  return JobConnector{.key = descriptor.id.ends_with(suffix) ? descriptor.id : descriptor.id + suffix,
-                      .plugin = plugin,
-                      .descriptor = descriptor,
-                      .declaration = std::move(declaration)};
+  config::JobMember member{.key = descriptor.id.ends_with(suffix) ? descriptor.id : descriptor.id + suffix,
+                           .plugin = plugin,
+                           .connector = to_plugin_connector({}, descriptor)};
+  SLUICE_TRY(member.declaration, config::read_job_declaration(member.connector, variant));
+  member.base = member.declaration.start;
+  return JobConnector{.member = std::move(member), .descriptor = descriptor};
 }
 
 // Inspects every installed plugin, so it is tried last.
@@ -74,7 +51,7 @@ Result<JobConnector> choose_job_variant(plugin::PluginCatalog& catalog, const st
     const plugin::ConnectorDescriptor* const descriptor = found ? connector_of_type(*found, type) : nullptr;
     if (descriptor == nullptr) continue;
     installed.push_back(file.stem().string());
-    const auto declaration = read_job_declaration(*descriptor, "");
+    const auto declaration = config::read_job_declaration(to_plugin_connector(*found, *descriptor), "");
     if (!declaration) continue;
     if (std::ranges::count(declaration->variants, name) > 0) return make_job_connector(installed.back(), *descriptor, name);
     installed.insert(installed.end(), declaration->variants.begin(), declaration->variants.end());
@@ -93,116 +70,75 @@ Result<JobConnector> choose_job_connector(plugin::PluginCatalog& catalog, const 
   return descriptor != nullptr ? make_job_connector(id, *descriptor, "") : choose_job_variant(catalog, name, type);
 }
 
-bool agrees_on_changes(const JobDeclaration& source, const JobDeclaration& sink) {
-  const auto acceptance = sink.accepts.find(RecordKind::kChanges);
-  return acceptance != sink.accepts.end() && std::ranges::any_of(acceptance->second.wants, [&](const std::string& name) {
-           const auto offer = source.offers.find(name);
-           return offer != source.offers.end() && offer->second.sends_changes;
-         });
+JobFile finish_job_file(const JobConnector& connector, json::object file, const JobEnd& end, std::string_view streams_comment,
+                        const JobRequest& request) {
+  if (request.edition > 1) file["edition"] = request.edition;
+  config::merge_patch(file, end.connector);
+  config::merge_patch(file, json::object{{"plugin_config", end.plugin_config}});
+  return {.path = fs::path("connectors.d") / (connector.member.key + ".toml"),
+          .text = connector_file_text(connector.descriptor, file, streams_comment, request.full)};
 }
 
-// A row is also an object, and every record is also bytes.
-Result<RecordKind> choose_accepted_kind(const JobConnector& source, const JobConnector& sink) {
-  const auto& accepts = sink.declaration.accepts;
-  const RecordKind produced = agrees_on_changes(source.declaration, sink.declaration) ? RecordKind::kChanges : source.declaration.produces;
-  for (const RecordKind kind : {produced, produced == RecordKind::kRows ? RecordKind::kObjects : produced, RecordKind::kBytes}) {
-    if (accepts.contains(kind)) return kind;
+std::vector<JobFile> as_connector_files(const JobConnector& source, const JobConnector& sink, const config::PlannedJob& planned,
+                                        const JobRequest& request) {
+  std::string writes = planned.routes_tables ? "This topic holds the source's position. Each table gets its own topic in the same stream."
+                                             : "The topic that this source writes.";
+  if (source.member.declaration.produces != config::RecordKind::kChanges)
+    writes += " By default a topic keeps the newest 10 GiB of each partition.";
+  std::string reads = "The records that this sink reads.";
+  if (planned.sinks.front().ignores_keys) reads += fmt::format(" It {}.", kLogOfRows);
+  return {{.path = "sluice.toml", .text = daemon_file_text(request.plugin_path)},
+          finish_job_file(source, planned.source, request.source, writes, request),
+          finish_job_file(sink, planned.sinks.front().file, request.sink, reads, request)};
+}
+
+// Starting values are written for a file in connectors.d, and a job file is one level higher.
+void raise_relative_paths(json::value& value) {
+  if (value.is_string() && value.get_string().starts_with("../")) value.get_string().erase(0, 3);
+  if (!value.is_array()) return;
+  for (json::value& item : value.get_array()) raise_relative_paths(item);
+}
+
+// A job file holds only the starting values that the loader would not derive. `derived` is the plan without starting values.
+std::string job_end_section(const JobConnector& connector, const json::object& derived, const JobRequest& request) {
+  const config::JobMember& member = connector.member;
+  json::object settings = config::object_at(member.declaration.start, "plugin_config");
+  for (const auto& setting : config::object_at(derived, "plugin_config")) settings.stable_erase(setting.key());
+  for (const std::string& name : member.declaration.unique_names) settings[name] = request.unique_name;
+  json::object implied =
+      config::object_at(config::default_settings(member.declaration, request.edition, /*is_in_job=*/true, settings), "plugin_config");
+  for (const auto& setting : implied) {
+    if (settings.contains(setting.key()) && settings.at(setting.key()) == setting.value()) settings.stable_erase(setting.key());
   }
-  std::vector<std::string_view> accepted;
-  accepted.reserve(accepts.size());
-  for (const auto& entry : accepts) accepted.push_back(describe(entry.first));
-  return fail(Errc::kInvalidArgument,
-              fmt::format("`{}` produces {}, but `{}` accepts only {}; choose another pair, or write the job by hand with transforms that "
-                          "convert the records",
-                          source.descriptor.id, describe(produced), sink.descriptor.id, fmt::join(accepted, " and ")));
-}
-
-Result<JobTerms> agree_job_terms(const JobConnector& source, const JobConnector& sink) {
-  SLUICE_TRY(const RecordKind kind, choose_accepted_kind(source, sink));
-  JobTerms terms{.acceptance = sink.declaration.accepts.at(kind),
-                 .topics = source.declaration.topics,
-                 .ignores_keys = source.declaration.produces == RecordKind::kRows && kind < RecordKind::kRows};
-  if (kind == RecordKind::kObjects || kind == RecordKind::kBytes) terms.acceptance.wants.emplace_back(kAppendOnlyOffer);
-  for (const std::string& name : terms.acceptance.wants) {
-    const auto offer = source.declaration.offers.find(name);
-    if (offer == source.declaration.offers.end() || (offer->second.sends_changes && kind != RecordKind::kChanges)) continue;
-    terms.offers.push_back(offer->second);
-    if (offer->second.has_one_topic) terms.topics.clear();
-    if (name == kMirrorOffer) terms.is_mirror = true;
-  }
-  terms.can_verify =
-      terms.is_mirror && source.descriptor.action(kCompareAction) != nullptr && sink.descriptor.action(kCompareAction) != nullptr;
-  return terms;
-}
-
-json::object starting_job_file(const JobConnector& connector, json::object stream, const std::string& unique_name) {
-  json::object file{{"key", connector.key}, {"type", connector.descriptor.is_sink ? "sink" : "source"}, {"plugin", connector.plugin}};
-  if (connector.descriptor.id != connector.plugin) file["connector"] = connector.descriptor.id;
-  file["streams"].emplace_array().emplace_back(std::move(stream));
-  merge_job_patch(file, connector.declaration.start);
-  // Default names come from the connector's key, which is the same in every job.
-  json::object names;
-  for (const std::string& setting : connector.declaration.unique_names) names[setting] = unique_name;
-  merge_job_patch(file, json::object{{"plugin_config", std::move(names)}});
-  return file;
-}
-
-JobFile finish_job_file(const JobConnector& connector, json::object file, const JobEnd& end, std::string_view streams_comment, bool full) {
-  merge_job_patch(file, end.connector);
-  merge_job_patch(file, json::object{{"plugin_config", end.plugin_config}});
-  return {.path = fs::path("connectors.d") / (connector.key + ".toml"),
-          .text = connector_file_text(connector.descriptor, file, streams_comment, full)};
-}
-
-JobFile plan_source_file(const JobConnector& source, const JobTerms& terms, const client::TopicName& topic, const JobRequest& request) {
-  json::object stream{{"stream", topic.stream}, {"topic", topic.topic}};
-  std::string comment = terms.topics.empty() ? "The topic that this source writes."
-                                             : "This topic holds the source's position. Each table gets its own topic in the same stream.";
-  if (source.declaration.produces == RecordKind::kChanges) {
-    stream["retention"] = json::object{{"age", "1d"}, {"bytes", "64MiB"}};
-    stream["segment_bytes"] = "16MiB";
-  } else {
-    comment += " By default a topic keeps the newest 10 GiB of each partition.";
-  }
-  json::object file = starting_job_file(source, std::move(stream), request.unique_name);
-  for (const JobOffer& offer : terms.offers) merge_job_patch(file, offer.file);
-  return finish_job_file(source, std::move(file), request.source, comment, request.full);
-}
-
-JobFile plan_sink_file(const JobConnector& sink, const JobTerms& terms, const client::TopicName& topic, const JobRequest& request) {
-  json::object stream{{"stream", topic.stream},
-                      {terms.topics.empty() ? "topic" : "topic_pattern", terms.topics.empty() ? topic.topic : terms.topics}};
-  json::object file = starting_job_file(sink, std::move(stream), request.unique_name);
-  if (terms.is_mirror) {
-    file["request_snapshots"] = true;
-    if (terms.can_verify) file["verify"] = json::object{{"interval", "1d"}, {"rows_per_second", 5000}};
-  } else if (!sink.descriptor.ordered) {
-    file["ordering"] = "none";
-  }
-  merge_job_patch(file, terms.acceptance.file);
-  std::string comment = "The records that this sink reads.";
-  if (terms.ignores_keys) comment += fmt::format(" It {}.", kLogOfRows);
-  return finish_job_file(sink, std::move(file), request.sink, comment, request.full);
+  for (auto& setting : settings) raise_relative_paths(setting.value());
+  config::merge_patch(implied, config::object_at(derived, "plugin_config"));
+  return job_end_text(connector.descriptor, member.plugin, settings, implied, request.full);
 }
 
 }  // namespace
 
-Result<JobPlan> plan_job(plugin::PluginCatalog& catalog, const JobRequest& request) {
+Result<JobPlan> plan_job(plugin::PluginCatalog& catalog, JobRequest request) {
   SLUICE_TRY(const client::TopicName topic, client::parse_topic_name(request.topic));
   SLUICE_TRY(const JobConnector source, choose_job_connector(catalog, request.source.plugin, "source"));
   SLUICE_TRY(const JobConnector sink, choose_job_connector(catalog, request.sink.plugin, "sink"));
-  SLUICE_TRY(const JobTerms terms, agree_job_terms(source, sink));
-  JobRequest named = request;
-  if (named.unique_name.empty()) named.unique_name = fmt::format("sluice_{:08x}", std::random_device()());
+  // Default names come from the connector's key, which is the same in every job.
+  if (request.unique_name.empty()) request.unique_name = fmt::format("sluice_{:08x}", std::random_device()());
+  config::JobSpec job{.source = source.member, .sinks = {sink.member}, .topic = topic, .unique_name = request.unique_name};
+  if (!request.job_name.empty()) job.source.base = job.sinks.front().base = json::object();
+  SLUICE_TRY(const config::PlannedJob planned, config::plan_connectors(job));
 
-  JobPlan plan{.source_key = source.key, .sink_key = sink.key};
-  if (terms.ignores_keys) plan.note = fmt::format("{} {}.", sink.descriptor.id, kLogOfRows);
-  plan.files.push_back({.path = "sluice.toml", .text = daemon_file_text(request.plugin_path)});
-  plan.files.push_back(plan_source_file(source, terms, topic, named));
-  plan.files.push_back(plan_sink_file(sink, terms, topic, named));
-  plan.directories.emplace_back("connectors.d");
+  JobPlan plan{.source_key = source.member.key, .sink_key = sink.member.key};
+  if (planned.sinks.front().ignores_keys) plan.note = fmt::format("{} {}.", sink.descriptor.id, kLogOfRows);
+  if (request.job_name.empty()) {
+    plan.files = as_connector_files(source, sink, planned, request);
+    plan.directories.emplace_back("connectors.d");
+  } else {
+    const std::string ends = job_end_section(source, planned.source, request) + job_end_section(sink, planned.sinks.front().file, request);
+    plan.files.push_back({request.job_name + ".toml", job_file_text(request.job_name, request.edition, ends, request.plugin_path)});
+    plan.directories.emplace_back(".");
+  }
   for (const JobConnector* connector : {&source, &sink}) {
-    if (!connector->declaration.directory.empty()) plan.directories.emplace_back(connector->declaration.directory);
+    if (!connector->member.declaration.directory.empty()) plan.directories.emplace_back(connector->member.declaration.directory);
   }
   return plan;
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Derives the files of a job from what its source produces and its sink accepts. See docs/reference/job-declaration.md.
+// Writes the files of a new job, with the settings that runtime/config/jobs/planner.hpp derives.
 #pragma once
 
 #include <filesystem>
@@ -30,6 +30,8 @@ struct JobRequest {
   std::string unique_name{};  // for what the job creates at a server, such as a replication slot; random if empty
   std::vector<std::filesystem::path> plugin_path{};
   bool full = false;  // also list the settings that keep their default, as comments
+  std::int64_t edition = 1;
+  std::string job_name{};  // if set, the plan is the job file NAME.toml, and the overrides and `topic` do not apply
 };
 
 struct JobFile {
@@ -39,7 +41,7 @@ struct JobFile {
 
 // Paths are relative to the job's directory.
 struct JobPlan {
-  std::vector<JobFile> files{};  // sluice.toml, the source's file, the sink's file
+  std::vector<JobFile> files{};  // sluice.toml, the source's file, the sink's file; or one job file
   std::vector<std::filesystem::path> directories{};
   std::string source_key{};
   std::string sink_key{};
@@ -47,7 +49,7 @@ struct JobPlan {
 };
 
 // Fails with the reason if a plugin is missing or the pair cannot work. Writes nothing.
-[[nodiscard]] Result<JobPlan> plan_job(plugin::PluginCatalog& catalog, const JobRequest& request);
+[[nodiscard]] Result<JobPlan> plan_job(plugin::PluginCatalog& catalog, JobRequest request);
 
 // Creates the plan's directories and files in `root`. Writes nothing if one of the files exists.
 [[nodiscard]] Result<void> write_job(const JobPlan& plan, const std::filesystem::path& root);

@@ -7,6 +7,7 @@
 
 #include "runtime/api/http/access/certificate.hpp"
 #include "runtime/app/commands/offline/check_connector.hpp"
+#include "runtime/app/commands/offline/check_expansion.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/online/existing_topics.hpp"
 #include "runtime/app/module.hpp"
@@ -45,7 +46,7 @@ void check_certificate(const config::DaemonConfig& daemon, std::vector<config::F
 
 }  // namespace
 
-Result<ExitCode> check(const Console& console, const std::filesystem::path& config) {
+Result<ExitCode> check(const Console& console, const std::filesystem::path& config, bool expand) {
   std::shared_ptr<plugin::PluginCatalog> plugins;
   config::DaemonConfig loaded;
   const auto make_schemas = [&](const config::DaemonConfig& daemon) {
@@ -54,7 +55,9 @@ Result<ExitCode> check(const Console& console, const std::filesystem::path& conf
     return schemas_of(plugins);
   };
   ExistingTopics topics;
+  json::array expansion;
   auto report = config::check(config, config::process_environment(), make_schemas, [&](const config::ConnectorConfig& connector) {
+    if (expand) expansion.push_back(describe_expansion(connector, schemas_of(plugins)));
     auto findings = check_connector(connector, *plugins);
     std::ranges::move(topics.compare(loaded, connector), std::back_inserter(findings));
     return findings;
@@ -72,9 +75,11 @@ Result<ExitCode> check(const Console& console, const std::filesystem::path& conf
     for (const auto& finding : report.findings) findings.push_back(finding_json(finding));
     out["findings"] = std::move(findings);
     out["connectors"] = json::value_from(report.connectors);
+    if (expand) out["expansion"] = std::move(expansion);
     console.print_json(out);
     return code;
   }
+  for (const json::value& connector : expansion) console.print(expansion_text(connector.as_object()));
   for (const auto& finding : report.findings) console.print(config::to_string(finding) + "\n");
   const auto errors = std::ranges::count(report.findings, config::Severity::kError, &config::Finding::severity);
   console.print(fmt::format("{}: {} error(s), {} warning(s), {} valid connector(s)\n", printable(config.string()), errors,

@@ -45,17 +45,27 @@ void add_init_command(CLI::App& app, CommandLine& line) {
                                   [&init](const Console& console) { return init_job(console, init); });
   command->add_option("--source", init.source, "Source plugin, such as file or kafka_source; see `sluice plugin list`")->required();
   command->add_option("--sink", init.sink, "Sink plugin, such as stdout or postgres_sink")->required();
-  command->add_option("--topic", init.topic, "The stream/topic between them")->capture_default_str();
+  CLI::Option* topic = command->add_option("--topic", init.topic, "The stream/topic between them")->capture_default_str();
+  command->add_option("--job", init.job, "Write one job file with this name, instead of sluice.toml and two connector files")
+      ->excludes(topic);
+  command->add_option("--edition", init.edition, "The edition of the defaults")
+      ->capture_default_str()
+      ->check(CLI::Range(std::int64_t{1}, config::kNewestEdition));
   command->add_option("--dir", init.dir, "Directory to write to; created if missing")->capture_default_str();
   command->add_flag("--full", init.full, "List every setting, not only those that the job needs");
   command->add_option("--plugin-path", init.plugin_path, "Search this directory for plugins first; may be repeated");
+}
+
+void add_config_argument(CLI::App& command, std::filesystem::path& config) {
+  CLI::Option* option = command.add_option("--config", config, kConfigHelp)->capture_default_str();
+  command.add_option("FILE", config, "A job file, instead of --config")->excludes(option);
 }
 
 void add_daemon_commands(CLI::App& app, CommandLine& line) {
   auto& run = line.make<RunOptions>();
   CLI::App* command = add_command(app, line, "run", "Run the daemon in the foreground until SIGTERM",
                                   [&run](const Console& console) -> Result<ExitCode> { run_daemon(console, run); });
-  command->add_option("--config", run.config, kConfigHelp)->capture_default_str();
+  add_config_argument(*command, run.config);
   command->add_option("--pid-file", run.pid_file, "Write the process id to this file; removed at exit");
   command->add_flag("--check-plugins", run.check_plugins, "Detect plugin API violations at run time (slower)");
   CLI::Option* drained =
@@ -73,14 +83,14 @@ void add_daemon_commands(CLI::App& app, CommandLine& line) {
 
   auto& config = line.make<std::filesystem::path>();
   config = "sluice.toml";
-  add_command(app, line, "check", "Validate the daemon and connector configuration without starting anything",
-              [&config](const Console& console) { return check(console, config); })
-      ->add_option("--config", config, kConfigHelp)
-      ->capture_default_str();
-  add_command(app, line, "doctor", "Check the host, the data directory and each connector's back end",
-              [&config](const Console& console) { return doctor(console, config); })
-      ->add_option("--config", config, kConfigHelp)
-      ->capture_default_str();
+  auto& expand = line.make<bool>();
+  command = add_command(app, line, "check", "Validate the daemon and connector configuration without starting anything",
+                        [&config, &expand](const Console& console) { return check(console, config, expand); });
+  command->add_flag("--expand", expand, "Print each connector with the settings that its job file and its edition add");
+  add_config_argument(*command, config);
+  command = add_command(app, line, "doctor", "Check the host, the data directory and each connector's back end",
+                        [&config](const Console& console) { return doctor(console, config); });
+  add_config_argument(*command, config);
 }
 
 void add_transform_commands(CLI::App& app, CommandLine& line) {

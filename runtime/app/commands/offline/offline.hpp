@@ -17,7 +17,7 @@ namespace sluice::app {
 [[nodiscard]] Result<ExitCode> show_version(const Console& console);
 
 // Every error and warning with its place; kConfigInvalid if there is an error.
-[[nodiscard]] Result<ExitCode> check(const Console& console, const std::filesystem::path& config);
+[[nodiscard]] Result<ExitCode> check(const Console& console, const std::filesystem::path& config, bool expand);
 
 struct PluginPlaces {
   std::filesystem::path config = "sluice.toml";  // [plugins] of this file, if it exists

@@ -82,7 +82,7 @@ bool is_local_job(const config::DaemonConfig& daemon) {
   const std::string host = daemon.http.address.substr(0, daemon.http.address.rfind(':'));
   const bool is_private = !daemon.http.tcp || config::is_loopback(host);
   if (std::filesystem::exists(daemon.data_dir / "LOCK", ignored)) return is_private || host == "0.0.0.0" || host == "[::]";
-  return is_private && std::filesystem::is_directory(daemon.connectors_dir, ignored);
+  return is_private && std::filesystem::exists(daemon.connectors_dir, ignored);
 }
 
 // False if the caller may not read the directory.

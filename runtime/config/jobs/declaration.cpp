@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/app/commands/init/job_declaration.hpp"
+#include "runtime/config/jobs/declaration.hpp"
 
 #include <algorithm>
 #include <array>
@@ -8,12 +8,12 @@
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
-#include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/plugin_config.hpp"
 #include "runtime/config/toml/toml_reader.hpp"
+#include "runtime/config/tree_json.hpp"
 
-namespace sluice::app {
+namespace sluice::config {
 namespace json = boost::json;
 namespace {
 
@@ -30,6 +30,10 @@ class DeclarationReader {
     for (const auto& member : variants) out.variants.emplace_back(member.key());
     for (const auto& member : table(variants, variant)) root[member.key()] = member.value();
     out.start = table(root, "start");
+    out.when = table(root, "when");
+    if (const json::value list = take(root, "defaults", json::kind::array); list.is_array()) {
+      for (const json::value& item : list.get_array()) out.defaults.push_back(read_defaults(item));
+    }
     out.unique_names = texts(root, "unique_names");
     out.directory = text(root, "directory");
     if (out.directory.contains('/') || out.directory.starts_with('.')) note("`directory` must be a plain name");
@@ -40,6 +44,17 @@ class DeclarationReader {
   [[nodiscard]] const std::string& mistake() const { return mistake_; }
 
  private:
+  JobDefaults read_defaults(const json::value& item) {
+    JobDefaults out{.file = item.is_object() ? item.get_object() : json::object()};
+    const json::value edition = take(out.file, "edition", json::kind::int64);
+    out.edition = edition.is_int64() ? edition.get_int64() : 1;
+    out.is_for_jobs_only = take(out.file, "jobs_only", json::kind::bool_) == true;
+    if (out.edition < 2 && !out.is_for_jobs_only) note("[[defaults]] needs an `edition` of at least 2, or `jobs_only`");
+    out.when = table(out.file, "when");
+    out.unless = texts(out.file, "unless");
+    return out;
+  }
+
   void read_source(json::object& root, JobDeclaration& out) {
     if (root.contains("produces")) out.produces = kind_named(text(root, "produces"));
     out.topics = text(root, "topics");
@@ -105,10 +120,16 @@ class DeclarationReader {
   std::string mistake_;
 };
 
+json::object schema_object(const PluginConnector& connector) {
+  boost::system::error_code ignored;
+  const json::value schema = json::parse(connector.config_schema_json, ignored);
+  return schema.is_object() ? schema.get_object() : json::object();
+}
+
 // Such a sink takes any record. It is a mirror if `sluice mirror verify` can read its tables.
-void accept_by_default(const plugin::ConnectorDescriptor& sink, JobDeclaration& declaration) {
+void accept_by_default(const PluginConnector& sink, JobDeclaration& declaration) {
   declaration.accepts[RecordKind::kBytes] = {};
-  if (sink.action(kCompareAction) != nullptr) declaration.accepts[RecordKind::kChanges].wants = {kMirrorOffer, "bulk_changes"};
+  if (sink.compares) declaration.accepts[RecordKind::kChanges].wants = {kMirrorOffer, "bulk_changes"};
 }
 
 }  // namespace
@@ -117,26 +138,53 @@ std::string_view describe(RecordKind kind) {
   return kRecordKindPhrases.at(std::to_underlying(kind));
 }
 
-Result<JobDeclaration> read_job_declaration(const plugin::ConnectorDescriptor& connector, std::string_view variant) {
+Result<JobDeclaration> read_job_declaration(const PluginConnector& connector, std::string_view variant) {
   const auto invalid = [&](std::string_view why) {
-    return fail(Errc::kInvalidArgument,
+    return fail(sluice::Errc::kInvalidArgument,
                 fmt::format("the job declaration of `{}` is invalid: {}; report it to the plugin's author", connector.id, printable(why)));
   };
   boost::system::error_code ignored;
-  const json::value schema = json::parse(connector.config_schema_json, ignored);
-  const json::value& text = value_field(schema, "x-sluice-job");
+  const json::value text = schema_object(connector)["x-sluice-job"];
   if (!text.is_null() && !text.is_string()) return invalid("x-sluice-job is not a string");
-  const auto tree = config::parse_toml(text.is_string() ? std::string_view(text.get_string()) : "", "job.toml");
-  if (!tree) return invalid(config::to_string(tree.error()));
-  std::vector<config::Finding> findings;
-  const json::value root = json::parse(config::to_plugin_config(*tree, findings).json, ignored);
-  if (!findings.empty()) return invalid(config::to_string(findings.front()));
+  const auto tree = parse_toml(text.is_string() ? std::string_view(text.get_string()) : "", "job.toml");
+  if (!tree) return invalid(to_string(tree.error()));
+  std::vector<Finding> findings;
+  const json::value root = json::parse(to_plugin_config(*tree, findings).json, ignored);
+  if (!findings.empty()) return invalid(to_string(findings.front()));
   if (!root.is_object()) return invalid("it is nested too deeply");
   DeclarationReader reader;
-  JobDeclaration declaration = reader.read(root.get_object(), connector.is_sink, variant);
+  JobDeclaration declaration = reader.read(root.get_object(), connector.type == ConnectorType::kSink, variant);
   if (!reader.mistake().empty()) return invalid(reader.mistake());
-  if (connector.is_sink && declaration.accepts.empty()) accept_by_default(connector, declaration);
+  if (connector.type == ConnectorType::kSink && declaration.accepts.empty()) accept_by_default(connector, declaration);
   return declaration;
 }
 
-}  // namespace sluice::app
+Result<JobDeclaration> declaration_for_settings(const PluginConnector& connector, const json::object& settings) {
+  SLUICE_TRY(JobDeclaration plain, read_job_declaration(connector, ""));
+  for (const std::string& name : plain.variants) {
+    SLUICE_TRY(JobDeclaration variant, read_job_declaration(connector, name));
+    if (!variant.when.empty() && has_settings(settings, variant.when)) return variant;
+  }
+  return plain;
+}
+
+json::object default_settings(const JobDeclaration& declaration, std::int64_t edition, bool is_in_job, const json::object& settings) {
+  json::object file;
+  for (const JobDefaults& defaults : declaration.defaults) {
+    if (defaults.edition > edition || (defaults.is_for_jobs_only && !is_in_job) || !has_settings(settings, defaults.when)) continue;
+    if (std::ranges::none_of(defaults.unless, [&](const std::string& key) { return settings.contains(key); }))
+      merge_patch(file, defaults.file);
+  }
+  return file;
+}
+
+bool has_settings(const json::object& settings, const json::object& wanted) {
+  return std::ranges::all_of(
+      wanted, [&](const auto& member) { return settings.contains(member.key()) && settings.at(member.key()) == member.value(); });
+}
+
+json::object setting_schemas(const PluginConnector& connector) {
+  return object_at(schema_object(connector), "properties");
+}
+
+}  // namespace sluice::config

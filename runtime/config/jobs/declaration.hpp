@@ -11,9 +11,11 @@
 #include <boost/json/object.hpp>
 
 #include "core/base/result.hpp"
-#include "runtime/plugin/plugin.hpp"
+#include "runtime/config/loader.hpp"
 
-namespace sluice::app {
+namespace sluice::config {
+
+inline constexpr std::int64_t kNewestEdition = 2;
 
 enum class RecordKind : std::uint8_t { kBytes, kObjects, kRows, kChanges };
 
@@ -33,6 +35,15 @@ struct JobOffer {
   bool sends_changes = false;  // instead of what it produces otherwise
 };
 
+// Settings that apply beneath the user's.
+struct JobDefaults {
+  boost::json::object file{};
+  std::int64_t edition = 0;           // the first edition that has them
+  bool is_for_jobs_only = false;      // connector files do not get them
+  boost::json::object when{};         // plugin settings that must have these values
+  std::vector<std::string> unless{};  // plugin settings that must be absent
+};
+
 struct JobDeclaration {
   boost::json::object start{};
   std::vector<std::string> unique_names{};
@@ -41,17 +52,28 @@ struct JobDeclaration {
   std::string topics{};  // a glob; empty if the source writes only its own topic
   std::map<std::string, JobOffer, std::less<>> offers{};
   std::map<RecordKind, JobAcceptance> accepts{};
+  std::vector<JobDefaults> defaults{};
   std::vector<std::string> variants{};
+  boost::json::object when{};  // of a variant: the plugin settings that select it in a job file
 };
 
-// `sluice mirror verify` needs this action at both ends.
-inline constexpr const char* kCompareAction = "compare_describe";
 // The offer through which a change source and a sink form a mirror.
 inline constexpr const char* kMirrorOffer = "mirror";
 // Wanted for every sink that takes the records as objects or bytes.
 inline constexpr const char* kAppendOnlyOffer = "append_only";
 
 // Returns the defaults for a connector that declares nothing. A variant that it lacks changes nothing.
-[[nodiscard]] Result<JobDeclaration> read_job_declaration(const plugin::ConnectorDescriptor& connector, std::string_view variant);
+[[nodiscard]] Result<JobDeclaration> read_job_declaration(const PluginConnector& connector, std::string_view variant);
+// The same for the variant that these plugin settings select, if any.
+[[nodiscard]] Result<JobDeclaration> declaration_for_settings(const PluginConnector& connector, const boost::json::object& settings);
 
-}  // namespace sluice::app
+// The part of a connector file that goes beneath these plugin settings.
+[[nodiscard]] boost::json::object default_settings(const JobDeclaration& declaration, std::int64_t edition, bool is_in_job,
+                                                   const boost::json::object& settings);
+
+// Whether `settings` has each member of `wanted`, with the same value.
+[[nodiscard]] bool has_settings(const boost::json::object& settings, const boost::json::object& wanted);
+// The JSON Schema of each plugin setting, by name.
+[[nodiscard]] boost::json::object setting_schemas(const PluginConnector& connector);
+
+}  // namespace sluice::config

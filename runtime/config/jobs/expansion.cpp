@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/config/jobs/expansion.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+#include <fmt/format.h>
+#include <boost/json.hpp>
+
+#include "runtime/config/cluster_rules.hpp"
+#include "runtime/config/jobs/planner.hpp"
+#include "runtime/config/judges.hpp"
+#include "runtime/config/schemas.hpp"
+#include "runtime/config/tree_json.hpp"
+#include "runtime/config/validate.hpp"
+
+namespace sluice::config {
+namespace json = boost::json;
+namespace {
+
+WantedPlugin plugin_of_end(const Tree& end, const DaemonConfig& daemon) {
+  const std::string pin = string_at(end, "plugin_version");
+  const bool is_pinned_here = is_version_pin(pin) && !is_pinned_elsewhere(daemon, string_at(end, "node"));
+  return {plugin_relative_to(end.origin.file, string_at(end, "plugin")), is_pinned_here ? pin : ""};
+}
+
+// Sorts the flat keys of an end into a connector document. A key that the plugin declares is the plugin's; the table `connector` reaches
+// the daemon's setting of the same name.
+Tree end_as_connector(const Tree& end, const PluginConnector& plugin, std::vector<Finding>& findings) {
+  const json::object declared = setting_schemas(plugin);
+  Tree document(Tree::Table{}, end.origin);
+  Tree::Table settings;
+  for (const TreeMember& member : *end.get<Tree::Table>()) {
+    if (member.key == "connector" && member.value.get<Tree::Table>() != nullptr) {
+      merge_below(document, member.value);
+    } else if (member.key == "plugin" || (!declared.contains(member.key) && connector_schema().find(member.key) != nullptr)) {
+      merge_below(document, Tree(Tree::Table{member}, end.origin));
+    } else {
+      settings.push_back(member);
+    }
+  }
+  merge_below(document, Tree(Tree::Table{{"plugin_config", end.origin, Tree(std::move(settings), end.origin)}}, end.origin));
+  for (const std::string_view key : {"key", "type", "edition", "streams"}) {
+    const Tree* const derived = document.find(key);
+    if (derived != nullptr && (key != "streams" || plugin.type == ConnectorType::kSource))
+      findings.push_back(
+          error_at(derived->origin, fmt::format("remove `{}`: it follows from the job's `name`, `edition` and [topic]", key)));
+  }
+  return document;
+}
+
+void append_steps(Tree& document, const Tree::Array& before, const Tree::Array& after) {
+  if (before.empty() && after.empty()) return;
+  merge_below(document, Tree(Tree::Table{{"transforms", document.origin, Tree(Tree::Array{}, document.origin)}}, document.origin));
+  auto* const steps = document.find("transforms")->get<Tree::Array>();
+  if (steps == nullptr) return;  // validation reports it
+  steps->insert(steps->begin(), before.begin(), before.end());
+  steps->insert(steps->end(), after.begin(), after.end());
+}
+
+// Derived steps come before the user's.
+void add_derived(Tree& document, json::object derived) {
+  const Tree* const verify = document.find("verify");
+  if (verify != nullptr && verify->get<bool>() != nullptr) {
+    if (!*verify->get<bool>()) derived.erase("verify");
+    std::erase_if(*document.get<Tree::Table>(), [](const TreeMember& member) { return member.key == "verify"; });
+  }
+  const Tree tree = json_to_tree(derived, Tree(false, document.origin));
+  if (const Tree* steps = tree.find("transforms"); steps != nullptr && steps->get<Tree::Array>() != nullptr)
+    append_steps(document, *steps->get<Tree::Array>(), {});
+  merge_below(document, tree);
+}
+
+Result<JobMember> member_of_job(const JobFile& job, const JobFile::End& end, const PluginConnector& plugin, const Tree& document) {
+  JobMember member{.key = job.key_of(end),
+                   .plugin = string_at(document, "plugin"),
+                   .connector = plugin,
+                   .settings = object_at(tree_to_json(document).as_object(), "plugin_config"),
+                   .has_transforms = document.find("transforms") != nullptr,
+                   .unique_suffix = "_" + end.name};
+  SLUICE_TRY(member.declaration, declaration_for_settings(plugin, member.settings));
+  member.base = default_settings(member.declaration, job.edition, /*is_in_job=*/true, member.settings);
+  member.base["edition"] = job.edition;
+  return member;
+}
+
+// Sinks name a table after its topic, so a source's only topic has the job's name.
+client::TopicName topic_of_job(const JobFile& job, const JobDeclaration& source) {
+  const bool is_reserved = job.name == "kafka" || job.name == "dlq";
+  return {is_reserved ? job.name + "-job" : job.name, source.topics.empty() ? job.name : "records"};
+}
+
+// Kafka's retention would also delete undelivered events.
+bool may_limit_retention(const JobFile& job, const DaemonConfig& daemon) {
+  const Tree* const defaults = daemon.defaults != nullptr ? daemon.defaults->find("topic") : nullptr;
+  return !daemon.kafka && job.topic.find("retention") == nullptr && (defaults == nullptr || defaults->find("retention") == nullptr);
+}
+
+void add_topic_options(Tree& source, Tree options, std::vector<Finding>& findings) {
+  validate(options, Schema{.kind = Kind::kTable, .members = topic_members()}, "topic", findings);
+  auto* const streams = source.find("streams")->get<Tree::Array>();
+  if (streams == nullptr || streams->empty()) return;
+  options.origin = source.origin;
+  merge_below(options, streams->front());
+  streams->front() = std::move(options);
+}
+
+}  // namespace
+
+std::set<WantedPlugin> plugins_of(const JobFile& job, const DaemonConfig& daemon) {
+  std::set<WantedPlugin> wanted;
+  for (const JobFile::End& end : job.ends) wanted.insert(plugin_of_end(end.table, daemon));
+  return wanted;
+}
+
+std::optional<ExpandedJob> expand_job(const JobFile& job, const DaemonConfig& daemon, const KnownPlugins& plugins,
+                                      std::vector<Finding>& findings) {
+  ExpandedJob out;
+  JobSpec spec{.unique_name = "sluice_" + job.name, .limits_retention = may_limit_retention(job, daemon)};
+  for (const JobFile::End& end : job.ends) {
+    const bool is_source = &end == &job.ends.front();
+    const auto plugin =
+        choose_connector(plugins, plugin_of_end(end.table, daemon), is_source ? ConnectorType::kSource : ConnectorType::kSink,
+                         string_at(end.table, "connector"), end.table, findings);
+    if (!plugin) continue;
+    Tree& document = out.connectors.emplace_back(end_as_connector(end.table, *plugin, findings));
+    if (is_source) append_steps(document, {}, job.transforms);
+    auto member = member_of_job(job, end, *plugin, document);
+    if (member) {
+      (is_source ? spec.source : spec.sinks.emplace_back()) = *std::move(member);
+    } else {
+      findings.push_back(error_at(end.table.origin, member.error().message()));
+    }
+  }
+  if (has_errors(findings)) return std::nullopt;
+
+  spec.topic = topic_of_job(job, spec.source.declaration);
+  const auto plan = plan_connectors(spec);
+  if (!plan) {
+    findings.push_back(error_at(job.origin, plan.error().message()));
+    return std::nullopt;
+  }
+  add_derived(out.connectors.front(), plan->source);
+  add_topic_options(out.connectors.front(), job.topic, findings);
+  for (std::size_t i = 0; i < plan->sinks.size(); ++i) add_derived(out.connectors[i + 1], plan->sinks[i].file);
+  out.fixed_settings = plan->fixed_settings;
+  out.source_settings = spec.source.settings;
+  out.holds_server_objects = !spec.source.declaration.unique_names.empty();
+  return has_errors(findings) ? std::nullopt : std::optional(std::move(out));
+}
+
+}  // namespace sluice::config

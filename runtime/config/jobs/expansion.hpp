@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+// Expands a job file into ordinary connector documents.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <vector>
+
+#include <boost/json/object.hpp>
+
+#include "runtime/config/jobs/job_file.hpp"
+#include "runtime/config/known_plugins.hpp"
+
+namespace sluice::config {
+
+struct ExpandedJob {
+  std::vector<Tree> connectors{};         // in the order of JobFile::ends; references are not resolved, and nothing is validated
+  boost::json::object fixed_settings{};   // see PlannedJob
+  boost::json::object source_settings{};  // the plugin settings that the user wrote
+  bool holds_server_objects = false;      // the source creates something at its server, such as a replication slot
+};
+
+[[nodiscard]] std::set<WantedPlugin> plugins_of(const JobFile& job, const DaemonConfig& daemon);
+
+// `plugins` must have those of plugins_of(). Returns nothing after adding an error. The result depends on no stored state, so that all
+// nodes of a cluster agree on it.
+[[nodiscard]] std::optional<ExpandedJob> expand_job(const JobFile& job, const DaemonConfig& daemon, const KnownPlugins& plugins,
+                                                    std::vector<Finding>& findings);
+
+}  // namespace sluice::config

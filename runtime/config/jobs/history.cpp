@@ -1,0 +1,168 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/config/jobs/history.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+#include <boost/json.hpp>
+
+#include "runtime/base/files.hpp"
+#include "runtime/config/tree_json.hpp"
+#include "runtime/config/validate.hpp"
+
+namespace sluice::config {
+namespace fs = std::filesystem;
+namespace json = boost::json;
+namespace {
+
+std::vector<fs::path> directory_entries(const fs::path& directory) {
+  std::vector<fs::path> paths;
+  std::error_code error;
+  for (fs::directory_iterator entry(directory, error), end; !error && entry != end; entry.increment(error)) paths.push_back(entry->path());
+  return paths;
+}
+
+std::string recorded_text(const json::object& record, std::string_view key) {
+  const json::value* const value = record.if_contains(key);
+  return value != nullptr && value->is_string() ? std::string(value->get_string()) : "";
+}
+
+// It has no addresses and no logins.
+json::object record_of(const JobFile& job, const ExpandedJob& expanded) {
+  json::object plugins;
+  for (const JobFile::End& end : job.ends) plugins[end.name] = fs::path(string_at(end.table, "plugin")).stem().string();
+  json::object record{{"file", fs::path(job.origin.file).filename().string()}, {"holds_server_objects", expanded.holds_server_objects}};
+  record["plugins"] = std::move(plugins);
+  record["fixed_settings"] = expanded.fixed_settings;
+  return record;
+}
+
+std::string recorded_source(const json::object& record) {
+  return recorded_text(object_at(record, "plugins"), "source");
+}
+
+bool file_remains(const JobFile& job, const json::object& record) {
+  std::error_code ignored;
+  const fs::path file = fs::path(job.origin.file).parent_path() / recorded_text(record, "file");
+  return file != job.origin.file && fs::exists(file, ignored);
+}
+
+void warn_of_server_objects(const JobFile& job, const std::string& name, const json::object& before, std::vector<Finding>& findings) {
+  if (!before.contains("holds_server_objects") || before.at("holds_server_objects") != true) return;
+  findings.push_back({.severity = Severity::kWarning,
+                      .origin = job.origin,
+                      .message = fmt::format("the earlier source of the job `{}` no longer runs; remove what it created at its server: {}",
+                                             name, json::serialize(object_at(before, "fixed_settings")))});
+}
+
+void review_source_edit(const JobFile& job, const ExpandedJob& expanded, const json::object& before, std::vector<Finding>& findings) {
+  const Origin& origin = job.ends.front().table.origin;
+  for (const auto& old : object_at(before, "fixed_settings")) {
+    const json::value* const value = expanded.fixed_settings.if_contains(old.key());
+    if (value == nullptr || *value == old.value()) continue;
+    const std::string kept = fmt::format("`{} = {}`", std::string_view(old.key()), json::serialize(old.value()));
+    const std::string changed = fmt::format("`{} = {}`", std::string_view(old.key()), json::serialize(*value));
+    if (expanded.source_settings.contains(old.key())) {
+      findings.push_back(
+          {.severity = Severity::kWarning,
+           .origin = origin,
+           .message = fmt::format(
+               "{} replaces {}, so the source may read everything again; Sluice removes nothing that the old value names at the server",
+               changed, kept)});
+    } else {
+      findings.push_back(error_at(
+          origin, fmt::format("this edit would make the source start over; add {} to [source] to continue, or {} to confirm the change",
+                              kept, changed)));
+    }
+  }
+}
+
+// A sink's name is part of its key, and a new key has no offsets.
+void review_sink_names(const JobFile& job, const json::object& before, const json::object& now, std::vector<Finding>& findings) {
+  for (const auto& old : before) {
+    const auto is_renamed = [&](const auto& sink) { return !before.contains(sink.key()) && sink.value() == old.value(); };
+    if (now.contains(old.key()) || std::ranges::none_of(now, is_renamed)) continue;
+    findings.push_back(
+        error_at(job.origin, fmt::format("the sink `{0}` seems to have a new name, under which it would deliver everything again; keep it "
+                                         "as [sinks.{0}], with `enabled = false` if the new sink replaces it",
+                                         std::string_view(old.key()))));
+  }
+}
+
+}  // namespace
+
+JobHistory::JobHistory(const DaemonConfig& daemon) : data_dir_(daemon.data_dir), runs_alone_(runs_one_job_file(daemon)) {
+  read_records(data_dir_);
+  if (!runs_alone_ || data_dir_.parent_path().filename() != kJobDataDirectory) return;
+  for (const fs::path& neighbour : directory_entries(data_dir_.parent_path())) read_records(neighbour);
+}
+
+void JobHistory::read_records(const fs::path& data_dir) {
+  for (const fs::path& path : directory_entries(data_dir / "jobs")) {
+    if (path.extension() != ".json") continue;
+    boost::system::error_code ignored;
+    const json::value values = json::parse(files::read(path).value_or(""), ignored);
+    if (values.is_object()) records_.emplace(path.stem().string(), Record{path, values.get_object()});
+  }
+}
+
+JobRecords JobHistory::review(const JobFile& job, const ExpandedJob& expanded, const std::set<std::string>& names,
+                              std::vector<Finding>& findings) const {
+  const json::object now = record_of(job, expanded);
+  JobRecords updates{{data_dir_ / "jobs" / (job.name + ".json"), json::serialize(now)}};
+  const auto known = records_.find(job.name);
+  if (known == records_.end()) {
+    review_new_job(job, now, names, updates, findings);
+    return updates;
+  }
+  const json::object& before = known->second.values;
+  if (before == now) return {};
+  if (runs_alone_ && file_remains(job, before)) {
+    findings.push_back(
+        error_at(job.origin, fmt::format("the job `{}` and its data belong to {}; give this job another `name`, or remove that file",
+                                         job.name, recorded_text(before, "file"))));
+  } else if (recorded_source(before) != recorded_source(now)) {
+    warn_of_server_objects(job, job.name, before, findings);
+  } else {
+    review_source_edit(job, expanded, before, findings);
+    review_sink_names(job, object_at(before, "plugins"), object_at(now, "plugins"), findings);
+  }
+  return updates;
+}
+
+void JobHistory::review_new_job(const JobFile& job, const json::object& now, const std::set<std::string>& names, JobRecords& updates,
+                                std::vector<Finding>& findings) const {
+  for (const auto& [name, record] : records_) {
+    const json::object& before = record.values;
+    if (names.contains(name) || before.contains("retired") || file_remains(job, before) || recorded_source(before) != recorded_source(now))
+      continue;
+    const std::string file = recorded_text(before, "file");
+    if (file == recorded_text(now, "file")) {
+      findings.push_back(
+          error_at(job.origin, fmt::format("this file has run as the job `{0}`, and another name would start it over; put name = \"{0}\" "
+                                           "in the first line to continue, or also rename the file to start a new job",
+                                           name)));
+    } else if (!job.is_named) {
+      findings.push_back(
+          error_at(job.origin, fmt::format("{} is gone, and this may be its job; put name = \"{}\" in the first line to continue that "
+                                           "job, or name = \"{}\" to start a new one",
+                                           file, name, job.name)));
+    } else {
+      warn_of_server_objects(job, name, before, findings);
+      json::object retired = before;
+      retired["retired"] = true;
+      updates[record.path] = json::serialize(retired);
+    }
+  }
+}
+
+Result<void> store_job_records(const JobRecords& records) {
+  for (const auto& [path, text] : records) {
+    std::error_code reported_by_write;
+    fs::create_directories(path.parent_path(), reported_by_write);
+    SLUICE_CHECK(files::write_atomically(path, text + "\n"));
+  }
+  return {};
+}
+
+}  // namespace sluice::config

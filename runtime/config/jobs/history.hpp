@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+// Remembers each job file that has run, in DATA_DIR/jobs/NAME.json, and refuses an edit that would start the job over unnoticed.
+#pragma once
+
+#include <filesystem>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "runtime/config/jobs/expansion.hpp"
+
+namespace sluice::config {
+
+class JobHistory {
+ public:
+  // A job that runs by itself also sees the records of its neighbours, because a new name gives it a new data directory.
+  explicit JobHistory(const DaemonConfig& daemon);
+
+  // Compares a job with its last run. `names` are those of all current jobs. Returns the records to store once the job is accepted.
+  [[nodiscard]] JobRecords review(const JobFile& job, const ExpandedJob& expanded, const std::set<std::string>& names,
+                                  std::vector<Finding>& findings) const;
+
+ private:
+  struct Record {
+    std::filesystem::path path{};
+    boost::json::object values{};
+  };
+  void read_records(const std::filesystem::path& data_dir);
+  void review_new_job(const JobFile& job, const boost::json::object& now, const std::set<std::string>& names, JobRecords& updates,
+                      std::vector<Finding>& findings) const;
+
+  std::filesystem::path data_dir_;
+  bool runs_alone_;
+  std::map<std::string, Record> records_;  // by job name
+};
+
+[[nodiscard]] Result<void> store_job_records(const JobRecords& records);
+
+}  // namespace sluice::config

@@ -1,0 +1,135 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/config/jobs/job_file.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <filesystem>
+
+#include <fmt/format.h>
+
+#include "runtime/config/jobs/declaration.hpp"
+#include "runtime/config/judges.hpp"
+#include "runtime/config/suggest.hpp"
+#include "runtime/config/validate.hpp"
+
+namespace sluice::config {
+namespace {
+
+// A connector key has 64 bytes, and the name of a replication slot 63.
+constexpr std::size_t kJobNameBytesMax = 40;
+constexpr std::size_t kSinkNameBytesMax = 23;
+constexpr std::size_t kJobSinksMax = 64;
+
+std::string name_from_stem(const std::string& file) {
+  std::string name;
+  for (const unsigned char c : std::filesystem::path(file).stem().string()) {
+    if (std::isalnum(c) != 0) {
+      name += static_cast<char>(std::tolower(c));
+    } else if (!name.empty() && !name.ends_with('_')) {
+      name += '_';
+    }
+  }
+  if (name.ends_with('_')) name.pop_back();
+  return !name.empty() && std::isdigit(static_cast<unsigned char>(name.front())) != 0 ? "job_" + name : name;
+}
+
+Finding invalid_job_name(const Tree& document) {
+  const Tree* const name = document.find("name");
+  return error_at(name != nullptr ? name->origin : document.origin,
+                  fmt::format("the job needs a `name` of lower-case words joined by underscores, with at most {} characters, such as "
+                              "name = \"orders\"",
+                              kJobNameBytesMax));
+}
+
+// Returns null if the member is missing, or after reporting that it is not a table.
+const Tree* job_table(const Tree& parent, std::string_view key, std::string_view header, std::vector<Finding>& findings) {
+  const Tree* const table = parent.find(key);
+  if (table == nullptr || table->get<Tree::Table>() != nullptr) return table;
+  findings.push_back(error_at(table->origin, fmt::format("`{}` is {}; write it as {}", key, type_name(*table), header)));
+  return nullptr;
+}
+
+void read_job_ends(const Tree& document, JobFile& job, std::vector<Finding>& findings) {
+  if (const Tree* source = job_table(document, "source", "one [source] table", findings)) job.ends.push_back({"source", *source});
+  if (const Tree* sink = job_table(document, "sink", "[sink], and further sinks as [sinks.NAME]", findings))
+    job.ends.push_back({"sink", *sink});
+  const Tree* const sinks = job_table(document, "sinks", "one [sinks.NAME] table for each sink", findings);
+  if (sinks == nullptr) return;
+  if (sinks->get<Tree::Table>()->size() > kJobSinksMax)
+    return findings.push_back(error_at(sinks->origin, fmt::format("a job has at most {} named sinks", kJobSinksMax)));
+  for (const TreeMember& member : *sinks->get<Tree::Table>()) {
+    if (job_table(*sinks, member.key, "a setting below [sinks.NAME]", findings) == nullptr) continue;
+    if (!is_connector_key(member.key) || member.key.size() > kSinkNameBytesMax ||
+        std::ranges::count(job.ends, member.key, &JobFile::End::name) > 0) {
+      findings.push_back(
+          error_at(member.key_origin, fmt::format("a sink needs a name of its own, of lower-case words joined by underscores, "
+                                                  "with at most {} characters",
+                                                  kSinkNameBytesMax)));
+    }
+    job.ends.push_back({member.key, member.value});
+  }
+}
+
+void report_unknown_job_keys(const Tree& document, std::vector<Finding>& findings) {
+  const std::vector<std::string> known{"name", "edition", "source", "sink", "sinks", "transforms", "topic", "daemon"};
+  for (const TreeMember& member : *document.get<Tree::Table>()) {
+    if (std::ranges::count(known, member.key) > 0 || findings.size() >= kFindingsMax) continue;
+    std::string hint = did_you_mean(member.key, known);
+    if (hint.empty()) hint = "; settings belong below [source], [sink] or [daemon]";
+    findings.push_back(error_at(member.key_origin, fmt::format("unknown key `{}` in a job file{}", member.key, hint)));
+  }
+}
+
+}  // namespace
+
+bool is_job_file(const Tree& document) {
+  const auto has = [&](std::string_view key) { return document.find(key) != nullptr; };
+  return (has("source") || has("sink") || has("sinks")) && !has("plugin");
+}
+
+std::string job_name(const Tree& document) {
+  const std::string name = document.find("name") != nullptr ? string_at(document, "name") : name_from_stem(document.origin.file);
+  return is_connector_key(name) && name.size() <= kJobNameBytesMax ? name : "";
+}
+
+std::optional<JobFile> read_job_file(const Tree& document, std::vector<Finding>& findings) {
+  JobFile job{
+      .name = job_name(document), .is_named = document.find("name") != nullptr, .edition = kNewestEdition, .origin = document.origin};
+  report_unknown_job_keys(document, findings);
+  if (job.name.empty()) findings.push_back(invalid_job_name(document));
+  if (const Tree* edition = document.find("edition")) {
+    job.edition = edition->get<std::int64_t>() != nullptr ? *edition->get<std::int64_t>() : 0;
+    if (job.edition < 1 || job.edition > kNewestEdition)
+      findings.push_back(error_at(edition->origin, fmt::format("`edition` must be an integer from 1 to {}", kNewestEdition)));
+  }
+  if (const Tree* steps = document.find("transforms"); steps != nullptr && steps->get<Tree::Array>() != nullptr) {
+    job.transforms = *steps->get<Tree::Array>();
+  } else if (steps != nullptr) {
+    findings.push_back(error_at(steps->origin, "write each step as a [[transforms]] table"));
+  }
+  if (const Tree* topic = job_table(document, "topic", "a [topic] table of options; `name` names the topics", findings)) job.topic = *topic;
+  read_job_ends(document, job, findings);
+  for (const JobFile::End& end : job.ends) {
+    if (string_at(end.table, "plugin").empty())
+      findings.push_back(error_at(end.table.origin, fmt::format("`{}` needs a `plugin`; `sluice plugin list` shows them", end.name)));
+  }
+  if (!has_errors(findings) && (document.find("source") == nullptr || job.ends.size() < 2))
+    findings.push_back(error_at(document.origin, "a job file needs a [source] and a [sink]"));
+  return has_errors(findings) ? std::nullopt : std::optional(std::move(job));
+}
+
+Tree daemon_of_job(const Tree& document, std::vector<Finding>& findings) {
+  const Tree* const written = job_table(document, "daemon", "a [daemon] table with the keys of sluice.toml", findings);
+  Tree daemon = written != nullptr ? *written : Tree(Tree::Table{}, document.origin);
+  if (const Tree* directory = daemon.find("connectors_dir"))
+    findings.push_back(
+        error_at(directory->origin, "a job file runs by itself; to run several, put them in the `connectors_dir` of a sluice.toml"));
+  const std::string name = job_name(document);
+  if (name.empty()) findings.push_back(invalid_job_name(document));
+  if (daemon.find("data_dir") == nullptr)
+    daemon.get<Tree::Table>()->push_back(
+        {"data_dir", document.origin, Tree(fmt::format("{}/{}", kJobDataDirectory, name), document.origin)});
+  return daemon;
+}
+
+}  // namespace sluice::config

@@ -1,0 +1,216 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/config/jobs/planner.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include <fmt/format.h>
+#include <boost/json.hpp>
+
+#include "runtime/config/tree_json.hpp"
+
+namespace sluice::config {
+namespace json = boost::json;
+namespace {
+
+// These offers omit something that another sink may need, so every sink must want them.
+constexpr std::array<std::string_view, 5> kUnanimousOffers{"bulk_changes", "partial_rows", "doubles", "no_tombstones", kAppendOnlyOffer};
+
+// How one sink takes the source's records.
+struct SinkTerms {
+  RecordKind kind = RecordKind::kBytes;
+  json::object file{};
+  std::vector<std::string> offers{};  // those that it wants and the source has
+
+  [[nodiscard]] bool wants(std::string_view offer) const { return std::ranges::count(offers, offer) > 0; }
+};
+
+json::object settings_of(const json::object& file) {
+  return object_at(file, "plugin_config");
+}
+
+// Whether a key that both have differs.
+bool contradicts(const json::object& one, const json::object& other) {
+  return std::ranges::any_of(one,
+                             [&](const auto& member) { return other.contains(member.key()) && other.at(member.key()) != member.value(); });
+}
+
+// A layout offer changes the source's topics or its kind of record.
+bool changes_layout(const JobOffer& offer) {
+  return offer.has_one_topic || offer.sends_changes;
+}
+
+bool agrees_on_changes(const JobMember& source, const JobMember& sink, const json::object& layout) {
+  const auto acceptance = sink.declaration.accepts.find(RecordKind::kChanges);
+  return acceptance != sink.declaration.accepts.end() && std::ranges::any_of(acceptance->second.wants, [&](const std::string& name) {
+           const auto offer = source.declaration.offers.find(name);
+           return offer != source.declaration.offers.end() && offer->second.sends_changes &&
+                  !contradicts(settings_of(offer->second.file), layout);
+         });
+}
+
+// Whether the layout turns rows into change events, and the sink has not asked for that form of rows.
+bool gets_unrequested_changes(const JobMember& source, const JobMember& sink, const json::object& layout) {
+  const auto is_active = [&](const JobOffer& offer) {
+    return !settings_of(offer.file).empty() && has_settings(layout, settings_of(offer.file));
+  };
+  const auto& offers = source.declaration.offers;
+  if (std::ranges::none_of(offers, [&](const auto& offer) { return offer.second.sends_changes && is_active(offer.second); })) return false;
+  const auto rows = sink.declaration.accepts.find(RecordKind::kRows);
+  return rows == sink.declaration.accepts.end() || std::ranges::none_of(rows->second.wants, [&](const std::string& name) {
+           return offers.contains(name) && is_active(offers.at(name));
+         });
+}
+
+RecordKind produced_kind(const JobMember& source, const JobMember& sink, const json::object& layout) {
+  if (agrees_on_changes(source, sink, layout) || gets_unrequested_changes(source, sink, layout)) return RecordKind::kChanges;
+  const bool is_parsed = source.declaration.produces == RecordKind::kBytes && (source.has_transforms || sink.has_transforms);
+  return is_parsed ? RecordKind::kObjects : source.declaration.produces;
+}
+
+// A row is also an object, and every record is also bytes. A `mode` that the user chose overrides the kind that would set another.
+Result<RecordKind> accepted_kind(const JobMember& source, const JobMember& sink, RecordKind produced) {
+  const auto& accepts = sink.declaration.accepts;
+  json::object mode;
+  if (sink.settings.contains("mode")) mode["mode"] = sink.settings.at("mode");
+  for (const auto& [kind, acceptance] : accepts) {
+    if (!mode.empty() && kind >= RecordKind::kRows && has_settings(settings_of(acceptance.file), mode)) return kind;
+  }
+  const bool is_overridden = accepts.contains(produced) && contradicts(mode, settings_of(accepts.at(produced).file));
+  if (accepts.contains(produced) && !is_overridden) return produced;
+  const bool is_object = produced == RecordKind::kRows || is_overridden || source.has_transforms || sink.has_transforms;
+  for (const RecordKind kind : {is_object ? RecordKind::kObjects : produced, RecordKind::kBytes, produced}) {
+    if (accepts.contains(kind)) return kind;
+  }
+  std::vector<std::string_view> accepted;
+  accepted.reserve(accepts.size());
+  for (const auto& entry : accepts) accepted.push_back(describe(entry.first));
+  return fail(sluice::Errc::kInvalidArgument,
+              fmt::format("`{}` produces {}, but `{}` accepts only {}; choose another pair, or write the job by hand with transforms that "
+                          "convert the records",
+                          source.connector.id, describe(produced), sink.connector.id, fmt::join(accepted, " and ")));
+}
+
+Result<SinkTerms> agree_terms(const JobMember& source, const JobMember& sink, const json::object& layout) {
+  SLUICE_TRY(const RecordKind kind, accepted_kind(source, sink, produced_kind(source, sink, layout)));
+  const JobAcceptance& acceptance = sink.declaration.accepts.at(kind);
+  SinkTerms terms{.kind = kind, .file = acceptance.file, .offers = acceptance.wants};
+  if (kind == RecordKind::kObjects || kind == RecordKind::kBytes) terms.offers.emplace_back(kAppendOnlyOffer);
+  std::erase_if(terms.offers, [&](const std::string& name) {
+    const auto offer = source.declaration.offers.find(name);
+    return offer == source.declaration.offers.end() || (offer->second.sends_changes && kind != RecordKind::kChanges) ||
+           contradicts(settings_of(offer->second.file), layout);
+  });
+  return terms;
+}
+
+// The values in `settings` of the keys that layout offers set.
+json::object layout_in(const JobMember& source, const json::object& settings) {
+  json::object layout;
+  for (const auto& [name, offer] : source.declaration.offers) {
+    for (const auto& member : changes_layout(offer) ? settings_of(offer.file) : json::object()) {
+      if (settings.contains(member.key())) layout[member.key()] = settings.at(member.key());
+    }
+  }
+  return layout;
+}
+
+// Further sinks have no say, because a new layout would make the source read everything again.
+json::object decide_layout(const JobMember& source, const SinkTerms& first) {
+  json::object settings;
+  for (const auto& property : setting_schemas(source.connector)) {
+    const json::object* const rules = property.value().if_object();
+    if (rules != nullptr && rules->contains("default")) settings[property.key()] = rules->at("default");
+  }
+  merge_patch(settings, settings_of(source.base));
+  for (const std::string& name : first.offers) merge_patch(settings, settings_of(source.declaration.offers.at(name).file));
+  merge_patch(settings, source.settings);
+  return layout_in(source, settings);
+}
+
+std::vector<std::string> choose_offers(const JobMember& source, const std::vector<SinkTerms>& terms, const json::object& layout) {
+  std::vector<std::string> chosen;
+  for (const SinkTerms& sink : terms) {
+    for (const std::string& name : sink.offers) {
+      const bool is_vetoed = std::ranges::count(kUnanimousOffers, name) > 0 &&
+                             !std::ranges::all_of(terms, [&](const SinkTerms& other) { return other.wants(name); });
+      const bool is_late = changes_layout(source.declaration.offers.at(name)) && !terms.front().wants(name);
+      if (!is_vetoed && !is_late && std::ranges::count(chosen, name) == 0) chosen.push_back(name);
+    }
+  }
+  for (const auto& [name, offer] : source.declaration.offers) {
+    const json::object settings = settings_of(offer.file);
+    if (offer.has_one_topic && !settings.empty() && has_settings(layout, settings) && std::ranges::count(chosen, name) == 0)
+      chosen.push_back(name);
+  }
+  return chosen;
+}
+
+json::object starting_file(const JobMember& member, json::object stream, const std::string& unique_name) {
+  json::object file{
+      {"key", member.key}, {"type", member.connector.type == ConnectorType::kSink ? "sink" : "source"}, {"plugin", member.plugin}};
+  if (member.connector.id != member.plugin) file["connector"] = member.connector.id;
+  file["streams"].emplace_array().emplace_back(std::move(stream));
+  merge_patch(file, member.base);
+  json::object names;
+  for (const std::string& setting : member.declaration.unique_names) names[setting] = unique_name;
+  merge_patch(file, json::object{{"plugin_config", std::move(names)}});
+  return file;
+}
+
+json::object starting_source_file(const JobSpec& job) {
+  json::object stream{{"stream", job.topic.stream}, {"topic", job.topic.topic}};
+  if (job.source.declaration.produces == RecordKind::kChanges && job.limits_retention) {
+    stream["retention"] = json::object{{"age", "1d"}, {"bytes", "64MiB"}};
+    stream["segment_bytes"] = "16MiB";
+  }
+  return starting_file(job.source, std::move(stream), job.unique_name);
+}
+
+PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms& terms, bool routes_tables) {
+  json::object stream{{"stream", job.topic.stream}};
+  if (routes_tables) {
+    stream["topic_pattern"] = job.source.declaration.topics;
+  } else if (job.source.has_transforms) {
+    stream["topic_pattern"] = "*";  // a transform may route records
+  } else {
+    stream["topic"] = job.topic.topic;
+  }
+  json::object file = starting_file(sink, std::move(stream), job.unique_name + sink.unique_suffix);
+  if (terms.wants(kMirrorOffer)) {
+    file["request_snapshots"] = true;
+    if (job.source.connector.compares && sink.connector.compares)
+      file["verify"] = json::object{{"interval", "1d"}, {"rows_per_second", 5000}};
+  } else if (!sink.connector.ordered) {
+    file["ordering"] = "none";
+  }
+  merge_patch(file, terms.file);
+  return {.file = std::move(file), .ignores_keys = job.source.declaration.produces == RecordKind::kRows && terms.kind < RecordKind::kRows};
+}
+
+}  // namespace
+
+Result<PlannedJob> plan_connectors(const JobSpec& job) {
+  const JobMember& source = job.source;
+  SLUICE_TRY(SinkTerms first, agree_terms(source, job.sinks.front(), layout_in(source, source.settings)));
+  const json::object layout = decide_layout(source, first);
+  std::vector<SinkTerms> terms{std::move(first)};
+  for (std::size_t i = 1; i < job.sinks.size(); ++i) {
+    SLUICE_TRY(SinkTerms further, agree_terms(source, job.sinks[i], layout));
+    terms.push_back(std::move(further));
+  }
+
+  PlannedJob plan{.source = starting_source_file(job), .routes_tables = !source.declaration.topics.empty(), .fixed_settings = layout};
+  for (const std::string& name : choose_offers(source, terms, layout)) {
+    const JobOffer& offer = source.declaration.offers.at(name);
+    merge_patch(plan.source, offer.file);
+    if (offer.has_one_topic) plan.routes_tables = false;
+  }
+  for (const std::string& setting : source.declaration.unique_names)
+    plan.fixed_settings[setting] = source.settings.contains(setting) ? source.settings.at(setting) : json::value(job.unique_name);
+  for (std::size_t i = 0; i < terms.size(); ++i) plan.sinks.push_back(plan_sink(job, job.sinks[i], terms[i], plan.routes_tables));
+  return plan;
+}
+
+}  // namespace sluice::config

@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+// Derives the connectors of a job from what its source produces and its sinks accept. Job files, `init`, `copy` and the console use it.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "runtime/config/jobs/declaration.hpp"
+
+namespace sluice::config {
+
+struct JobMember {
+  std::string key{};
+  std::string plugin{};  // an id or a path
+  PluginConnector connector{};
+  JobDeclaration declaration{};
+  boost::json::object base{};      // the part of a connector file that the derived settings start from
+  boost::json::object settings{};  // the plugin settings that the user chose; the plan adapts to them but does not contain them
+  bool has_transforms = false;     // of the user
+  std::string unique_suffix{};     // keeps the unique names of several sinks apart
+};
+
+struct JobSpec {
+  JobMember source{};
+  std::vector<JobMember> sinks{};  // at least one; the first one decides the layout of the source's records
+  client::TopicName topic{};
+  std::string unique_name{};     // for what the job creates at a server, such as a replication slot
+  bool limits_retention = true;  // of change events that every sink has committed
+};
+
+struct PlannedSink {
+  boost::json::object file{};
+  bool ignores_keys = false;  // the source sends rows, and this sink appends them
+};
+
+struct PlannedJob {
+  boost::json::object source{};
+  std::vector<PlannedSink> sinks{};
+  bool routes_tables = false;  // each table has its own topic
+  // The values of the source's settings whose change makes it start over. They include the user's.
+  boost::json::object fixed_settings{};
+};
+
+// Fails with the reason if a sink cannot take the source's records. It does no I/O.
+[[nodiscard]] Result<PlannedJob> plan_connectors(const JobSpec& job);
+
+}  // namespace sluice::config
