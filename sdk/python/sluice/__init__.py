@@ -13,6 +13,7 @@ from .links import next_link, page_url, resolve_link
 from .numbered import fetch_numbered
 from .pages import ChildRequest, Page, PageRequest, PageTokenExpired
 from .paging import PagedSource
+from .queues import QueueSource
 from .records import Assignment, Batch, Format, Partition, Record, SinkRecord
 from .retries import RetryPolicy, check_connectivity, retry
 from .settings import Secret, Settings, Size, setting
@@ -37,5 +38,5 @@ __all__ = [
     "FatalError", "Format", "Gauge", "LastingStatus", "Page", "PagedSource", "Partition", "Record", "RecordError", "RetryPolicy", "Secret", "Settings",
     "Sink", "SinkRecord", "Size", "SluiceError", "Source", "SourceWriter", "TransientError", "WriteResult", "check_connectivity", "from_json", "retry",
     "setting", "to_json",
-    "ChildRequest", "PageRequest", "PageTokenExpired", "fetch_numbered", "next_link", "page_url", "resolve_link",
+    "ChildRequest", "PageRequest", "PageTokenExpired", "QueueSource", "fetch_numbered", "next_link", "page_url", "resolve_link",
 ]

@@ -97,6 +97,7 @@ class Plugin:
         if connector.job_declaration:
             schema["x-sluice-job"] = connector.job_declaration
         return {"id": id_of(connector), "kind": kind_of(connector), "summary": (connector.__doc__ or "").strip().partition("\n")[0][:256],
-                "version": self.version, "drains": False, "actions": actions, "batches_in_flight_max": in_flight, "state_version": state_version,
+                "version": self.version, "drains": issubclass(connector, Source) and getattr(connector, "drains", False) is True,
+                "actions": actions, "batches_in_flight_max": in_flight, "state_version": state_version,
                 "required_extensions": [], "refusal": "", "config_schema": json.dumps(schema),
                 **{flag: bool(getattr(connector, flag, False)) for flag in flags}}

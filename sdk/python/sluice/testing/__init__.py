@@ -3,5 +3,6 @@
 from .conformance import SinkConformance, SourceConformance
 from .drivers import SinkDriver, SourceDriver, TestContext
 from .proxy import FaultProxy
+from .queue_conformance import QueueSourceConformance
 
-__all__ = ["FaultProxy", "SinkConformance", "SinkDriver", "SourceConformance", "SourceDriver", "TestContext"]
+__all__ = ["FaultProxy", "QueueSourceConformance", "SinkConformance", "SinkDriver", "SourceConformance", "SourceDriver", "TestContext"]
