@@ -39,8 +39,8 @@ def pip_variables(post: Path, prefix: str) -> list[str]:
 
 
 def server_variables(post: Path) -> list[str]:
-    """A post that has a hidden `$START_LAKE` or `$START_DEBEZIUM` needs the installations of the suite `iceberg` or `connect`."""
-    modules = {"START_LAKE": "iceberg.start_lake", "START_DEBEZIUM": "connect.start_debezium"}
+    """A post that has a hidden `$START_LAKE`, `$START_DEBEZIUM` or `$START_RABBITMQ` needs the installations of that server's suite."""
+    modules = {"START_LAKE": "iceberg.start_lake", "START_DEBEZIUM": "connect.start_debezium", "START_RABBITMQ": "rabbitmq.start_broker"}
     cache = os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache"
     start = f"env PYTHONPATH={Path(__file__).resolve().parents[2]} XDG_CACHE_HOME={cache} /usr/bin/python3 -m tests.servers"
     return [f"{name}={start}.{module}" for name, module in modules.items() if f"${name}" in post.read_text()]
