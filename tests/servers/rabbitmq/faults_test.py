@@ -15,10 +15,10 @@ BACKLOG = 400
 
 
 class Faults(Job):
-    def interrupt(self, *faults):
+    def interrupt(self, *faults, query=""):
         """Causes each fault in the middle of a backlog. The pause collects it, and small polls keep the source busy with it."""
         rng = random.Random(SEED)
-        self.start(source_options="[batching]\nmax_records = 2")
+        self.start(query, source_options="[batching]\nmax_records = 2")
         self.transfer()
         for fault in faults:
             self.pause_source()
@@ -47,6 +47,14 @@ class Faults(Job):
         children = [pid for file in Path(f"/proc/{self.daemon.process.pid}/task").glob("*/children") for pid in file.read_text().split()]
         [pid] = [pid for pid in children if name in Path(f"/proc/{pid}/cmdline").read_text()]
         os.kill(int(pid), signal.SIGKILL)
+
+    def stall_daemon(self):
+        self.daemon.process.send_signal(signal.SIGSTOP)
+        wait_for(lambda: self.broker.status(self.inbox).consumer_count == 0, "the broker to drop the source", interval=0.5)
+        self.daemon.process.send_signal(signal.SIGCONT)
+
+    def test_daemon_stalls_until_the_broker_drops_the_source(self):
+        self.interrupt(self.stall_daemon, query="?heartbeat=2")
 
     def test_broker_restarts(self):
         self.interrupt(lambda: self.restart_broker(signal.SIGTERM))

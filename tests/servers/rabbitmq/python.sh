@@ -9,4 +9,4 @@ if [[ ! -x $python ]]; then
   echo "Run tests/servers/rabbitmq/install.sh first." >&2
   exit 1
 fi
-PYTHONPATH=$source:$source/sdk/python exec "$python" -B "$@"
+PYTHONPATH=$source:$source/sdk/python exec "$python" -B -W "ignore:BlockingConnection is deprecated" "$@"

@@ -102,10 +102,11 @@ class Reported(Job):
                            "trace": [{"time": datetime.datetime(2020, 1, 1), "id": b"\xff"}]}, message_id="id")
         self.send(headers={b"\xff": 1}, message_id=b"\xff")
         self.send(headers={"table": {b"\xff": 1}})
-        self.send(headers={"": "no name"})
-        self.send(headers={str(number): number for number in range(3000)})
+        for headers in {"": "no name"}, {str(number): number for number in range(3000)}:
+            self.broker.publish(self.inbox, [b"no record can have these headers"], headers=headers)
         self.start()
         self.assertEqual(self.transfer(), 0)
+        self.assertEqual(self.daemon.command("dlq", "list", "source").count("record.header"), 2)
         record = self.records()[0]
         headers = {header["key"]: header.get("value") for header in record["headers"]}
         self.assertEqual((record["key"], headers["text"], headers["null"], headers["number"]), ("id", "naïve", "null", "7"))
