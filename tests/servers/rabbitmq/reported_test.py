@@ -108,7 +108,7 @@ class Reported(Job):
         self.assertEqual(self.transfer(), 0)
         self.assertEqual(self.daemon.command("dlq", "list", "source").count("record.header"), 2)
         record = self.records()[0]
-        headers = {header["key"]: header.get("value") for header in record["headers"]}
+        headers = {header["name"]: header.get("value") for header in record["headers"]}
         self.assertEqual((record["key"], headers["text"], headers["null"], headers["number"]), ("id", "naïve", "null", "7"))
 
     def test_timestamp_header_in_milliseconds(self):
