@@ -83,7 +83,7 @@ def describe(error: BaseException) -> str:
     own = [frame for frame in frames if not _LIBRARY_PATH.search(frame.filename)]
     shown = [frame for frame in frames if frame is frames[-1] or frame in own][::-1][:_FRAMES_SHOWN]
     places = "; ".join(f"{Path(frame.filename).name}:{frame.lineno} in {frame.name}: {frame.line}" for frame in shown)
-    return f"{type(error).__name__}: {error}" + (f". Traceback, innermost first: {places}" if places else "")
+    return (f"{type(error).__name__}: {error}" if str(error) else repr(error)) + (f". Traceback, innermost first: {places}" if places else "")
 
 
 def _is_io_error(error: BaseException) -> bool:
