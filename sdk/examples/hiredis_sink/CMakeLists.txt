@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 cmake_minimum_required(VERSION 3.25)
-project(hiredis_sink LANGUAGES CXX)
+project(hiredis_sink VERSION 0.1.0 LANGUAGES CXX)
 
 find_package(sluice-sdk REQUIRED)
 find_package(PkgConfig REQUIRED)
