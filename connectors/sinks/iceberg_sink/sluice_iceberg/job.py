@@ -1,9 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What `sluice init` writes for this sink. See docs/reference/job-declaration.md."""
+"""How this sink takes part in a job. See docs/reference/job-declaration.md."""
 
 JOB = """
 [start]
 plugin_config = { url = "http://127.0.0.1:8181", namespace = "shop", s3.region = "us-east-1" }
+
+[[defaults]]
+edition = 2
+when = { mode = "cdc" }
+plugin_config.follow_migrations = true
 
 [accepts.objects]
 wants = ["columns"]
