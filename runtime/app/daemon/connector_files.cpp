@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/config/jobs/history.hpp"
@@ -123,6 +124,13 @@ pipeline::DesiredState ConnectorFiles::replace(const config::ConnectorConfig& co
     if (connector.config.key == config.key) connector.config = config;
   }
   return previous_;
+}
+
+Result<void> require_valid_job_file(const config::DaemonConfig& daemon) {
+  if (!config::runs_one_job_file(daemon)) return {};
+  const auto set = config::load_connectors(daemon, config::process_environment(), schemas_of(make_plugin_catalog(daemon, {})));
+  if (!set.connectors.empty() || set.rejected.empty() || config::is_plugin_timeout(set.rejected.front().message)) return {};
+  return fail(config::Errc::kInvalid, set.rejected.front().message);
 }
 
 }  // namespace sluice::app

@@ -45,4 +45,7 @@ class ConnectorFiles {
   bool first_load_ = true;
 };
 
+// A daemon that runs a single job file has nothing to do if that job is invalid. Any other configuration passes.
+[[nodiscard]] Result<void> require_valid_job_file(const config::DaemonConfig& daemon);
+
 }  // namespace sluice::app

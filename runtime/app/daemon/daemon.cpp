@@ -501,6 +501,7 @@ void run_daemon(const Console& console, const RunOptions& options) {
   if (!config) leave(console.report(config.error()), true);
   logging::start(logging::parse_level(config->log.level).value_or(logging::Level::kInfo),
                  config->log.format == "json" ? logging::Format::kJson : logging::Format::kText);
+  if (const auto valid = require_valid_job_file(*config); !valid) leave(console.report(valid.error()), true);
   raise_file_limit();
   const auto allowed = config->shutdown_deadline;
   Daemon daemon(*std::move(config), options, std::move(notify_socket), departure);
