@@ -58,12 +58,15 @@ class DeclarationReader {
   void read_source(json::object& root, JobDeclaration& out) {
     if (root.contains("produces")) out.produces = kind_named(text(root, "produces"));
     out.topics = text(root, "topics");
+    out.key_setting = text(root, "key_setting");
     for (json::object offers = table(root, "offers"); !offers.empty();) {
       const std::string name = offers.begin()->key();
       JobOffer& offer = out.offers[name];
       offer.file = table(offers, name);
       offer.has_one_topic = take(offer.file, "one_topic", json::kind::bool_) == true;
       offer.sends_changes = take(offer.file, "sends_changes", json::kind::bool_) == true;
+      offer.when = table(offer.file, "when");
+      offer.table_name = text(offer.file, "table_name");
     }
   }
 
@@ -179,8 +182,11 @@ json::object default_settings(const JobDeclaration& declaration, std::int64_t ed
 }
 
 bool has_settings(const json::object& settings, const json::object& wanted) {
-  return std::ranges::all_of(
-      wanted, [&](const auto& member) { return settings.contains(member.key()) && settings.at(member.key()) == member.value(); });
+  return std::ranges::all_of(wanted, [&](const auto& member) {
+    const json::value* const value = settings.if_contains(member.key());
+    const json::array* const choices = member.value().if_array();
+    return value != nullptr && (*value == member.value() || (choices != nullptr && std::ranges::count(*choices, *value) > 0));
+  });
 }
 
 json::object setting_schemas(const PluginConnector& connector) {

@@ -33,6 +33,8 @@ struct JobOffer {
   boost::json::object file{};
   bool has_one_topic = false;  // the source then routes no records
   bool sends_changes = false;  // instead of what it produces otherwise
+  boost::json::object when{};  // the source's settings that it needs
+  std::string table_name{};    // with one topic: the name template that stands in for a table's `{topic}`
 };
 
 // Settings that apply beneath the user's.
@@ -49,7 +51,8 @@ struct JobDeclaration {
   std::vector<std::string> unique_names{};
   std::string directory{};
   RecordKind produces = RecordKind::kObjects;
-  std::string topics{};  // a glob; empty if the source writes only its own topic
+  std::string topics{};       // a glob; empty if the source writes only its own topic
+  std::string key_setting{};  // the setting that names the key field of undescribed rows
   std::map<std::string, JobOffer, std::less<>> offers{};
   std::map<RecordKind, JobAcceptance> accepts{};
   std::vector<JobDefaults> defaults{};
@@ -71,7 +74,7 @@ inline constexpr const char* kAppendOnlyOffer = "append_only";
 [[nodiscard]] boost::json::object default_settings(const JobDeclaration& declaration, std::int64_t edition, bool is_in_job,
                                                    const boost::json::object& settings);
 
-// Whether `settings` has each member of `wanted`, with the same value.
+// Whether `settings` has each member of `wanted`, with the same value. A list in `wanted` also matches each of its items.
 [[nodiscard]] bool has_settings(const boost::json::object& settings, const boost::json::object& wanted);
 // The JSON Schema of each plugin setting, by name.
 [[nodiscard]] boost::json::object setting_schemas(const PluginConnector& connector);

@@ -58,12 +58,21 @@ void append_steps(Tree& document, const Tree::Array& before, const Tree::Array& 
   steps->insert(steps->end(), after.begin(), after.end());
 }
 
-// Derived steps come before the user's.
+// Derived steps come before the user's. One that the user has written too runs only once.
 void add_derived(Tree& document, json::object derived) {
   const Tree* const verify = document.find("verify");
   if (verify != nullptr && verify->get<bool>() != nullptr) {
     if (!*verify->get<bool>()) derived.erase("verify");
     std::erase_if(*document.get<Tree::Table>(), [](const TreeMember& member) { return member.key == "verify"; });
+  }
+  const json::value written = tree_to_json(document).as_object()["transforms"];
+  if (json::value* const steps = derived.if_contains("transforms"); steps != nullptr && steps->is_array() && written.is_array()) {
+    const auto repeated = std::ranges::remove_if(steps->get_array(), [&](const json::value& step) {
+      return std::ranges::any_of(written.get_array(), [&](const json::value& own) {
+        return own.is_object() && step.is_object() && has_settings(own.get_object(), step.get_object());
+      });
+    });
+    steps->get_array().erase(repeated.begin(), repeated.end());
   }
   const Tree tree = json_to_tree(derived, Tree(false, document.origin));
   if (const Tree* steps = tree.find("transforms"); steps != nullptr && steps->get<Tree::Array>() != nullptr)

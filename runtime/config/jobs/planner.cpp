@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <boost/algorithm/string/replace.hpp>
 #include <boost/json.hpp>
 
 #include "runtime/config/tree_json.hpp"
@@ -34,6 +35,40 @@ json::object settings_of(const json::object& file) {
 bool contradicts(const json::object& one, const json::object& other) {
   return std::ranges::any_of(one,
                              [&](const auto& member) { return other.contains(member.key()) && other.at(member.key()) != member.value(); });
+}
+
+// The settings beneath the offers and the user's.
+json::object underlying_settings(const JobMember& source) {
+  json::object settings;
+  for (const auto& property : setting_schemas(source.connector)) {
+    const json::object* const rules = property.value().if_object();
+    if (rules != nullptr && rules->contains("default")) settings[property.key()] = rules->at("default");
+  }
+  merge_patch(settings, settings_of(source.base));
+  return settings;
+}
+
+// Makes the offer `columns` describe this key. A nested field is no column, so it cannot be described.
+void describe_key_field(JobDeclaration& source, const std::string& field) {
+  json::object& offer = source.offers["columns"].file;
+  offer.erase("transforms");
+  if (field.empty()) source.produces = RecordKind::kObjects;
+  if (field.empty() || field.contains('.')) return;
+  json::object fields;
+  fields["$headers.sluice.schema"] = fmt::format(R"(key("{0}") struct<"{0}": auto>)", boost::replace_all_copy(field, "\"", "\"\""));
+  offer["transforms"].emplace_array().emplace_back(json::object{{"type", "add_fields"}, {"fields", std::move(fields)}});
+}
+
+// The source with what it can offer under the user's settings.
+JobMember adapt_to_settings(JobMember source) {
+  JobDeclaration& declaration = source.declaration;
+  json::object settings = underlying_settings(source);
+  merge_patch(settings, source.settings);
+  const json::value key = settings[declaration.key_setting];
+  if (key.is_string() && key != settings_of(declaration.start)[declaration.key_setting])
+    describe_key_field(declaration, std::string(key.get_string()));
+  std::erase_if(declaration.offers, [&](const auto& offer) { return !has_settings(settings, offer.second.when); });
+  return source;
 }
 
 // A layout offer changes the source's topics or its kind of record.
@@ -69,6 +104,17 @@ RecordKind produced_kind(const JobMember& source, const JobMember& sink, const j
   return is_parsed ? RecordKind::kObjects : source.declaration.produces;
 }
 
+// Whether the user has named something that the sink needs only for bytes, such as a column for the whole payload.
+bool asks_for_bytes(const JobMember& sink, RecordKind produced) {
+  const auto& accepts = sink.declaration.accepts;
+  if (!accepts.contains(RecordKind::kBytes) || !accepts.contains(produced)) return false;
+  return std::ranges::any_of(settings_of(accepts.at(RecordKind::kBytes).file), [&](const auto& setting) {
+    const json::value* const chosen = sink.settings.if_contains(setting.key());
+    return chosen != nullptr && chosen->is_string() && !chosen->get_string().empty() &&
+           !settings_of(accepts.at(produced).file).contains(setting.key());
+  });
+}
+
 // A row is also an object, and every record is also bytes. A `mode` that the user chose overrides the kind that would set another.
 Result<RecordKind> accepted_kind(const JobMember& source, const JobMember& sink, RecordKind produced) {
   const auto& accepts = sink.declaration.accepts;
@@ -77,6 +123,7 @@ Result<RecordKind> accepted_kind(const JobMember& source, const JobMember& sink,
   for (const auto& [kind, acceptance] : accepts) {
     if (!mode.empty() && kind >= RecordKind::kRows && has_settings(settings_of(acceptance.file), mode)) return kind;
   }
+  if (asks_for_bytes(sink, produced)) return RecordKind::kBytes;
   const bool is_overridden = accepts.contains(produced) && contradicts(mode, settings_of(accepts.at(produced).file));
   if (accepts.contains(produced) && !is_overridden) return produced;
   const bool is_object = produced == RecordKind::kRows || is_overridden || source.has_transforms || sink.has_transforms;
@@ -118,12 +165,7 @@ json::object layout_in(const JobMember& source, const json::object& settings) {
 
 // Further sinks have no say, because a new layout would make the source read everything again.
 json::object decide_layout(const JobMember& source, const SinkTerms& first) {
-  json::object settings;
-  for (const auto& property : setting_schemas(source.connector)) {
-    const json::object* const rules = property.value().if_object();
-    if (rules != nullptr && rules->contains("default")) settings[property.key()] = rules->at("default");
-  }
-  merge_patch(settings, settings_of(source.base));
+  json::object settings = underlying_settings(source);
   for (const std::string& name : first.offers) merge_patch(settings, settings_of(source.declaration.offers.at(name).file));
   merge_patch(settings, source.settings);
   return layout_in(source, settings);
@@ -189,10 +231,20 @@ PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms
   return {.file = std::move(file), .ignores_keys = job.source.declaration.produces == RecordKind::kRows && terms.kind < RecordKind::kRows};
 }
 
+// A sink that names its tables after their topics would merge them all if the source writes one topic.
+void name_tables_by_record(json::object& file, const std::string& table_name) {
+  json::object settings = settings_of(file);
+  for (auto& setting : settings) {
+    if (setting.value().is_string())
+      setting.value() = boost::replace_all_copy(std::string(setting.value().get_string()), "{topic}", table_name);
+  }
+  file["plugin_config"] = std::move(settings);
+}
+
 }  // namespace
 
 Result<PlannedJob> plan_connectors(const JobSpec& job) {
-  const JobMember& source = job.source;
+  const JobMember source = adapt_to_settings(job.source);
   SLUICE_TRY(SinkTerms first, agree_terms(source, job.sinks.front(), layout_in(source, source.settings)));
   const json::object layout = decide_layout(source, first);
   std::vector<SinkTerms> terms{std::move(first)};
@@ -202,14 +254,23 @@ Result<PlannedJob> plan_connectors(const JobSpec& job) {
   }
 
   PlannedJob plan{.source = starting_source_file(job), .routes_tables = !source.declaration.topics.empty(), .fixed_settings = layout};
+  std::string one_topic_offer;
+  std::string table_name;
   for (const std::string& name : choose_offers(source, terms, layout)) {
     const JobOffer& offer = source.declaration.offers.at(name);
     merge_patch(plan.source, offer.file);
-    if (offer.has_one_topic) plan.routes_tables = false;
+    if (!offer.has_one_topic) continue;
+    plan.routes_tables = false;
+    one_topic_offer = name;
+    table_name = offer.table_name;
   }
   for (const std::string& setting : source.declaration.unique_names)
     plan.fixed_settings[setting] = source.settings.contains(setting) ? source.settings.at(setting) : json::value(job.unique_name);
-  for (std::size_t i = 0; i < terms.size(); ++i) plan.sinks.push_back(plan_sink(job, job.sinks[i], terms[i], plan.routes_tables));
+  for (std::size_t i = 0; i < terms.size(); ++i) {
+    PlannedSink& sink = plan.sinks.emplace_back(plan_sink(job, job.sinks[i], terms[i], plan.routes_tables));
+    if (!table_name.empty() && terms[i].kind == RecordKind::kChanges && !terms[i].wants(one_topic_offer))
+      name_tables_by_record(sink.file, table_name);
+  }
   return plan;
 }
 
