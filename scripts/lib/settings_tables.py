@@ -8,6 +8,7 @@ import json
 import re
 import subprocess
 import sys
+import tomllib
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -17,6 +18,7 @@ HEADER = "| key | type | default | allowed | meaning |\n|---|---|---|---|---|\n"
 SHARED_PAGE = "docs/reference/connector-settings.md"
 SHARED_LINE = f"It also has these [shared settings](../../../{SHARED_PAGE}#keys): "
 TABLE = re.compile(re.escape(HEADER) + rf"(?:\|.*\n)*(?:\n{re.escape(SHARED_LINE)}.*\n)?")
+EDITIONS = "../../../docs/reference/editions.md"
 
 Json = dict[str, Any]
 
@@ -52,14 +54,35 @@ def allowed(field: Json) -> str:
     return "not empty" if any(field.get(limit) for limit in ("minLength", "minItems", "minProperties")) else ""
 
 
-def rows(schema: Json, prefix: str) -> Iterator[str]:
+def dotted(settings: Json, prefix: str = "") -> Iterator[tuple[str, object]]:
+    for name, value in settings.items():
+        yield from dotted(value, f"{prefix}{name}.") if isinstance(value, dict) else [(prefix + name, value)]
+
+
+def default_notes(schema: Json) -> dict[str, str]:
+    """Returns, for each key whose default the job declaration changes, a text for its cell with {} for the schema's default."""
+    declaration = tomllib.loads(schema.get("x-sluice-job", ""))
+    fragments = [fragment for part in (declaration, *declaration.get("variants", {}).values()) for kind in ("offers", "accepts")
+                 for fragment in part.get(kind, {}).values()]
+    derived = [key for fragment in fragments for key, _ in dotted(fragment.get("plugin_config", {}))]
+    notes = dict.fromkeys(derived + declaration.get("unique_names", []), f"{{}}; a [job]({EDITIONS}#job-files) derives it")
+    for entry in reversed(declaration.get("defaults", [])):
+        mode = f" in `{entry['when']['mode']}` mode" if "mode" in entry.get("when", {}) else ""
+        for key, value in dotted(entry.get("plugin_config", {})):
+            new = f"`{text(value)}`{mode}"
+            notes[key] = f"{{}}; {new} in a [job]({EDITIONS}#job-files)" if entry.get("jobs_only") else f"{new}; {{}} in [edition 1]({EDITIONS})"
+    return notes
+
+
+def rows(schema: Json, prefix: str, notes: dict[str, str]) -> Iterator[str]:
     fields: dict[str, Json] = schema["properties"]
     for name, field in fields.items():
         if "properties" in field:
-            yield from rows(field, f"{prefix}{name}.")
+            yield from rows(field, f"{prefix}{name}.", notes)
         elif not field.get("deprecated"):
             required = name in schema.get("required", []) or field.get("x-sluice-required")
             default = "required" if required else f"`{text(field['default'])}`" if "default" in field else "none"
+            default = notes.get(prefix + name, "{}").replace("{}", default)
             yield f"| `{prefix}{name}` | {type_name(field)} | {default} | {allowed(field)} | {field['description']} |\n"
 
 
@@ -72,7 +95,7 @@ def table_of(schema: Json) -> str:
     shared = {facts(row) for table in TABLE.findall((ROOT / SHARED_PAGE).read_text(encoding="utf-8")) for row in table.splitlines()}
     if "client_ca_file" in schema["properties"].get("tls", {}).get("properties", {}):  # a listener's files are the server's
         shared = {row for row in shared if not row[0].startswith("`tls.")}
-    every = list(rows(schema, ""))
+    every = list(rows(schema, "", default_notes(schema)))
     named = [facts(row)[0] for row in every if facts(row) in shared]
     table = HEADER + "".join(row for row in every if facts(row) not in shared)
     return f"{table}\n{SHARED_LINE}{', '.join(named)}.\n" if named else table

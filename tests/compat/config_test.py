@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Checks the frozen configuration files of each released version. Usage: config_test.py BUILD"""
+import json
+import lzma
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -27,7 +30,25 @@ def dotted_keys(value, prefix=""):
             yield from dotted_keys(child, prefix)
 
 
+def unmasked(shown, written):
+    if isinstance(shown, dict) and isinstance(written, dict):
+        return {name: unmasked(value, written.get(name)) for name, value in shown.items()}
+    if isinstance(shown, list) and isinstance(written, list) and len(shown) == len(written):
+        return list(map(unmasked, shown, written))
+    return written if isinstance(shown, str) and "***" in shown else shown
+
+
+def edition_2_rules(declaration):
+    """The parts of a job declaration that decide what a file of edition 2 resolves to."""
+    rules = {name: declaration.get(name) for name in ("when", "produces", "topics", "unique_names", "key_setting", "offers", "accepts")}
+    rules["defaults"] = [entry for entry in declaration.get("defaults", []) if entry.get("edition", 1) <= 2]
+    rules["variants"] = {name: edition_2_rules(variant) for name, variant in declaration.get("variants", {}).items()}
+    return {name: value for name, value in rules.items() if value}
+
+
 class ReleasedConfiguration(unittest.TestCase):
+    maxDiff = None
+
     def copy(self, release):
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         shutil.copytree(HERE / release / "config", root, dirs_exist_ok=True)
@@ -38,13 +59,48 @@ class ReleasedConfiguration(unittest.TestCase):
         done = subprocess.run([PROGRAM, *words], cwd=root, env={**os.environ, "SLUICE__PLUGINS__PATH__0": f"{BUILD}/plugins"},
                               capture_output=True, text=True, timeout=240)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return done.stdout
 
-    def test_every_key_is_accepted(self):
+    def assert_expands_to_itself(self, root, config):
+        """The defaults of the keys that a file omits are pinned in surface.txt."""
+        expansion = json.loads(self.assert_succeeds(root, "check", "--config", config, "--expand", "--json"))["expansion"]
+        for entry in expansion:
+            file = root / entry["file"]
+            written = json.loads(json.dumps(tomllib.loads(file.read_text()), default=lambda time: f"{time:%FT%TZ}"))
+            if "/" in written["plugin"]:
+                written["plugin"] = os.path.normpath(file.parent / written["plugin"])
+            if written.get("node") == "*":
+                written |= {name: entry["definition"][name] for name in ("key", "node")}
+            self.assertEqual(unmasked(entry["definition"], written), written, entry["file"])
+        return len(expansion)
+
+    def test_every_key_is_accepted_and_nothing_is_added(self):
         for release in "c36166b", *RELEASES:
             root = self.copy(release)
             for file in sorted(root.glob("*.toml")):
                 with self.subTest(release=release, file=file.name):
-                    self.assert_succeeds(root, "check", "--config", file)
+                    self.assert_expands_to_itself(root, file)
+
+    def test_edition_1_is_what_the_released_init_wrote(self):
+        samples = [path for path in HERE.glob("states/055c8a1a/*-init.json.xz") if "iceberg" not in path.name]  # it needs PyIceberg
+        self.assertEqual(len(samples), 7)
+        for sample in samples:
+            with self.subTest(sample.name), tempfile.TemporaryDirectory() as folder:
+                root, files = Path(folder), json.loads(lzma.decompress(sample.read_bytes()))["files"]
+                self.assert_succeeds(root, "init", "--edition", "1", "--source", files["source"]["plugin"], "--sink", files["sink"]["plugin"],
+                                     "--topic", "test/capture", "--dir", root)
+                for released in files.values():
+                    path = root / f"connectors.d/{released['key']}.toml"
+                    text = re.sub(r"sluice_[0-9a-f]{8}", released["plugin_config"].get("slot", ""), path.read_text())
+                    self.assertEqual(tomllib.loads(text), released)
+                self.assertEqual(self.assert_expands_to_itself(root, "sluice.toml"), 2)
+
+    def test_edition_2_keeps_its_defaults(self):
+        """A job file stores no derived setting, so a new default, offer or want changes running jobs. It needs a new edition."""
+        for plugin, pinned in tomllib.loads((HERE / "edition-2.toml").read_text()).items():
+            with self.subTest(plugin):
+                (connector,) = json.loads(self.assert_succeeds(HERE, "plugin", "inspect", plugin, "--json"))["connectors"]
+                self.assertEqual(edition_2_rules(tomllib.loads(connector["config_schema"].get("x-sluice-job", ""))), pinned)
 
     def test_transforms_and_formats_give_the_released_output(self):
         for release in RELEASES:

@@ -23,3 +23,8 @@ def toml(value: object) -> str:
     if isinstance(value, list):
         return "[" + ", ".join(map(toml, value)) + "]"
     return json.dumps(value, ensure_ascii=False, default=str)
+
+
+def job_section(table: str, plugin: str, /, **settings: object) -> str:
+    """One end of a job file. `table` is "source", "sink" or "sinks.NAME"."""
+    return f"[{table}]\n" + "".join(f"{name} = {toml(value)}\n" for name, value in {"plugin": plugin, **settings}.items())

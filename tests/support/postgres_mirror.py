@@ -11,7 +11,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from tests.support.connector_files import connector_file
+from tests.support.connector_files import connector_file, job_section
 from tests.support.daemon import Daemon
 from tests.support.postgres_server import Postgres, program
 from tests.support.seed import default_seed
@@ -26,6 +26,11 @@ def mirror_files(server: Postgres, tables: list[str], source_options: str = "") 
                                       connection=server.uri("shop"), tables=tables),
             "mirror": connector_file("mirror", "postgres_sink", ALL_TABLES, connection=server.uri("mirror"), mode="cdc",
                                      create_tables=True)}
+
+
+def mirror_job(server: Postgres) -> str:
+    return (job_section("source", "postgres_cdc_source", connection=server.uri("shop")) +
+            job_section("sink", "postgres_sink", connection=server.uri("mirror")))
 
 
 def create_pgbench(server: Postgres, accounts: int) -> None:

@@ -18,7 +18,7 @@ from tests.support.kafka_broker import PASSWORD, USER, Broker
 from tests.support.kafka_listener import LISTENER
 from tests.support.kafka_worker import Worker
 from tests.support.plugin_releases import BROKEN, NEW, OLD, add_plugin_directory, install_python, lists_connector
-from tests.support.postgres_mirror import TABLES, create_pgbench, load, mirror_files, wait_until_equal
+from tests.support.postgres_mirror import TABLES, create_pgbench, load, mirror_files, mirror_job, wait_until_equal
 from tests.support.postgres_server import Postgres
 from tests.support.waiting import wait_for
 
@@ -379,6 +379,19 @@ retention = { age = "1h", bytes = "1GiB" }""").replace('"db"', '"a.b"')})
         report = worker.output("check")
         for name in ("enforce_fsync", "retention.age", "retention.bytes", "stream", "acks", "no.such", "backend.tls.ca_file"):
             self.assertRegex(report, f"error: .*`{name}`")
+
+    def test_job_file_survives_its_worker(self):
+        server = self.enterContext(Postgres())
+        create_pgbench(server, 100)
+        workers = {node: self.worker({"shop": mirror_job(server)}, node) for node in "ab"}
+        wait_until_equal(server, TABLES)
+        workers.pop(wait_for(lambda: workers["a"].api("connectors/shop_source").get("node"), "the source's owner")).kill()
+        server.run("pgbench", "-n", "-t", "20", "shop")
+        wait_until_equal(server, TABLES)
+        (survivor,) = workers.values()
+        wait(lambda: survivor.run("status")[0] == 0, "a healthy job")
+        survivor.cli("mirror", "verify", "shop_source", "shop_sink")
+        self.assertEqual(server.sql("shop", "SELECT slot_name FROM pg_replication_slots"), "sluice_shop")
 
     def test_mirror_under_faults(self):
         # The timeouts free the replication slot and the row locks of a frozen worker.

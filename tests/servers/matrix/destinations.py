@@ -54,7 +54,10 @@ class Clickhouse(Postgres):
 class Parquet(Destination):
     """A database's change events are stored as a log, which `rows` replays."""
 
-    plugin, has_columns = "parquet", True
+    plugin, has_columns = "s3", True
+
+    def addresses(self):
+        return {"directory": self.directory("lake"), "format": "parquet"}
 
     def rows(self):
         rows = json.loads(with_arrow("import json, sys, duckdb, pyarrow.parquet\n"
@@ -86,6 +89,9 @@ class S3(Destination):
 
 class File(Destination):
     plugin = "file"
+
+    def addresses(self):
+        return {"path": self.directory("output") / "records.ndjson"}
 
     def rows(self):
         return payloads(self.daemon.read("output/records.ndjson"))

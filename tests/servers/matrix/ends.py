@@ -6,13 +6,14 @@ from pathlib import Path
 
 from tests.servers.mirror_conformance.servers import shared
 from tests.support.catalogue import CACHE, run
+from tests.support.connector_files import job_section
 
 TABLE = "data"
 PARQUET_LIBRARIES = Path(__file__).resolve().parents[3] / "build/parquet/prefix/lib/sluice/lib"
 
 
 class End:
-    plugin: str  # as `sluice init` takes it
+    plugin: str  # without _source or _sink
 
     def __init__(self, daemon, cleanup):
         self.daemon, self.cleanup, self.name = daemon, cleanup, "m" + os.urandom(6).hex()
@@ -20,6 +21,13 @@ class End:
     def addresses(self):
         """The settings that say where the data is, and how to log in."""
         return {}
+
+    def section(self, table):
+        return job_section(table, self.plugin + ("_source" if table == "source" else "_sink"), **self.addresses())
+
+    def directory(self, name):
+        (self.daemon.root / name).mkdir()
+        return self.daemon.root / name
 
 
 class Origin(End):

@@ -1,18 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the jobs that `sluice init` writes, with only their addresses filled in, twice. The source changes between the runs.
+"""Runs job files that hold only plugins, addresses and logins. Each job stops, its source changes, and it continues.
 
 Each group of cells is a class, and has a CTest entry. Usage: BUILD [GROUP...] [-k CELL], with sdk/python in PYTHONPATH.
 """
 import os
-import subprocess
-import tomllib
 import unittest
 
 from tests.servers.matrix import destinations as to
 from tests.servers.matrix import origins as of
 from tests.servers.matrix.ends import PARQUET_LIBRARIES, TABLE
-from tests.support.command_line import BUILD, PROGRAM, SOURCE, main
-from tests.support.connector_files import toml
+from tests.support.command_line import BUILD, SOURCE, main
 from tests.support.daemon import Daemon
 from tests.support.waiting import wait_for
 
@@ -26,7 +23,7 @@ def into(destination, *further):
 
 
 GROUPS = {
-    "postgres": into(to.Postgres, *POLLING, of.Airbyte),
+    "postgres": into(to.Postgres, *POLLING, of.Airbyte, of.Query, of.HttpWithOwnKey),
     "mysql": into(to.Mysql, *POLLING, of.MysqlPolling),
     "clickhouse": into(to.Clickhouse, *POLLING),
     "mongodb": into(to.Mongodb, *POLLING),
@@ -50,19 +47,9 @@ class Cell(unittest.TestCase):
     maxDiff = None
 
     def create_job(self):
-        root = self.daemon.root
-        self.daemon.config.unlink()
-        addresses = {"source": self.origin.addresses(), "sink": self.destination.addresses()}
-        done = subprocess.run([PROGRAM, "init", "--source", self.origin.plugin, "--sink", self.destination.plugin, "--dir", root,
-                               "--topic", "main/position" if self.origin.routes else f"main/{TABLE}"],
-                              capture_output=True, text=True, timeout=300, check=False)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.keys = {}
-        for path in root.glob("connectors.d/*.toml"):
-            file = tomllib.loads(path.read_text(encoding="utf-8"))
-            file["plugin_config"] = file.get("plugin_config", {}) | addresses[file["type"]]
-            path.write_text("".join(f"{name} = {toml(value)}\n" for name, value in file.items()), encoding="utf-8")
-            self.keys[file["type"]] = file["key"]
+        name = self.origin.name if self.origin.routes else TABLE  # a job names its slot, or else its only topic
+        self.daemon.deploy(name, self.origin.section("source") + self.destination.section("sink"))
+        self.keys = {kind: f"{name}_{kind}" for kind in ("source", "sink")}
 
     def stored(self):
         rows = [self.origin.row(row) for row in self.destination.rows()]

@@ -31,13 +31,14 @@ def csv_text(rows):
 class Csv(Origin):
     plugin = "file"
 
+    def addresses(self):
+        return {"paths": [self.directory("input") / "*"]}
+
     def add(self, rows):
         (self.daemon.root / f"input/{rows[0]['id']}.csv").write_text(csv_text(rows), encoding="utf-8")
 
 
-class Parquet(Origin):
-    plugin = "file"
-
+class Parquet(Csv):
     def add(self, rows):
         with_arrow("import json, sys, pyarrow, pyarrow.parquet\n"
                    "pyarrow.parquet.write_table(pyarrow.Table.from_pylist(json.load(sys.stdin)), sys.argv[1])",
@@ -132,7 +133,7 @@ class PostgresPolling(PostgresChanges):
     columns = "id int PRIMARY KEY, text text, updated_at timestamptz NOT NULL DEFAULT now()"
 
     def addresses(self):
-        return super().addresses() | {"table": TABLE}
+        return super().addresses() | {"table": TABLE, "cursor_columns": ["updated_at", "id"]}
 
     def edit(self, updated, deleted):
         self.sql(f"UPDATE {TABLE} SET text = {literal(updated['text'])}, updated_at = now() WHERE id = {updated['id']}")
@@ -146,6 +147,14 @@ class MysqlPolling(PostgresPolling):
 
 class KeylessPolling(PostgresPolling):
     can_edit, columns = False, PostgresPolling.columns.replace("PRIMARY KEY", "NOT NULL")
+
+
+class Query(PostgresPolling):
+    can_edit = False  # its rows have no key
+
+    def addresses(self):
+        settings = super().addresses()
+        return {"query": f"SELECT * FROM {settings.pop('table')}", **settings}
 
 
 class Http(Origin):
@@ -176,6 +185,25 @@ class Http(Origin):
         return [deleted]
 
 
+class HttpWithOwnKey(Http):
+    """All items have the same `id`."""
+
+    key = 'order "no"'
+
+    def addresses(self):
+        return super().addresses() | {"key_field": self.key}
+
+    def add(self, rows):
+        super().add([row | {"id": 0, self.key: row["id"]} for row in rows])
+
+    def edit(self, updated, deleted):
+        self.items[0]["text"] = updated["text"]
+        return [deleted]
+
+    def row(self, stored):
+        return stored | {"id": stored[self.key]}
+
+
 class Webhook(Origin):
     plugin, finishes = "webhook", False
 
@@ -185,7 +213,7 @@ class Webhook(Origin):
 
     def add(self, rows):
         for row in rows:
-            request("POST", f"http://127.0.0.1:{self.port}/events", json.dumps(row))
+            request("POST", f"http://127.0.0.1:{self.port}/", json.dumps(row))
 
 
 class Syslog(Webhook):

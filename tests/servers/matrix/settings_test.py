@@ -1,0 +1,143 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What jobs of the bundled plugins resolve to. It starts no job and no server."""
+import functools
+import itertools
+import json
+import os
+import re
+import subprocess
+import tempfile
+import tomllib
+import unittest
+from pathlib import Path
+from unittest import mock
+
+from tests.servers.matrix.ends import PARQUET_LIBRARIES
+from tests.support.catalogue import CACHE
+from tests.support.command_line import PROGRAM, SOURCE, main
+from tests.support.connector_files import job_section
+
+SOURCES, SINKS = (sorted(path.parent.name for path in SOURCE.glob(f"connectors/{kind}/*/README.md")) for kind in ("sources", "sinks"))
+ADDRESSES = {"address", "brokers", "bucket", "command", "connection", "database", "directory", "host", "namespace", "path", "port", "s3", "url",
+             "username"}
+WHAT_TO_READ = {"cursor_columns", "key", "paths", "stream", "table", "topics"}
+
+
+def sluice(*words):
+    return subprocess.run([PROGRAM, *words], capture_output=True, text=True, timeout=300, check=False)
+
+
+@functools.cache
+def schema(plugin):
+    return json.loads(sluice("plugin", "inspect", plugin, "--json").stdout)["connectors"][0]["config_schema"]
+
+
+def declaration(plugin):
+    return tomllib.loads(schema(plugin).get("x-sluice-job", ""))
+
+
+def bare_end(name, **settings):
+    """An end with the addresses that `init` gives as examples. None removes one."""
+    if name == "parquet":
+        return job_section("sink", "s3_sink", directory="lake", format="parquet", **settings)
+    kind = name.rsplit("_", 1)[1]
+    start = declaration(name).get("start", {}).get("plugin_config", {})
+    addresses = {key: value for key, value in start.items() if key in ADDRESSES or (kind == "source" and key in WHAT_TO_READ)}
+    return job_section(kind, name, **{key: value for key, value in (addresses | settings).items() if value is not None}).replace('"../', '"')
+
+
+def comparable(definition):
+    """Removes what differs by design: the key, random names, the file's depth, and settings that repeat the plugin's own default."""
+    out = json.loads(re.sub(r"sluice_[0-9a-f]{8}", "sluice_data", json.dumps(definition)).replace('"../', '"'))
+    fields = schema(out["plugin"]).get("properties", {})
+    settings = {name: value for name, value in out.get("plugin_config", {}).items() if value != fields[name].get("default")}
+    return out | {"key": "", "plugin_config": settings}
+
+
+class Case(unittest.TestCase):
+    maxDiff = None
+
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def expand(self, config):
+        """Returns the source and the sink."""
+        done = sluice("check", "--config", config, "--expand", "--json")
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        return sorted((comparable(entry["definition"]) for entry in json.loads(done.stdout)["expansion"]), key=lambda end: end["type"] == "sink")
+
+    def write(self, text):
+        (self.root / "data.toml").write_text(text)
+        return self.root / "data.toml"
+
+
+@mock.patch.dict(os.environ, LD_LIBRARY_PATH=str(PARQUET_LIBRARIES), SLUICE__PLUGINS__PYTHON=str(CACHE / "iceberg/python/bin/python"))
+class EveryPair(Case):
+    def test_init_writes_what_a_bare_job_file_resolves_to(self):
+        for source, sink in itertools.product(SOURCES, [*SINKS, "parquet"]):
+            with self.subTest(source=source, sink=sink):
+                folder, init = self.root / f"{source}-{sink}", ("init", "--source", source, "--sink", sink)
+                bare = self.write(bare_end(source) + bare_end(sink))
+                done = sluice(*init, "--dir", folder, "--topic", "data/records" if "topics" in declaration(source) else "data/data")
+                if done.returncode != 0:
+                    self.assertIn("accepts only", done.stderr)
+                    self.assertIn("accepts only", sluice("check", bare).stdout)
+                    continue
+                expected = self.expand(bare)
+                self.assertEqual(self.expand(folder / "sluice.toml"), expected)
+                self.assertEqual(sluice(*init, "--dir", folder / "job", "--job", "data").returncode, 0)
+                self.assertEqual(self.expand(folder / "job/data.toml"), expected)
+
+
+class ExplicitSettings(Case):
+    """No derived setting may contradict one that the user wrote."""
+
+    def source(self, plugin, **settings):
+        return self.expand(self.write(bare_end(plugin, **settings) + bare_end("postgres_sink")))
+
+    def sink(self, plugin, **settings):
+        return self.expand(self.write(bare_end("postgres_cdc_source") + bare_end(plugin, **settings)))[1]["plugin_config"]
+
+    def test_only_formats_that_read_csv_get_its_settings(self):
+        for plugin in "file_source", "s3_source":
+            for name in set(schema(plugin)["properties"]["format"]["enum"]) - {"parquet"}:  # it needs a library
+                with self.subTest(plugin=plugin, format=name):
+                    self.assertEqual("csv" in self.source(plugin, format=name)[0]["plugin_config"], name in ("auto", "csv"))
+            self.assertNotIn("format", self.source(plugin, detect_format=False)[0]["plugin_config"])
+
+    def test_a_named_publication_keeps_its_tables(self):
+        self.assertNotIn("tables", self.source("postgres_cdc_source", publication="own")[0]["plugin_config"])
+
+    def test_debeziums_envelope_gets_no_markers(self):
+        for plugin in "postgres_cdc_source", "mysql_cdc_source":
+            source, sink = self.source(plugin, envelope="debezium", topic_prefix="shop")
+            self.assertNotIn("mirror_protocol", source["plugin_config"])
+            self.assertEqual((sink["plugin_config"]["mode"], sink["streams"][0]["topic_pattern"]), ("cdc", "*.*"))
+
+    def test_the_described_key_follows_key_field(self):
+        self.assertIn('key("sku")', str(self.source("http_source", key_field="sku")[0]["transforms"]))
+        self.assertNotIn("transforms", self.source("http_source", key_field="item.id")[0])
+
+    def test_items_without_a_key_are_appended(self):
+        for settings in {"key_field": ""}, {"format": "lines"}:
+            source, sink = self.source("http_source", **settings)
+            self.assertEqual((source.get("transforms"), sink["plugin_config"].get("mode")), (None, None))
+
+    def test_a_step_is_not_derived_if_the_user_wrote_it(self):
+        steps = [{"type": "parse_syslog"}]
+        self.assertEqual(self.source("syslog_source", transforms=steps)[0]["transforms"], steps)
+
+    def test_a_payload_column_or_insert_mode_stores_change_events_as_they_are(self):
+        for plugin in "clickhouse_sink", "elasticsearch_sink", "mongodb_sink", "mysql_sink", "postgres_sink":
+            (payload,) = declaration(plugin)["accepts"]["bytes"]["plugin_config"]
+            for settings in {payload: "event"}, {"mode": "insert"}:
+                with self.subTest(plugin=plugin, **settings):
+                    self.assertEqual(self.sink(plugin, **settings).keys() & {"mode", "follow_migrations", "apply_truncates"}, set())
+
+    def test_named_objects_get_no_path_or_compression(self):
+        settings = self.sink("s3_sink", object_template="{kafka_topic}/{partition}-{offset}.json")
+        self.assertEqual(settings.keys() & {"path_template", "compression"}, set())
+
+
+if __name__ == "__main__":
+    main()
