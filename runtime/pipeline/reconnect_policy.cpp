@@ -31,6 +31,7 @@ void ReconnectPolicy::failed(const plugin::Outcome& outcome, Instant now, std::u
 }
 
 void ReconnectPolicy::begin_reopening() {
+  if (instance_is_unsafe()) ++interrupted_instances_;
   when_ = Reopen::kNever;
   is_reopening_ = true;
 }

@@ -18,7 +18,7 @@ class ReconnectPolicy {
   // A call of the instance failed, and no record is at fault.
   void failed(const plugin::Outcome& outcome, Instant now, std::uint64_t random_bits);
   // The instance has moved records, so its connection works. An empty poll is no proof, because it may not have used the connection.
-  void connection_works() { failures_ = 0; }
+  void connection_works() { failures_ = interrupted_instances_ = 0; }
   void reset_back_off() { back_off_.succeeded(); }
   void begin_reopening();
 
@@ -27,12 +27,15 @@ class ReconnectPolicy {
   [[nodiscard]] bool instance_is_unsafe() const { return when_ != Reopen::kNever && interrupted_; }
   // Whether an outcome that would stop the connector may be a mere consequence of the outage.
   [[nodiscard]] bool tolerates(const plugin::Outcome& outcome) const;
+  // Instances in a row that such an exception has ended before they moved a record.
+  [[nodiscard]] std::uint32_t interrupted_instances() const { return interrupted_instances_; }
   [[nodiscard]] bool is_reopening() const { return is_reopening_; }
   [[nodiscard]] const RetrySchedule& back_off() const { return back_off_; }
 
  private:
   RetrySchedule back_off_;
   std::uint32_t failures_ = 0;
+  std::uint32_t interrupted_instances_ = 0;
   Reopen when_ = Reopen::kNever;
   bool interrupted_ = false;
   bool is_reopening_ = false;

@@ -108,7 +108,10 @@ Ending Worker::run(const std::optional<Handover>& previous) {
     outcome.outcome_class = plugin::OutcomeClass::kTransient;
     return failed(std::move(outcome), /*restartable=*/true);
   }
-  if (!config().transforms_json.empty()) {
+  if (handover_.transformer) {
+    const std::lock_guard lock(watched_mutex_);
+    transformer_ = handover_.transformer;
+  } else if (!config().transforms_json.empty()) {
     auto transformer = RecordTransformer::create(config(), context_.transform_status, *context_.clock);
     if (!transformer) return failed(to_outcome(transformer.error()), /*restartable=*/true);
     const std::lock_guard lock(watched_mutex_);
@@ -203,8 +206,15 @@ void Worker::count_failure(const plugin::Outcome& outcome) {
 }
 
 Ending Worker::reopen() {
-  if (!stopping()) log_.info("reconnecting: closing the connector and opening it again");
+  constexpr std::uint32_t kOneOffInstancesMax = 5;
   reconnect().begin_reopening();
+  if (context_.is_one_off && reconnect().interrupted_instances() >= kOneOffInstancesMax) {
+    const Problem cause = context_.board->snapshot().last_error.value_or(Problem{});
+    return failed(refused(plugin::OutcomeClass::kFatal, "plugin.library_error", cause.text,
+                          fmt::format("It failed on {} new connections in a row, so a record may be the cause.", kOneOffInstancesMax)));
+  }
+  if (!stopping()) log_.info("reconnecting: closing the connector and opening it again");
+  if (config().type == config::ConnectorType::kSource && transformer_) handover_.transformer = transformer_;
   return {.failure = std::nullopt, .reconnects = true};
 }
 

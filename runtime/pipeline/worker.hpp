@@ -96,8 +96,9 @@ struct Handover {
     std::optional<Offset> only;
   };
   ReconnectPolicy reconnect;
-  std::optional<Redrive> redrive{};  // sinks: the unfinished retry of dead letters
-  bool has_read_records = false;     // sources
+  std::optional<Redrive> redrive{};                  // sinks: the unfinished retry of dead letters
+  bool has_read_records = false;                     // sources
+  std::shared_ptr<RecordTransformer> transformer{};  // sources: `deduplicate` must recognise what a broker redelivers
 };
 
 // How a worker's session ended.
@@ -204,7 +205,7 @@ class Worker {
   CallGate gate_;
   ActionQueue actions_;
   LayoutWatch layouts_{context_.store->topics};
-  std::unique_ptr<RecordTransformer> transformer_;  // null without transforms; set under watched_mutex_
+  std::shared_ptr<RecordTransformer> transformer_;  // null without transforms; set under watched_mutex_
 
  private:
   std::atomic<bool> stopping_{false};

@@ -12,6 +12,7 @@
 #include <sluice/abi/traits.h>
 #include <sluice/connector/topic_copy.hpp>
 #include <sluice/plugin.hpp>
+#include <sluice/queue/source.hpp>
 #include <sluice/topic_name.hpp>
 
 #include "action_thunk.hpp"
@@ -148,12 +149,15 @@ struct SourceInstance {
     return *source;
   }
   // A library's exception can leave the source half-updated, for example with its cursor past rows that it never emitted.
-  // Daemons up to 0.4 would call it again, so the error repeats until it is reopened. A source that drains is never reopened.
+  // Daemons before 0.4 would call it again, so the error repeats until it is reopened.
   [[nodiscard]] Source& intact() const {
     if (library_failure && !registration->drains) throw OutcomeError(*library_failure);
     return opened();
   }
   sluice_status run(const char* call_name, const sluice_call& call, const auto& body, const auto& report) noexcept {
+    // A source that drains is never reopened, so the exception is fatal. Only a QueueSource is known to survive it.
+    if (registration->drains && source != nullptr && dynamic_cast<const QueueSource*>(source.get()) == nullptr)
+      return guarded(call_name, context, call, body, report);
     return guarded(call_name, context, call, [&] { with_library_errors(call_name, body, &library_failure); }, report);
   }
 };

@@ -93,8 +93,8 @@ void review_sink_names(const JobFile& job, const json::object& before, const jso
 
 JobHistory::JobHistory(const DaemonConfig& daemon) : data_dir_(daemon.data_dir), runs_alone_(runs_one_job_file(daemon)) {
   read_records(data_dir_);
-  if (!runs_alone_ || data_dir_.parent_path().filename() != kJobDataDirectory) return;
-  for (const fs::path& neighbour : directory_entries(data_dir_.parent_path())) read_records(neighbour);
+  if (!runs_alone_) return;
+  for (const fs::path& neighbour : directory_entries(daemon.file.parent_path() / kJobDataDirectory)) read_records(neighbour);
 }
 
 void JobHistory::read_records(const fs::path& data_dir) {
@@ -106,52 +106,60 @@ void JobHistory::read_records(const fs::path& data_dir) {
   }
 }
 
-JobRecords JobHistory::review(const JobFile& job, const ExpandedJob& expanded, const std::set<std::string>& names,
-                              std::vector<Finding>& findings) const {
+JobHistory::Review JobHistory::review(const JobFile& job, const ExpandedJob& expanded, const std::set<std::string>& names,
+                                      std::vector<Finding>& findings) const {
   const json::object now = record_of(job, expanded);
-  JobRecords updates{{data_dir_ / "jobs" / (job.name + ".json"), json::serialize(now)}};
+  const fs::path path = data_dir_ / "jobs" / (job.name + ".json");
+  Review review{.earlier_name = job.name};
   const auto known = records_.find(job.name);
-  if (known == records_.end()) {
-    review_new_job(job, now, names, updates, findings);
-    return updates;
-  }
+  if (known != records_.end() && known->second.path == path && known->second.values == now) return review;
+  review.updates[path] = json::serialize(now);
+  review_other_names(job, now, names, review, findings);
+  if (known == records_.end()) return review;
   const json::object& before = known->second.values;
-  if (before == now) return {};
   if (runs_alone_ && file_remains(job, before)) {
     findings.push_back(
         error_at(job.origin, fmt::format("the job `{}` and its data belong to {}; give this job another `name`, or remove that file",
                                          job.name, recorded_text(before, "file"))));
+  } else if (known->second.path != path) {
+    findings.push_back(
+        error_at(job.origin, fmt::format("the job's data is in {}; move it to the new `data_dir` to continue, or delete it to start over",
+                                         known->second.path.parent_path().parent_path().string())));
   } else if (recorded_source(before) != recorded_source(now)) {
     warn_of_server_objects(job, job.name, before, findings);
   } else {
     review_source_edit(job, expanded, before, findings);
     review_sink_names(job, object_at(before, "plugins"), object_at(now, "plugins"), findings);
   }
-  return updates;
+  return review;
 }
 
-void JobHistory::review_new_job(const JobFile& job, const json::object& now, const std::set<std::string>& names, JobRecords& updates,
-                                std::vector<Finding>& findings) const {
+void JobHistory::review_other_names(const JobFile& job, const json::object& now, const std::set<std::string>& names, Review& review,
+                                    std::vector<Finding>& findings) const {
+  const bool is_new = !records_.contains(job.name);
   for (const auto& [name, record] : records_) {
     const json::object& before = record.values;
-    if (names.contains(name) || before.contains("retired") || file_remains(job, before) || recorded_source(before) != recorded_source(now))
-      continue;
+    if (names.contains(name) || file_remains(job, before) || recorded_source(before) != recorded_source(now)) continue;
     const std::string file = recorded_text(before, "file");
-    if (file == recorded_text(now, "file")) {
+    // A job is retired once the user has started another one instead. Only a very similar file can then be a renamed one.
+    const bool is_retired = before.contains("retired");
+    if (file == recorded_text(now, "file") && !is_retired) {
+      review.earlier_name = name;
       findings.push_back(
           error_at(job.origin, fmt::format("this file has run as the job `{0}`, and another name would start it over; put name = \"{0}\" "
                                            "in the first line to continue, or also rename the file to start a new job",
                                            name)));
-    } else if (!job.is_named) {
+    } else if (is_new && !job.is_named && (!is_retired || object_at(before, "plugins") == object_at(now, "plugins"))) {
+      if (!is_retired) review.earlier_name = name;
       findings.push_back(
           error_at(job.origin, fmt::format("{} is gone, and this may be its job; put name = \"{}\" in the first line to continue that "
                                            "job, or name = \"{}\" to start a new one",
                                            file, name, job.name)));
-    } else {
+    } else if (is_new && !is_retired) {
       warn_of_server_objects(job, name, before, findings);
       json::object retired = before;
       retired["retired"] = true;
-      updates[record.path] = json::serialize(retired);
+      review.updates[record.path] = json::serialize(retired);
     }
   }
 }

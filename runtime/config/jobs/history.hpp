@@ -16,9 +16,13 @@ class JobHistory {
   // A job that runs by itself also sees the records of its neighbours, because a new name gives it a new data directory.
   explicit JobHistory(const DaemonConfig& daemon);
 
-  // Compares a job with its last run. `names` are those of all current jobs. Returns the records to store once the job is accepted.
-  [[nodiscard]] JobRecords review(const JobFile& job, const ExpandedJob& expanded, const std::set<std::string>& names,
-                                  std::vector<Finding>& findings) const;
+  struct Review {
+    JobRecords updates{};        // to store once the job is accepted
+    std::string earlier_name{};  // of the job that keeps running if this one is refused
+  };
+  // Compares a job with its last run. `names` are those of all current jobs.
+  [[nodiscard]] Review review(const JobFile& job, const ExpandedJob& expanded, const std::set<std::string>& names,
+                              std::vector<Finding>& findings) const;
 
  private:
   struct Record {
@@ -26,8 +30,8 @@ class JobHistory {
     boost::json::object values{};
   };
   void read_records(const std::filesystem::path& data_dir);
-  void review_new_job(const JobFile& job, const boost::json::object& now, const std::set<std::string>& names, JobRecords& updates,
-                      std::vector<Finding>& findings) const;
+  void review_other_names(const JobFile& job, const boost::json::object& now, const std::set<std::string>& names, Review& review,
+                          std::vector<Finding>& findings) const;
 
   std::filesystem::path data_dir_;
   bool runs_alone_;

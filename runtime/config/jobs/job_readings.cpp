@@ -33,11 +33,15 @@ KnownPlugins expand_job_files(std::vector<ConnectorReading>& readings, const Dae
   for (ConnectorReading& reading : std::exchange(readings, {})) {
     const auto job = jobs.find(reading.file);
     auto expanded = job == jobs.end() ? std::nullopt : expand_job(job->second, daemon, plugins, reading.findings);
-    if (!expanded) {
+    if (expanded) {
+      JobHistory::Review review = history.review(job->second, *expanded, names, reading.findings);
+      reading.key = review.earlier_name + "_source";
+      reading.job_records = std::move(review.updates);
+    }
+    if (!expanded || has_errors(reading.findings)) {
       readings.push_back(std::move(reading));
       continue;
     }
-    reading.job_records = history.review(job->second, *expanded, names, reading.findings);
     reading.is_of_job = true;
     for (Tree& connector : expanded->connectors) {
       reading.key = string_at(connector, "key");

@@ -36,8 +36,14 @@ DesiredState to_desired_state(config::ConnectorSet loaded, const DesiredState& p
   }
   for (config::RejectedConnector& rejected : loaded.rejected) {
     bool has_previous = false;
+    std::set<std::string> job_files;  // a job is kept as a whole
     for (const DesiredConnector& old : previous.connectors) {
-      if (defined.contains(old.config.key) || !rejection_covers(rejected, old.config)) continue;
+      if (old.config.loaded.is_of_job && !defined.contains(old.config.key) && rejection_covers(rejected, old.config))
+        job_files.insert(old.config.origin.file);
+    }
+    for (const DesiredConnector& old : previous.connectors) {
+      if (defined.contains(old.config.key) || !(rejection_covers(rejected, old.config) || job_files.contains(old.config.origin.file)))
+        continue;
       defined.insert(old.config.key);
       desired.connectors.push_back({old.config, old.placement, rejected.message});
       has_previous = true;

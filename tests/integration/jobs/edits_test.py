@@ -64,7 +64,7 @@ class InADaemon(unittest.TestCase):
         self.reload(self.job + ARCHIVE)
         wait_for(lambda: self.daemon.delivered("orders_archive") > 0, "events in the file")
         self.assert_no_new_snapshot()
-        shown = self.daemon.cli("connector", "get", "orders_archive")
+        shown = self.daemon.cli("connector", "show", "orders_archive")
         self.assertIn("out.txt", shown)
         self.assertNotIn("postgres", shown)
 
@@ -75,6 +75,7 @@ class InADaemon(unittest.TestCase):
             self.assert_no_new_snapshot()
         (self.daemon.root / "connectors.d/orders.toml").unlink()
         self.assertIn('name = "orders"', self.reload(self.job, "shop", code=5))
+        self.assert_no_new_snapshot()
         self.reload('name = "orders"\n' + self.job, "shop")
         self.assert_no_new_snapshot()
 
@@ -102,7 +103,15 @@ class ByItself(unittest.TestCase):
         self.assertIn("1 read", self.run_job("second.toml", 'name = "second"\n' + LINES.replace("out.txt", "two.txt")))
         (self.root / "second.toml").unlink()
         shutil.rmtree(self.root / "sluice-data/second")
-        self.assertIn("1 read", self.run_job("third.toml", LINES.replace("out.txt", "three.txt")))
+        self.assertIn("1 read", self.run_job("second.toml", 'name = "second"\n' + LINES.replace("out.txt", "three.txt")))
+        self.assertIn('name = "first"', self.run_job("third.toml", LINES, code=5))
+        self.assertIn("has run as the job `second`", self.run_job("second.toml", 'name = "first"\n' + LINES, code=5))
+
+    def test_another_data_directory_is_refused_until_the_data_has_moved(self):
+        self.assertIn("sluice-data/first", self.run_job("first.toml", LINES + 'data_dir = "new"', code=5))
+        (self.root / "sluice-data/first").rename(self.root / "new")
+        self.run_job("first.toml", LINES + 'data_dir = "new"')
+        self.assertEqual((self.root / "out.txt").read_text(), "one\n")
 
     def test_two_files_do_not_share_one_job(self):
         self.assertIn("belong to first.toml", self.run_job("First.toml", LINES, code=5))

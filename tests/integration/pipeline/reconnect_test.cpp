@@ -173,6 +173,28 @@ TEST_F(Reconnect, ASourceResumesFromItsStoredState) {
   EXPECT_EQ(payloads(), (std::vector<std::string>{"a", "b", "c"}));
 }
 
+TEST_F(Reconnect, ASourceStillDropsDuplicates) {
+  backend_.on_poll = [this] { return backend_.acked > 0 ? in_first_instance(kClosed)() : std::nullopt; };
+  backend_.offer({R"({"id":1})"});
+  config::ConnectorConfig config = source();
+  config.transforms_json = R"({"transforms":[{"type":"deduplicate","fields":["id"]}]})";
+  start({config});
+  ASSERT_TRUE(eventually([&] { return backend_.opens == 2; }));
+  backend_.offer({R"({"id":1})", R"({"id":2})"});
+  ASSERT_TRUE(eventually([&] { return backend_.acked == 3; }));
+  EXPECT_EQ(payloads().size(), 2U);
+}
+
+TEST_F(Reconnect, AOneOffJobGivesUpOnAnExceptionThatReconnectingDoesNotCure) {
+  is_one_off_ = true;
+  write_with([] { return kLibraryError; });
+  produce(0, 1);
+  start({sink()});
+  ASSERT_TRUE(eventually([&] { return state() == State::kError; }));
+  EXPECT_EQ(backend_.opens, 5);
+  EXPECT_EQ(status().last_error.value_or(Problem{}).text, "the connection is closed");
+}
+
 TEST_F(Reconnect, EmptyPollsBetweenErrorsDoNotHideADeadConnection) {
   backend_.on_poll = [this] { return backend_.polls % 2 == 1 ? in_first_instance(kClosed)() : std::nullopt; };
   start({source()});

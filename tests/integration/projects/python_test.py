@@ -160,6 +160,13 @@ class Projects(unittest.TestCase):
         modes = {path.stat().st_mode & 0o777 for path in self.plugins.rglob("*") if path.name != "lock" and not path.is_symlink()}
         self.assertEqual(modes, {0o644, 0o755})
 
+    def test_a_private_file_stays_private(self):
+        project = self.project("shop")
+        (project / "pyproject.toml").chmod(0o644)
+        (project / "logins.py").touch(0o600)
+        self.install(project)
+        self.assertEqual((self.plugins / "shop/logins.py").stat().st_mode & 0o777, 0o600)
+
     def test_the_sdk_never_comes_from_a_package_index(self):
         for name, version, requires in [("sluice", "99", ""), ("sluice_sdk", "99", ""), ("httpx", "0.28", ""), ("kit", "1", "sluice-sdk"),
                                         ("wrong_kit", "1", "sluice")]:

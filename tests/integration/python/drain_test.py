@@ -35,6 +35,11 @@ class Drains(unittest.TestCase):
         self.assertEqual(daemon.stop(), 0)
         self.assertIn("only in memory", daemon.start().command("consume", "s/t"))
 
+    def test_an_uncaught_exception_of_a_library_stops_the_source(self):
+        daemon = self.enterContext(python_daemon({"receiver": python_connector("receiver", "source", "receiver")}))
+        daemon.write("plugins/receiver.py", PLUGIN.replace("sluice.ConnectorError", "EOFError"))
+        self.assertIn("must catch it", daemon.cli("run", "--until-drained", code=1))
+
 
 if __name__ == "__main__":
     main()

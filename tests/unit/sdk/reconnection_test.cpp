@@ -213,8 +213,9 @@ TEST(ConnectionCases, CatchAConnectorThatAdvancesBeforeItsRequest) {
 }
 
 TEST(ConnectionCases, NeverReopenASourceThatDrains) {
-  EXPECT_THAT(check_source<true>({}), both_disconnects("must reconnect by itself"));
-  EXPECT_THAT(check_source<true>({.reconnects = true}), Each(""));
+  const auto lost = [] { throw ConnectorError("test.connection", "lost"); };
+  EXPECT_THAT(check_source<true>({.on_request_error = lost}), both_disconnects("must reconnect by itself"));
+  EXPECT_THAT(check_source<true>({.on_request_error = lost, .reconnects = true}), Each(""));
 }
 
 TEST(ConnectionCases, FailIfTheyBreakNothing) {
@@ -232,6 +233,15 @@ TEST(LibraryError, RepeatsUntilAHalfUpdatedSourceIsReopened) {
   ASSERT_FALSE(source->close());
   ASSERT_FALSE(source->open());
   EXPECT_EQ(source->poll().records.at(0).payload, "0");
+}
+
+TEST(LibraryError, IsFatalInASourceThatCannotBeReopened) {
+  FakeConnection connection;
+  behaviour = {.advances_first = true, .connection = &connection};
+  SourceOf<RowSource<true>> source;
+  ASSERT_FALSE(source->open());
+  connection.lose_next_request();
+  EXPECT_EQ(source->poll().failure.value().outcome_class, OutcomeClass::kFatal);
 }
 
 TEST(LibraryError, IsFatalInValidationAndMigration) {

@@ -59,11 +59,15 @@ def _is_public(path: Path) -> bool:
 
 def _build(project: Project, target: Path, sdk_metadata: str) -> dict[str, Any]:
     files, omitted = project.files()
+    usual_mode = (project.directory / "pyproject.toml").stat().st_mode
     for file in files:
         copy = target / file.relative_to(project.directory)
         copy.parent.mkdir(parents=True, exist_ok=True)
+        mode = file.stat().st_mode
+        is_private = usual_mode & ~mode & (stat.S_IRGRP | stat.S_IROTH)  # on purpose, and not by the author's umask
+        copy.touch(0o600)
         shutil.copyfile(file, copy)
-        copy.chmod(0o755 if file.stat().st_mode & stat.S_IXUSR else 0o644)
+        copy.chmod((0o755 if mode & stat.S_IXUSR else 0o644) & (0o700 if is_private else 0o777))
     environment = target / ".venv"
     venv.create(environment, symlinks=True)
     if requirements := _requirements(project, files):

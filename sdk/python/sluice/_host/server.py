@@ -13,8 +13,9 @@ from pathlib import Path
 from typing import Any
 
 from ..connector import Source
-from ..errors import CancelledError, FatalError, SluiceError, classify
+from ..errors import LIBRARY_ERROR, CancelledError, FatalError, SluiceError, classify
 from ..exact_json import from_json, to_json
+from ..queues import QueueSource
 from ..results import SourceWriter, WriteResult
 from . import instance, wire
 from .events import DaemonContext
@@ -97,6 +98,9 @@ class Server:
             os._exit(_OUT_OF_MEMORY_EXIT)
         except BaseException as raised:
             error = classify(CancelledError() if self._context.stop.is_set() and call != "close" else raised, call)
+            # The exception may have left the source half updated, and the daemon never reopens a source that drains.
+            if error.code == LIBRARY_ERROR and getattr(self._connector, "drains", False) is True and not isinstance(self._connector, QueueSource):
+                error = FatalError("plugin.exception", error.text, hint="a source with `drains` must catch it, reconnect and raise ConnectorError")
             if error.code == "plugin.exception":
                 logging.error("uncaught exception in %s", call, exc_info=raised)
             return error
