@@ -151,7 +151,14 @@ std::optional<ExpandedJob> expand_job(const JobFile& job, const DaemonConfig& da
   }
   add_derived(out.connectors.front(), plan->source);
   add_topic_options(out.connectors.front(), job.topic, findings);
-  for (std::size_t i = 0; i < plan->sinks.size(); ++i) add_derived(out.connectors[i + 1], plan->sinks[i].file);
+  for (std::size_t i = 0; i < plan->sinks.size(); ++i) {
+    Tree& sink = out.connectors[i + 1];
+    add_derived(sink, plan->sinks[i].file);
+    for (const auto& setting : plan->sinks[i].rewritten_settings) {
+      Tree& written = *sink.find("plugin_config")->find(setting.key());
+      written = json_to_tree(setting.value(), written);
+    }
+  }
   out.fixed_settings = plan->fixed_settings;
   out.source_settings = spec.source.settings;
   out.holds_server_objects = !spec.source.declaration.unique_names.empty();

@@ -232,13 +232,16 @@ PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms
 }
 
 // A sink that names its tables after their topics would merge them all if the source writes one topic.
-void name_tables_by_record(json::object& file, const std::string& table_name) {
-  json::object settings = settings_of(file);
-  for (auto& setting : settings) {
-    if (setting.value().is_string())
-      setting.value() = boost::replace_all_copy(std::string(setting.value().get_string()), "{topic}", table_name);
+void name_tables_by_record(PlannedSink& sink, const json::object& chosen, const std::string& table_name) {
+  const auto rename = [&](const json::value& text) {
+    return boost::replace_all_copy(std::string(text.get_string()), "{topic}", table_name);
+  };
+  for (const auto& setting : settings_of(sink.file)) {
+    if (!setting.value().is_string() || setting.value().get_string().find("{topic}") == json::string::npos) continue;
+    sink.file["plugin_config"].as_object()[setting.key()] = rename(setting.value());
+    if (const json::value* own = chosen.if_contains(setting.key()); own != nullptr && own->is_string())
+      sink.rewritten_settings[setting.key()] = rename(*own);
   }
-  file["plugin_config"] = std::move(settings);
 }
 
 }  // namespace
@@ -269,7 +272,7 @@ Result<PlannedJob> plan_connectors(const JobSpec& job) {
   for (std::size_t i = 0; i < terms.size(); ++i) {
     PlannedSink& sink = plan.sinks.emplace_back(plan_sink(job, job.sinks[i], terms[i], plan.routes_tables));
     if (!table_name.empty() && terms[i].kind == RecordKind::kChanges && !terms[i].wants(one_topic_offer))
-      name_tables_by_record(sink.file, table_name);
+      name_tables_by_record(sink, job.sinks[i].settings, table_name);
   }
   return plan;
 }

@@ -30,7 +30,8 @@ struct JobSpec {
 
 struct PlannedSink {
   boost::json::object file{};
-  bool ignores_keys = false;  // the source sends rows, and this sink appends them
+  bool ignores_keys = false;                 // the source sends rows, and this sink appends them
+  boost::json::object rewritten_settings{};  // strings that replace the user's
 };
 
 struct PlannedJob {

@@ -10,8 +10,22 @@ from tests.support.command_line import BUILD, main
 from tests.support.daemon import Daemon
 from tests.support.waiting import wait_for
 
+MIRROR = to.Postgres  # the base class of the destinations that mirror
+
 
 class AddedSinks(unittest.TestCase):
+    def await_tables(self, daemon, key, sink):
+        def has_both():
+            status = daemon.status(key)
+            if isinstance(sink, MIRROR):
+                return [table["state"] for table in status.get("tables", [])] == ["streaming"] * 2
+            return sum(partition["in"] for partition in status["partitions"]) >= 5  # two truncates and three rows
+
+        try:
+            wait_for(has_both, f"both tables in {type(sink).__name__}")
+        except AssertionError as error:
+            raise AssertionError(daemon.output("connector", "status", key)) from error
+
     def check(self, source, *destinations):
         daemon = self.enterContext(Daemon(BUILD))
         origin = source(daemon, self.addCleanup)
@@ -26,12 +40,13 @@ class AddedSinks(unittest.TestCase):
             text += sinks[key].section(f"sinks.s{number}")
             daemon.deploy(origin.name, text)
             daemon.cli("reload")
-            wait_for(lambda key=key: any(part["in"] for part in daemon.status(key)["partitions"]), f"records for {destination.__name__}")
+            for started, sink in sinks.items():
+                self.await_tables(daemon, started, sink)
 
         rows[0]["text"] = "changed"
         origin.edit(rows[0], rows.pop(1))
         for key, sink in sinks.items():
-            if isinstance(sink, to.Postgres):  # the base class of the mirrors
+            if isinstance(sink, MIRROR):
                 daemon.cli("mirror", "verify", f"{origin.name}_source", key)
         wait_for(lambda: daemon.run("status")[0] == 0, "a healthy job")
         self.assertEqual(daemon.stop(), 0)

@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import tomllib
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
 
@@ -73,20 +74,27 @@ class Case(unittest.TestCase):
 
 @mock.patch.dict(os.environ, LD_LIBRARY_PATH=str(PARQUET_LIBRARIES), SLUICE__PLUGINS__PYTHON=str(CACHE / "iceberg/python/bin/python"))
 class EveryPair(Case):
+    def compare(self, source, sink):
+        folder, init = self.root / f"{source}-{sink}", ("init", "--source", source, "--sink", sink)
+        folder.mkdir()
+        bare = folder / "data.toml"
+        bare.write_text(bare_end(source) + bare_end(sink))
+        done = sluice(*init, "--dir", folder / "files", "--topic", "data/records" if "topics" in declaration(source) else "data/data")
+        if done.returncode != 0:
+            self.assertIn("accepts only", done.stdout + done.stderr)
+            self.assertIn("accepts only", sluice("check", bare).stdout)
+            return
+        expected = self.expand(bare)
+        self.assertEqual(self.expand(folder / "files/sluice.toml"), expected)
+        self.assertEqual(sluice(*init, "--dir", folder / "job", "--job", "data").returncode, 0)
+        self.assertEqual(self.expand(folder / "job/data.toml"), expected)
+
     def test_init_writes_what_a_bare_job_file_resolves_to(self):
-        for source, sink in itertools.product(SOURCES, [*SINKS, "parquet"]):
-            with self.subTest(source=source, sink=sink):
-                folder, init = self.root / f"{source}-{sink}", ("init", "--source", source, "--sink", sink)
-                bare = self.write(bare_end(source) + bare_end(sink))
-                done = sluice(*init, "--dir", folder, "--topic", "data/records" if "topics" in declaration(source) else "data/data")
-                if done.returncode != 0:
-                    self.assertIn("accepts only", done.stderr)
-                    self.assertIn("accepts only", sluice("check", bare).stdout)
-                    continue
-                expected = self.expand(bare)
-                self.assertEqual(self.expand(folder / "sluice.toml"), expected)
-                self.assertEqual(sluice(*init, "--dir", folder / "job", "--job", "data").returncode, 0)
-                self.assertEqual(self.expand(folder / "job/data.toml"), expected)
+        with ThreadPoolExecutor(4) as pool:
+            results = {pair: pool.submit(self.compare, *pair) for pair in itertools.product(SOURCES, [*SINKS, "parquet"])}
+        for pair, result in results.items():
+            with self.subTest(pair):
+                result.result()
 
 
 class ExplicitSettings(Case):
