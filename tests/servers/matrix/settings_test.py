@@ -72,7 +72,7 @@ class Case(unittest.TestCase):
         return self.root / "data.toml"
 
 
-@mock.patch.dict(os.environ, LD_LIBRARY_PATH=str(PARQUET_LIBRARIES), SLUICE__PLUGINS__PYTHON=str(CACHE / "iceberg/python/bin/python"))
+@mock.patch.dict(os.environ, LD_LIBRARY_PATH=str(PARQUET_LIBRARIES), PATH=f"{CACHE}/iceberg/python/bin:{os.environ['PATH']}")
 class EveryPair(Case):
     def compare(self, source, sink):
         folder, init = self.root / f"{source}-{sink}", ("init", "--source", source, "--sink", sink)
@@ -90,7 +90,7 @@ class EveryPair(Case):
         self.assertEqual(self.expand(folder / "job/data.toml"), expected)
 
     def test_init_writes_what_a_bare_job_file_resolves_to(self):
-        with ThreadPoolExecutor(4) as pool:
+        with ThreadPoolExecutor(2) as pool:
             results = {pair: pool.submit(self.compare, *pair) for pair in itertools.product(SOURCES, [*SINKS, "parquet"])}
         for pair, result in results.items():
             with self.subTest(pair):
