@@ -78,6 +78,9 @@ std::span<const ErrorInfo> outcome_codes() {
        "or purge it if it will not return."},
       {"pipeline.step_failures_ignored", kInvalidInput,
        "A transform failed on some records and passed or dropped them, as its `on_error` says. The message has the last error."},
+      {"pipeline.topic_mismatch", kInvalidInput,
+       "The sink reads a topic that nothing writes, and a source writes another. Correct the sink's `streams`, or use a job file. If a "
+       "client writes the topic, the warning ends with its first record."},
       {"pipeline.transform_failed", kInvalidInput,
        "A transform or format rejected the record, so `failure.record` applies. The message names the step. `sluice preview` shows the "
        "record after each step."},

@@ -10,6 +10,7 @@
 #include "runtime/config/encryption/key_file.hpp"
 #include "runtime/config/environment.hpp"
 #include "runtime/config/jobs/job_file.hpp"
+#include "runtime/config/jobs/stand_alone.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/keys/backend_schema.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
@@ -83,7 +84,8 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
   origin.file = absolute.string();
   const auto contents = files::read(absolute);
   if (!contents) {
-    out.findings.push_back(error_at(origin, fmt::format("cannot be read: {}", contents.error().message())));
+    const std::string jobs = contents.error().is(sluice::Errc::kNotFound) ? suggest_job_files(file) : "";
+    out.findings.push_back(error_at(origin, fmt::format("cannot be read: {}{}", contents.error().message(), jobs)));
     out.config.file = absolute;
     return out;
   }
@@ -104,11 +106,14 @@ DaemonReading read_daemon_file(const std::filesystem::path& file, const Environm
   const Tree* written_defaults = tree.find("defaults");
   auto defaults = written_defaults == nullptr ? nullptr : std::make_shared<const Tree>(*written_defaults);
   const ResolvedSettings settings = resolve_settings(tree, daemon_schema());
+  const bool names_address = tree.find("http") != nullptr && tree.find("http")->find("address") != nullptr;
   fill_defaults(tree, daemon_schema());
   out.config = bind_daemon(tree, absolute);
   if (is_job) out.config.connectors_dir = absolute;
   out.config.defaults = std::move(defaults);
   for (const auto& [path, setting] : settings) out.config.settings[path] = setting.value;
+  // A job that names the default address insists on it. See accepts_any_port().
+  if (is_job && names_address) out.config.settings["http.address"] = out.config.http.address;
   if (!for_client) check_http(out.config, *tree.find("http"), out.findings);
   check_socket(out.config, tree, out.findings);
   if (out.config.cluster) check_cluster(*out.config.cluster, *tree.find("cluster"), out.findings);

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -24,6 +25,7 @@
 #include <csignal>
 #include "runtime/api/http/access/whoami.hpp"
 #include "runtime/api/http/api.hpp"
+#include "runtime/api/http/errc.hpp"
 #include "runtime/api/http/openapi/openapi.hpp"
 #include "runtime/api/http/server.hpp"
 #include "runtime/api/http/starting.hpp"
@@ -38,12 +40,15 @@
 #include "runtime/app/daemon/reloader.hpp"
 #include "runtime/app/daemon/services.hpp"
 #include "runtime/app/daemon/watchdog.hpp"
+#include "runtime/app/ends/mismatch_watch.hpp"
 #include "runtime/app/module.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/app/version.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/config/encryption/key_file.hpp"
+#include "runtime/config/jobs/job_file.hpp"
+#include "runtime/config/jobs/stand_alone.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/definitions/provider.hpp"
 #include "runtime/definitions/reencryption.hpp"
@@ -122,6 +127,7 @@ class Daemon {
     departure_.end_watch();
     if (!opened) return fail(opened.error());
     store_ = opened->store;
+    mismatches_.emplace(config_, *store_, end_reader_, options_.until_drained);
     auto crashes = pipeline::CrashJournal::open(config_.data_dir, system_clock());
     if (!crashes) daemon_log().warn("crash-loop quarantine is disabled: {}", crashes.error().to_string());
     plugins_ = options_.plugins ? options_.plugins : make_plugin_catalog(config_, config_.data_dir / "plugins");
@@ -133,11 +139,7 @@ class Daemon {
                                                                              .shutdown_deadline = connector_deadline,
                                                                              .crashes = crashes ? *crashes : nullptr,
                                                                              .check_plugins = options_.check_plugins,
-                                                                             .amend_status =
-                                                                                 [this](pipeline::ConnectorStatus& status) {
-                                                                                   if (placer_) placer_->amend(status);
-                                                                                   services_.amend(status);
-                                                                                 },
+                                                                             .amend_status = std::bind_front(&Daemon::amend, this),
                                                                              .peer_sinks = [this] { return placer_->peer_sinks(); },
                                                                              .is_one_off = options_.until_drained,
                                                                              .sources_wait = options_.observer != nullptr,
@@ -153,7 +155,7 @@ class Daemon {
                       .is_one_off = options_.until_drained});
     placer_ = backend_->make_placer(*supervisor_);
     if (options_.until_drained || options_.observer != nullptr)
-      drain_watch_.emplace(*supervisor_, *store_, services_, options_, input_has_ended_);
+      drain_watch_.emplace(*supervisor_, *store_, services_, *mismatches_, options_, input_has_ended_);
     if (options_.observer != nullptr) SLUICE_CHECK(options_.observer->start(*supervisor_, *store_));
     make_connector_inputs();
     api_.reset(new http::Api{.store = *store_,
@@ -192,6 +194,7 @@ class Daemon {
     // First, so that a load of the connector files that is in progress starts nothing.
     departure_.set_step("drain");
     services_.request_stop();
+    if (mismatches_) mismatches_->request_stop();
     if (drain_watch_) drain_watch_->stop();
     if (options_.observer != nullptr) options_.observer->before_stop();
     if (placer_) placer_->request_stop();
@@ -237,6 +240,7 @@ class Daemon {
     placer_.reset();
     supervisor_.reset();
     services_.destroy();
+    mismatches_.reset();
     plugins_.reset();
     api_.reset();
     store_.reset();
@@ -262,6 +266,12 @@ class Daemon {
   [[nodiscard]] std::optional<Error> fatal() const { return backend_ ? backend_->fatal() : std::nullopt; }
 
  private:
+  void amend(pipeline::ConnectorStatus& status) const {
+    if (placer_) placer_->amend(status);
+    services_.amend(status);
+    mismatches_->amend(status);
+  }
+
   BackendHooks backend_hooks() {
     const auto show = [this](const Error& why) {
       http::Router router = starting_router();
@@ -286,6 +296,24 @@ class Daemon {
     return router;
   }
 
+  [[nodiscard]] std::string http_host() const { return config_.http.address.substr(0, config_.http.address.rfind(':')); }
+
+  Result<std::unique_ptr<http::Server>> start_server(const fs::path& socket, const http::Credentials& credentials) const {
+    http::Server::Options options{.address = config_.http.tcp ? config_.http.address : "",
+                                  .socket = socket,
+                                  .audit = http::write_audit_line,
+                                  .metrics_address = config_.http.metrics_address,
+                                  .credentials = credentials,
+                                  .audit_records = config_.http.audit_records};
+    auto server = http::Server::start(options, starting_router());
+    const bool may_move = config_.http.tcp && (options_.until_drained || config::accepts_any_port(config_));
+    if (server || !may_move || !server.error().is(http::Errc::kAddressInUse)) return server;
+    options.address = http_host() + ":0";
+    server = http::Server::start(std::move(options), starting_router());
+    if (server) daemon_log().info("{} is in use, so this job listens on port {}", config_.http.address, (*server)->port());
+    return server;
+  }
+
   // Before the log is open, so that `/ready` says how far it is.
   Result<void> start_http() {
     fs::path socket = config_.http.socket;
@@ -294,16 +322,9 @@ class Daemon {
                         kUnixPathMax);
       socket.clear();
     }
-    http::Router router = starting_router();
-    SLUICE_TRY(auto credentials, credentials_.emplace(config_).load());
+    SLUICE_TRY(const auto credentials, credentials_.emplace(config_).load());
     services_.set_credentials(credentials);
-    SLUICE_TRY(server_, http::Server::start({.address = config_.http.tcp ? config_.http.address : "",
-                                             .socket = socket,
-                                             .audit = http::write_audit_line,
-                                             .metrics_address = config_.http.metrics_address,
-                                             .credentials = std::move(credentials),
-                                             .audit_records = config_.http.audit_records},
-                                            std::move(router)));
+    SLUICE_TRY(server_, start_server(socket, credentials));
     credentials_->start([this](http::Credentials next) {
       services_.set_credentials(next);
       server_->replace_credentials(std::move(next));
@@ -332,9 +353,9 @@ class Daemon {
     if (!socket.empty()) listeners.push_back(socket.string());
     daemon_log().info("sluice {} is listening on {}", version(), fmt::join(listeners, " and "));
     if (config_.http.tcp) {
-      const std::string host = config_.http.address.substr(0, config_.http.address.rfind(':'));
-      daemon_log().info("the console is at {}://{}:{}/", config_.http.tls ? "https" : "http", host, server_->port());
+      daemon_log().info("the console is at {}://{}:{}/", config_.http.tls ? "https" : "http", http_host(), server_->port());
     }
+    if (config::runs_one_job_file(config_)) daemon_log().info("commands reach this job with --config {}", options_.config.string());
     if (server_->metrics_port() != 0) daemon_log().info("serving health and metrics on port {}", server_->metrics_port());
     return {};
   }
@@ -355,7 +376,7 @@ class Daemon {
 
   // A one-off job ends when a connector is rejected, so it cannot wait for the reloader to retry a slow plugin.
   config::SchemaSource plugin_schemas() {
-    return [this, schemas = schemas_of(plugins_)](const std::string& plugin, const std::string& pin) {
+    return [this, schemas = end_reader_.recording(schemas_of(plugins_))](const std::string& plugin, const std::string& pin) {
       for (int attempt = 1;; ++attempt) {
         auto offered = schemas(plugin, pin);
         const bool may_retry = options_.until_drained && attempt < kOneOffPluginAttempts && !leaving_;
@@ -403,6 +424,7 @@ class Daemon {
     if (!dry_run && placer_->has_peers()) upgrades_->retain_libraries(desired);
     auto changes = placer_->apply(desired, dry_run);
     if (!dry_run) services_.watch(desired);
+    if (!dry_run) mismatches_->watch(desired);
     if (drain_watch_ && !dry_run) drain_watch_->watch(desired);
     return changes;
   }
@@ -446,6 +468,8 @@ class Daemon {
   std::shared_ptr<plugin::PluginCatalog> plugins_;
   std::atomic<bool> input_has_ended_ = false;
   Services services_;
+  EndReader end_reader_;
+  std::optional<MismatchWatch> mismatches_;
   std::unique_ptr<pipeline::Supervisor> supervisor_;
   std::unique_ptr<placement::Placer> placer_;
   std::optional<DrainWatch> drain_watch_;

@@ -12,6 +12,7 @@
 #include "runtime/app/daemon/job_observer.hpp"
 #include "runtime/app/daemon/job_summary.hpp"
 #include "runtime/app/daemon/services.hpp"
+#include "runtime/app/ends/mismatch_watch.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/pipeline/health/health.hpp"
@@ -164,6 +165,7 @@ DrainWatch::Progress DrainWatch::measure() {
       note_work(status);
   }
   if (progress.waiting_for.empty()) progress.waiting_for = services_.check();
+  if (progress.is_complete()) mismatches_.check();  // the next measurement shows the result
   return progress;
 }
 

@@ -15,6 +15,7 @@
 
 namespace sluice::app {
 
+class MismatchWatch;
 class Services;
 
 // `run --until-drained`: sends SIGTERM to this process when the sources have finished and the sinks have committed everything, or when a
@@ -23,9 +24,14 @@ class Services;
 class DrainWatch {
  public:
   // The watch sets `input_has_ended` while no source has more input. All references outlive it.
-  DrainWatch(const pipeline::Supervisor& supervisor, const store::Store& store, Services& services, const RunOptions& options,
-             std::atomic<bool>& input_has_ended)
-      : supervisor_(supervisor), store_(store), services_(services), options_(options), input_has_ended_(input_has_ended) {}
+  DrainWatch(const pipeline::Supervisor& supervisor, const store::Store& store, Services& services, MismatchWatch& mismatches,
+             const RunOptions& options, std::atomic<bool>& input_has_ended)
+      : supervisor_(supervisor),
+        store_(store),
+        services_(services),
+        mismatches_(mismatches),
+        options_(options),
+        input_has_ended_(input_has_ended) {}
 
   // Call it before connectors start. The first call applies --fresh. Returns false if the job has failed and nothing may start.
   [[nodiscard]] bool prepare(const pipeline::DesiredState& desired);
@@ -63,6 +69,7 @@ class DrainWatch {
   const pipeline::Supervisor& supervisor_;
   const store::Store& store_;
   Services& services_;
+  MismatchWatch& mismatches_;
   const RunOptions& options_;
   std::atomic<bool>& input_has_ended_;
   std::optional<std::uint64_t> skipped_before_;  // by earlier runs; set before thread_ starts

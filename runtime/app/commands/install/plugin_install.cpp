@@ -12,6 +12,7 @@
 #include "runtime/app/commands/install/build_project.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/files.hpp"
+#include "runtime/config/jobs/job_file.hpp"
 #include "runtime/plugin/projects/releases.hpp"
 
 namespace sluice::app {
@@ -78,7 +79,8 @@ Result<ExitCode> plugin_install(const Console& console, const PluginPlaces& plac
   for (const fs::path& file : built.plugins) warn_of_namesakes(console, *catalog, file);
   boost::json::object result;
   result["plugins"] = std::move(rows);
-  console.print_result(result, text + "A running daemon uses it after `sluice reload`.\n");
+  const std::string option = config::runs_one_job_file(daemon) ? " --config " + places.config.string() : "";
+  console.print_result(result, text + fmt::format("A running daemon uses it after `sluice reload{}`.\n", option));
   return ExitCode::kOk;
 }
 

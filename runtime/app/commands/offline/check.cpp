@@ -10,6 +10,8 @@
 #include "runtime/app/commands/offline/check_expansion.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/online/existing_topics.hpp"
+#include "runtime/app/ends/end_reader.hpp"
+#include "runtime/app/ends/stored_use.hpp"
 #include "runtime/app/module.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/printable.hpp"
@@ -44,24 +46,39 @@ void check_certificate(const config::DaemonConfig& daemon, std::vector<config::F
     findings.push_back({.severity = config::Severity::kWarning, .origin = origin, .message = std::move(warning)});
 }
 
+void check_ends(const config::DaemonConfig& daemon, const EndReader& ends, const std::vector<config::ConnectorConfig>& connectors,
+                std::vector<config::Finding>& findings) {
+  for (const TopicMismatch& mismatch : find_mismatches_offline(daemon, ends.read(daemon, connectors))) {
+    const auto sink = std::ranges::find(connectors, mismatch.sink, &config::ConnectorConfig::key);
+    findings.push_back({.severity = config::Severity::kWarning,
+                        .origin = sink != connectors.end() ? sink->origin : config::Origin{daemon.file.string(), 0, 0, {}},
+                        .message = fmt::format("{} [{}]. {}", mismatch.text, kTopicMismatchCode, mismatch.hint)});
+  }
+}
+
 }  // namespace
 
 Result<ExitCode> check(const Console& console, const std::filesystem::path& config, bool expand) {
   std::shared_ptr<plugin::PluginCatalog> plugins;
   config::DaemonConfig loaded;
+  EndReader ends;
   const auto make_schemas = [&](const config::DaemonConfig& daemon) {
     loaded = daemon;
     plugins = make_plugin_catalog(daemon, {});
-    return schemas_of(plugins);
+    return ends.recording(schemas_of(plugins));
   };
   ExistingTopics topics;
   json::array expansion;
+  std::vector<config::ConnectorConfig> connectors;
   auto report = config::check(config, config::process_environment(), make_schemas, [&](const config::ConnectorConfig& connector) {
     if (expand) expansion.push_back(describe_expansion(connector, schemas_of(plugins)));
+    connectors.push_back(connector);
     auto findings = check_connector(connector, *plugins);
     std::ranges::move(topics.compare(loaded, connector), std::back_inserter(findings));
     return findings;
   });
+  // A connector that is invalid, or pinned to another node, may be the missing end.
+  if (report.ok() && connectors.size() == report.connectors.size()) check_ends(loaded, ends, connectors, report.findings);
   check_certificate(loaded, report.findings);
   for (const Module& each : modules()) {
     const Result<void> valid = each.check_config != nullptr ? each.check_config(loaded) : Result<void>();

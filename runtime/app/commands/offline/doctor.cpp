@@ -29,6 +29,7 @@
 #include "runtime/base/files.hpp"
 #include "runtime/base/host_port.hpp"
 #include "runtime/base/printable.hpp"
+#include "runtime/config/jobs/stand_alone.hpp"
 #include "runtime/config/keys/kafka_api_schema.hpp"
 
 namespace sluice::app {
@@ -146,6 +147,16 @@ bool daemon_serves_kafka_on(const config::DaemonConfig& daemon, std::string_view
   return false;
 }
 
+// Another process listens at `http.address`.
+Finding taken_api_port(const config::DaemonConfig& daemon, bool running, const Error& error) {
+  const std::string port = running ? files::read(daemon.data_dir / "http.port").value_or("") : "";
+  const std::string taken = daemon.http.address + " is in use";
+  if (!port.empty())
+    return {"port", Verdict::kOk, fmt::format("{}; the running daemon listens on port {}", taken, port.substr(0, port.find('\n')))};
+  if (config::accepts_any_port(daemon)) return {"port", Verdict::kOk, taken + ", so the job will take a free port"};
+  return {"port", Verdict::kFailed, error_line(error) + " A run with --until-drained takes a free port by itself."};
+}
+
 void check_port(Findings& out, const config::DaemonConfig& daemon, bool running) {
   // A named Kafka listener has no port file.
   const auto is_ours = [&](const std::string& address, const char* port_file) {
@@ -158,7 +169,8 @@ void check_port(Findings& out, const config::DaemonConfig& daemon, bool running)
     if (free) return out.push_back({name, Verdict::kOk, fmt::format("{} is free", address)});
     if (running && free.error().is(http::Errc::kAddressInUse) && is_ours(address, port_file))
       return out.push_back({name, Verdict::kOk, fmt::format("{} is in use by the running daemon", address)});
-    out.push_back({name, Verdict::kFailed, error_line(free.error())});
+    const bool is_api_taken = name == "port" && free.error().is(http::Errc::kAddressInUse);
+    out.push_back(is_api_taken ? taken_api_port(daemon, running, free.error()) : Finding{name, Verdict::kFailed, error_line(free.error())});
   };
   if (daemon.http.tcp) check_one("port", daemon.http.address, "http.port");
   if (!daemon.http.metrics_address.empty()) check_one("metrics port", daemon.http.metrics_address, "metrics.port");

@@ -12,6 +12,8 @@
 #include "runtime/app/commands/offline/doctor_findings.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/remote.hpp"
+#include "runtime/app/ends/end_reader.hpp"
+#include "runtime/app/ends/stored_use.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/config/cluster_rules.hpp"
 #include "runtime/config/loader.hpp"
@@ -97,10 +99,16 @@ Result<void> ask_daemon(Findings& out, const config::DaemonConfig& daemon) {
 
 void check_connectors(Findings& out, const config::DaemonConfig& daemon, const std::shared_ptr<plugin::PluginCatalog>& plugins,
                       bool running) {
-  config::ConnectorSet set = config::load_connectors(daemon, config::process_environment(), schemas_of(plugins));
+  EndReader ends;
+  config::ConnectorSet set = config::load_connectors(daemon, config::process_environment(), ends.recording(schemas_of(plugins)));
   for (const auto& rejected : set.rejected) {
     out.push_back(
         {"connector " + rejected.key, Verdict::kFailed, rejected.message, "Run `sluice check` to list all configuration errors."});
+  }
+  if (!running && set.rejected.empty()) {
+    for (const TopicMismatch& mismatch : find_mismatches_offline(daemon, ends.read(daemon, set.connectors)))
+      out.push_back(
+          {"connector " + mismatch.sink, Verdict::kWarning, fmt::format("{} [{}]", mismatch.text, kTopicMismatchCode), mismatch.hint});
   }
   std::erase_if(set.connectors, [&](const config::ConnectorConfig& connector) {
     return !connector.enabled || config::is_pinned_elsewhere(daemon, connector.node);

@@ -18,6 +18,7 @@
 #include "runtime/api/http/errc.hpp"
 #include "runtime/base/files.hpp"
 #include "runtime/config/client_config.hpp"
+#include "runtime/config/jobs/job_file.hpp"
 #include "runtime/config/judges.hpp"
 
 namespace sluice::app {
@@ -48,10 +49,16 @@ Error refusal(const http::Response& response) {
   return error;
 }
 
+Error stopped_job(const config::DaemonConfig& daemon) {
+  return {http::Errc::kNoDaemon,
+          fmt::format("no daemon runs on {}; start the job with `sluice run {}`", daemon.data_dir.string(), daemon.file.string())};
+}
+
 Result<std::uint16_t> bound_port(const config::DaemonConfig& daemon) {
   const auto file = daemon.data_dir / "http.port";
   auto text = files::read(file);
   const auto unbound = [&] {
+    if (config::runs_one_job_file(daemon)) return fail(stopped_job(daemon));
     return fail(
         Error(http::Errc::kNoDaemon, fmt::format("no daemon runs on {}: there is no port in {}", daemon.data_dir.string(), file.string())));
   };
@@ -62,19 +69,6 @@ Result<std::uint16_t> bound_port(const config::DaemonConfig& daemon) {
   return static_cast<std::uint16_t>(port);
 }
 
-Result<http::Endpoint> configured_endpoint(const config::DaemonConfig& daemon) {
-  std::error_code ignored;
-  if (!daemon.http.tcp || std::filesystem::is_socket(daemon.http.socket, ignored))
-    return http::Endpoint{.host = {}, .port = 0, .socket = daemon.http.socket};
-  SLUICE_TRY(http::Endpoint endpoint, http::parse_endpoint("http://" + daemon.http.address));
-  endpoint.tls = daemon.http.tls.has_value();
-  if (endpoint.host == "0.0.0.0" || endpoint.host == "::") endpoint.host = "localhost";
-  if (endpoint.port == 0) {
-    SLUICE_TRY(endpoint.port, bound_port(daemon));
-  }
-  return endpoint;
-}
-
 // Whether the configuration describes a job on this machine. Otherwise it only names a daemon, which may be behind a tunnel or in a
 // container.
 bool is_local_job(const config::DaemonConfig& daemon) {
@@ -83,6 +77,21 @@ bool is_local_job(const config::DaemonConfig& daemon) {
   const bool is_private = !daemon.http.tcp || config::is_loopback(host);
   if (std::filesystem::exists(daemon.data_dir / "LOCK", ignored)) return is_private || host == "0.0.0.0" || host == "[::]";
   return is_private && std::filesystem::exists(daemon.connectors_dir, ignored);
+}
+
+Result<http::Endpoint> configured_endpoint(const config::DaemonConfig& daemon) {
+  std::error_code ignored;
+  if (!daemon.http.tcp || std::filesystem::is_socket(daemon.http.socket, ignored))
+    return http::Endpoint{.host = {}, .port = 0, .socket = daemon.http.socket};
+  SLUICE_TRY(http::Endpoint endpoint, http::parse_endpoint("http://" + daemon.http.address));
+  endpoint.tls = daemon.http.tls.has_value();
+  if (endpoint.host == "0.0.0.0" || endpoint.host == "::") endpoint.host = "localhost";
+  if (endpoint.port != 0 && !is_local_job(daemon)) return endpoint;
+  // The job may have taken a free port, because another job has its address.
+  const auto port = bound_port(daemon);
+  if (!port && (endpoint.port == 0 || port.error().is(http::Errc::kNoDaemon))) return fail(port.error());
+  endpoint.port = port.value_or(endpoint.port);  // the caller may not be allowed to read the data directory
+  return endpoint;
 }
 
 // False if the caller may not read the directory.
@@ -96,10 +105,11 @@ bool is_unused_data_dir(const std::filesystem::path& data_dir) {
 Result<void> refuse_other_daemon(const config::DaemonConfig& daemon, const http::Endpoint& endpoint) {
   constexpr std::chrono::seconds kProbeTimeout{1};
   if (endpoint.socket == daemon.data_dir / "sluice.sock" || !is_local_job(daemon)) return {};
-  // Testing the lock holds it briefly, which could fail the job's start. While the address is taken, the job cannot start anyway.
+  // Testing the lock holds it briefly, which could fail the job's start. It is therefore tested only if something answers.
   auto probe = http::call(endpoint, {.target = "/health", .timeout = kProbeTimeout});
   if (!probe && probe.error().is(http::Errc::kNoDaemon)) return fail(std::move(probe).error());
   if (!is_unused_data_dir(daemon.data_dir)) return {};
+  if (config::runs_one_job_file(daemon)) return fail(stopped_job(daemon));
   return fail(http::Errc::kNoDaemon,
               fmt::format("no daemon runs on {}, and another process listens at {}; give each job its own [http] address, or "
                           "use --server if that process is the daemon that you mean",

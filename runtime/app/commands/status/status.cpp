@@ -3,6 +3,7 @@
 
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/status/status_report.hpp"
+#include "runtime/base/printable.hpp"
 
 namespace sluice::app {
 namespace {
@@ -27,7 +28,11 @@ Result<ExitCode> show_status(const Console& console, const ServerOptions& server
   // Without a quorum, the request would only time out.
   if (value_field(responses.cluster, "quorum") != false) responses.topics = remote.get("/api/v1/topics");
   const boost::json::value report = status_report(responses);
-  console.print_result(report, status_text(report));
+  std::string text = status_text(report);
+  // Without the option, a suggested command would reach the daemon of sluice.toml.
+  if (server.config.filename() != "sluice.toml" && text.contains("`sluice "))
+    text += "\nRun these commands with --config " + printable(server.config.string()) + "\n";
+  console.print_result(report, text);
   return value_field(report, "ok") == true ? ExitCode::kOk : ExitCode::kFailure;
 }
 
