@@ -2,6 +2,7 @@
 """A sink that reads the wrong topic is reported, and a healthy job is not."""
 import unittest
 
+from tests.support.cluster import ClusterTest, eventually
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector
 from tests.support.daemon import Daemon
@@ -115,6 +116,17 @@ class Ends(unittest.TestCase):
         daemon = self.warned()
         daemon.post("definitions", definition=sink("shop/orders", key="stored")["stored"])
         self.assert_warning_ends(daemon)
+
+
+class EndsOnTwoNodes(ClusterTest):
+    def test_only_a_misspelling_is_reported(self):
+        n1, _, n3 = self.nodes
+        self.cluster.deploy("numbers", connector("numbers", "random_source", "shop/orders", config="count = 1"))
+        for key, topic in ("out", "shop/ordres"), ("other", "shop/clicks"):
+            self.cluster.deploy(key, sink(topic, 'node = "n2"', key)[key])
+        self.cluster.form()
+        eventually(lambda: CODE in n3.output("status") and n1.serving(["other"]), "the warning")
+        self.assertEqual(n1.status("other")["conditions"], [])
 
 
 if __name__ == "__main__":
