@@ -37,7 +37,7 @@ class Help(unittest.TestCase):
     def test_shows_value_names_and_no_parser_syntax(self):
         for words, text in self.help.items():
             self.assertNotRegex(text, r"FLOAT|\bU?INT\b|BOOLEAN|TEXT[=:]|REQUIRED|Needs:|Excludes:", words)
-        self.assertRegex(self.help["run",], r"--config FILE .*\(default: sluice.toml\)")
+        self.assertRegex(self.help["run",], r"--config FILE .*\(default: sluice.toml; not with FILE\)")
         self.assertRegex(self.help["run",], r"--idle-seconds SECONDS .*\(0.1 to 86400; default: 7; only with --until-drained\)")
         self.assertRegex(self.help["run",], r"--until-drained  +Exit")
         self.assertNotIn("tables", self.help["consume",])
