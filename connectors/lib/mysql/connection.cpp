@@ -2,11 +2,8 @@
 #include "connectors/lib/mysql/connection.hpp"
 
 #include <errmsg.h>
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <poll.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #include <bit>
 #include <cerrno>
@@ -21,9 +18,19 @@ constexpr std::size_t kPacketOverhead = 16;
 // The library's wait callback has no argument for user data.
 thread_local const Context* waiting_context = nullptr;
 
-struct CancellableCall {
-  explicit CancellableCall(const Context& context) { waiting_context = &context; }
-  ~CancellableCall() { waiting_context = nullptr; }
+class CancellableCall {
+ public:
+  CancellableCall(const Context& context, sql::SessionWatch* watch) : watch_(watch) {
+    waiting_context = &context;
+    if (watch_ != nullptr) watch_->begin_wait();
+  }
+  ~CancellableCall() {
+    waiting_context = nullptr;
+    if (watch_ != nullptr) watch_->end_wait();
+  }
+
+ private:
+  sql::SessionWatch* watch_;
 };
 
 // Outside a CancellableCall, which means while closing, it does not wait.
@@ -47,32 +54,64 @@ std::string login_hint(const ConnectionConfig& settings, unsigned code) {
   return std::string("The server's certificate must be signed by `tls.ca_file`, and name `host`. ") + kGenerated;
 }
 
+const char* identity_expression(const Connection& connection) {
+  return connection.is_mariadb() ? "MD5(CONCAT_WS(' ', @@hostname, @@port, @@datadir, @@global.server_id))" : "@@server_uuid";
+}
+
+std::string first_cell(Connection& connection, const std::string& statement) {
+  try {
+    const Connection::Rows rows = connection.query(statement);
+    return rows.empty() ? "" : rows[0].at(0);
+  } catch (const ServerError&) {
+    return "";
+  }
+}
+
 }  // namespace
 
-Connection::Interrupt::Interrupt(int socket) : socket_(::fcntl(socket, F_DUPFD_CLOEXEC, 0)) {
-  if (socket_ < 0) throw ConnectorError("mysql.connection", "too many open files");
-}
-
-Connection::Interrupt::~Interrupt() {
-  ::close(socket_);
-}
-
-void Connection::Interrupt::operator()() const {
-  ::shutdown(socket_, SHUT_RDWR);
-}
-
-Connection::Connection(const ConnectionConfig& settings, const Context& context, ErrorFilter is_record_fault)
+Connection::Connection(const ConnectionConfig& settings, const Context& context, ErrorFilter is_record_fault, LoginOnly /*tag*/)
     : context_(context), is_record_fault_(is_record_fault), handle_(mysql_init(nullptr)) {
   if (!handle_) throw std::bad_alloc();
   set_options(settings);
   log_in(settings);
-  interrupt_.emplace(context.stop(), std::ref(socket_.emplace(mysql_get_socket(handle_.get()))));
+  watch_ = std::make_unique<sql::SessionWatch>(context, mysql_get_socket(handle_.get()), "mysql.connection");
+  interrupt_.emplace(context.stop(), [this] { interrupt(); });
+}
+
+Connection::Connection(const ConnectionConfig& settings, const Context& context, ErrorFilter is_record_fault)
+    : Connection(settings, context, is_record_fault, LoginOnly{}) {
   // A server can ignore the character set of the handshake.
   query(
       "SET NAMES utf8mb4, sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00', "
       "autocommit = 1, completion_type = 0, sql_safe_updates = 0, sql_select_limit = 18446744073709551615, wait_timeout = " +
       std::to_string(kIdleSeconds));
   max_statement_bytes_ = std::stoull(query("SELECT @@max_allowed_packet").at(0).at(0)) - kPacketOverhead;
+  start_watch(settings);
+}
+
+void Connection::start_watch(const ConnectionConfig& settings) {
+  const sql::Query own = std::bind_front(first_cell, std::ref(*this));
+  const std::string lock = fmt::format("'sluice_session_{:x}'", sql::new_session_token());
+  const auto id = mysql_thread_id(handle_.get());
+  // A proxy that makes up the id at login may spread the statements over several sessions, and interprets KILL itself.
+  const std::string server =
+      own(fmt::format("SELECT IF(CONNECTION_ID() = {} AND GET_LOCK({}, 0), {}, '')", id, lock, identity_expression(*this)));
+  if (server.empty()) return watch_->disable();
+  sql::ServerSession session{
+      .owner = fmt::format("{} {}", context_.connector_key(), server),
+      .state_query = fmt::format(
+          "SELECT IF(IS_USED_LOCK({0}) = {1}, (SELECT CASE WHEN command LIKE 'Binlog Dump%' THEN 'streaming' WHEN command = 'Sleep' "
+          "OR state IN ('Reading from net', 'Writing to net', 'Receiving from client', 'Sending to client') THEN 'idle' END "
+          "FROM information_schema.processlist WHERE id = {1}), 'gone') FROM DUAL WHERE {2} = {3}",
+          lock, id, identity_expression(*this), literal(server)),
+      .kill_statement = fmt::format("KILL {}", id)};
+  sql::end_abandoned_sessions(session.owner, own);
+  ConnectionConfig brief = settings;
+  brief.timeout = settings.connect_timeout;
+  watch_->start(std::move(session), [brief, &context = context_](const std::stop_token& /*stop*/) -> sql::Query {
+    const std::shared_ptr<Connection> second(new Connection(brief, context, nullptr, LoginOnly{}));
+    return [second](const std::string& statement) { return first_cell(*second, statement); };
+  });
 }
 
 // Freeing an open cursor would read all its remaining rows.
@@ -81,7 +120,7 @@ Connection::~Connection() {
 }
 
 void Connection::log_in(const ConnectionConfig& settings) {
-  const CancellableCall call(context_);
+  const CancellableCall call(context_, watch_.get());
   const bool succeeded =
       mysql_real_connect(handle_.get(), settings.host.c_str(), settings.user.c_str(), std::string(settings.password.reveal()).c_str(),
                          settings.database.c_str(), settings.port, nullptr, CLIENT_FOUND_ROWS) != nullptr;
@@ -128,6 +167,7 @@ void Connection::set_options(const ConnectionConfig& settings) {
 
 void Connection::throw_error(std::string hint) const {
   context_.throw_if_cancelled();
+  if (watch_ && watch_->has_stalled()) throw ConnectorError("mysql.connection", sql::kStallText, {.hint = sql::kStallHint});
   const unsigned code = mysql_errno(handle_.get());
   const std::string text = fmt::format("{} (error {})", mysql_error(handle_.get()), code);
   if (is_record_fault_ != nullptr && is_record_fault_(code, mysql_sqlstate(handle_.get()))) reject_record(text);
@@ -143,7 +183,7 @@ Connection::Rows Connection::query(std::string_view sql, std::vector<std::string
         "mysql.record", fmt::format("a row of {} bytes exceeds the server's max_allowed_packet", sql.size()),
         {.hint = fmt::format("Run SET GLOBAL max_allowed_packet = {} on the target.", std::bit_ceil(sql.size() + kPacketOverhead))});
   }
-  const CancellableCall call(context_);
+  const CancellableCall call(context_, watch_.get());
   if (mysql_real_query(handle_.get(), sql.data(), sql.size()) != 0) throw_error();
   Rows rows;
   if (mysql_field_count(handle_.get()) == 0) return rows;
@@ -180,7 +220,7 @@ void Connection::stream(std::string_view sql, const std::function<void(Values)>&
 
 void Connection::open_cursor(std::string_view sql) {
   context_.throw_if_cancelled();
-  const CancellableCall call(context_);
+  const CancellableCall call(context_, watch_.get());
   cursor_.reset();
   if (mysql_real_query(handle_.get(), sql.data(), sql.size()) != 0) throw_error();
   cursor_.reset(mysql_use_result(handle_.get()));
@@ -189,7 +229,7 @@ void Connection::open_cursor(std::string_view sql) {
 }
 
 Connection::Values Connection::next_row() {
-  const CancellableCall call(context_);
+  const CancellableCall call(context_, watch_.get());
   MYSQL_ROW cells = mysql_fetch_row(cursor_.get());
   if (cells == nullptr) {
     cursor_.reset();
@@ -204,22 +244,20 @@ Connection::Values Connection::next_row() {
 
 // `methods` is in the library's public header, but is not documented.
 void Connection::send_command(std::uint8_t command, std::string_view body) {
-  const CancellableCall call(context_);
+  const CancellableCall call(context_, watch_.get());
   if (handle_->methods->db_command(handle_.get(), static_cast<enum_server_command>(command), body.data(), body.size(), 1, nullptr) != 0)
     throw_error();
 }
 
 std::string_view Connection::read_packet() {
-  const CancellableCall call(context_);
+  const CancellableCall call(context_, watch_.get());
   const auto size = mysql_net_read_packet(handle_.get());
   if (static_cast<std::uint32_t>(size) == UINT32_MAX) throw_error();
   return {reinterpret_cast<const char*>(handle_->net.read_pos), size};
 }
 
 std::string Connection::server_identity() {
-  return query(is_mariadb() ? "SELECT MD5(CONCAT_WS(' ', @@hostname, @@port, @@datadir, @@global.server_id))" : "SELECT @@server_uuid")
-      .at(0)
-      .at(0);
+  return query(fmt::format("SELECT {}", identity_expression(*this))).at(0).at(0);
 }
 
 void Connection::append_literal(std::string_view text, std::string& sql) const {

@@ -17,6 +17,7 @@
 #include <sluice/tls_settings.hpp>
 
 #include "connectors/lib/sql/text.hpp"
+#include "connectors/lib/sql/watch/session_watch.hpp"
 
 namespace sluice::mysql {
 
@@ -119,7 +120,7 @@ class Connection {
   void send_command(std::uint8_t command, std::string_view body);
   [[nodiscard]] std::string_view read_packet();
   // Makes the current call and all later ones fail. Any thread may call it.
-  void interrupt() const { (*socket_)(); }
+  void interrupt() const { watch_->interrupt(); }
 
   [[nodiscard]] bool is_mariadb() const { return mariadb_connection(handle_.get()) != 0; }
   // The server's collation that compares bytes and does not pad.
@@ -141,19 +142,10 @@ class Connection {
     void operator()(MYSQL_RES* result) const { mysql_free_result(result); }
   };
 
-  // With TLS the library blocks without calling its wait callback, and it mishandles writes to a non-blocking socket.
-  class Interrupt {
-   public:
-    explicit Interrupt(int socket);
-    Interrupt(const Interrupt&) = delete;
-    Interrupt& operator=(const Interrupt&) = delete;
-    ~Interrupt();
-    void operator()() const;
+  struct LoginOnly {};
 
-   private:
-    int socket_;  // a duplicate, because the library closes its own after an error
-  };
-
+  Connection(const ConnectionConfig& settings, const Context& context, ErrorFilter is_record_fault, LoginOnly /*tag*/);
+  void start_watch(const ConnectionConfig& settings);
   void set_options(const ConnectionConfig& settings);
   void log_in(const ConnectionConfig& settings);
   Rows query(std::string_view sql, std::vector<std::string>* names);
@@ -161,9 +153,10 @@ class Connection {
 
   const Context& context_;
   const ErrorFilter is_record_fault_;
+  std::unique_ptr<sql::SessionWatch> watch_;  // null during the login
   std::unique_ptr<MYSQL, Close> handle_;
-  std::optional<Interrupt> socket_;
-  std::optional<std::stop_callback<std::reference_wrapper<Interrupt>>> interrupt_;
+  // With TLS the library blocks without calling its wait callback, and it mishandles writes to a non-blocking socket.
+  std::optional<std::stop_callback<std::function<void()>>> interrupt_;
   std::unique_ptr<MYSQL_RES, Close> cursor_;
   std::vector<std::optional<std::string_view>> row_;
   std::size_t max_statement_bytes_ = SIZE_MAX;

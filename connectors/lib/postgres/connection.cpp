@@ -4,6 +4,7 @@
 #include <poll.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <utility>
 
@@ -53,6 +54,34 @@ constexpr int kPoolerProbeRounds = 8;
   }
 }
 
+std::string first_cell(Connection& connection, const std::string& statement) {
+  try {
+    const Rows rows = connection.query(statement);
+    return rows.empty() ? "" : rows.text(0, 0);
+  } catch (const SqlError&) {
+    return "";
+  }
+}
+
+// `identity` is the result of kSessionIdentity. A pooler that passes the session on releases the lock and changes the application name.
+sql::ServerSession describe_session(std::string_view connector, std::string_view identity, std::uint64_t token, const char* application) {
+  const std::string pid = string_literal(identity.substr(0, identity.find(' ')));
+  const std::string server = string_literal(identity.substr(identity.find(' ') + 1));
+  const std::string is_ours = fmt::format(
+      "application_name = {} AND EXISTS (SELECT FROM pg_locks l WHERE l.pid = a.pid AND locktype = 'advisory' AND classid = '{}' "
+      "AND objid = '{}')",
+      string_literal(application == nullptr ? "" : application), token >> 32U, token & UINT32_MAX);
+  return {.owner = fmt::format("{} {}", connector, server),
+          .state_query = fmt::format(
+              "SELECT coalesce((SELECT CASE WHEN wait_event IN ('ClientRead', 'ClientWrite') THEN 'idle' "
+              "WHEN wait_event LIKE 'WalSender%' THEN 'streaming' ELSE 'busy' END FROM pg_stat_activity "
+"WHERE pid = {} AND pid <> pg_backend_pid()), 'gone') "
+              "WHERE extract(epoch FROM pg_postmaster_start_time()) = {}",
+              pid, server),
+          .kill_statement = fmt::format("SELECT CASE WHEN {} THEN pg_terminate_backend(pid) END FROM pg_stat_activity a WHERE pid = {}",
+                                        is_ours, pid)};
+}
+
 }  // namespace
 
 void ConnectionConfig::validate_connection() const {
@@ -92,6 +121,7 @@ Connection::Connection(const ConnectionConfig& config, const Context& context, K
   }
   require(PQsetnonblocking(get(), 1) == 0);
   if (PQserverVersion(get()) < kOldestServer) throw ConfigError("/connection", "the server is older than PostgreSQL 13");
+  watch_ = std::make_unique<sql::SessionWatch>(context, socket_, "postgres.connection");
   if (kind == Kind::kProbe) return;
   if (kind == Kind::kSql && shares_session(config)) {
     throw ConfigError("/connection",
@@ -101,6 +131,21 @@ Connection::Connection(const ConnectionConfig& config, const Context& context, K
                       "Connect directly to PostgreSQL, or use a pool in session mode (PgBouncer: pool_mode = session).");
   }
   query(kSessionSettings);
+  start_watch(config);
+}
+
+void Connection::start_watch(const ConnectionConfig& config) {
+  const sql::Query own = std::bind_front(first_cell, std::ref(*this));
+  const std::uint64_t token = sql::new_session_token();
+  const std::string identity = own(fmt::format("{}, pg_try_advisory_lock({})", kSessionIdentity, token));
+  // A proxy that sends plain reads to a standby has two sessions, and one is idle while the other works.
+  if (identity.empty() || own(kSessionIdentity) != identity) return watch_->disable();
+  sql::ServerSession session = describe_session(context_.connector_key(), identity, token, PQparameterStatus(get(), "application_name"));
+  sql::end_abandoned_sessions(session.owner, own);
+  watch_->start(std::move(session), [config, &context = context_, server = same_server()](const std::stop_token& stop) -> sql::Query {
+    const auto second = std::make_shared<Connection>(config, context, Kind::kProbe, server, stop);
+    return [second](const std::string& statement) { return first_cell(*second, statement); };
+  });
 }
 
 // A pooler does not report its mode. The session is shared if this client moves to another one, or a second client gets it.
@@ -283,11 +328,16 @@ bool Connection::wait(short events, std::uint64_t deadline_ns) const {
   if (now > limit_.first) throw ConnectorError("postgres.connection", "the server did not respond in time", {.hint = limit_.second});
   const std::uint64_t timeout = deadline_ns <= now ? 0 : std::min(kCancelCheckMs, ((deadline_ns - now) / kNsPerMs) + 1);
   pollfd entry{.fd = socket_, .events = events, .revents = 0};
-  return ::poll(&entry, 1, static_cast<int>(timeout)) > 0;
+  if (watch_) watch_->begin_wait();
+  const bool is_ready = ::poll(&entry, 1, static_cast<int>(timeout)) > 0;
+  if (watch_ && is_ready) watch_->end_wait();
+  return is_ready;
 }
 
 void Connection::require(bool ok) const {
-  if (!ok) throw_connection_error(PQerrorMessage(get()));
+  if (ok) return;
+  if (watch_ && watch_->has_stalled()) throw ConnectorError("postgres.connection", sql::kStallText, {.hint = sql::kStallHint});
+  throw_connection_error(PQerrorMessage(get()));
 }
 
 bool is_identifier(std::string_view name) {

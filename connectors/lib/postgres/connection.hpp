@@ -16,6 +16,7 @@
 #include <sluice/tls_settings.hpp>
 
 #include "connectors/lib/sql/text.hpp"
+#include "connectors/lib/sql/watch/session_watch.hpp"
 
 namespace sluice::postgres {
 
@@ -137,6 +138,8 @@ class Connection {
   // Throws the connection's last error unless `ok`.
   void require(bool ok) const;
   [[nodiscard]] PGconn* get() const { return connection_.get(); }
+  // For callers that read from libpq themselves.
+  [[nodiscard]] sql::SessionWatch& watch() const { return *watch_; }
 
  private:
   // Returns false on a timeout.
@@ -145,6 +148,7 @@ class Connection {
   [[nodiscard]] bool skip_host(Options& options) const;
   // Detects a pooler in transaction or statement mode, and leaves no session state.
   [[nodiscard]] bool shares_session(const ConnectionConfig& config);
+  void start_watch(const ConnectionConfig& config);
   void send(const std::string& sql, const Parameters& parameters);
   // Waits briefly for input. `deadline` starts as 0, and bounds all calls that share it by the configured timeout.
   void await_input(std::uint64_t& deadline);
@@ -153,6 +157,7 @@ class Connection {
   std::stop_token stop_;
   Duration timeout_;
   std::pair<std::uint64_t, std::string> limit_{SLUICE_NO_DEADLINE, ""};
+  std::unique_ptr<sql::SessionWatch> watch_;  // null while connecting
   std::unique_ptr<PGconn, void (*)(PGconn*)> connection_{nullptr, PQfinish};
   std::unique_ptr<char, void (*)(void*)> copy_row_{nullptr, PQfreemem};
   int socket_ = -1;

@@ -17,6 +17,7 @@ namespace {
 
 constexpr std::size_t kBurstMessages = 64;
 constexpr Duration kBurstPause{2};
+constexpr Duration kReplyInterval{5'000};
 
 }  // namespace
 
@@ -26,13 +27,16 @@ ReplicationStream::ReplicationStream(const CdcConfig& config, const Context& con
   prepare_for_reading(connection_);
   if (holds_unchecked_text(connection_)) connection_.query("SET client_encoding = SQL_ASCII");
   const Duration timeout(connection_.query("SELECT setting FROM pg_settings WHERE name = 'wal_sender_timeout'").number(0, 0));
-  const Duration interval = std::clamp(timeout / 4, Duration(100), Duration(5'000));
+  const Duration interval = std::clamp(timeout / 4, Duration(100), kReplyInterval);
   connection_.query(fmt::format("START_REPLICATION SLOT {} LOGICAL {} (proto_version '1', publication_names {})", quote(config.slot),
                                 format_lsn(start_lsn), quote(quote(config.publication), '\'')));
+  connection_.watch().expect_heartbeats();
   heartbeat_ = std::jthread([this, interval](const std::stop_token& stop) {
     std::condition_variable_any timer;
     std::unique_lock lock(mutex_);
-    while (!timer.wait_for(lock, stop, interval, [&] { return stop.stop_requested(); })) send_status();
+    for (std::int64_t beat = 1; !timer.wait_for(lock, stop, interval, [&] { return stop.stop_requested(); }); ++beat) {
+      send_status(/*request_reply=*/beat % (kReplyInterval / interval) == 0);
+    }
   });
 }
 
@@ -71,7 +75,11 @@ std::optional<std::string_view> ReplicationStream::try_read() {
     throw ConnectorError("postgres.connection", "PostgreSQL ended the replication stream");
   }
   connection_.require(size >= 0);
-  if (size == 0) return std::nullopt;
+  if (size == 0) {
+    connection_.watch().begin_wait();
+    return std::nullopt;
+  }
+  connection_.watch().end_wait();
   return std::string_view(data, static_cast<std::size_t>(size));
 }
 
