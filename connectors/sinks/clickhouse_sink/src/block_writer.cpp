@@ -8,6 +8,7 @@ namespace sluice::clickhouse_sink {
 namespace {
 
 constexpr std::size_t kFailedBlocksMax = 64;
+constexpr Duration kBlockRetryDelay{2'000};
 
 bool is_retried(const Outcome* failure) {
   return failure != nullptr && failure->outcome_class != OutcomeClass::kPermanent;
@@ -27,8 +28,16 @@ void BlockWriter::write(std::span<const QueuedBatch> batches, bool ordered) {
     }
   }
   complete(batches.size(), ordered);
+  prevents_duplicates_ = !failed_.empty() || !inserted_.empty();
   if (outage == nullptr) return;
   for (const QueuedBatch& queued : batches) queued.completion.fail_rest(*outage);
+}
+
+Outcome BlockWriter::without_reopening(Outcome failure) const {
+  const bool would_reopen = failure.scope == OutcomeScope::kConnector && failure.outcome_class == OutcomeClass::kTransient &&
+                            (failure.http_status == 0 || failure.http_status == 401) && failure.retry_after == Duration{0};
+  if (would_reopen && prevents_duplicates_) failure.retry_after = kBlockRetryDelay;
+  return failure;
 }
 
 BlockWriter::RowsByTable BlockWriter::gather(std::span<const QueuedBatch> batches, bool ordered) {
@@ -67,7 +76,7 @@ const Outcome* BlockWriter::write_table(const std::string& table, std::span<cons
   });
   for (const auto& [row, outcome] : body_.rejected()) rows_[rows[row]].failure = &outcomes_.emplace_back(outcome);
   if (!failure) return nullptr;
-  const Outcome* const kept = &outcomes_.emplace_back(*std::move(failure));
+  const Outcome* const kept = &outcomes_.emplace_back(without_reopening(*std::move(failure)));
   for (const std::size_t row : rows.subspan(body_.settled())) rows_[row].failure = kept;
   return kept;
 }
@@ -104,6 +113,7 @@ void BlockWriter::insert(const std::string& table, std::span<const std::size_t> 
     if (error.outcome().outcome_class != OutcomeClass::kTransient) throw;
     // The records of a forgotten block are inserted with a new token.
     if (failed_.size() >= kFailedBlocksMax) failed_.erase(failed_.begin());
+    prevents_duplicates_ = true;
     FailedBlock& block = failed_[table] = FailedBlock{.rows = std::string(body_.bytes(first, end)), .token = token};
     for (std::uint32_t row = first; row < end; ++row) {
       if (!body_.bytes(row, row + 1).empty()) block.records.insert(rows_[rows[row]].key());

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -25,6 +26,8 @@ class BlockWriter {
 
   // `ordered`: a retried record holds back the later records of its partition.
   void write(std::span<const QueuedBatch> batches, bool ordered);
+  // While the writer has such a copy, gives a connection failure a `retry_after`, so that the host does not reopen the sink. Thread-safe.
+  [[nodiscard]] Outcome without_reopening(Outcome failure) const;
 
  private:
   struct Row {
@@ -57,7 +60,8 @@ class BlockWriter {
   std::deque<Outcome> outcomes_;  // those that rows_ points to
   BulkBody body_;
   std::map<std::string, FailedBlock> failed_;
-  std::unordered_set<std::string> inserted_;  // records that are stored but not completed yet
+  std::unordered_set<std::string> inserted_;       // records that are stored but not completed yet
+  std::atomic<bool> prevents_duplicates_ = false;  // failed_ or inserted_ has entries
 };
 
 }  // namespace sluice::clickhouse_sink

@@ -78,6 +78,8 @@ void ClickhouseSink::encode(QueuedBatch& queued) {
       } catch (const TransientError& error) {
         queued.rows.reject(index, error.outcome());
         blocked = ordered_;
+      } catch (const ConnectorError& error) {
+        throw OutcomeError(writer_.without_reopening(error.outcome()));
       }
     });
   }

@@ -27,18 +27,6 @@ std::string MongodbSink::act_detached(const Config& settings, Context& context, 
   return mirror::verify_action(target, context, request, /*shared=*/!settings.apply_truncates);
 }
 
-void MongodbSink::with_client(const std::function<void(Client&)>& work) {
-  context_.throw_if_cancelled();
-  if (!client_) client_.emplace(settings_, context_);
-  try {
-    work(*client_);
-  } catch (const ConnectorError&) {
-    client_.reset();  // the driver would ignore a failed server for five seconds
-    collections_.clear();
-    throw;
-  }
-}
-
 void MongodbSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) {
   if (!mirror_) return;
   mirror_->assign(parts);
@@ -51,10 +39,9 @@ void MongodbSink::revoke(std::span<const Assignment> parts) {
 
 void MongodbSink::write(const Batch& batch, WriteResult& result) {
   if (mirror_) return mirror_->write(batch, result);
-  with_client([&](Client& client) {
-    BulkWriter writer(client, result, collections_.depends_on_record());
-    write_records(batch, writer);
-  });
+  context_.throw_if_cancelled();
+  BulkWriter writer(*client_, result, collections_.depends_on_record());
+  write_records(batch, writer);
 }
 
 void MongodbSink::write_records(const Batch& batch, BulkWriter& writer) {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <vector>
 
@@ -35,7 +34,6 @@ class MongodbSink final : public Sink {
   static std::string act_detached(const Config& settings, Context& context, const ActionRequest& request);
 
  private:
-  void with_client(const std::function<void(Client&)>& work);
   void write_records(const Batch& batch, BulkWriter& writer);
   void add_record(const Batch& batch, const Record& record, BulkWriter& writer);
   [[nodiscard]] Document document_id(const Batch& batch, const Record& record, JsonValue own_id);

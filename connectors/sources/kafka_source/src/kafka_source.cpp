@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "kafka_source.hpp"
 
+#include <utility>
+
 namespace sluice::kafka {
 
 void KafkaSource::open(std::optional<std::string_view> state) {
   context_.set_finished(false);
   has_stored_state_ = state.has_value();
+  must_store_start_ = !state && settings_.start_from == QueueStart::kLatest;
   gaps_.open(state ? positions_.load(*state) : OldWarnings{});
   // A source that began without copies keeps its topics and their partitions, because its sinks depend on them.
   if (settings_.route_by_topic && can_copy_topics(context_) && (!state || positions_.copies_topics())) {
@@ -20,7 +23,8 @@ void KafkaSource::open(std::optional<std::string_view> state) {
 }
 
 void KafkaSource::poll(const PollRequest& request, SourceWriter& writer) {
-  if (emitted_ == unacked_.size()) fetch(request);
+  // A failed fetch stores nothing, and the reopened source would then skip to a later end.
+  if (!std::exchange(must_store_start_, false) && emitted_ == unacked_.size()) fetch(request);
   if (copier_) prepare_copies();
   if (is_one_off_) context_.set_finished(has_read_everything());
   std::size_t end = emitted_;

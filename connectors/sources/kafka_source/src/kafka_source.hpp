@@ -53,6 +53,7 @@ class KafkaSource final : public Source {
   std::size_t emitted_ = 0;  // length of the prefix of unacked_ that is in flight
   std::deque<InFlight> in_flight_;
   bool has_stored_state_ = false;
+  bool must_store_start_ = false;
   std::vector<Header> headers_;  // reused by append
 };
 

@@ -36,6 +36,13 @@ std::uint64_t due_after(const Context& context, Duration pause) {
   return context.monotonic_ns() + static_cast<std::uint64_t>(std::chrono::nanoseconds(pause).count());
 }
 
+// With `retry_after`, the host does not reopen the source, which would count the object's attempts from zero again.
+[[noreturn]] void retry_object(const S3Error& error) {
+  const Outcome& outcome = error.outcome();
+  if (outcome.http_status != 0) throw S3Error(error);
+  throw ConnectorError(outcome.code, outcome.text, {.hint = outcome.hint, .retry_after = std::chrono::seconds(1)});
+}
+
 }  // namespace
 
 void S3Source::open(std::optional<std::string_view> state) {
@@ -91,7 +98,9 @@ void S3Source::poll(const PollRequest& /*request*/, SourceWriter& writer) {
     }
   } catch (const ConnectorError&) {
     // A failed poll would drop its records. The next poll repeats the step and reports the error.
-    if (writer.handed_out() == 0) throw;
+    // It would also drop the time at which "latest" starts, and a reopened source would choose a later one.
+    const bool stores_start = state_changed_ && state_.skip_until_us != 0 && pending_state_.empty();
+    if (writer.handed_out() == 0 && !stores_start) throw;
   }
   context_.set_finished(has_read_listing_ && scan_.queue.empty() && !is_audit_due());
   csv_columns_.report_retyped(context_, "s3.column_retyped");
@@ -162,7 +171,7 @@ bool S3Source::survey_object() {
     }
   } catch (const S3Error& error) {
     const int status = error.outcome().http_status;
-    if ((status / 100 != 4 || status == 429) && ++scan_.failures < kObjectAttemptsMax) throw;
+    if ((status / 100 != 4 || status == 429) && ++scan_.failures < kObjectAttemptsMax) retry_object(error);
   } catch (const std::runtime_error& error) {
     context_.log(LogLevel::kDebug, fmt::format("cannot find the column types of {}: {}", listed.second.key, error.what()));
   }
@@ -186,7 +195,7 @@ void S3Source::handle_read_error(const S3Error& error) {
   if (!error.is("AccessDenied") && !error.is("InvalidObjectState")) {
     const bool refused = error.outcome().http_status == 400 && !error.is("RequestTimeout");
     const bool throttled = error.is("SlowDown") || error.outcome().http_status == 429;
-    if (throttled || (!refused && ++scan_.failures < kObjectAttemptsMax)) throw S3Error(error);
+    if (throttled || (!refused && ++scan_.failures < kObjectAttemptsMax)) retry_object(error);
     // Throws if the server or the credentials are at fault.
     (void)client_.list({.prefix = settings_.prefix, .max_keys = 1});
   }
