@@ -72,14 +72,13 @@ sql::ServerSession describe_session(std::string_view connector, std::string_view
       "AND objid = '{}')",
       string_literal(application == nullptr ? "" : application), token >> 32U, token & UINT32_MAX);
   return {.owner = fmt::format("{} {}", connector, server),
-          .state_query = fmt::format(
-              "SELECT coalesce((SELECT CASE WHEN wait_event IN ('ClientRead', 'ClientWrite') THEN 'idle' "
-              "WHEN wait_event LIKE 'WalSender%' THEN 'streaming' ELSE 'busy' END FROM pg_stat_activity "
-"WHERE pid = {} AND pid <> pg_backend_pid()), 'gone') "
-              "WHERE extract(epoch FROM pg_postmaster_start_time()) = {}",
-              pid, server),
-          .kill_statement = fmt::format("SELECT CASE WHEN {} THEN pg_terminate_backend(pid) END FROM pg_stat_activity a WHERE pid = {}",
-                                        is_ours, pid)};
+          .state_query = fmt::format("SELECT coalesce((SELECT CASE WHEN wait_event IN ('ClientRead', 'ClientWrite') THEN 'idle' "
+                                     "WHEN wait_event LIKE 'WalSender%' THEN 'streaming' ELSE 'busy' END FROM pg_stat_activity "
+                                     "WHERE pid = {} AND pid <> pg_backend_pid()), 'gone') "
+                                     "WHERE extract(epoch FROM pg_postmaster_start_time()) = {}",
+                                     pid, server),
+          .kill_statement =
+              fmt::format("SELECT CASE WHEN {} THEN pg_terminate_backend(pid) END FROM pg_stat_activity a WHERE pid = {}", is_ours, pid)};
 }
 
 }  // namespace

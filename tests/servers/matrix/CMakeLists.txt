@@ -1,10 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
-function(sluice_matrix_test group)
-  sluice_python_test(Matrix.${group} matrix_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${group} ${ARGN}
+function(sluice_matrix_test name file)
+  sluice_python_test(${name} ${file} PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${ARGN}
     WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 endfunction()
 
-sluice_matrix_test(local Coverage)
+sluice_matrix_test(Matrix.local matrix_test.py local Coverage)
 foreach(group IN ITEMS clickhouse http iceberg kafka mongodb mysql opensearch parquet postgres queues s3)
-  sluice_matrix_test(${group})
+  sluice_matrix_test(Matrix.${group} matrix_test.py ${group})
+endforeach()
+
+sluice_matrix_test(ProxyFaults.coverage recovery_test.py Coverage)
+foreach(group IN ITEMS clickhouse http iceberg kafka mongodb mysql opensearch postgres queues s3)
+  sluice_matrix_test(ProxyFaults.${group} recovery_test.py ${group})
+endforeach()
+foreach(class IN ITEMS Clickhouse Mysql Postgres S3)
+  string(TOLOWER ${class} group)
+  sluice_matrix_test(ProxyFaults.${group}_cases recovery_cases_test.py ${class})
 endforeach()

@@ -63,8 +63,10 @@ def with_arrow(script, *arguments, stdin=""):
 class KafkaServer:
     """Gives a broker the interface that `shared` needs."""
 
+    options = {}  # of the Broker; set them before its first use
+
     def __init__(self, directory):
-        self.broker = importlib.import_module("tests.support.kafka_broker").Broker(directory)
+        self.broker = importlib.import_module("tests.support.kafka_broker").Broker(directory, **self.options)
         self.stop = self.broker.kill
         self.prepare = self.start = self.provision = lambda: None
 

@@ -4,15 +4,13 @@
 Each group of cells is a class, and has a CTest entry. Usage: BUILD [GROUP...] [-k CELL], with sdk/python in PYTHONPATH.
 """
 import os
-import subprocess
-import tomllib
 import unittest
 
 from tests.servers.matrix import destinations as to
 from tests.servers.matrix import origins as of
-from tests.servers.matrix.ends import PARQUET_LIBRARIES, TABLE
-from tests.support.command_line import BUILD, PROGRAM, SOURCE, main
-from tests.support.connector_files import toml
+from tests.servers.matrix.ends import PARQUET_LIBRARIES
+from tests.servers.matrix.job import create_job
+from tests.support.command_line import BUILD, SOURCE, main
 from tests.support.daemon import Daemon
 from tests.support.waiting import wait_for
 
@@ -49,21 +47,6 @@ def new_rows(first, count):
 class Cell(unittest.TestCase):
     maxDiff = None
 
-    def create_job(self):
-        root = self.daemon.root
-        self.daemon.config.unlink()
-        addresses = {"source": self.origin.addresses(), "sink": self.destination.addresses()}
-        done = subprocess.run([PROGRAM, "init", "--source", self.origin.plugin, "--sink", self.destination.plugin, "--dir", root,
-                               "--topic", "main/position" if self.origin.routes else f"main/{TABLE}"],
-                              capture_output=True, text=True, timeout=300, check=False)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.keys = {}
-        for path in root.glob("connectors.d/*.toml"):
-            file = tomllib.loads(path.read_text(encoding="utf-8"))
-            file["plugin_config"] = file.get("plugin_config", {}) | addresses[file["type"]]
-            path.write_text("".join(f"{name} = {toml(value)}\n" for name, value in file.items()), encoding="utf-8")
-            self.keys[file["type"]] = file["key"]
-
     def stored(self):
         rows = [self.origin.row(row) for row in self.destination.rows()]
         if self.destination.has_columns and self.origin.is_typed:
@@ -95,7 +78,7 @@ class Cell(unittest.TestCase):
     def check(self, origin, destination):
         self.daemon = self.enterContext(Daemon(BUILD))
         self.origin, self.destination = origin(self.daemon, self.addCleanup), destination(self.daemon, self.addCleanup)
-        self.create_job()
+        self.keys = create_job(self.daemon, self.origin, self.destination)
         first, second = new_rows(1, 5), new_rows(6, 2)
         self.run_and_compare(first, first)
 
