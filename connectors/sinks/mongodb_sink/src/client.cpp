@@ -120,6 +120,12 @@ Client::Client(const Settings& settings, const Context& context) : context_(cont
   mongoc_client_set_error_api(client_.get(), MONGOC_ERROR_API_VERSION_2);
 }
 
+// Without the reset, the driver sends endSessions and waits for `timeout` on a stalled connection. The server expires the session itself.
+Client::~Client() {
+  if (running_.valid()) running_.wait();
+  mongoc_client_reset(client_.get());
+}
+
 bool Client::run(std::function<bool()> request) {
   context_.throw_if_cancelled();
   is_usable_ = false;

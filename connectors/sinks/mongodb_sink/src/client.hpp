@@ -38,10 +38,13 @@ struct Rejection {
 };
 
 // The driver cannot interrupt a request, so each one runs on another thread while the caller watches for cancellation. The destructor waits
-// for a cancelled request. Functions throw ConnectorError or CancelledError; after that the client may only be destroyed.
+// for a cancelled request. Functions throw ConnectorError or CancelledError; after the latter the client may only be destroyed.
 class Client {
  public:
   Client(const Settings& settings, const Context& context);
+  Client(const Client&) = delete;
+  Client& operator=(const Client&) = delete;
+  ~Client();
 
   Document command(Document request);
   // Like command, but an error of the server is returned as `code` and `errmsg`. The default database is the target.
@@ -52,7 +55,7 @@ class Client {
   [[nodiscard]] std::optional<Rejection> execute(const BulkHandle& bulk);
   // The documents that the last bulk write matched or upserted.
   [[nodiscard]] std::int64_t updated_documents() const;
-  // False once a function has thrown.
+  // False after a failure. The driver may then ignore the server for five seconds, which a new client does not.
   [[nodiscard]] bool is_usable() const { return is_usable_; }
 
  private:
@@ -71,7 +74,7 @@ class Client {
   Document request_;
   Document reply_;
   bson_error_t error_{};
-  std::future<bool> running_;  // last, so that it is joined first
+  std::future<bool> running_;
 };
 
 }  // namespace sluice::mongodb_sink
