@@ -78,7 +78,7 @@ class Init(unittest.TestCase):
         (self.root / "input/c.tsv").rename(self.root / "input/c.tsv.1")
         self.sluice("run", "--until-drained", "--strict")
         lines = (self.root / "output/records.ndjson").read_text().splitlines()
-        rows = [{"id": key, "name": name} for key, name in zip("12347", ("tea, green", "caf\u00e9", "cup", "pot", "lid"), strict=True)]
+        rows = [{"id": key, "name": name} for key, name in zip((1, 2, 3, 4, 7), ("tea, green", "caf\u00e9", "cup", "pot", "lid"), strict=True)]
         payloads = [json.loads(line)["payload"] for line in lines]
         self.assertCountEqual([json.loads(text) if text.startswith("{") else text for text in payloads], [*rows, {"id": 5}, {"id": 6}, "up,fine"])
 

@@ -209,11 +209,11 @@ class Webhook(Origin):
 
     def addresses(self):
         self.port = reserve_port()
-        return {"port": self.port}
+        return {"port": self.port, "path": "/events"}
 
     def add(self, rows):
         for row in rows:
-            request("POST", f"http://127.0.0.1:{self.port}/", json.dumps(row))
+            request("POST", f"http://127.0.0.1:{self.port}/events", json.dumps(row))
 
 
 class Syslog(Webhook):
