@@ -55,10 +55,23 @@ class Manual(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout
 
+    def save_files(self, markdown):
+        files = dict(re.findall(r"^<!-- file: (\S+) -->\n```\w+\n(.*?)^```", markdown, re.DOTALL | re.MULTILINE))
+        for name, text in files.items():
+            (self.job / name).write_text(text)
+        return list(files)
+
+    def test_the_job_files_of_the_guides_expand_as_described(self):
+        for guide, settings in {"mirror": ['slot = "sluice_shop"', "whole_transactions = true", 'interval = "1d"'],
+                                "debezium": ['slot = "debezium"', 'topic = "{topic}"']}.items():
+            [name] = self.save_files(page(f"docs/guides/{guide}.md"))
+            # The default build leaves out the connectors that need more packages.
+            if all((BUILD / "plugins" / f"{plugin}.so").exists() for plugin in re.findall(r'plugin = "(\w+)"', (self.job / name).read_text())):
+                self.assertEqual(set(settings) - set(self.sluice("check", name, "--expand").splitlines()), set())
+
     def test_the_readme_job_gives_the_result_shown(self):
         readme = page("README.md")
-        for name, text in re.findall(r"^<!-- file: (\S+) -->\n```\w+\n(.*?)^```", readme, re.DOTALL | re.MULTILINE):
-            (self.job / name).write_text(text)
+        self.assertEqual(self.save_files(readme), ["errors.toml", "access.log"])
         shown = re.search(r"^\$ sluice (run .*?)\n…\n\$ cat (\S+)\n(.*?)^```", readme, re.DOTALL | re.MULTILINE)
         for _ in range(2):
             self.sluice(*shown[1].split())
