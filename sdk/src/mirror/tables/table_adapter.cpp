@@ -12,6 +12,9 @@
 namespace sluice::mirror {
 namespace {
 
+// `sluice copy` starts its sink's key with this, unless it may replace existing rows.
+constexpr std::string_view kRowKeepingKeyPrefix = "copy_keep_rows_";
+
 std::string columns_checksum(const std::vector<TrackedColumn>& columns) {
   return fmt::format("{:x}", cdc::Fingerprint().add(encode_columns(columns)).value());
 }
@@ -113,6 +116,21 @@ void TableAdapter::note_abandoned(const TrackedTable& table) {
   Layout layout = work_.layouts.get(table.target.table);
   if (layout.source == table.source) layout.source.clear();
   work_.layouts.save(table.target.table, layout);
+}
+
+std::string TableAdapter::untracked_owner(const TargetName& target, const cdc::TableInfo& info,
+                                          std::optional<std::string_view> /*database*/, bool is_new) {
+  if (!is_new || !work_.context.connector_key().starts_with(kRowKeepingKeyPrefix)) return "";
+  // The layout is stored before the first row, so it identifies the rows of a transaction that a crash has interrupted.
+  const Layout& layout = work_.layouts.get(target.table);
+  if (layout.source == info.label() || layout.source_id == info.origin + '/' + info.id) return "";
+  try {
+    if (!work_.inspect(target.table) || is_empty(target)) return "";
+  } catch (const OutcomeError& error) {
+    if (!is_table_fault(error)) throw;
+    return fmt::format("other data: {}", error.what());
+  }
+  return "other data: it has rows that this sink has not written";
 }
 
 // The engine does this for tables whose snapshots replace the rows.

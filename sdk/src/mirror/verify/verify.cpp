@@ -12,6 +12,7 @@
 #include <sluice/mirror/verify.hpp>
 
 #include "event_values.hpp"
+#include "row_counts.hpp"
 
 namespace sluice::mirror {
 namespace {
@@ -176,6 +177,11 @@ bool VerifiedTable::find_rows(std::span<const compare::Key> keys, const compare:
 }  // namespace
 
 std::string verify_action(TableTarget& target, const Context& context, const ActionRequest& request, bool shared) {
+  if (request.name == compare::kDescribe.name) {
+    JsonDocument document;
+    const JsonValue arguments = document.parse(request.arguments);
+    if (arguments["step"].exists()) return count_target_rows(target, context, arguments);
+  }
   const auto open = [&](const std::string& schema, const std::string& name) {
     std::optional<Table> table = find_mirrored_table(target, context, schema, name);
     if (!table) {
