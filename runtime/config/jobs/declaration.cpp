@@ -70,7 +70,37 @@ class DeclarationReader {
     }
   }
 
+  // The password reaches the plugin through a variable, so it could not be escaped for a longer text.
+  void check_password_placeholders(const json::object& url) {
+    const std::string all = json::serialize(url);
+    for (std::size_t at = all.find("{password}"); at != std::string::npos; at = all.find("{password}", at + 1)) {
+      if (!std::string_view(all).substr(at - 2).starts_with(R"(:"{password}")")) note("{password} must be the whole value of a setting");
+    }
+  }
+
+  JobUrl read_url(json::object url) {
+    check_password_placeholders(url);
+    JobUrl out{.from_files = table(url, "from_files"),
+               .from_database = table(url, "from_database"),
+               .idempotent_with = text(url, "idempotent_with"),
+               .key_field = text(url, "key_field")};
+    const json::object common = table(url, "settings");
+    for (json::object schemes = table(url, "schemes"); !schemes.empty();) {
+      const std::string name = schemes.begin()->key();
+      if (!is_url_scheme(name)) note(fmt::format("the URL scheme `{}` may have only a-z, 0-9 and +-._", name));
+      json::object keys = table(schemes, name);
+      const json::value port = take(keys, "port", json::kind::int64);
+      JobUrlScheme scheme{.settings = common, .port = port.is_int64() ? port.get_int64() : 0};
+      merge_patch(scheme.settings, table(keys, "settings"));
+      if (!keys.empty()) note(fmt::format("a URL scheme has no key `{}`", std::string_view(keys.begin()->key())));
+      out.schemes[name] = std::move(scheme);
+    }
+    if (!url.empty()) note(fmt::format("[url] has no key `{}`", std::string_view(url.begin()->key())));
+    return out;
+  }
+
   void read_sink(json::object& root, JobDeclaration& out) {
+    out.url = read_url(table(root, "url"));
     for (json::object accepts = table(root, "accepts"); !accepts.empty();) {
       const std::string name = accepts.begin()->key();
       JobAcceptance& acceptance = out.accepts[kind_named(name)];
@@ -139,6 +169,10 @@ void accept_by_default(const PluginConnector& sink, JobDeclaration& declaration)
 
 std::string_view describe(RecordKind kind) {
   return kRecordKindPhrases.at(std::to_underlying(kind));
+}
+
+bool is_url_scheme(std::string_view text) {
+  return !text.empty() && text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789+-._") == std::string_view::npos;
 }
 
 Result<JobDeclaration> read_job_declaration(const PluginConnector& connector, std::string_view variant) {

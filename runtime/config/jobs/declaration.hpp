@@ -46,6 +46,22 @@ struct JobDefaults {
   std::vector<std::string> unless{};  // plugin settings that must be absent
 };
 
+[[nodiscard]] bool is_url_scheme(std::string_view text);
+
+struct JobUrlScheme {
+  boost::json::object settings{};  // includes those of all schemes
+  std::int64_t port = 0;           // the default; 0 if there is none
+};
+
+// How `sluice copy` makes a sink's plugin settings from a URL. Their strings contain placeholders.
+struct JobUrl {
+  std::map<std::string, JobUrlScheme, std::less<>> schemes{};
+  boost::json::object from_files{};
+  boost::json::object from_database{};
+  std::string idempotent_with{};  // a setting that makes a replay harmless unless it is empty
+  std::string key_field{};        // a row with this field replaces the stored row that has the same value
+};
+
 struct JobDeclaration {
   boost::json::object start{};
   std::vector<std::string> unique_names{};
@@ -56,6 +72,7 @@ struct JobDeclaration {
   std::map<std::string, JobOffer, std::less<>> offers{};
   std::map<RecordKind, JobAcceptance> accepts{};
   std::vector<JobDefaults> defaults{};
+  JobUrl url{};
   std::vector<std::string> variants{};
   boost::json::object when{};  // of a variant: the plugin settings that select it in a job file
 };

@@ -29,6 +29,8 @@ class SinkTemplate(sluice.ChunkedSink[SinkTemplateSettings]):
         start.plugin_config.url = "http://127.0.0.1:8000"
         accepts.objects.wants = ["columns"]
         accepts.changes.wants = ["no_tombstones"]
+        # Lets `sluice copy orders.csv sink_template://HOST:PORT --append` reach the sink.
+        # url.schemes.sink_template.settings = { url = "http://{address}", token = "{password}" }
     """
 
     def open(self) -> None:

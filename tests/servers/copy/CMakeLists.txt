@@ -2,3 +2,7 @@
 sluice_require_libraries(libpq libmariadb libcrypto libzstd pugixml)
 sluice_python_test(Copy.commands commands_test.py PYTHON /usr/bin/python3)
 sluice_python_test(Copy.stopped_follow stopped_follow_test.py PYTHON /usr/bin/python3)
+foreach(group IN ITEMS ClickHouse MongoDB OpenSearch)
+  string(TOLOWER ${group} name)
+  sluice_python_test(Copy.${name} destinations_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${group})
+endforeach()

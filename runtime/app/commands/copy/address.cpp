@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/commands/copy/address.hpp"
 
+#include <algorithm>
+#include <cctype>
 #include <filesystem>
 #include <initializer_list>
 #include <ranges>
@@ -16,23 +18,10 @@
 
 #include "runtime/base/host_port.hpp"
 #include "runtime/base/url_secrets.hpp"
+#include "runtime/config/jobs/declaration.hpp"
 
 namespace sluice::app {
 namespace {
-
-// The parts keep their percent-encoding.
-struct DatabaseUrl {
-  std::string user{};
-  std::optional<std::string> password{};
-  std::string hosts{};
-  std::string path{};  // with its slash
-  std::vector<std::string> parameters{};
-
-  [[nodiscard]] std::string without_password(std::string_view scheme) const {
-    return fmt::format("{}://{}{}{}{}{}{}", scheme, user, user.empty() ? "" : "@", hosts, path, parameters.empty() ? "" : "?",
-                       fmt::join(parameters, "&"));
-  }
-};
 
 std::string first_variable(const config::Environment& environment, std::initializer_list<const char*> names) {
   for (const char* name : names) {
@@ -41,8 +30,8 @@ std::string first_variable(const config::Environment& environment, std::initiali
   return {};
 }
 
-Result<DatabaseUrl> split_database_url(std::string_view rest) {
-  DatabaseUrl url;
+Result<ServerUrl> split_database_url(std::string_view rest) {
+  ServerUrl url;
   std::string_view authority = rest.substr(0, rest.find_first_of("/?"));
   rest.remove_prefix(authority.size());
   if (rest.substr(0, rest.find('=')).contains('@'))
@@ -74,7 +63,7 @@ Result<DatabaseUrl> split_database_url(std::string_view rest) {
   return url;
 }
 
-Result<boost::json::object> mysql_url_settings(const DatabaseUrl& url, const config::Environment& environment) {
+Result<boost::json::object> mysql_url_settings(const ServerUrl& url, const config::Environment& environment) {
   if (!url.parameters.empty())
     return fail(Errc::kInvalidArgument, "a mysql:// URL takes no parameters; use --source-option or --destination-option");
   if (url.path.size() < 2) return fail(Errc::kInvalidArgument, "the URL names no database; write mysql://USER@HOST/DATABASE");
@@ -93,22 +82,50 @@ Result<boost::json::object> mysql_url_settings(const DatabaseUrl& url, const con
   return settings;
 }
 
+Result<void> check_declared_url(const ServerUrl& url) {
+  const auto is_host_character = [](unsigned char c) {
+    return std::isalnum(c) != 0 || std::string_view(".-_:[]").contains(static_cast<char>(c));
+  };
+  for (const auto part : std::views::split(url.hosts, ',')) {
+    const std::string_view host(part.begin(), part.end());
+    if (!split_host_port(host) || !std::ranges::all_of(host, is_host_character))
+      return fail(Errc::kInvalidArgument, "the URL has no valid host and port");
+  }
+  for (const std::string& parameter : url.parameters) {
+    if (is_secret_name(percent_decoded(parameter.substr(0, parameter.find('=')))))
+      return fail(Errc::kInvalidArgument, "a parameter of the URL is a secret; pass it with --destination-option");
+  }
+  // Sinks read braces as name templates, and have no common way to escape them.
+  const std::string target = fmt::format("{}{}", url.path, fmt::join(url.parameters, "&"));
+  if (target.contains('#') || percent_decoded(target).find_first_of("{}") != std::string::npos)
+    return fail(Errc::kInvalidArgument, "the URL's path and parameters must not contain {, } or #");
+  return {};
+}
+
 Result<CopyAddress> parse_database_address(std::string_view scheme, std::string_view rest, const std::string& password_variable,
                                            const config::Environment& environment) {
-  SLUICE_TRY(const DatabaseUrl url, split_database_url(rest));
+  SLUICE_TRY(const ServerUrl url, split_database_url(rest));
   CopyAddress address{.shown = url.without_password(scheme), .password_variable = password_variable};
-  if (scheme.starts_with("postgres")) {
+  if (!url.path.empty()) address.database = percent_decoded(url.path.substr(1));
+  if (scheme == "postgres" || scheme == "postgresql") {
+    if (address.database.empty()) address.database = first_variable(environment, {"PGDATABASE"});
     address.kind = CopyAddress::Kind::kPostgres;
     address.settings["connection"] = config_literal(address.shown);
     address.identity = url.without_password("postgres");
     for (const char* name : {"PGHOST", "PGHOSTADDR", "PGPORT", "PGDATABASE", "PGSERVICE", "PGUSER"})
       address.identity += "\n" + first_variable(environment, {name});
-  } else {
+  } else if (scheme == "mysql" || scheme == "mariadb") {
     address.kind = CopyAddress::Kind::kMysql;
     SLUICE_TRY(address.settings, mysql_url_settings(url, environment));
     boost::json::object server = address.settings;
     server.erase("password");
     address.identity = boost::json::serialize(server);
+  } else {
+    SLUICE_CHECK(check_declared_url(url));
+    address.kind = CopyAddress::Kind::kDeclared;
+    address.scheme = scheme;
+    address.url = url;
+    address.identity = address.shown;
   }
   if (url.password) address.password = percent_decoded(*url.password);
   if (url.password || environment.contains(password_variable)) address.settings["password"] = "${env:" + password_variable + "}";
@@ -157,6 +174,11 @@ Result<CopyAddress> parse_local_address(std::string_view text) {
 
 }  // namespace
 
+std::string ServerUrl::without_password(std::string_view scheme) const {
+  return fmt::format("{}://{}{}{}{}{}{}", scheme, user, user.empty() ? "" : "@", hosts, path, parameters.empty() ? "" : "?",
+                     fmt::join(parameters, "&"));
+}
+
 std::string config_literal(std::string_view text) {
   std::string out;
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -173,9 +195,8 @@ Result<CopyAddress> parse_copy_address(std::string_view text, const std::string&
   const std::string_view scheme = text.substr(0, separator);
   const std::string_view rest = text.substr(separator + 3);
   if (scheme == "s3") return parse_bucket_address(rest, environment);
-  if (scheme == "postgres" || scheme == "postgresql" || scheme == "mysql" || scheme == "mariadb")
-    return parse_database_address(scheme, rest, password_variable, environment);
-  return fail(Errc::kInvalidArgument, "a URL must start with postgres://, mysql:// or s3://; `sluice init` connects other systems");
+  if (config::is_url_scheme(scheme)) return parse_database_address(scheme, rest, password_variable, environment);
+  return fail(Errc::kInvalidArgument, "a URL must start with a scheme in lower case, such as postgres://");
 }
 
 }  // namespace sluice::app

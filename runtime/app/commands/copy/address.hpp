@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <boost/json/object.hpp>
 
@@ -14,8 +15,19 @@
 
 namespace sluice::app {
 
+// The parts keep their percent-encoding.
+struct ServerUrl {
+  std::string user{};
+  std::optional<std::string> password{};
+  std::string hosts{};
+  std::string path{};  // with its slash
+  std::vector<std::string> parameters{};
+
+  [[nodiscard]] std::string without_password(std::string_view scheme) const;
+};
+
 struct CopyAddress {
-  enum class Kind : std::uint8_t { kLocal, kS3, kPostgres, kMysql };
+  enum class Kind : std::uint8_t { kLocal, kS3, kPostgres, kMysql, kDeclared };
 
   Kind kind = Kind::kLocal;
   std::string shown{};                    // the address without its password
@@ -24,8 +36,13 @@ struct CopyAddress {
   std::string identity{};                 // also covers the environment variables that select the server
   std::optional<std::string> password{};  // from the URL; the caller puts it into `password_variable`
   std::string password_variable{};
+  std::string database{};  // of a SQL server; empty if only libpq knows it
+  std::string scheme{};    // with `url`, of a kDeclared address, which a UrlSink interprets
+  ServerUrl url{};
 
-  [[nodiscard]] bool is_database() const { return kind == Kind::kPostgres || kind == Kind::kMysql; }
+  [[nodiscard]] bool is_sql() const { return kind == Kind::kPostgres || kind == Kind::kMysql; }
+  [[nodiscard]] bool is_declared() const { return kind == Kind::kDeclared; }
+  [[nodiscard]] bool is_database() const { return is_sql() || is_declared(); }
 };
 
 // An error never repeats the text, which may contain a password.

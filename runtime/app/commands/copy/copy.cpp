@@ -6,6 +6,7 @@
 #include <csignal>
 #include <cstdlib>
 #include <future>
+#include <map>
 #include <random>
 #include <ranges>
 
@@ -21,7 +22,6 @@
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
 #include "runtime/app/daemon/daemon.hpp"
-#include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/log_access.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/base/time_format.hpp"
@@ -61,7 +61,7 @@ Result<void> run_with_signals_blocked(const std::function<Result<void>()>& work)
 }
 
 Result<ExitCode> save_copy_job(const Console& console, const CopyJob& job) {
-  SLUICE_TRY(JobPlan plan, plan_job(*make_plugin_catalog({}, {}), job.request));
+  SLUICE_TRY(JobPlan plan, plan_job(*job.make_catalog(), job.request));
   std::erase_if(plan.directories, [](const std::filesystem::path& directory) { return directory != "connectors.d"; });
   SLUICE_CHECK(write_job(plan, job.options.save));
   boost::json::array files;
@@ -78,7 +78,7 @@ Result<ExitCode> save_copy_job(const Console& console, const CopyJob& job) {
     text += fmt::format("A secret is not saved. Set {} first.\n", variable);
   }
   if (job.destination.is_database())
-    text += fmt::format("The saved job {} the rows of existing tables.\n", job.source.is_database() ? "replaces" : "adds to");
+    text += fmt::format("The saved job {} the rows of existing tables.\n", job.can_append() ? "adds to" : "replaces");
   console.print_result(boost::json::object{{"files", files}, {"variables", variables}}, text);
   return ExitCode::kOk;
 }
@@ -103,18 +103,20 @@ class CopyRun {
     attempt_ = earlier.value_or(fresh);
     SLUICE_CHECK(endpoints_.configure(attempt_));
     SLUICE_CHECK(endpoints_.check_source());
+    SLUICE_CHECK(endpoints_.check_destination());
     SLUICE_TRY(const std::vector<CopiedTable> tables, destination_tables(/*exact=*/false));
     if (earlier) {
       SLUICE_TRY(resumes_, can_resume(input, tables));
-      if (resumes_) return {};
+      if (resumes_) return check_repeats();
     }
+    if (job_.destination.is_declared() && !job_.can_append()) SLUICE_CHECK(check_targets_differ(tables));
     SLUICE_CHECK(check_existing_rows(tables, earlier.has_value()));
     SLUICE_CHECK(earlier ? discard_attempt() : work_.discard_attempt());
     attempt_ = fresh;
     if (earlier) SLUICE_CHECK(endpoints_.configure(attempt_));
     // A database's snapshot replaces the rows by itself.
     must_truncate_ = job_.options.replace && !job_.source.is_database() && std::ranges::any_of(tables, has_rows);
-    if (loads_table() && std::ranges::none_of(tables, has_rows)) SLUICE_CHECK(endpoints_.supersede_other_attempts());
+    if (loads_sql_table() && std::ranges::none_of(tables, has_rows)) SLUICE_CHECK(endpoints_.supersede_other_attempts());
     return must_truncate_ ? Result<void>() : work_.store(attempt_);
   }
 
@@ -138,7 +140,29 @@ class CopyRun {
  private:
   static bool has_rows(const CopiedTable& table) { return table.rows > 0; }
 
-  [[nodiscard]] bool loads_table() const { return !job_.source.is_database() && job_.destination.is_database(); }
+  [[nodiscard]] bool loads_sql_table() const { return !job_.source.is_database() && job_.destination.is_sql(); }
+
+  // A followed copy has no other way to continue.
+  [[nodiscard]] Result<void> check_repeats() const {
+    if (!job_.repeats_rows()) return {};
+    const std::string text = fmt::format("{} could store the last rows of an interrupted copy twice", job_.sink.plugin);
+    if (!job_.options.follow)
+      return fail(copy_failure("destination", "", "cannot resume, because " + text, "Delete the copied rows, then pass --fresh."));
+    console_.warn("warning: " + text);
+    return {};
+  }
+
+  static Result<void> check_targets_differ(const std::vector<CopiedTable>& tables) {
+    std::map<std::string, std::string> sources;
+    for (const CopiedTable& table : tables) {
+      const auto [other, is_first] = sources.emplace(table.name, table.source);
+      if (is_first) continue;
+      return fail(copy_failure("destination", "",
+                               fmt::format("{} and {} would both be copied to {}", other->second, table.source, table.name),
+                               "Select one with --table, or set the sink's table or index to {topic} with --destination-option."));
+    }
+    return {};
+  }
 
   // Whether the table's rows are still the attempt's. The offset is read last, because a killed process may yet commit.
   Result<bool> owns_table() {
@@ -151,7 +175,7 @@ class CopyRun {
   Result<void> truncate() {
     SLUICE_CHECK(endpoints_.empty_destination_tables());
     must_truncate_ = false;
-    SLUICE_CHECK(endpoints_.supersede_other_attempts());
+    if (loads_sql_table()) SLUICE_CHECK(endpoints_.supersede_other_attempts());
     return work_.store(attempt_);
   }
 
@@ -168,7 +192,8 @@ class CopyRun {
         job_.destination.is_database() ? std::ranges::none_of(tables, has_rows) : is_local && !has_copied_files(job_.destination.path);
     // The user may have removed what the attempt had copied. A change stream keeps its position, because its tables may really be empty.
     if (is_empty && !(job_.options.follow && job_.source.is_database())) return false;
-    if (input == attempt_.input) return loads_table() ? owns_table() : Result<bool>(true);
+    if (job_.options.replace && job_.repeats_rows() && !job_.options.follow) return false;
+    if (input == attempt_.input) return loads_sql_table() ? owns_table() : Result<bool>(true);
     if (!job_.options.append) return false;
     return fail(copy_failure("source", "", "the input has changed since an incomplete copy appended some of its rows",
                              "Delete those rows at the destination, then pass --fresh."));
@@ -185,6 +210,11 @@ class CopyRun {
     if (count > names.size()) names.push_back(fmt::format("and {} more", count - kCopyTablesNamedMax));
     Error error(CopyErrc::kNotEmpty, fmt::format("{} {} already {} rows; nothing was copied", count == 1 ? "table" : "tables",
                                                  fmt::join(names, ", "), count == 1 ? "has" : "have"));
+    if (const auto unknown = std::ranges::find_if(tables, [](const CopiedTable& table) { return !table.uncounted.empty(); });
+        unknown != tables.end())
+      error = Error(CopyErrc::kNotEmpty,
+                    fmt::format("table {} may already have rows: {}; nothing was copied", unknown->name, unknown->uncounted));
+    if (!job_.can_replace()) error.with("hint", "Pass --append, or drop the table. This sink does not support --replace for this source.");
     if (had_attempt)
       error.with("note", "an earlier copy was incomplete, and is not resumed after --fresh or a change of its input or table");
     return fail(std::move(error));
@@ -193,7 +223,7 @@ class CopyRun {
   // The destination's bookkeeping goes last: an attempt that has lost its offsets could write rows twice.
   Result<void> discard_attempt() {
     SLUICE_CHECK(work_.discard_attempt());
-    const auto forgotten = job_.destination.is_database() ? endpoints_.forget_attempt() : Result<void>();
+    const auto forgotten = job_.destination.is_sql() ? endpoints_.forget_attempt() : Result<void>();
     if (!forgotten) warnings_.push_back("cannot delete this copy's rows in sluice_offsets: " + forgotten.error().message());
     return {};
   }
@@ -202,15 +232,25 @@ class CopyRun {
   Result<void> check_complete(const CopyOutcome& outcome) {
     if (!job_.paths.empty() && input_digest(job_.paths).value_or("") != attempt_.input)
       return fail(copy_failure("source", "", "the input has changed during the copy", "Copy it again with --replace."));
-    if (!resumes_) return {};
+    const std::string& key_field = job_.sink.declaration.url.key_field;
+    const bool may_merge_rows = !key_field.empty() && !job_.source.is_database() && !attempt_.appends;
+    if (!resumes_ && !may_merge_rows) return {};
     SLUICE_TRY(const std::vector<CopiedTable> tables, destination_tables(/*exact=*/true));
     for (const CopiedTable& table : tables) {
+      if (!table.uncounted.empty()) {
+        warnings_.push_back(
+            fmt::format("table {} was not counted, so rows that were deleted or replaced during the copy may be missing", table.name));
+        continue;
+      }
       const auto read = outcome.tables.find(table.source);
       const std::uint64_t copied = !job_.source.is_database() ? outcome.rows : read != outcome.tables.end() ? read->second : 0;
       if (table.rows == copied || (attempt_.appends && table.rows > copied)) continue;
+      std::string hint = "The table was changed while the copy was interrupted.";
+      if (may_merge_rows) hint = fmt::format("Several rows have the same {}, or the table was changed during the copy.", key_field);
+      hint += job_.can_replace() ? " Copy it again with --fresh --replace." : " Drop it, and copy it again.";
       return fail(copy_failure("destination", "",
                                fmt::format("table {} has {}, but {} were copied", table.name, counted_noun(table.rows, "row"), copied),
-                               "The table was changed while the copy was interrupted. Copy it again with --fresh --replace."));
+                               hint));
     }
     return {};
   }

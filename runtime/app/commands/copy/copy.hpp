@@ -21,6 +21,7 @@ struct CopyOptions {
   std::filesystem::path save{};
   std::vector<std::string> source_settings{};  // KEY=VALUE
   std::vector<std::string> destination_settings{};
+  std::vector<std::filesystem::path> plugin_path{};
 };
 
 // `sluice copy`: plans a job and runs it in a private work directory. Call it on the main thread before any other thread exists. Once the

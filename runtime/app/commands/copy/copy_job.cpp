@@ -12,6 +12,7 @@
 
 #include "core/base/checksum.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
+#include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/url_secrets.hpp"
 
 namespace sluice::app {
@@ -59,6 +60,8 @@ Result<void> choose_copy_table(CopyJob& job) {
     job.table = default_table_name(job.source);
   }
   if (job.table.empty()) return fail(Errc::kInvalidArgument, "these files are copied into one table; name it with --table");
+  if (job.destination.is_declared() && job.table.find_first_of("{}") != std::string::npos)
+    return fail(Errc::kInvalidArgument, fmt::format("`{}` cannot name a table; pass --table without braces", job.table));
   if (job.table.size() > kCopyTableBytesMax || job.table.find_first_of("{/") != std::string::npos || job.table.starts_with("sluice_")) {
     return fail(Errc::kInvalidArgument, fmt::format("`{}` cannot name a table; pass --table with at most {} bytes, without {{ and /, that "
                                                     "do not start with sluice_",
@@ -93,7 +96,12 @@ Result<void> check_files_do_not_overlap(const CopyJob& job) {
 
 Result<void> check_copy_arguments(const CopyJob& job) {
   const CopyOptions& options = job.options;
-  if (job.source.is_database() && options.append)
+  if (options.replace && !job.can_replace()) {
+    return fail(
+        Errc::kInvalidArgument,
+        fmt::format("{} cannot empty a table for --replace; drop it at the destination, and copy without that flag", job.sink.plugin));
+  }
+  if (options.append && !job.can_append())
     return fail(Errc::kInvalidArgument, "--append applies only to files; a copied table must be empty, or be replaced with --replace");
   if (job.destination.is_database()) {
     if (job.source.is_database() && !options.format.empty())
@@ -177,6 +185,28 @@ JobEnd database_sink_end(const CopyJob& job) {
   return end;
 }
 
+Result<JobEnd> declared_sink_end(const CopyJob& job) {
+  for (const std::string& assignment : job.options.destination_settings) {
+    if (const std::string key = assignment.substr(0, assignment.find('=')); job.sink.holds_address(job.destination.scheme, key))
+      return fail(Errc::kInvalidArgument, fmt::format("write `{}` as the {}:// URL", key, job.destination.scheme));
+  }
+  SLUICE_TRY(json::object settings, job.sink.settings_for(job.destination, job.table));
+  JobEnd end{.plugin = job.sink.plugin, .plugin_config = std::move(settings)};
+  // The source's markers have no payload either.
+  if (job.logs_changes() && job.sink.wants_of_changes("no_tombstones"))
+    end.connector["transforms"].emplace_array().emplace_back(json::object{{"type", "filter"}, {"drop", json::object{{"tombstone", true}}}});
+  return end;
+}
+
+// The transform that rejects each row with this field.
+json::object key_field_guard(const std::string& field) {
+  const json::value reason(fmt::format("--append refuses a row with the field {}, because it could replace an existing row", field));
+  return {{"type", "jq"},
+          {"warn_missing", false},
+          {"program", fmt::format("error({})", json::serialize(reason))},
+          {"when", json::object{{"field", field}, {"exists", true}}}};
+}
+
 JobEnd object_sink_end(const CopyJob& job) {
   JobEnd end{.plugin = "s3_sink", .plugin_config = job.destination.settings};
   json::object& settings = end.plugin_config;
@@ -196,10 +226,11 @@ JobEnd object_sink_end(const CopyJob& job) {
 }
 
 // Replaces each secret value with a reference to a variable, such as SLUICE_SOURCE_TLS_KEY_PASSWORD.
-void extract_copy_secrets(std::vector<std::string>& assignments, std::string_view prefix, config::Environment& secrets) {
+void extract_copy_secrets(std::vector<std::string>& assignments, std::string_view prefix, const UrlSink& sink,
+                          config::Environment& secrets) {
   for (std::string& assignment : assignments) {
     const std::string key = assignment.substr(0, assignment.find('='));
-    const bool is_secret = is_secret_name(key) || key == "proxy" || key == "aws.external_id";
+    const bool is_secret = is_secret_name(key) || key == "proxy" || key == "aws.external_id" || sink.is_secret(key);
     if (!is_secret || key == assignment || assignment.contains("${env:") || assignment.contains("${file:")) continue;
     std::string variable(prefix);
     for (const unsigned char c : key) variable += std::isalnum(c) != 0 ? static_cast<char>(std::toupper(c)) : '_';
@@ -236,6 +267,9 @@ Result<void> parse_copy_addresses(CopyJob& job, const config::Environment& envir
     return address;
   };
   SLUICE_TRY(job.source, parse(job.options.source, "SOURCE", "SLUICE_SOURCE_PASSWORD"));
+  if (job.source.is_declared())
+    return fail(Errc::kInvalidArgument,
+                "a source's URL must start with postgres://, mysql:// or s3://; `sluice init` connects other systems");
   SLUICE_TRY(job.destination, parse(rest.back(), "DESTINATION", "SLUICE_DESTINATION_PASSWORD"));
   if (job.source.kind == AddressKind::kLocal) job.paths.push_back(job.source.path);
   for (std::size_t i = 0; i + 1 < rest.size(); ++i) {
@@ -249,7 +283,23 @@ Result<void> parse_copy_addresses(CopyJob& job, const config::Environment& envir
 
 }  // namespace
 
+bool CopyJob::repeats_rows() const {
+  if (!destination.is_declared() || (source.is_database() && sink.is_mirror())) return false;
+  const json::value* const id = request.sink.plugin_config.if_contains(sink.declaration.url.idempotent_with);
+  return !sink.descriptor.replay_idempotent && !sink.descriptor.own_positions &&
+         (id == nullptr || id->is_null() || *id == "" || *id == false);
+}
+
+std::shared_ptr<plugin::PluginCatalog> CopyJob::make_catalog(const fs::path& copy_dir) const {
+  config::DaemonConfig daemon;
+  std::error_code ignored;
+  for (const fs::path& directory : options.plugin_path) daemon.plugin_path.push_back(fs::absolute(directory, ignored));
+  return make_plugin_catalog(daemon, copy_dir);
+}
+
 std::string CopyJob::run_prefix() const {
+  // The SDK's mirror engine treats this prefix as the SQL sinks treat `keep_existing_rows`.
+  if (source.is_database() && destination.is_declared() && !options.replace) return "copy_keep_rows_";
   const std::string name = fmt::format("{}.{}", schema.empty() ? "public" : schema, table);
   return source.is_database() ? "copy_" : fmt::format("copy_t{:016x}_", xxh3_64(as_bytes(name)));
 }
@@ -262,20 +312,22 @@ std::string CopyJob::key() const {
   return fmt::format("{:016x}", xxh3_64(as_bytes(identity)));
 }
 
-JobRequest CopyJob::request_for_run(const std::string& run, const std::string& slot, bool replaces) const {
+JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
   JobRequest out = request;
-  out.unique_name = slot;
+  out.unique_name = attempt.slot;
   out.source.connector["key"] = "source";
-  out.sink.connector["key"] = run;
+  out.sink.connector["key"] = attempt.run;
   out.sink.connector["verify"] = nullptr;
   for (JobEnd* end : {&out.source, &out.sink}) {
     end->connector["failure"] = json::object{{"record", "stop"}};
     if (!options.follow) end->connector["restart"] = json::object{{"enabled", false}};
   }
   // Each batch is a transaction, whose round trips and commit would otherwise take a fifth of the server's time.
-  if (!source.is_database() && destination.is_database()) out.sink.connector["batching"] = json::object{{"max_records", 10'000}};
+  if (!source.is_database() && destination.is_sql()) out.sink.connector["batching"] = json::object{{"max_records", 10'000}};
   // The source can gain a table after the command has checked the destination.
-  if (source.is_database() && destination.is_database() && !replaces) out.sink.plugin_config["keep_existing_rows"] = true;
+  if (source.is_database() && destination.is_sql() && !attempt.replaces) out.sink.plugin_config["keep_existing_rows"] = true;
+  if (attempt.appends && !source.is_database() && !sink.declaration.url.key_field.empty())
+    out.sink.connector["transforms"].emplace_array().emplace_back(key_field_guard(sink.declaration.url.key_field));
   if (source.is_database() && options.follow) return out;
   // Delivered records are deleted at once, and the source waits at `hard_bytes`. A database's largest row must fit below that.
   const json::object retention{{"bytes", "1MiB"}, {"hard_bytes", source.is_database() ? "1GiB" : "128MiB"}};
@@ -287,20 +339,31 @@ JobRequest CopyJob::request_for_run(const std::string& run, const std::string& s
 Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environment& environment) {
   CopyJob job{.options = options};
   SLUICE_CHECK(parse_copy_addresses(job, environment));
+  if (job.destination.is_declared()) {
+    SLUICE_TRY(job.sink, find_url_sink(*job.make_catalog(), job.destination.scheme));
+  }
   for (const CopyAddress* address : {&job.source, &job.destination}) {
     if (address->password) job.secrets[address->password_variable] = *address->password;
   }
-  extract_copy_secrets(job.options.source_settings, "SLUICE_SOURCE_", job.secrets);
-  extract_copy_secrets(job.options.destination_settings, "SLUICE_DESTINATION_", job.secrets);
+  extract_copy_secrets(job.options.source_settings, "SLUICE_SOURCE_", {}, job.secrets);
+  extract_copy_secrets(job.options.destination_settings, "SLUICE_DESTINATION_", job.sink, job.secrets);
   if (!job.source.is_database()) SLUICE_CHECK(choose_copy_table(job));
   SLUICE_CHECK(check_copy_arguments(job));
   job.request = {.source = job.source.is_database() ? database_source_end(job) : file_source_end(job),
-                 .sink = job.destination.is_database() ? database_sink_end(job) : object_sink_end(job),
-                 .topic = "copy/records"};
+                 .topic = "copy/records",
+                 .plugin_path = options.plugin_path};
+  if (job.destination.is_declared()) {
+    SLUICE_TRY(job.request.sink, declared_sink_end(job));
+    job.request.edition = 2;
+  } else {
+    // These keep edition 1, so that the unfinished copies of earlier releases resume with the same settings.
+    job.request.sink = job.destination.is_sql() ? database_sink_end(job) : object_sink_end(job);
+  }
   // Decoding skips empty lines.
   if (reads_json_lines(job)) job.request.sink.connector["input_format"] = "json";
   SLUICE_CHECK(apply_copy_settings(job.options.source_settings, job.request.source.plugin_config));
   SLUICE_CHECK(apply_copy_settings(job.options.destination_settings, job.request.sink.plugin_config));
+  if (job.destination.is_declared()) SLUICE_CHECK(job.sink.check_required(job.request.sink.plugin_config));
   return job;
 }
 

@@ -7,6 +7,8 @@
 
 #include "runtime/app/commands/copy/address.hpp"
 #include "runtime/app/commands/copy/copy.hpp"
+#include "runtime/app/commands/copy/url_sink.hpp"
+#include "runtime/app/commands/copy/work_directory.hpp"
 #include "runtime/app/commands/init/job_plan.hpp"
 
 namespace sluice::app {
@@ -15,6 +17,7 @@ struct CopyJob {
   CopyOptions options{};
   CopyAddress source{};
   CopyAddress destination{};
+  UrlSink sink{};                    // of a declared destination
   std::vector<std::string> paths{};  // of a local source
   std::string schema{};              // with `table`, the destination of files; both are empty for a database source
   std::string table{};
@@ -23,12 +26,22 @@ struct CopyJob {
   config::Environment secrets{};  // from the arguments, by the variable that `request` references
 
   [[nodiscard]] bool follows_database() const { return options.follow && source.is_database(); }
+  // Whether a database goes to a sink that is no mirror, and therefore stores the change events themselves.
+  [[nodiscard]] bool logs_changes() const { return source.is_database() && destination.is_declared() && !sink.is_mirror(); }
+  [[nodiscard]] bool can_append() const { return !source.is_database() || logs_changes(); }
+  [[nodiscard]] bool can_replace() const {
+    return !destination.is_declared() || (source.is_database() ? sink.is_mirror() : sink.has_load_target());
+  }
+  // Whether the destination stores a row twice if a resumed copy sends it again.
+  [[nodiscard]] bool repeats_rows() const;
+  // `copy_dir` is where it places the plugins that it loads.
+  [[nodiscard]] std::shared_ptr<plugin::PluginCatalog> make_catalog(const std::filesystem::path& copy_dir = {}) const;
   // The start of the key of each attempt's sink. It is equal for all copies of files into one table.
   [[nodiscard]] std::string run_prefix() const;
   // Equal for two commands that copy the same data to the same place.
   [[nodiscard]] std::string key() const;
-  // The request for a run in a work directory. `run` becomes the sink's key, under which the destination stores its offsets.
-  [[nodiscard]] JobRequest request_for_run(const std::string& run, const std::string& slot, bool replaces) const;
+  // The request for a run in a work directory. `attempt.run` becomes the sink's key, under which the destination stores its offsets.
+  [[nodiscard]] JobRequest request_for_run(const CopyAttempt& attempt) const;
 };
 
 // Every error is a usage error.

@@ -72,6 +72,7 @@ std::string copy_hint(const CopyProblem& problem) {
     return "Correct the file, or describe it with --format or --source-option KEY=VALUE.";
   if (problem.code == "s3.object_changed") return "Copy it again with --replace.";
   if (problem.code.ends_with(".column_retyped")) return "Copy it again with --replace --source-option csv.infer_types=false.";
+  if (problem.code == "clickhouse.missing_column") return "For a table of your own, pass --destination-option id_column= with no value.";
   if (problem.code == "record.invalid_json") return "If the file is a table, pass --format csv.";
   if (problem.hint.contains("failure.record") || problem.hint.contains("sluice connector")) return "";
   return problem.hint;
@@ -255,7 +256,7 @@ void CopyWatch::before_stop() {
 
 void CopyWatch::after_stop() {
   // s3_sink commits its open files when it stops.
-  if (catch_up_ && !job_.destination.is_database()) outcome_.is_caught_up = catch_up_->is_committed();
+  if (catch_up_ && (!job_.destination.is_database() || job_.logs_changes())) outcome_.is_caught_up = catch_up_->is_committed();
 }
 
 ExitCode CopyWatch::finish(ExitCode code) {

@@ -11,6 +11,7 @@
 #include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/plugin_schemas.hpp"
+#include "runtime/config/tree_json.hpp"
 #include "runtime/pipeline/supervisor/connector_plugin.hpp"
 #include "runtime/pipeline/supervisor/detached_action.hpp"
 #include "runtime/plugin/trial.hpp"
@@ -38,6 +39,18 @@ std::string without_file_position(const std::string& message) {
   return mark == std::string::npos ? first : first.substr(mark + kMark.size());
 }
 
+CopiedTable described_copy_table(const std::string& source, const json::value& description) {
+  CopiedTable table{.source = source, .name = text_field(description, "name"), .exists = true, .rows = 1};
+  const json::value* const rows = description.is_object() ? description.get_object().if_contains("rows") : nullptr;
+  if (rows != nullptr && (rows->is_null() || rows->is_int64())) {
+    table.exists = !rows->is_null();
+    table.rows = number_or_zero(description, "rows");
+  } else {
+    table.uncounted = "it exists, and the sink cannot count its rows";
+  }
+  return table;
+}
+
 }  // namespace
 
 Error copy_failure(std::string_view side, const std::string& code, const std::string& text, const std::string& hint) {
@@ -48,10 +61,10 @@ Error copy_failure(std::string_view side, const std::string& code, const std::st
 }
 
 CopyEndpoints::CopyEndpoints(const CopyJob& job, const WorkDirectory& work)
-    : job_(job), work_(work), plugins_(make_plugin_catalog({}, work.path() / "plugins")) {}
+    : job_(job), work_(work), plugins_(job.make_catalog(work.path() / "plugins")) {}
 
 Result<void> CopyEndpoints::configure(const CopyAttempt& attempt) {
-  SLUICE_TRY(JobPlan plan, plan_job(*plugins_, job_.request_for_run(attempt.run, attempt.slot, attempt.replaces)));
+  SLUICE_TRY(JobPlan plan, plan_job(*plugins_, job_.request_for_run(attempt)));
   plan.files.front().text = kCopyDaemonFile;
   for (const char* name : {"sluice.toml", "connectors.d"}) {
     std::error_code reported_by_write_job;
@@ -74,14 +87,21 @@ Result<void> CopyEndpoints::configure(const CopyAttempt& attempt) {
   return {};
 }
 
+Result<void> CopyEndpoints::try_to_open(const config::ConnectorConfig& connector, std::string_view side) {
+  plugin::TrialRequest request = trial_request(connector);
+  request.deadline = kCopyOpenDeadline;
+  request.key = connector.key;
+  SLUICE_TRY(const plugin::TrialReport report, plugins_->trial(request));
+  if (const auto& failure = report.failure) return fail(copy_failure(side, failure->code, failure->text, failure->hint));
+  return {};
+}
+
+Result<void> CopyEndpoints::check_destination() {
+  return job_.destination.is_declared() ? try_to_open(sink_, "destination") : Result<void>();
+}
+
 Result<void> CopyEndpoints::check_source() {
-  if (job_.source.kind != CopyAddress::Kind::kLocal) {
-    plugin::TrialRequest request = trial_request(source_);
-    request.deadline = kCopyOpenDeadline;
-    request.key = source_.key;
-    SLUICE_TRY(const plugin::TrialReport report, plugins_->trial(request));
-    if (const auto& failure = report.failure) return fail(copy_failure("source", failure->code, failure->text, failure->hint));
-  }
+  if (job_.source.kind != CopyAddress::Kind::kLocal) SLUICE_CHECK(try_to_open(source_, "source"));
   if (!job_.source.is_database()) {
     tables_.emplace_back(json::object{{"schema", job_.schema}, {"name", job_.table}});
     return {};
@@ -93,16 +113,37 @@ Result<void> CopyEndpoints::check_source() {
   return {};
 }
 
+// A sink with several modes answers only with its settings for change events.
+Result<json::value> CopyEndpoints::count_through_mirror(const char* step) {
+  if (!job_.sink.is_mirror() || job_.sink.descriptor.action("compare_describe") == nullptr)
+    return fail(CopyErrc::kFailed, "the sink cannot read its destination");
+  config::ConnectorConfig mirror = sink_;
+  if (!job_.source.is_database()) {
+    const config::JobDeclaration& declaration = job_.sink.declaration;
+    json::object settings = json::parse(sink_.plugin_config_json).as_object();
+    settings.erase(declaration.url.idempotent_with);
+    config::merge_patch(settings, config::object_at(declaration.accepts.at(config::RecordKind::kChanges).file, "plugin_config"));
+    mirror.plugin_config_json = json::serialize(settings);
+  }
+  return act(mirror, "the sink cannot read its destination", "compare_describe", step_arguments(step));
+}
+
 Result<std::vector<CopiedTable>> CopyEndpoints::destination_tables(bool exact) {
-  SLUICE_TRY(const json::value response, act_on_destination(exact ? "count" : "inspect"));
+  const char* const step = exact ? "count" : "inspect";
+  const bool has_action = job_.destination.is_sql() || (job_.sink.has_load_target() && !job_.logs_changes());
+  const Result<json::value> response = has_action ? act_on_destination(step) : count_through_mirror(step);
+  if (!response && has_action) return fail(response.error());
+  if (response && array_field(*response, "tables").size() != tables_.size())
+    return fail(copy_failure("destination", "", "the sink has not described each table", "Report it to the plugin's author."));
   std::vector<CopiedTable> tables;
-  for (const json::value& table : array_field(response, "tables")) {
-    const json::value& source = tables_.at(tables.size());
+  for (const json::value& source : tables_) {
     const std::string_view schema = source.at("schema").as_string();
-    tables.push_back({.source = fmt::format("{}{}{}", schema, schema.empty() ? "" : ".", std::string_view(source.at("name").as_string())),
-                      .name = text_field(table, "name"),
-                      .exists = !value_field(table, "rows").is_null(),
-                      .rows = number_or_zero(table, "rows")});
+    const std::string name = fmt::format("{}{}{}", schema, schema.empty() ? "" : ".", std::string_view(source.at("name").as_string()));
+    if (response) {
+      tables.push_back(described_copy_table(name, array_field(*response, "tables")[tables.size()]));
+    } else {
+      tables.push_back({.source = name, .name = name, .exists = true, .rows = 1, .uncounted = std::string(response.error().message())});
+    }
   }
   return tables;
 }
@@ -144,16 +185,33 @@ Result<void> CopyEndpoints::forget_attempt() {
   return {};
 }
 
-Result<json::value> CopyEndpoints::act_on_destination(const char* step) {
+json::object CopyEndpoints::step_arguments(const char* step) const {
+  const json::value settings = json::parse(source_.plugin_config_json);
+  const std::string prefix = value_field(settings, "topic_prefix").is_string() ? text_field(settings, "topic_prefix") : "";
   json::array names;
-  for (const json::value& table : tables_) names.emplace_back(json::object{{"schema", table.at("schema")}, {"name", table.at("name")}});
-  return act(sink_, "destination", "load_target", {{"step", step}, {"tables", std::move(names)}});
+  for (const json::value& table : tables_) {
+    const std::string schema(table.at("schema").as_string());
+    const std::string name(table.at("name").as_string());
+    const std::string& qualifier = schema.empty() ? job_.source.database : schema;
+    names.emplace_back(json::object{{"schema", schema},
+                                    {"name", name},
+                                    {"database", job_.source.kind == CopyAddress::Kind::kMysql ? qualifier : job_.source.database},
+                                    {"stream", "copy"},
+                                    {"topic", job_.source.is_database() ? fmt::format("{}{}.{}", prefix, qualifier, name) : "records"}});
+  }
+  return {{"step", step}, {"tables", std::move(names)}};
+}
+
+Result<json::value> CopyEndpoints::act_on_destination(const char* step) {
+  return act(sink_, "destination", "load_target", step_arguments(step));
 }
 
 Result<json::value> CopyEndpoints::act(const config::ConnectorConfig& connector, std::string_view side, const char* action,
                                        const json::object& arguments) {
   config::ConnectorConfig isolated = connector;
-  isolated.isolation = config::Isolation::kProcess;
+  // An asynchronous sink cannot run in a child process.
+  if (connector.type != config::ConnectorType::kSink || job_.sink.descriptor.required_extensions.empty())
+    isolated.isolation = config::Isolation::kProcess;
   isolated.process.call_timeout = kCopyActionTimeout;
   SLUICE_TRY(const auto plugin, pipeline::ConnectorPlugin(*plugins_, isolated).load());
   SLUICE_TRY(const auto result,

@@ -25,9 +25,10 @@ struct CopiedTable {
   std::string name{};    // at the destination
   bool exists = false;
   std::uint64_t rows = 0;
+  std::string uncounted{};  // why the sink cannot tell; `rows` is then 1
 };
 
-// The source and the sink of a copy, for calls before and after the job. Each call runs the plugin in a child process, and blocks.
+// The source and the sink of a copy, for calls before and after the job. Each call blocks, and runs in a child process if it can.
 class CopyEndpoints {
  public:
   // Both arguments outlive this object.
@@ -41,11 +42,16 @@ class CopyEndpoints {
   // Checks that the source can be read, and lists its tables. Call it before the functions below.
   [[nodiscard]] Result<void> check_source();
 
+  // Opens a declared sink once, within a deadline.
+  [[nodiscard]] Result<void> check_destination();
+
   // The remaining functions need a database as the destination.
   // Without `exact`, `rows` is 1 for a table that has any.
   [[nodiscard]] Result<std::vector<CopiedTable>> destination_tables(bool exact);
   [[nodiscard]] Result<void> check_databases_differ();
   [[nodiscard]] Result<void> empty_destination_tables();
+
+  // These need a SQL database.
   // The number of records that the configured attempt has committed at the destination.
   [[nodiscard]] Result<std::uint64_t> committed_records();
   // Deletes the offsets of other copies into the same table, so that they cannot resume.
@@ -54,6 +60,9 @@ class CopyEndpoints {
   [[nodiscard]] Result<void> forget_attempt();
 
  private:
+  [[nodiscard]] Result<void> try_to_open(const config::ConnectorConfig& connector, std::string_view side);
+  [[nodiscard]] Result<boost::json::value> count_through_mirror(const char* step);
+  [[nodiscard]] boost::json::object step_arguments(const char* step) const;
   [[nodiscard]] Result<boost::json::value> act(const config::ConnectorConfig& connector, std::string_view side, const char* action,
                                                const boost::json::object& arguments);
   [[nodiscard]] Result<boost::json::value> act_on_destination(const char* step);

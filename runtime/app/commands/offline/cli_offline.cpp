@@ -20,10 +20,14 @@ namespace {
 
 void add_copy_command(CLI::App& app, CommandLine& line) {
   auto& copy = line.make<CopyOptions>();
-  CLI::App* command = add_command(app, line, "copy", "Copy files or a database to a database, a directory or S3",
+  CLI::App* command = add_command(app, line, "copy", "Copy files or a database to a database, a directory, S3 or another sink",
                                   [&copy](const Console& console) { return run_copy(console, copy); });
   command->add_option("SOURCE", copy.source, "A file, glob or directory, or a postgres://, mysql:// or s3:// URL")->required();
-  command->add_option("DESTINATION", copy.rest, "A directory or such a URL; further source files may precede it")->required();
+  command
+      ->add_option("DESTINATION", copy.rest,
+                   "A directory, such a URL, or one that a sink declares, such as clickhouse://, mongodb:// or elasticsearch://; further "
+                   "source files may precede it")
+      ->required();
   command->add_option("--table", copy.tables, "The table that files go to, or a table to copy from a database; may be repeated")
       ->allow_extra_args(false);
   command->add_option("--format", copy.format, "Format of the files that are written (default: parquet), or else of those that are read")
@@ -36,6 +40,8 @@ void add_copy_command(CLI::App& app, CommandLine& line) {
       ->excludes(replace, append, fresh);
   command->add_option("--source-option", copy.source_settings, "A setting of the source plugin; may be repeated")->allow_extra_args(false);
   command->add_option("--destination-option", copy.destination_settings, "A setting of the sink plugin; may be repeated")
+      ->allow_extra_args(false);
+  command->add_option("--plugin-path", copy.plugin_path, "Search this directory for plugins first; may be repeated")
       ->allow_extra_args(false);
 }
 

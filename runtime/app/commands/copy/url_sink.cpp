@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/url_sink.hpp"
+
+#include <algorithm>
+#include <cctype>
+#include <map>
+#include <ranges>
+#include <set>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <boost/json.hpp>
+
+#include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/app/plugin_schemas.hpp"
+#include "runtime/base/host_port.hpp"
+#include "runtime/base/url_secrets.hpp"
+#include "runtime/config/tree_json.hpp"
+
+namespace sluice::app {
+namespace json = boost::json;
+namespace {
+
+std::string as_url_segment(std::string_view text) {
+  std::string out;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    out += std::isalnum(byte) != 0 || std::string_view("-._~").contains(c) ? std::string(1, c) : fmt::format("%{:02X}", byte);
+  }
+  return out;
+}
+
+// Replaces the placeholders in a declaration's settings, in one pass, so that the URL's text is never searched for more.
+class UrlPlaceholders {
+ public:
+  UrlPlaceholders(const CopyAddress& address, std::int64_t default_port, const std::string& table) {
+    const ServerUrl& url = address.url;
+    const std::optional<HostPort> server = url.hosts.contains(',') ? std::nullopt : split_host_port(url.hosts);
+    const std::string_view host = server ? server->host : "";
+    port_ = server && server->port ? *server->port : default_port;
+    has_own_port_ = server && server->port;
+    parts_ = {{"{address}", server && port_ != 0 ? fmt::format("{}:{}", host, port_) : url.hosts},
+              {"{host}", std::string(host.starts_with('[') ? host.substr(1, host.size() - 2) : host)},
+              {"{port}", port_ == 0 ? "" : fmt::to_string(port_)},
+              {"{user}", url.user},
+              {"{password}", address.settings.contains("password") ? text_field(address.settings, "password") : ""},
+              {"{path}", url.path.empty() ? "" : url.path.substr(1)},
+              {"{query}", url.parameters.empty() ? "" : fmt::format("?{}", fmt::join(url.parameters, "&"))},
+              {"{table}", as_url_segment(table)}};
+  }
+
+  void fill(json::value& value) {
+    if (value.is_object()) {
+      for (auto& member : value.get_object()) fill(member.value());
+    } else if (value.is_array()) {
+      for (json::value& item : value.get_array()) fill(item);
+    } else if (value.is_string()) {
+      value = filled(std::string(value.get_string()));
+    }
+  }
+
+  // Names a part of the URL that no setting has received. Empty if there is none.
+  [[nodiscard]] std::string ignored_part() const {
+    for (const char* name : {"user", "password", "path", "query"}) {
+      if (const std::string key = fmt::format("{{{}}}", name); !parts_.at(key).empty() && !used_.contains(key)) return name;
+    }
+    if (used_.contains("{address}") || parts_.at("{address}").empty()) return "";
+    if (!used_.contains("{host}")) return "host";
+    if (parts_.at("{host}").empty()) return "list of hosts";
+    return has_own_port_ && !used_.contains("{port}") ? "port" : "";
+  }
+  [[nodiscard]] bool lacks_host() const {
+    return parts_.at("{address}").empty() && (used_.contains("{address}") || used_.contains("{host}"));
+  }
+
+ private:
+  json::value filled(const std::string& pattern) {
+    if (const auto whole = parts_.find(pattern); whole != parts_.end()) {
+      used_.insert(pattern);
+      if (whole->second.empty()) return nullptr;
+      if (pattern == "{port}") return port_;
+      if (pattern == "{password}") return json::string(whole->second);
+    }
+    std::string out;
+    for (std::string_view rest = pattern; !rest.empty();) {
+      const auto part = std::ranges::find_if(parts_, [&](const auto& entry) { return rest.starts_with(entry.first); });
+      if (part == parts_.end()) {
+        out += rest.front();
+        rest.remove_prefix(1);
+        continue;
+      }
+      used_.insert(part->first);
+      out += pattern.contains("://") ? part->second : percent_decoded(part->second);
+      rest.remove_prefix(part->first.size());
+    }
+    return json::string(config_literal(out));
+  }
+
+  std::map<std::string, std::string> parts_;  // percent-encoded; the password is a reference to its variable
+  std::set<std::string> used_;
+  std::int64_t port_ = 0;
+  bool has_own_port_ = false;
+};
+
+json::value url_sink_schema(const UrlSink& sink) {
+  boost::system::error_code no_schema;
+  return json::parse(sink.descriptor.config_schema_json, no_schema);
+}
+
+// Like the planner, it takes a plugin's first sink. A plugin without one declares no scheme.
+Result<UrlSink> read_url_sink(plugin::PluginCatalog& catalog, const std::string& name) {
+  SLUICE_TRY(const plugin::PluginDescription description, catalog.inspect(name));
+  const auto sink = std::ranges::find_if(description.connectors, &plugin::ConnectorDescriptor::is_sink);
+  if (sink == description.connectors.end()) return UrlSink();
+  SLUICE_TRY(config::JobDeclaration declaration, config::read_job_declaration(to_plugin_connector(description, *sink), ""));
+  return UrlSink{.plugin = name, .descriptor = *sink, .declaration = std::move(declaration)};
+}
+
+}  // namespace
+
+bool UrlSink::wants_of_changes(std::string_view offer) const {
+  const auto changes = declaration.accepts.find(config::RecordKind::kChanges);
+  return changes != declaration.accepts.end() && std::ranges::count(changes->second.wants, offer) > 0;
+}
+
+bool UrlSink::is_secret(std::string_view key) const {
+  const json::value schema = url_sink_schema(*this);
+  const json::value* rules = &schema;
+  for (const auto name : std::views::split(key, '.')) {
+    rules = &value_field(value_field(*rules, "properties"), std::string_view(name.begin(), name.end()));
+    if (value_field(*rules, "writeOnly") == true || value_field(value_field(*rules, "additionalProperties"), "writeOnly") == true)
+      return true;
+  }
+  return false;
+}
+
+bool UrlSink::holds_address(const std::string& scheme, std::string_view key) const {
+  const json::value* const pattern = declaration.url.schemes.at(scheme).settings.if_contains(key);
+  const std::string_view text = pattern != nullptr && pattern->is_string() ? std::string_view(pattern->get_string()) : "";
+  return text.contains("{address}") || text.contains("{host}");
+}
+
+Result<json::object> UrlSink::settings_for(const CopyAddress& address, const std::string& table) const {
+  const config::JobUrlScheme& scheme = declaration.url.schemes.at(address.scheme);
+  json::value settings = scheme.settings;
+  config::merge_patch(settings.get_object(), table.empty() ? declaration.url.from_database : declaration.url.from_files);
+  UrlPlaceholders placeholders(address, scheme.port, table);
+  placeholders.fill(settings);
+  if (placeholders.lacks_host()) return fail(Errc::kInvalidArgument, fmt::format("the URL names no host; write {}://HOST", address.scheme));
+  if (const std::string part = placeholders.ignored_part(); !part.empty()) {
+    return fail(Errc::kInvalidArgument,
+                fmt::format("{}:// takes no {}; name a table with --table, and pass other settings with --destination-option",
+                            address.scheme, part));
+  }
+  return settings.get_object();
+}
+
+Result<void> UrlSink::check_required(const json::object& settings) const {
+  json::object file = config::default_settings(declaration, config::kNewestEdition, /*is_in_job=*/false, settings);
+  config::merge_patch(file, declaration.start);
+  for (const auto& [kind, acceptance] : declaration.accepts) config::merge_patch(file, acceptance.file);
+  json::object known = config::object_at(file, "plugin_config");
+  for (const std::string& name : declaration.unique_names) known[name] = true;
+  config::merge_patch(known, settings);
+  const json::value schema = url_sink_schema(*this);
+  for (const json::value& name : array_field(schema, "required")) {
+    if (!name.is_string() || known.contains(name.get_string())) continue;
+    const std::string_view key = name.get_string();
+    return fail(Errc::kInvalidArgument, fmt::format("{0} needs the setting `{1}`; {2}pass --destination-option {1}=VALUE", plugin, key,
+                                                    settings.contains(key) ? "add it to the URL, or " : ""));
+  }
+  return {};
+}
+
+Result<UrlSink> find_url_sink(plugin::PluginCatalog& catalog, const std::string& scheme) {
+  const std::string stem = scheme.substr(0, scheme.find_first_of("+."));
+  for (const std::string& name : {stem + "_sink", stem}) {
+    if (!catalog.resolve(name)) continue;
+    SLUICE_TRY(UrlSink sink, read_url_sink(catalog, name));
+    if (sink.declaration.url.schemes.contains(scheme)) return sink;
+  }
+  std::set<std::string> names;
+  for (const auto& [file, description] : catalog.list()) names.insert(file.stem().string());
+  std::set<std::string> installed{"mysql", "postgres", "s3"};
+  std::vector<std::string> unusable;
+  std::vector<std::string> owners;
+  for (const std::string& name : names) {
+    const Result<UrlSink> sink = read_url_sink(catalog, name);
+    if (!sink) {
+      unusable.push_back(fmt::format("{}: {}", name, sink.error().message()));
+      continue;
+    }
+    for (const auto& entry : sink->declaration.url.schemes) installed.insert(entry.first);
+    if (sink->declaration.url.schemes.contains(scheme)) owners.push_back(name);
+  }
+  if (owners.size() == 1) return read_url_sink(catalog, owners.front());
+  if (!owners.empty())
+    return fail(Errc::kInvalidArgument,
+                fmt::format("the plugins {} each declare {}://; keep one of them", fmt::join(owners, " and "), scheme));
+  Error error(Errc::kInvalidArgument,
+              fmt::format("no installed sink declares {}://; use one of {}://, or add a plugin directory with --plugin-path", scheme,
+                          fmt::join(installed, "://, ")));
+  if (!unusable.empty()) error.with("unusable plugins", fmt::to_string(fmt::join(unusable, "; ")));
+  return fail(std::move(error));
+}
+
+}  // namespace sluice::app
