@@ -191,11 +191,7 @@ Result<JobEnd> declared_sink_end(const CopyJob& job) {
       return fail(Errc::kInvalidArgument, fmt::format("write `{}` as the {}:// URL", key, job.destination.scheme));
   }
   SLUICE_TRY(json::object settings, job.sink.settings_for(job.destination, job.table));
-  JobEnd end{.plugin = job.sink.plugin, .plugin_config = std::move(settings)};
-  // The source's markers have no payload either.
-  if (job.logs_changes() && job.sink.wants_of_changes("no_tombstones"))
-    end.connector["transforms"].emplace_array().emplace_back(json::object{{"type", "filter"}, {"drop", json::object{{"tombstone", true}}}});
-  return end;
+  return JobEnd{.plugin = job.sink.plugin, .plugin_config = std::move(settings)};
 }
 
 // The transform that rejects each row with this field.

@@ -118,9 +118,9 @@ Result<UrlSink> read_url_sink(plugin::PluginCatalog& catalog, const std::string&
 
 }  // namespace
 
-bool UrlSink::wants_of_changes(std::string_view offer) const {
+bool UrlSink::is_mirror() const {
   const auto changes = declaration.accepts.find(config::RecordKind::kChanges);
-  return changes != declaration.accepts.end() && std::ranges::count(changes->second.wants, offer) > 0;
+  return changes != declaration.accepts.end() && std::ranges::count(changes->second.wants, std::string_view(config::kMirrorOffer)) > 0;
 }
 
 bool UrlSink::is_secret(std::string_view key) const {

@@ -16,8 +16,7 @@ struct UrlSink {
   plugin::ConnectorDescriptor descriptor{};
   config::JobDeclaration declaration{};
 
-  [[nodiscard]] bool wants_of_changes(std::string_view offer) const;
-  [[nodiscard]] bool is_mirror() const { return wants_of_changes(config::kMirrorOffer); }
+  [[nodiscard]] bool is_mirror() const;
   [[nodiscard]] bool has_load_target() const { return descriptor.action("load_target") != nullptr; }
   // Whether the schema marks the setting, or a table that contains it, as secret. `key` is dotted.
   [[nodiscard]] bool is_secret(std::string_view key) const;

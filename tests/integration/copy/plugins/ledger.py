@@ -40,7 +40,7 @@ class Ledger(sluice.ChunkedSink[LedgerSettings]):
 
     def push(self, batch, records):
         with stored(self.settings.table).open("ab") as file:
-            file.writelines(sluice.to_json(record.json()) + b"\n" for record in records)
+            file.writelines(sluice.to_json(record.json()) + b"\n" for record in records if record.payload is not None)
         while stored("gate").exists():
             threading.Event().wait(0.05)
 
