@@ -2,6 +2,8 @@
 #include "runtime/definitions/service.hpp"
 
 #include <algorithm>
+#include <set>
+#include <span>
 
 #include <fmt/format.h>
 
@@ -49,6 +51,30 @@ Result<Version> find_version(const std::string& key, const History& history, std
     return fail(Errc::kNotFound, fmt::format("connector '{}' has only version {}", key, history.active_number()));
   return fail(Errc::kNotFound, fmt::format("connector '{}' has no version {}; it has versions {} to {}", key, number,
                                            history.versions.back().number, history.active_number()));
+}
+
+// Leaves a connector that another request has written.
+Result<void> undo_creation(store::DefinitionStore& store, const std::string& key, TimestampUs stored_at) {
+  SLUICE_TRY(const History history, read_history(store, key));
+  if (history.active_number() != 1 || history.versions.front().stored_at != stored_at) return {};
+  return write_history(store, {}, key, {.revision = history.revision});
+}
+
+Result<void> write_new_connectors(store::DefinitionStore& store, const config::SecretKeys& keys, std::span<const Document> documents) {
+  const TimestampUs now = system_clock().wall();
+  for (std::size_t i = 0; i < documents.size(); ++i) {
+    auto written = write_history(store, keys, documents[i].text("key"), {.versions = {Version{1, now, 0, to_toml(documents[i].values)}}});
+    if (written) continue;
+    // A write that timed out may have taken effect.
+    std::vector<std::string> left;
+    for (const Document& document : documents.first(i + 1)) {
+      if (!undo_creation(store, document.text("key"), now)) left.push_back(document.text("key"));
+    }
+    if (!left.empty()) written.error().with("may_remain", fmt::to_string(fmt::join(left, ", ")));
+    return written;
+  }
+  for (const Document& document : documents) logging::Logger(document.text("key")).info("definition created (api, version 1)");
+  return {};
 }
 
 }  // namespace
@@ -121,6 +147,14 @@ Result<std::vector<config::Finding>> Service::validate(Document document) const 
   return findings.empty() ? check(document) : std::move(findings);
 }
 
+Result<config::ConnectorConfig> Service::resolve(Document document) const {
+  SLUICE_CHECK(require_valid(restore_secrets(document, {}, options_.schemas)));
+  auto reading = config::read_definition(document.tree(), loaded()->daemon, options_.schemas, config::ReadFor::kValidation);
+  if (!reading.config) return fail(config::Errc::kInvalid, config::joined(reading.findings));
+  SLUICE_CHECK(require_valid(options_.check(*reading.config)));
+  return *std::move(reading.config);
+}
+
 Result<config::ConnectorConfig> Service::transforms_of(Document document) const {
   document.values.erase("plugin_config");
   SLUICE_TRY(const auto findings, unmask(document));
@@ -163,6 +197,28 @@ Result<Applied> Service::apply(Document document, const WriteOptions& write) {
   SLUICE_TRY(History history, read_for_write(document.text("key"), write));
   SLUICE_TRY(history, decrypt_history(loaded()->daemon.secret_keys, document.text("key"), std::move(history)));
   return add_version(std::move(document), std::move(history), write, 0);
+}
+
+Result<std::vector<std::string>> Service::create_all(const std::vector<Document>& documents) {
+  const std::lock_guard lock(write_mutex_);
+  const WriteOptions trial{.dry_run = true, .create_only = true};
+  std::set<std::string> keys;
+  std::set<std::string> warnings;
+  for (const Document& document : documents) {
+    SLUICE_TRY(History history, read_for_write(document.text("key"), trial));
+    SLUICE_TRY(const Applied applied, add_version(document, std::move(history), trial, 0));
+    keys.insert(applied.key);
+    warnings.insert(applied.warnings.begin(), applied.warnings.end());
+  }
+  const Result<void> written = write_new_connectors(options_.store, loaded()->daemon.secret_keys, documents);
+  const pipeline::ReloadReport report = options_.loader.apply_stored();
+  if (!written) return fail(written.error());
+  warnings.insert(report.warnings.begin(), report.warnings.end());
+  for (const pipeline::Change& change : report.changes) {
+    if (keys.contains(change.key) && !change.error.empty())
+      warnings.insert(fmt::format("connector '{}' is stored but not applied: {}", change.key, change.error));
+  }
+  return std::vector(warnings.begin(), warnings.end());
 }
 
 Result<Applied> Service::rollback(const std::string& key, std::optional<std::uint64_t> version, const WriteOptions& write) {

@@ -56,6 +56,7 @@ class Service {
   explicit Service(Options options) : options_(std::move(options)) {}
 
   [[nodiscard]] std::shared_ptr<const Loaded> loaded() const { return options_.loader.loaded(); }
+  [[nodiscard]] const config::SchemaSource& schemas() const { return options_.schemas; }
   void load_stored() { options_.loader.apply_stored(); }
   // Shows a connector file as it was loaded, not as it is on disk.
   [[nodiscard]] Result<Shown> show(const std::string& key, std::optional<std::uint64_t> version) const;
@@ -65,10 +66,14 @@ class Service {
 
   // Fails only if the store does.
   [[nodiscard]] Result<std::vector<config::Finding>> validate(Document document) const;
+  // Validates a new connector, including the allow-list. Errors: config.invalid.
+  [[nodiscard]] Result<config::ConnectorConfig> resolve(Document document) const;
   // Returns a configuration that has only the document's transforms and formats.
   [[nodiscard]] Result<config::ConnectorConfig> transforms_of(Document document) const;
 
   [[nodiscard]] Result<Applied> apply(Document document, const WriteOptions& write);
+  // Validates all of these new connectors, and then stores them in order. If a write fails, it deletes the earlier ones. Returns warnings.
+  [[nodiscard]] Result<std::vector<std::string>> create_all(const std::vector<Document>& documents);
   // Stores an earlier version, by default the previous one, as a new version.
   [[nodiscard]] Result<Applied> rollback(const std::string& key, std::optional<std::uint64_t> version, const WriteOptions& write);
   [[nodiscard]] Result<Applied> remove(const std::string& key, const WriteOptions& write);

@@ -89,6 +89,7 @@ Router make_router(Api& api, const std::vector<std::string>& allowed_hosts) {
   add_action_routes(router, api);
   add_definition_routes(router, api);
   add_authoring_routes(router, api);
+  add_job_routes(router, api);
   add_reload_routes(router, api);
   add_dead_letter_routes(router, api);
   return router;

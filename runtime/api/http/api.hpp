@@ -69,6 +69,7 @@ void add_connector_routes(Router& router, Api& api);
 void add_action_routes(Router& router, Api& api);
 void add_definition_routes(Router& router, Api& api);
 void add_authoring_routes(Router& router, Api& api);
+void add_job_routes(Router& router, Api& api);
 void add_reload_routes(Router& router, Api& api);
 void add_dead_letter_routes(Router& router, Api& api);
 

@@ -9,8 +9,10 @@
 #include "runtime/api/http/errc.hpp"
 #include "runtime/api/http/preview_json.hpp"
 #include "runtime/api/http/record_json.hpp"
+#include "runtime/config/jobs/declaration.hpp"
 #include "runtime/config/kafka_topics.hpp"
 #include "runtime/config/transform_config.hpp"
+#include "runtime/config/tree_json.hpp"
 #include "runtime/definitions/service.hpp"
 #include "runtime/pipeline/transforms/step_notices.hpp"
 #include "runtime/plugin/plugin.hpp"
@@ -24,6 +26,18 @@ constexpr std::uint64_t kPreviewBodyBytesMax = 4U << 20;
 constexpr std::size_t kPreviewResponseBytesMax = 16U << 20;
 constexpr std::chrono::seconds kPreviewTimeMax{30};
 
+// What a form for a job needs to know. Planning the job reports an invalid declaration.
+json::object job_form_json(const plugin::ConnectorDescriptor& connector) {
+  const auto type = connector.is_sink ? config::ConnectorType::kSink : config::ConnectorType::kSource;
+  const auto declaration =
+      config::read_job_declaration({connector.id, type, connector.config_schema_json}, "").value_or(config::JobDeclaration());
+  const json::object defaults = config::default_settings(declaration, config::kNewestEdition, /*is_in_job=*/true, {});
+  return {{"examples", config::object_at(declaration.start, "plugin_config")},
+          {"defaults", config::object_at(defaults, "plugin_config")},
+          {"topics", declaration.topics},
+          {"lists_tables", !declaration.tables.all.empty()}};
+}
+
 json::object descriptor_json(const plugin::ConnectorDescriptor& connector) {
   boost::system::error_code no_schema;
   return {{"id", connector.id},
@@ -32,6 +46,7 @@ json::object descriptor_json(const plugin::ConnectorDescriptor& connector) {
           {"node_local", connector.node_local},
           {"ordered", connector.ordered},
           {"parallel", connector.parallel},
+          {"job", job_form_json(connector)},
           {"config_schema", json::parse(connector.config_schema_json, no_schema)}};
 }
 

@@ -37,6 +37,9 @@ class DeclarationReader {
     out.unique_names = texts(root, "unique_names");
     out.directory = text(root, "directory");
     if (out.directory.contains('/') || out.directory.starts_with('.')) note("`directory` must be a plain name");
+    json::object test = table(root, "test");
+    out.test = {.settings = table(test, "plugin_config"), .creates = text(test, "creates"), .only_with = text(test, "only_with")};
+    if (!test.empty()) note(fmt::format("[test] has no key `{}`", std::string_view(test.begin()->key())));
     is_sink ? read_sink(root, out) : read_source(root, out);
     if (!root.empty()) note(fmt::format("a {} has no key `{}`", is_sink ? "sink" : "source", std::string_view(root.begin()->key())));
     return out;
@@ -58,6 +61,9 @@ class DeclarationReader {
   void read_source(json::object& root, JobDeclaration& out) {
     if (root.contains("produces")) out.produces = kind_named(text(root, "produces"));
     out.topics = text(root, "topics");
+    json::object tables = table(root, "tables");
+    out.tables = {.all = text(tables, "all"), .quote = text(tables, "quote")};
+    if (!tables.empty()) note(fmt::format("[tables] has no key `{}`", std::string_view(tables.begin()->key())));
     for (json::object offers = table(root, "offers"); !offers.empty();) {
       const std::string name = offers.begin()->key();
       JobOffer& offer = out.offers[name];

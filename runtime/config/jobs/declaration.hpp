@@ -35,6 +35,19 @@ struct JobOffer {
   bool sends_changes = false;  // instead of what it produces otherwise
 };
 
+// How the console opens the connector without leaving anything at its server.
+struct JobConnectionTest {
+  boost::json::object settings{};  // plugin settings that replace the job's
+  std::string creates{};           // what opening would leave behind; if set, there is no test
+  std::string only_with{};         // a plugin setting without which it creates nothing
+};
+
+// The syntax of a source's setting `tables`.
+struct JobTables {
+  std::string all{};  // the pattern for every table; empty if the source cannot list them
+  std::string quote{};
+};
+
 // Settings that apply beneath the user's.
 struct JobDefaults {
   boost::json::object file{};
@@ -52,6 +65,8 @@ struct JobDeclaration {
   std::string topics{};  // a glob; empty if the source writes only its own topic
   std::map<std::string, JobOffer, std::less<>> offers{};
   std::map<RecordKind, JobAcceptance> accepts{};
+  JobConnectionTest test{};
+  JobTables tables{};
   std::vector<JobDefaults> defaults{};
   std::vector<std::string> variants{};
   boost::json::object when{};  // of a variant: the plugin settings that select it in a job file

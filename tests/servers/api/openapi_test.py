@@ -29,6 +29,7 @@ import jsonschema_rs  # noqa: E402
 SEED = str(choose_seed())
 
 SINK = {"key": "made", "type": "sink", "plugin": "null_sink", "streams": [{"stream": "s", "topic": "t"}]}
+JOB = {"name": "job", "source": {"plugin": "random_source", "count": 1}, "sink": {"plugin": "null_sink"}}
 PATH_VALUES = {"key": "picky", "stream": "s", "topic": "t", "offset": 0, "version": 1, "folder": "ui", "file": "main.js", "group": "readers"}
 # Random requests rarely succeed for these operations. Each row has an operationId, path values and a body; they run in this order.
 SCRIPT = [
@@ -51,6 +52,9 @@ SCRIPT = [
     *((name, {"topic": "new"}, {}) for name in ("purgeTopic", "deleteTopic")),
     ("validateDefinition", {}, {"definition": "key = 1"}),
     ("previewTransforms", {}, {"definition": {"transforms": [{"type": "split", "field": "a"}]}, "records": [{"payload": '{"a": [1]}'}, {"payload": "x"}]}),
+    ("testJobEnd", {}, {"job": JOB, "end": "sink"}),
+    ("sampleJobRows", {}, {"job": JOB, "schema": "s", "table": "t"}),
+    *((name, {}, {"job": JOB}) for name in ("planJob", "listJobTables", "createJob")),
     ("createDefinition", {}, {"definition": SINK}),
     ("applyDefinition", {"key": "made"}, {"definition": {**SINK, "enabled": False}}),
     ("rollBackDefinition", {"key": "made"}, {}),

@@ -8,6 +8,7 @@ from tests.servers.tracked_mirror import UNCHANGED, TrackedMirrorTests, debezium
 from tests.support import catalogue, server
 from tests.support.catalogue import PASSWORD, ndjson, run, timed
 from tests.support.catalogue_http import installed, login
+from tests.support.daemon import Daemon
 from tests.support.ports import reserve_port
 from tests.support.postgres_server import Postgres
 from tests.support.seed import choose_seed
@@ -65,6 +66,14 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
 
     def mirrored(self):
         return {key: (n, big) for key, n, big in self.select("id, n, big", "t FINAL")}
+
+    def test_the_connection_test_of_a_mirror_creates_no_table(self):
+        job = {"name": "shop", "source": {"plugin": "random_source"}, "sink": {"plugin": self.plugin, "mode": "cdc", **self.settings()}}
+        with Daemon(self.build) as daemon:
+            self.assertEqual(daemon.start().post("jobs/test", job=job, end="sink"), {"name": "shop", "result": "ok", "messages": []})
+            job["sink"]["password"] = "not-the-password"
+            self.assertEqual(daemon.post("jobs/test", job=job, end="sink")["result"], "failed")
+        self.assertEqual(self.server.query(f"SHOW TABLES FROM {self.name}").strip(), "")
 
     def test_created_tables_gain_and_widen_columns(self):
         def described(schema, row):

@@ -4,7 +4,8 @@ import re
 
 from tests.servers.mysql_cdc.job import THREE_ITEMS, CaptureCase
 from tests.support.catalogue import PASSWORD
-from tests.support.command_line import SOURCE, main
+from tests.support.command_line import BUILD, SOURCE, main
+from tests.support.daemon import Daemon
 
 GRANT = re.compile(r"GRANT [A-Z, ]+ ON \S+ TO [\w'@%]+")
 
@@ -33,6 +34,21 @@ class Access(CaptureCase):
         job.converges("items", "notes", "later")
         job.verify()
         self.assertEqual(job.complaints(), [])
+
+    def test_a_planned_job_lists_and_previews_its_tables(self):
+        job = self.job_as_new_user(THREE_ITEMS + "CREATE TABLE `A ``b``*` SELECT REPEAT('x', 99) t, X'FF' b FROM items i, items j, items k")
+        self.grant_as_documented(job)
+        daemon = self.enterContext(Daemon(BUILD)).start()
+        planned = {"name": "shop", "source": {"plugin": "mysql_cdc_source", **job.capture}, "sink": {"plugin": "null_sink"}}
+
+        def tables(field):
+            return {table["name"]: table[field] for table in daemon.post("jobs/tables", job=planned)["tables"]}
+
+        planned["source"]["tables"] = [tables("entry")["A `b`*"]]
+        self.assertEqual(tables("selected"), {"A `b`*": True, "items": False})
+        self.assertEqual(daemon.post("jobs/rows", job=planned, schema=job.name, table="A `b`*")["rows"], [["x" * 99, "\\xff"]] * 10)
+        planned["source"]["exclude_columns"] = ["items.v"]
+        self.assertEqual(daemon.post("jobs/rows", job=planned, schema=job.name, table="items")["rows"], [["1"], ["2"], ["3"]])
 
     def test_the_hint_for_a_missing_grant_works(self):
         job = self.job_as_new_user()

@@ -8,6 +8,7 @@
 #include <sluice/compare/arguments.hpp>
 #include "catalog_check.hpp"
 #include "connectors/lib/cdc/actions.hpp"
+#include "connectors/lib/cdc/sample_rows.hpp"
 #include "connectors/lib/mysql/compared_table.hpp"
 #include "connectors/lib/mysql/cutover.hpp"
 #include "snapshot/table_query.hpp"
@@ -133,8 +134,11 @@ std::string run_comparison(const Settings& settings, const Context& context, con
     // The catalog hides the columns that lack a grant, but this statement fails.
     if (request.name == compare::kDescribe.name && settings.exclude_columns.empty())
       server.sql().query(fmt::format("SELECT * FROM {} LIMIT 0", name.sql()));
+    // The client library would read an abandoned result to its end.
+    if (request.name == cdc::kSampleRows.name) server.sql().query(fmt::format("SET SESSION sql_select_limit = {}", cdc::kSampleRowsMax));
     return opened;
   };
+  if (request.name == cdc::kSampleRows.name) return cdc::sample_rows(request, open);
   if (request.name == cutover::kSchema.name) return mysql::describe_schema(server.sql(), request, open, selection.database());
   return compare::act_on_source(context, request, open);
 }

@@ -5,6 +5,7 @@
 
 #include "actions.hpp"
 #include "connectors/lib/cdc/one_time_read.hpp"
+#include "connectors/lib/cdc/sample_rows.hpp"
 #include "connectors/lib/cutover/actions.hpp"
 #include "connectors/lib/debezium/heartbeat.hpp"
 
@@ -20,7 +21,8 @@ class CdcSource final : public Source {
                                           .bulk = true,
                                           .can_wait = true,
                                           .drains = true};
-  static constexpr auto kActions = cutover::with_action(cutover::kSourceActions, debezium::kTopicSignals);
+  static constexpr auto kActions =
+      cutover::with_action(cutover::with_action(cutover::kSourceActions, debezium::kTopicSignals), cdc::kSampleRows);
 
   CdcSource(Config config, Context& context) : settings_(std::move(config)), context_(context) {}
 

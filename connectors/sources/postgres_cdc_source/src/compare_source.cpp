@@ -32,6 +32,14 @@ Rows published_columns(Connection& sql, const std::string& publication, const st
       {publication, schema, name});
 }
 
+// The same for a source that has yet to create its publication.
+Rows columns_before_publication(Connection& sql, const std::string& publication, const std::string& schema, const std::string& name) {
+  return sql.query(R"(
+      SELECT c.oid, attname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace JOIN pg_attribute ON attrelid = c.oid
+      WHERE nspname = $2 AND relname = $3 AND c.oid >= 16384 AND NOT EXISTS (SELECT FROM pg_publication WHERE pubname = $1))",
+                   {publication, schema, name});
+}
+
 // Without pg_read_all_stats, the receiver's row has only its process id. The row appears once the receiver has connected.
 void check_standby(Connection& sql, cdc::CatalogCheck& check) {
   if (!sql.query("SELECT pg_is_in_recovery()").flag(0, 0)) return;
@@ -85,7 +93,9 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
   const debezium::NameFilter lists(config.debezium);
   const auto open = [&](const std::string& schema, const std::string& name) {
     if (!lists.selects_table(schema, name)) compare::reject_request(fmt::format("table {}.{} is not captured", schema, name));
-    const Rows rows = published_columns(sql, config.publication, schema, name);
+    Rows rows = published_columns(sql, config.publication, schema, name);
+    if (rows.empty() && request.name == cdc::kSampleRows.name && selection.selects_name({.schema = schema, .name = name}))
+      rows = columns_before_publication(sql, config.publication, schema, name);
     if (rows.empty()) compare::reject_request(fmt::format("table {}.{} is not in publication {}", schema, name, config.publication));
     const TableName table{.oid = static_cast<Oid>(rows.number(0, 0)), .schema = schema, .name = name};
     std::set<std::string> captured;
@@ -96,6 +106,7 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
         sql, ComparedTable::Options{
                  .schema = schema, .name = name, .filter = row_filter(sql, config.publication, table.oid), .columns = captured});
   };
+  if (request.name == cdc::kSampleRows.name) return cdc::sample_rows(request, open);
   if (request.name == cutover::kSchema.name) return describe_schema(sql, request, open);
   return compare::act_on_source(context, request, open);
 }

@@ -9,6 +9,7 @@ import { clusterPage } from './pages/cluster.js';
 import { connectorPage } from './pages/connector.js';
 import { groupsPage } from './pages/groups.js';
 import { newConnectorPage } from './pages/new_connector.js';
+import { newJobPage } from './pages/new_job.js';
 import { overviewPage } from './pages/overview.js';
 import { recordsPage } from './pages/records.js';
 import { signInPage } from './pages/sign_in.js';
@@ -30,6 +31,7 @@ function createPage([section = '', first, second, ...rest], signal) {
   if (section === 'topics') return second ? recordsPage(`${first}/${second}`, rest, signal) : topicsPage(signal);
   if (section === 'groups') return groupsPage(first, signal);
   if (section === 'new') return newConnectorPage();
+  if (section === 'new-job') return newJobPage(signal);
   if (section === 'cluster') return clusterPage(signal);
   return emptyState('Page not found', h('a', { href: '#/' }, 'Go to the overview'));
 }

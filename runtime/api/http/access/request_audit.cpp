@@ -15,7 +15,7 @@ namespace {
 
 constexpr std::size_t kAuditedBodyBytesMax = 256U << 10;
 // Other strings may be payloads, definitions or secrets.
-constexpr auto kAuditedStringFields = std::to_array<std::string_view>({"name", "topic", "node", "to", "time", "code"});
+constexpr auto kAuditedStringFields = std::to_array<std::string_view>({"name", "topic", "node", "to", "time", "code", "end", "table"});
 
 boost::json::object audited_object(const std::string& body) {
   if (body.size() > kAuditedBodyBytesMax) return {};
@@ -50,6 +50,10 @@ std::string audit_details(const Request& request, const Route& route, const Resp
     const boost::json::object applied = audited_object(response.body);
     if (const auto* key = applied.if_contains("key"); key != nullptr && key->is_string()) add("connector", key->get_string());
     if (const auto* version = applied.if_contains("version")) add("new_version", boost::json::serialize(*version));
+  }
+  if (route.pattern.starts_with("/api/v1/jobs") && response.status < 300) {
+    const boost::json::object job = audited_object(response.body);
+    if (const auto* name = job.if_contains("name"); name != nullptr && name->is_string()) add("job", name->get_string());
   }
   return details;
 }

@@ -114,7 +114,27 @@ interface Schema {
   additionalProperties?: Schema | boolean;
 }
 
-interface PluginConnector { id: string; type: string; summary: string; ordered: boolean; node_local: boolean; config_schema: Schema | null }
+interface PluginConnector {
+  id: string;
+  type: string;
+  summary: string;
+  ordered: boolean;
+  node_local: boolean;
+  job: { examples: Record<string, unknown>; defaults: Record<string, unknown>; topics: string; lists_tables: boolean };
+  config_schema: Schema | null;
+}
+
+interface JobTable { schema: string; name: string; entry: string; selected: boolean; problem: string }
+interface JobProbe {
+  result: 'ok' | 'failed' | 'skipped';
+  messages: { severity: string; text: string; hint: string }[];
+  tables?: JobTable[];
+  columns?: string[];
+  rows?: (string | null)[][];
+}
+/** Posts the form's job file and `fields` to jobs/STEP. */
+type JobRequest = (step: string, fields?: Record<string, string>) => Promise<any>;
+
 interface PluginList { plugins: { id: string; connectors: PluginConnector[] }[]; errors: { id: string; error: string }[] }
 interface DefinitionVersion { version: Int64; updated_at: string; active: boolean; rollback_of: Int64 | null }
 interface PreviewResult { input: RecordContent; outputs: RecordContent[]; filtered: boolean; error: string | null }

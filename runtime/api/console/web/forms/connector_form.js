@@ -9,8 +9,15 @@ import { h } from '../ui/dom.js';
 import { connectorHref } from '../ui/links.js';
 import { card, notice, prose } from '../ui/widgets.js';
 import { previewPanel } from './preview.js';
-import { schemaEditor } from './schema_fields.js';
+import { markInvalidFields, schemaEditor } from './schema_fields.js';
 import { transformsEditor } from './transforms.js';
+
+/** @param {PluginConnector} connector */
+function topicHelp({ type, job: { topics } }) {
+  if (type === 'sink') return 'The topic to read, or a pattern such as `shop/*`.';
+  if (!topics) return 'The topic to write. Created if missing.';
+  return `Holds the source's position. By default, its records go to other topics of this stream, so a sink must read \`STREAM/${topics}\`.`;
+}
 
 /** @param {string} plugin @param {PluginConnector} connector @param {Cluster | null} cluster */
 function basicsEditor(plugin, connector, cluster) {
@@ -18,10 +25,9 @@ function basicsEditor(plugin, connector, cluster) {
   const topic = h('input', { name: 'streams', required: true, pattern: '.+/.+', placeholder: 'stream/topic', list: 'topics' });
   const members = cluster?.members.map(({ name }) => [name]) ?? [];
   const node = select('node', [...(connector.node_local ? [] : [['', 'Any node']]), ...members, ['*', 'Every node']]);
-  const topicHelp = connector.type === 'sink' ? 'The topic to read, or a pattern such as `shop/*`.' : 'The topic to write. Created if missing.';
   return {
     element: h('div', { class: 'fields' },
-      field('Name', key, 'Lower-case words joined by underscores.'), field('Topic', topic, topicHelp), cluster && field('Node', node),
+      field('Name', key, 'Lower-case words joined by underscores.'), field('Topic', topic, topicHelp(connector)), cluster && field('Node', node),
       h('datalist', { id: 'topics' }, [...monitor.topics.keys()].filter((name) => !name.startsWith('dlq/')).map((value) => h('option', { value })))),
     topic: () => topic.value.trim(),
     lines() {
@@ -37,20 +43,11 @@ function basicsEditor(plugin, connector, cluster) {
       };
       return [
         ...Object.entries(values).flatMap(([setting, value]) => (value ? `${setting} = ${tomlString(value)}` : [])),
+        'edition = 2',
         `streams = [${tomlTable([['stream', tomlString(stream)], [/[*?]/.test(name) ? 'topic_pattern' : 'topic', tomlString(name)]])}]`,
       ];
     },
   };
-}
-
-/** Marks and reveals the fields that the errors name. @param {HTMLElement} parent @param {Finding[]} findings */
-function markInvalidFields(parent, findings) {
-  const errors = findings.filter(({ severity }) => severity === 'error');
-  for (const control of parent.querySelectorAll('[name]')) {
-    const mentions = ['`', '.', '['].map((end) => `\`${control.getAttribute('name')}${end}`);
-    control.ariaInvalid = String(errors.some(({ message }) => mentions.some((mention) => message.includes(mention))));
-  }
-  parent.querySelectorAll('details:has([aria-invalid=true])').forEach((details) => details.setAttribute('open', ''));
 }
 
 /** @param {Finding} finding @param {number} generatedLines the lines before the user's own TOML */
@@ -75,7 +72,7 @@ export function connectorForm(plugin, connector, cluster) {
     const definition = [...generated, transforms.toml()].join('\n');
     /** @type {{valid: boolean, findings: Finding[]}} */
     const { valid, findings } = await api.post('validate', { definition });
-    markInvalidFields(element, findings);
+    markInvalidFields(element, findings.filter(({ severity }) => severity === 'error').map(({ message }) => message));
     if (!valid || pressed === 'Validate') {
       return [valid && notice('good', 'The definition is valid.'), findings.map((finding) => findingNotice(finding, generated.length))];
     }

@@ -78,20 +78,33 @@ function settingEditor(key, schema, name) {
 /**
  * Shows the required settings and the first optional ones, and folds the rest away.
  * @param {Schema} schema of a table @param {string} path its dotted name
- * @returns {Editor}
+ * @param {string[]} [open] the optional settings to show instead of the first ones
+ * @returns {Editor & {entries: () => string[][]}}
  */
-export function schemaEditor({ properties = {}, required: listed = [] }, path) {
+export function schemaEditor({ properties = {}, required: listed = [] }, path, open) {
   const required = Object.keys(properties).filter((key) => listed.includes(key) || properties[key]['x-sluice-required']);
-  const rank = (/** @type {string} */ key) => (required.includes(key) ? 0 : 1 + Number('properties' in properties[key]));
+  const isClosed = (/** @type {string} */ key) => open !== undefined && !open.includes(key) && !required.includes(key);
+  const rank = (/** @type {string} */ key) => (required.includes(key) ? 0 : 1 + Number('properties' in properties[key]) + 2 * Number(isClosed(key)));
   const keys = Object.keys(properties).filter((key) => !properties[key].deprecated).sort((a, b) => rank(a) - rank(b));
   const editors = keys.map((key) => settingEditor(key, properties[key], `${path}.${key}`));
   const shown = editors.map((editor) => editor.element);
   shown.slice(0, required.length).forEach((element) => element.classList.add('required'));
-  const folded = shown.splice(Math.max(required.length, OPEN_SETTINGS_MAX));
+  const folded = shown.splice(open ? keys.length - keys.filter(isClosed).length : Math.max(required.length, OPEN_SETTINGS_MAX));
+  const entries = () => keys.map((key, index) => [key, editors[index].toml()]);
   return {
     element: stack(
-      keys.length ? h('div', { class: 'fields' }, shown) : muted('This plugin has no settings.'),
+      keys.length ? shown.length > 0 && h('div', { class: 'fields' }, shown) : muted('This plugin has no settings.'),
       folded.length > 0 && collapsed(`More settings (${folded.length})`, h('div', { class: 'fields' }, folded))),
-    toml: () => tomlTable(keys.map((key, index) => [key, editors[index].toml()])),
+    entries,
+    toml: () => tomlTable(entries()),
   };
+}
+
+/** Marks and reveals the fields that the errors name. @param {HTMLElement} parent @param {string[]} errors */
+export function markInvalidFields(parent, errors) {
+  for (const control of parent.querySelectorAll('[name]')) {
+    const mentions = ['`', '.', '['].map((end) => `\`${control.getAttribute('name')}${end}`);
+    control.ariaInvalid = String(errors.some((message) => mentions.some((mention) => message.includes(mention))));
+  }
+  parent.querySelectorAll('details:has([aria-invalid=true])').forEach((details) => details.setAttribute('open', ''));
 }

@@ -19,8 +19,10 @@ function choices({ plugins }, type) {
   return links.length ? h('div', { class: 'choices' }, links) : muted(prose('None is installed. Check `plugins.path` in sluice.toml.'));
 }
 
+const jobAdvice = () => ['To copy data from a source to a sink, ', h('a', { href: '#/new-job' }, 'create a job'), ' instead.'];
+
 function pluginPicker() {
-  return stack(pageHeader('New connector', 'A job is a source and a sink that share a topic. Choose a plugin.'), loadedOnce(async () => {
+  return stack(pageHeader('New connector', ['A single connector writes or reads topics. ', jobAdvice()]), loadedOnce(async () => {
     /** @type {PluginList} */
     const list = await api.get('plugins');
     return stack(h('h2', {}, 'Sources'), choices(list, 'source'), h('h2', {}, 'Sinks'), choices(list, 'sink'),
@@ -31,7 +33,7 @@ function pluginPicker() {
 /** @param {string} pluginId @param {string} connectorId */
 function pluginForm(pluginId, connectorId) {
   const subtitle = new Text();
-  const header = pageHeader(`New ${connectorId}`, subtitle, h('a', { href: '#/new' }, 'Choose another plugin'));
+  const header = pageHeader(`New ${connectorId}`, [subtitle, ' ', jobAdvice()], h('a', { href: '#/new' }, 'Choose another plugin'));
   return h('div', { class: 'stack narrow' }, header, loadedOnce(async () => {
     /** @type {[PluginList, Cluster | null]} */
     const [{ plugins }, cluster] = await Promise.all([api.get('plugins'), getCluster()]);

@@ -62,7 +62,7 @@ function overview(search) {
   const all = [...monitor.connectors.values()];
   if (!all.length) {
     return emptyState('No connectors yet', 'A source writes records to a topic, and a sink delivers them from there.',
-      prose('Create one here, or add a file to `connectors.d` and run `sluice reload`.'));
+      prose('Create a job here, or add a file to `connectors.d` and run `sluice reload`.'));
   }
   const shown = all.filter(({ key, plugin, state, health, topics }) => matches(search, key, plugin, state, health, ...topics));
   if (!shown.length) return emptyState('No connector matches', 'The filter searches names, plugins, states, health and topics.');
@@ -76,6 +76,7 @@ export function overviewPage(signal) {
   monitor.watch(signal, () => {
     subtitle.data = headline([...monitor.connectors.values()]);
   });
-  const create = session.isAdmin && h('a', { class: 'button primary', href: '#/new' }, 'New connector');
+  const create = session.isAdmin && [
+    h('a', { class: 'button', href: '#/new' }, 'New connector'), h('a', { class: 'button primary', href: '#/new-job' }, 'New job')];
   return stack(pageHeader('Overview', subtitle, search, create), monitored(signal, () => overview(search), search));
 }
