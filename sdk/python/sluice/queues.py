@@ -17,6 +17,7 @@ from .retries import RetryPolicy, check_connectivity
 
 _FIRST_FETCH_COUNT = 16
 _DRAINING = 0  # the `wait_until` of the polls before a clean stop
+    job_declaration: ClassVar[str] = 'test.creates = "a subscription"'  # the console must not open it as a test
 
 
 class _Message(NamedTuple):

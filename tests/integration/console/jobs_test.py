@@ -59,7 +59,8 @@ class NewJob(unittest.TestCase):
 
     def log_in(self, server):
         for end, database in ("source", "shop"), ("sink", "warehouse"):
-            page.fill(f"{end}.connection", f"postgres://postgres@127.0.0.1:{server.env['PGPORT']}/{database}")
+            page.fill(f"{end}.connection", f"postgres://127.0.0.1:{server.env['PGPORT']}/{database}")
+            page.fill(f"{end}.username", "postgres")
         page.click("Test sink")
         page.see("set password, or definitions.allow_ambient_credentials", "#sink .bad")
         page.fill("source.password", "not-the-password" + Keys.ENTER)
@@ -75,9 +76,11 @@ class NewJob(unittest.TestCase):
         page.fill("sink.password", server.env["PGPASSWORD"])
         page.click("Test sink")
         page.find("#sink .good")
+        self.assertEqual(page.texts("main .bad"), [])
         self.check_layout("3-connected")
 
     def pick_tables(self):
+        page.see("The default is public.*")
         page.click("List tables")
         page.see("of 4 selected")
         page.click("None")

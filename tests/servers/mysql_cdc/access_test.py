@@ -45,7 +45,7 @@ class Access(CaptureCase):
             return {table["name"]: table[field] for table in daemon.post("jobs/tables", job=planned)["tables"]}
 
         planned["source"]["tables"] = [tables("entry")["A `b`*"]]
-        self.assertEqual(tables("selected"), {"A `b`*": True, "items": False})
+        self.assertEqual(tables("selected"), {"A `b`*": True, "items": False, "other": False})
         self.assertEqual(daemon.post("jobs/rows", job=planned, schema=job.name, table="A `b`*")["rows"], [["x" * 99, "\\xff"]] * 10)
         planned["source"]["exclude_columns"] = ["items.v"]
         self.assertEqual(daemon.post("jobs/rows", job=planned, schema=job.name, table="items")["rows"], [["1"], ["2"], ["3"]])

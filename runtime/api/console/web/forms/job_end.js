@@ -7,7 +7,7 @@ import { card, muted, notice, row, stack } from '../ui/widgets.js';
 import { probeMessages, probeRegion } from './job_probe.js';
 import { markInvalidFields, schemaEditor } from './schema_fields.js';
 
-const ADDRESS_OR_LOGIN = /^(connection|url|address|brokers|host|port|database|username|password|token|api_key|auth|sasl|aws)$/;
+const ADDRESS_OR_LOGIN = /^(connection|url|address|brokers|host|port|database|username|password|token|api_key|secrets?|config|sasl|aws)$/;
 
 /**
  * Shows the address, the login, and the settings that have no usable default.
@@ -25,7 +25,8 @@ function settingsEditor({ config_schema: schema, job: { examples, defaults } }, 
     if (isOpen) open.push(key);
     // The pair of plugins decides the defaults of the other settings. A connection string stays readable, as the password has its own field.
     properties[key] = { ...rules, 'x-sluice-required': false, writeOnly: rules.writeOnly && !(key in examples) };
-    if (isOpen) properties[key].default = hasDefault ? defaults[key] ?? fallback : key in examples ? `e.g. ${examples[key]}` : '';
+    const hasExample = key in examples && !String(examples[key]).startsWith('../'); // the API takes no relative path
+    if (isOpen) properties[key].default = hasDefault ? defaults[key] ?? fallback : hasExample ? `e.g. ${examples[key]}` : '';
   }
   return schemaEditor({ properties, required }, role, open);
 }

@@ -66,7 +66,7 @@ export function jobForm(plugins, cluster, signal) {
     }
     const created = await api.post('jobs', { job });
     await monitor.update();
-    toast([`Started ${created.name}.`, ...created.warnings].join(' '));
+    toast([`Started ${created.name}.`, ...created.warnings].join(' Warning: '));
     location.hash = '#/';
     return null;
   }
@@ -83,8 +83,10 @@ export function jobForm(plugins, cluster, signal) {
     if (!steps.hidden && name.value) file.refresh();
     file.element.hidden = !name.value;
   };
-  element.oninput = element.onchange = ({ target }) => {
-    if (target instanceof Element && target.matches('[name=source], [name="source.tables"]')) tables.reset(source.connector());
+  element.oninput = element.onchange = ({ target, type }) => {
+    const isTyping = type === 'input' && target instanceof Element;
+    if (target === source.choice || (isTyping && target.matches('[name="source.tables"]'))) tables.reset(source.connector());
+    if (isTyping) element.querySelector(':scope > .outcome')?.replaceChildren();
     update();
   };
   // Enter in a field must not start a half-configured job.

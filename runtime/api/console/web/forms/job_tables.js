@@ -88,7 +88,8 @@ export function tablePicker(ask, onChange) {
       listing.clear();
       preview.clear();
       body.replaceChildren(source?.job.lists_tables
-        ? stack(muted('If you change the selection, the job reads only the selected tables, and none that are created later.'),
+        ? stack(muted(prose(`The default is \`${source.job.defaults.tables ?? source.config_schema?.properties?.tables?.default ?? '*'}\`. `),
+          'If you change the selection, the job reads only those tables, and none that are created later.'),
           row(button('List tables', list)))
         : muted(prose(`\`${source?.id}\` cannot list tables or preview records. Once the job runs, its records are under Topics.`)));
     },
