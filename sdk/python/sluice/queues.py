@@ -17,7 +17,6 @@ from .retries import RetryPolicy, check_connectivity
 
 _FIRST_FETCH_COUNT = 16
 _DRAINING = 0  # the `wait_until` of the polls before a clean stop
-    job_declaration: ClassVar[str] = 'test.creates = "a subscription"'  # the console must not open it as a test
 
 
 class _Message(NamedTuple):
@@ -33,6 +32,7 @@ class QueueSource(Source[S]):
     """
 
     drains: ClassVar[bool] = False  # True: the broker cannot repeat a message, so one more fetch precedes a pause or a clean stop
+    job_declaration: ClassVar[str] = 'test.creates = "a subscription"'  # the console must not open it as a test
 
     def __init__(self, settings: S, context: Context) -> None:
         super().__init__(settings, context)
