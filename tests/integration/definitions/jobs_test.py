@@ -16,6 +16,13 @@ NUMBERS = {"plugin": "random_source", "count": 3}
 DISCARD = {"plugin": "null_sink"}
 CONTACTING = {"jobs": {}, "jobs/test": {"end": "source"}, "jobs/tables": {}, "jobs/rows": {"schema": "s", "table": "t"}}
 STEPS = CONTACTING | {"jobs/plan": {}}
+QUEUE = """
+import sluice
+
+class Queue(sluice.QueueSource[sluice.Settings]):
+    "Fails if it is opened."
+    connect = disconnect = fetch = acknowledge = lambda *_: 1 / 0
+"""
 
 
 def job(name="demo", **parts):
@@ -94,6 +101,13 @@ class Jobs(unittest.TestCase):
                 self.assertEqual(probe["result"], "skipped")
                 self.assertIn(text, probe["messages"][0]["text"])
         self.assert_untouched()
+
+    def test_a_python_queue_source_is_not_opened(self):
+        (self.daemon.root / "own").mkdir()
+        self.daemon.write("own/own_queue.py", QUEUE)
+        self.daemon.write("sluice.toml", self.daemon.read("sluice.toml").replace("path = [", 'path = ["own", '))
+        probe = self.daemon.start().post("jobs/test", job=job(source={"plugin": "own_queue"}), end="source")
+        self.assertIn("would create a subscription", probe["messages"][0]["text"])
 
     def test_a_silent_server_times_out_and_leaves_the_api_usable(self):
         self.daemon.start()

@@ -46,7 +46,8 @@ class Access(CaptureCase):
 
         planned["source"]["tables"] = [tables("entry")["A `b`*"]]
         self.assertEqual(tables("selected"), {"A `b`*": True, "items": False, "other": False})
-        self.assertEqual(daemon.post("jobs/rows", job=planned, schema=job.name, table="A `b`*")["rows"], [["x" * 99, "\\xff"]] * 10)
+        sample = daemon.post("jobs/rows", job=planned, schema=job.name, table="A `b`*")
+        self.assertEqual([dict(zip(sample["columns"], row, strict=True)) for row in sample["rows"]], [{"t": "x" * 99, "b": "\\xff"}] * 10)
         planned["source"]["exclude_columns"] = ["items.v"]
         self.assertEqual(daemon.post("jobs/rows", job=planned, schema=job.name, table="items")["rows"], [["1"], ["2"], ["3"]])
 
