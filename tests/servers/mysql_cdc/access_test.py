@@ -48,8 +48,9 @@ class Access(CaptureCase):
         self.assertEqual(tables("selected"), {"A `b`*": True, "items": False, "other": False})
         sample = daemon.post("jobs/rows", job=planned, schema=job.name, table="A `b`*")
         self.assertEqual([dict(zip(sample["columns"], row, strict=True)) for row in sample["rows"]], [{"t": "x" * 99, "b": "\\xff"}] * 10)
+        self.assertEqual(daemon.post("jobs/rows", job=planned, schema="", table="items")["rows"], [["1", "a"], ["2", "b"], ["3", "c"]])
         planned["source"]["exclude_columns"] = ["items.v"]
-        self.assertEqual(daemon.post("jobs/rows", job=planned, schema=job.name, table="items")["rows"], [["1"], ["2"], ["3"]])
+        self.assertIn("may include an excluded one", daemon.post("jobs/rows", job=planned, schema="", table="items")["messages"][0]["text"])
 
     def test_the_hint_for_a_missing_grant_works(self):
         job = self.job_as_new_user()
