@@ -37,6 +37,19 @@ struct JobOffer {
   std::string table_name{};    // with one topic: the name template that stands in for a table's `{topic}`
 };
 
+// How the console opens the connector without leaving anything at its server.
+struct JobConnectionTest {
+  boost::json::object settings{};  // plugin settings that replace the job's
+  std::string creates{};           // what opening would leave behind; if set, there is no test
+  std::string only_with{};         // a plugin setting without which it creates nothing
+};
+
+// The syntax of a source's setting `tables`.
+struct JobTables {
+  std::string all{};  // the pattern for every table; empty if the source cannot list them
+  std::string quote{};
+};
+
 // Settings that apply beneath the user's.
 struct JobDefaults {
   boost::json::object file{};
@@ -71,6 +84,8 @@ struct JobDeclaration {
   std::string key_setting{};  // the setting that names the key field of undescribed rows
   std::map<std::string, JobOffer, std::less<>> offers{};
   std::map<RecordKind, JobAcceptance> accepts{};
+  JobConnectionTest test{};
+  JobTables tables{};
   std::vector<JobDefaults> defaults{};
   JobUrl url{};
   std::vector<std::string> variants{};

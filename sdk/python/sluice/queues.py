@@ -32,6 +32,7 @@ class QueueSource(Source[S]):
     """
 
     drains: ClassVar[bool] = False  # True: the broker cannot repeat a message, so one more fetch precedes a pause or a clean stop
+    job_declaration: ClassVar[str] = 'test.creates = "a subscription"'  # the console must not open it as a test
 
     def __init__(self, settings: S, context: Context) -> None:
         super().__init__(settings, context)
