@@ -32,6 +32,8 @@ Tree end_as_connector(const Tree& end, const PluginConnector& plugin, std::vecto
   Tree::Table settings;
   for (const TreeMember& member : *end.get<Tree::Table>()) {
     if (member.key == "connector" && member.value.get<Tree::Table>() != nullptr) {
+      if (const Tree* other = member.value.find("plugin"))
+        findings.push_back(error_at(other->origin, "remove `connector.plugin`; `plugin` names the plugin"));
       merge_below(document, member.value);
     } else if (member.key == "plugin" || (!declared.contains(member.key) && connector_schema().find(member.key) != nullptr)) {
       merge_below(document, Tree(Tree::Table{member}, end.origin));
@@ -125,7 +127,7 @@ std::set<WantedPlugin> plugins_of(const JobFile& job, const DaemonConfig& daemon
 std::optional<ExpandedJob> expand_job(const JobFile& job, const DaemonConfig& daemon, const KnownPlugins& plugins,
                                       std::vector<Finding>& findings) {
   ExpandedJob out;
-  JobSpec spec{.unique_name = "sluice_" + job.name, .limits_retention = may_limit_retention(job, daemon)};
+  JobSpec spec{.unique_name = "sluice_" + job.name, .limits_retention = may_limit_retention(job, daemon), .owns_stream = true};
   for (const JobFile::End& end : job.ends) {
     const bool is_source = &end == &job.ends.front();
     const auto plugin =

@@ -189,6 +189,15 @@ std::vector<std::string> choose_offers(const JobMember& source, const std::vecto
   return chosen;
 }
 
+// Steps that only further sinks want run in those sinks, so that the first sink's records do not change.
+bool move_steps_to_sinks(const std::string& name, const JobOffer& offer, std::vector<SinkTerms>& terms) {
+  if (terms.front().wants(name) || !offer.file.contains("transforms") || !settings_of(offer.file).empty()) return false;
+  for (SinkTerms& sink : terms) {
+    if (sink.wants(name)) merge_patch(sink.file, offer.file);
+  }
+  return true;
+}
+
 json::object starting_file(const JobMember& member, json::object stream, const std::string& unique_name) {
   json::object file{
       {"key", member.key}, {"type", member.connector.type == ConnectorType::kSink ? "sink" : "source"}, {"plugin", member.plugin}};
@@ -214,12 +223,13 @@ PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms
   json::object stream{{"stream", job.topic.stream}};
   if (routes_tables) {
     stream["topic_pattern"] = job.source.declaration.topics;
-  } else if (job.source.has_transforms) {
-    stream["topic_pattern"] = "*";  // a transform may route records
   } else {
     stream["topic"] = job.topic.topic;
   }
   json::object file = starting_file(sink, std::move(stream), job.unique_name + sink.unique_suffix);
+  // A transform may route records, and they must still be delivered after it is removed.
+  if (json::array* const streams = file["streams"].if_array(); streams != nullptr && job.owns_stream && !routes_tables)
+    streams->emplace_back(json::object{{"stream", job.topic.stream}, {"topic_pattern", "*"}});
   if (terms.wants(kMirrorOffer)) {
     file["request_snapshots"] = true;
     if (job.source.connector.compares && sink.connector.compares)
@@ -261,6 +271,7 @@ Result<PlannedJob> plan_connectors(const JobSpec& job) {
   std::string table_name;
   for (const std::string& name : choose_offers(source, terms, layout)) {
     const JobOffer& offer = source.declaration.offers.at(name);
+    if (move_steps_to_sinks(name, offer, terms)) continue;
     merge_patch(plan.source, offer.file);
     if (!offer.has_one_topic) continue;
     plan.routes_tables = false;

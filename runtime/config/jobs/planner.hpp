@@ -26,6 +26,7 @@ struct JobSpec {
   client::TopicName topic{};
   std::string unique_name{};     // for what the job creates at a server, such as a replication slot
   bool limits_retention = true;  // of change events that every sink has committed
+  bool owns_stream = false;      // no other job writes to it
 };
 
 struct PlannedSink {

@@ -113,6 +113,13 @@ class ByItself(unittest.TestCase):
         self.run_job("first.toml", LINES + 'data_dir = "new"')
         self.assertEqual((self.root / "out.txt").read_text(), "one\n")
 
+    def test_routed_records_are_delivered_after_their_step_is_removed(self):
+        with (self.root / "in.log").open("a") as file:
+            file.write("two\n")
+        self.run_job("first.toml", LINES.replace("[daemon]", 'enabled = false\n[[transforms]]\ntype = "route"\ntopic = "other"\n[daemon]'))
+        self.run_job("first.toml", LINES)
+        self.assertEqual((self.root / "out.txt").read_text(), "one\ntwo\n")
+
     def test_two_files_do_not_share_one_job(self):
         self.assertIn("belong to first.toml", self.run_job("First.toml", LINES, code=5))
 

@@ -56,6 +56,12 @@ class Syntax(unittest.TestCase):
         self.assertEqual(archive["streams"], mirror["streams"])
         self.assertNotIn("request_snapshots", archive)
 
+    def test_a_further_sink_does_not_change_the_records_of_the_first(self):
+        alone = '[source]\nplugin = "syslog_source"\nport = 5514\n' + FILE
+        *unchanged, table = self.expand(alone + POSTGRES.replace("[sink]", "[sinks.table]"))
+        self.assertEqual(unchanged, self.expand(alone))
+        self.assertEqual(table["transforms"], [{"type": "parse_syslog"}])
+
     def test_keys_go_to_the_plugin_or_the_daemon(self):
         source, sink = self.expand('[source]\nplugin = "redis_source"\naddress = "localhost:6379"\nkey = "in"\nconnector.stall_after = "9s"\n'
                                    + FILE + 'failure.record = "stop"\n[topic]\npartitions = 3\n')

@@ -7,7 +7,7 @@
 namespace sluice::pipeline {
 namespace {
 
-sluice_outcome outcome_with_code(const char* code, std::uint16_t outcome_class = SLUICE_CLASS_TRANSIENT) {
+sluice_outcome outcome_with_code(const char* code, std::uint16_t outcome_class = SLUICE_CLASS_TRANSIENT) noexcept {
   sluice_outcome outcome = make_outcome(outcome_class, SLUICE_SCOPE_CONNECTOR, "the connection is closed");
   outcome.code = {code, std::strlen(code)};
   return outcome;
