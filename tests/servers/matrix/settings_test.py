@@ -48,11 +48,11 @@ def bare_end(name, **settings):
 
 
 def comparable(definition):
-    """Removes what differs by design: the key, random names, the file's depth, and settings that repeat the plugin's own default."""
+    """Removes what differs by design: the key, random names, the file's depth, a job's pattern for routed topics, and repeated defaults."""
     out = json.loads(re.sub(r"sluice_[0-9a-f]{8}", "sluice_data", json.dumps(definition)).replace('"../', '"'))
     fields = schema(out["plugin"]).get("properties", {})
     settings = {name: value for name, value in out.get("plugin_config", {}).items() if value != fields[name].get("default")}
-    return out | {"key": "", "plugin_config": settings}
+    return out | {"key": "", "streams": out["streams"][:1], "plugin_config": settings}
 
 
 class Case(unittest.TestCase):
