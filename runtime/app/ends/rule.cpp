@@ -89,7 +89,8 @@ class MismatchSearch {
   using Meant = std::optional<client::TopicName>;
 
   [[nodiscard]] Meant misspelt_topic(const SourceEnd& source, const pipeline::KnownSink& sink, const client::TopicName& input) const {
-    if (source.only_routes || is_input_pattern(input) || is_routed_to(input)) return std::nullopt;
+    // Beside a source that is read, a similar name may be a client's topic, as with `http` and `https`.
+    if (source.only_routes || is_input_pattern(input) || is_routed_to(input) || is_read(source)) return std::nullopt;
     for (const client::TopicName& own : source.streams) {
       if (!sink.reads(own) && is_misspelling_of(client::to_string(input), client::to_string(own))) return own;
     }

@@ -167,7 +167,7 @@ void JobHistory::review_other_names(const JobFile& job, const json::object& now,
 Result<void> store_job_records(const JobRecords& records) {
   for (const auto& [path, text] : records) {
     std::error_code reported_by_write;
-    fs::create_directories(path.parent_path(), reported_by_write);
+    fs::create_directory(path.parent_path(), reported_by_write);
     SLUICE_CHECK(files::write_atomically(path, text + "\n"));
   }
   return {};

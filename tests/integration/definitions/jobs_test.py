@@ -70,8 +70,9 @@ class Jobs(unittest.TestCase):
         self.daemon.write("own.py", f"open({str(root / 'ran')!r}, 'w')\n")
         self.daemon.write("token", "t")
         path = {"plugin": str(root / "own.py")}
-        for parts in {"source": path}, {"sink": path}, {"sinks": {"more": path}}, {"sink": {"connector": path, **DISCARD}}:
+        for parts in {"source": path}, {"sink": path}, {"sinks": {"more": path}}:
             self.assert_refused("must be an id", job(**parts))
+        self.assert_refused("remove `connector.plugin`", job(sink={"connector": path, **DISCARD}))
         self.assertFalse((root / "ran").exists())
         self.assert_refused("[daemon]", job(daemon={}))
         for setting, source in (("allowed_env", self.poller | {"headers": {"A": "${env:LANG}"}}),

@@ -37,7 +37,6 @@ class Ends(unittest.TestCase):
         for files, settings, fix in [
             (source() | sink("shop/ordres"), "", '`topic = "orders"`'),
             (source() | sink("shop/ordres"), LISTENER, '`topic = "orders"`'),
-            (source() | sink("shop/orders", key="first") | sink("shop/order"), "", '`topic = "orders"`'),
             (source() | sink("main/records"), "", '`stream = "shop"` and `topic = "orders"`'),
             (capture() | sink("db/state"), LISTENER, '`topic_pattern = "*.*"` instead of `topic`'),
             (capture('topic_prefix = "eu."') | sink("db/public.*"), "", '`topic_pattern = "eu.*.*"`'),
@@ -61,6 +60,7 @@ class Ends(unittest.TestCase):
             ("numbered topics", source("shop/orders1") | sink("shop/orders2"), LISTENER),
             ("lettered topics", source("shop/orders_a") | sink("shop/orders_b"), LISTENER),
             ("a further sink for clients", source() | sink("shop/orders", key="first") | sink("shop/clicks"), ""),
+            ("a similar topic for clients", source("logs/http") | sink("logs/http", key="first") | sink("logs/https"), ""),
             ("one table", capture() | sink("db/public.orders"), ""),
             ("a prefix", capture('topic_prefix = "eu."') | sink("db/eu.public.*"), ""),
             ("one topic", capture("whole_transactions = true") | sink("db/state"), ""),

@@ -132,7 +132,8 @@ Result<std::vector<CopiedTable>> CopyEndpoints::destination_tables(bool exact) {
   const char* const step = exact ? "count" : "inspect";
   const bool has_action = job_.destination.is_sql() || (job_.sink.has_load_target() && !job_.logs_changes());
   const Result<json::value> response = has_action ? act_on_destination(step) : count_through_mirror(step);
-  if (!response && has_action) return fail(response.error());
+  const bool can_count = job_.sink.is_mirror() && job_.sink.descriptor.action("compare_describe") != nullptr;
+  if (!response && (has_action || (can_count && exact))) return fail(response.error());
   if (response && array_field(*response, "tables").size() != tables_.size())
     return fail(copy_failure("destination", "", "the sink has not described each table", "Report it to the plugin's author."));
   std::vector<CopiedTable> tables;
