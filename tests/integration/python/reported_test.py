@@ -44,8 +44,9 @@ class Reported(unittest.TestCase):
         self.assertEqual([record[1] for record in dumped(daemon)], [b"row 0", b"row 1"])
 
     def test_values_and_cursors_that_would_lose_records_are_named(self):
-        expected = {"nan": "not JSON compliant", "null_cursor": "cannot be compared", "mail_date": "is a time", "epoch_ties": "paging.order"}
-        daemon = self.enterContext(python_daemon(reported(*expected) | DUMP)).start()
+        expected = {"null_cursor": "cannot be compared", "mail_date": "is a time", "epoch_ties": "paging.order"}
+        daemon = self.enterContext(python_daemon(reported("nan", *expected) | DUMP)).start()
+        wait_for(lambda: "NaN and Infinity are not valid JSON" in daemon.output("why", "nan"), "the cause of the dead letter", interval=0.1)
         for case, text in expected.items():
             wait_for(lambda: text in json.dumps(daemon.status(case)), f"the status of {case} to have {text}", interval=0.1)
         self.assertEqual(daemon.delivered("dump"), 0)

@@ -264,8 +264,9 @@ Result<void> parse_copy_addresses(CopyJob& job, const config::Environment& envir
   };
   SLUICE_TRY(job.source, parse(job.options.source, "SOURCE", "SLUICE_SOURCE_PASSWORD"));
   if (job.source.is_declared())
-    return fail(Errc::kInvalidArgument,
-                "a source's URL must start with postgres://, mysql:// or s3://; `sluice init` connects other systems");
+    return fail(
+        Error(Errc::kInvalidArgument, "a source's URL must start with postgres://, mysql:// or s3://; `sluice init` connects other systems")
+            .with("argument", "SOURCE"));
   SLUICE_TRY(job.destination, parse(rest.back(), "DESTINATION", "SLUICE_DESTINATION_PASSWORD"));
   if (job.source.kind == AddressKind::kLocal) job.paths.push_back(job.source.path);
   for (std::size_t i = 0; i + 1 < rest.size(); ++i) {
@@ -336,7 +337,9 @@ Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environm
   CopyJob job{.options = options};
   SLUICE_CHECK(parse_copy_addresses(job, environment));
   if (job.destination.is_declared()) {
-    SLUICE_TRY(job.sink, find_url_sink(*job.make_catalog(), job.destination.scheme));
+    auto found = find_url_sink(*job.make_catalog(), job.destination.scheme);
+    if (!found) found.error().with("argument", "DESTINATION");
+    SLUICE_TRY(job.sink, std::move(found));
   }
   for (const CopyAddress* address : {&job.source, &job.destination}) {
     if (address->password) job.secrets[address->password_variable] = *address->password;
