@@ -46,7 +46,7 @@ class Reported(unittest.TestCase):
     def test_values_and_cursors_that_would_lose_records_are_named(self):
         expected = {"null_cursor": "cannot be compared", "mail_date": "is a time", "epoch_ties": "paging.order"}
         daemon = self.enterContext(python_daemon(reported("nan", *expected) | DUMP)).start()
-        wait_for(lambda: "NaN and Infinity are not valid JSON" in daemon.output("why", "nan"), "the cause of the dead letter", interval=0.1)
+        wait_for(lambda: "record.unencodable" in daemon.output("dlq", "list", "nan"), "the cause of the dead letter", interval=0.1)
         for case, text in expected.items():
             wait_for(lambda: text in json.dumps(daemon.status(case)), f"the status of {case} to have {text}", interval=0.1)
         self.assertEqual(daemon.delivered("dump"), 0)
