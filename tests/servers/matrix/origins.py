@@ -219,6 +219,9 @@ class Webhook(Origin):
 class Syslog(Webhook):
     plugin = "syslog"
 
+    def addresses(self):
+        return {"port": super().addresses()["port"]}
+
     def add(self, rows):
         run("logger", "--server", "127.0.0.1", "--port", self.port, "--tcp", "--tag", "test", stdin=ndjson(rows))
 

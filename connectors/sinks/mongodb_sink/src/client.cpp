@@ -83,8 +83,8 @@ bool is_document_error(std::int64_t code) {
 Uri make_uri(const Settings& settings) {
   static std::once_flag initialized;
   std::call_once(initialized, [] {
-    mongoc_init();
     mongoc_log_set_handler(nullptr, nullptr);  // it would print parts of the URI
+    mongoc_init();
   });
   Uri uri(mongoc_uri_new(std::string(settings.uri.reveal()).c_str()));
   if (!uri) {
