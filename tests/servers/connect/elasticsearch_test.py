@@ -42,6 +42,8 @@ class SearchSinks(unittest.TestCase):
                                    **({"topics": topics} if topics else {}), **settings})
 
     def expect(self, index, expected):
+        # A search fails while the shard of a new index is starting.
+        request("GET", f"{self.server.url}/_cluster/health/{index}?wait_for_active_shards=1&timeout=110s")
         found = {}
 
         def is_complete():
