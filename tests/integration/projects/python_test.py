@@ -16,7 +16,7 @@ from tests.support.plugin_releases import add_plugin_directory
 from tests.support.python_wheels import PIP_VARIABLES, write_wheel
 from tests.support.waiting import wait_for
 
-# Each record names a file. The sink imports its modules anew, and writes what it found there.
+# Each record names a file. The sink imports its modules again, and writes what it found there.
 SINK = '''
 import importlib, os, pathlib, sluice
 
