@@ -21,7 +21,7 @@ SURROUNDINGS = {
     "line_decoder.hpp": "void use(std::string_view);\nvoid read(sluice::LineDecoder& decoder, std::string_view chunk) {\n@}",
 }
 # Their indented comments are tables or outlines.
-NOT_CODE = {"outcome_class.hpp", "plugin.hpp", "connector/action.hpp"}
+NOT_CODE = {"outcome_class.hpp", "plugin.hpp", "connector/action.hpp", "mirror/table_target.hpp"}
 MISTAKES = {
     'b.required("n", &Config::number, "Text.");': "needs a range: required",
     'b.optional("n", &Config::number, 1, "Text.");': "needs a range: optional",
