@@ -17,6 +17,13 @@ std::span<const ErrorInfo> outcome_codes() {
        "The daemon cannot read or write the connector's secret state, such as its refresh token. The message gives the cause."},
       {"secret_state.unavailable", kGiveUp,
        "The connector needs its secret state, such as a refresh token. Only a running daemon of version 0.3 or later provides it."},
+      // Values that do not fit their columns.
+      {"value.key", kInvalidInput,
+       "A key's value does not fit its column, and rounding it could merge rows. Give the column a wider type."},
+      {"value.replaced", kInvalidInput,
+       "A column stores some values as null or as the limit of its type. Those rows keep the source's value in _sluice_original_COLUMN."},
+      {"value.rounded", kInvalidInput,
+       "A column stores some values as the nearest one of its type. Those rows keep the source's value in _sluice_original_COLUMN."},
       // The pipeline.
       {"config.rejected", kInvalidInput, "The connector file is invalid; the message gives the line. Fix it and run `sluice reload`."},
       {"pipeline.all_partitions_refused", kRetry, "All of the sink's partitions are offline. `sluice topic describe` shows why."},

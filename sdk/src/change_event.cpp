@@ -105,16 +105,18 @@ std::vector<ColumnDescription> describe_columns(std::string_view source_columns)
   std::vector<ColumnDescription> columns;
   JsonDocument document;
   for (const JsonValue entry : source_columns.empty() ? JsonValue() : document.parse(source_columns)) {
-    std::vector<JsonValue> items;  // type, modifier, is key, base type, base modifier
+    std::vector<JsonValue> items;  // type, modifier, is key, base type, base modifier, is not null, position in the key
     for (const JsonValue item : entry) items.push_back(item);
-    items.resize(5);
+    items.resize(7);
     columns.push_back({.name = std::string(entry.key()),
                        .type = column_type(items[0].text(), items[3].text()),
                        .key = items[2].as_int64() == 1,
                        .native_type = std::string(items[0].text()),
                        .native_modifier = std::string(items[1].text()),
                        .base_type = std::string(items[3].text()),
-                       .base_modifier = std::string(items[4].text())});
+                       .base_modifier = std::string(items[4].text()),
+                       .not_null = items[5].as_int64() == 1,
+                       .key_position = static_cast<int>(items[6].as_int64().value_or(0))});
   }
   return columns;
 }

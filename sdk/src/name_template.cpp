@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <chrono>
 
 #include <sluice/edit_distance.hpp>
@@ -20,7 +21,7 @@ std::string_view template_field(JsonValue value, std::string_view path) {
 
 bool is_misspelt_placeholder(const std::string& name) {
   if (name.starts_with("fields.") || name.starts_with("headers.")) return true;
-  return std::ranges::any_of(std::array{"stream", "topic", "kafka_topic", "partition"},
+  return std::ranges::any_of(std::array{"stream", "topic", "kafka_topic", "plain_name", "partition"},
                              [&](const char* known) { return edit_distance(name, known) == 1; });
 }
 
@@ -57,6 +58,15 @@ std::string_view routed_kafka_topic(const Record* record) {
 
 std::string kafka_name(std::string_view stream, std::string_view topic) {
   return stream == "kafka" ? std::string(topic) : std::string(stream).append(".").append(topic);
+}
+
+std::string plain_name(std::string_view schema, std::string_view table) {
+  constexpr std::string_view kDefaultSchema = "public.";
+  std::string name = schema.empty() ? std::string(table) : std::string(schema).append(".").append(table);
+  if (name.starts_with(kDefaultSchema) && name != kDefaultSchema) name.erase(0, kDefaultSchema.size());
+  // Other scripts keep their letters, or all their names of one length would be equal.
+  std::ranges::replace_if(name, [](unsigned char c) { return c < 0x80 && std::isalnum(c) == 0; }, '_');
+  return !name.empty() && name[0] >= '0' && name[0] <= '9' ? "t_" + name : name;
 }
 
 std::string kafka_topic_of(const Batch& batch, const Record& record) {
@@ -112,6 +122,7 @@ std::optional<NameTemplate::Part> NameTemplate::parse_placeholder(const std::str
   if (name.starts_with("header.") && !argument.empty() && accepts("header.NAME")) return Part{Kind::kHeader, name, argument};
   if (name.starts_with("field.") && !argument.empty() && accepts("field.PATH")) return Part{Kind::kField, name, argument};
   if (name == "kafka_topic" && accepts("topic")) return Part{Kind::kKafkaTopic, name};
+  if (name == "plain_name" && accepts("topic")) return Part{Kind::kPlainName, name};
   const std::string year = dialect.pad_year ? "%04Y" : "%Y";
   for (const Part& part : {Part{Kind::kStream, "stream"},
                            {Kind::kTopic, "topic"},
@@ -155,6 +166,9 @@ void NameTemplate::render(const Input& input, std::string& out, std::string_view
         } else {
           append(checked_template_value(part.text, routed, forbidden));
         }
+        break;
+      case Kind::kPlainName:
+        input.plain_name.empty() ? append(plain_name("", input.location.topic)) : append(input.plain_name);
         break;
       case Kind::kPartition:
         out += std::to_string(input.location.partition);

@@ -19,7 +19,11 @@ TableSchema decode_table_schema(std::string_view header, std::string_view text) 
   }
   TableSchema table;
   for (const ColumnDescription& column : describe_columns(text))
-    table.columns.push_back({.name = column.name, .type = type_of(column), .key = column.key});
+    table.columns.push_back({.name = column.name,
+                             .type = type_of(column),
+                             .key = column.key,
+                             .not_null = column.not_null,
+                             .key_position = column.key_position});
   return table;
 }
 

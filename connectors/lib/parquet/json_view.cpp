@@ -14,7 +14,7 @@
 #include <sluice/outcome.hpp>
 #include <sluice/utf8.hpp>
 
-#include "connectors/lib/exact/times.hpp"
+#include <sluice/values/times.hpp>
 
 namespace sluice::parquet {
 namespace {
@@ -291,15 +291,15 @@ void JsonView::append_quoted(std::int64_t slot, std::string& out) const {
       out += fmt::format("{:02x}", static_cast<unsigned char>(bytes_at(slot)[i]));
     }
   } else if (const std::int64_t count = integer_at(1, slot); form_ == Form::kDate) {
-    exact::append_date(width_ == 4 ? count : count / 86'400'000, out);
+    values::append_date(width_ == 4 ? count : count / 86'400'000, out);
   } else if (form_ == Form::kTime) {
-    exact::append_time(count, scale_, out);
+    values::append_time(count, scale_, out);
   } else {
     // The twin of any other timestamp has the same count, and the unit of its own type.
     const std::uint64_t twin = nanoseconds_ != nullptr ? load_value<std::uint64_t>(nanoseconds_->buffers[1], slot) : 0;
     const std::uint64_t rest = twin - (static_cast<std::uint64_t>(count) * 1000);
     const bool has_nanoseconds = nanoseconds_ != nullptr && twin != static_cast<std::uint64_t>(count) && rest > 0 && rest < 1000;
-    exact::append_timestamp(has_nanoseconds ? (exact::Int128{count} * 1000) + rest : count, has_nanoseconds ? 9 : scale_, zoned_, out);
+    values::append_timestamp(has_nanoseconds ? (values::Int128{count} * 1000) + rest : count, has_nanoseconds ? 9 : scale_, zoned_, out);
   }
   out += '"';
 }
@@ -350,7 +350,7 @@ void JsonView::append(std::int64_t index, JsonDocument& scratch, std::string& ou
     case Form::kReal:
       return append_real(slot, out);
     case Form::kDecimal:
-      return exact::append_decimal(bytes_at(slot), scale_, out);
+      return values::append_decimal(bytes_at(slot), scale_, out);
     case Form::kText:
     case Form::kJson:
       return append_text(slot, scratch, out);

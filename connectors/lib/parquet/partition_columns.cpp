@@ -7,7 +7,7 @@
 #include <sluice/json_document.hpp>
 #include <sluice/utf8.hpp>
 
-#include "connectors/lib/exact/times.hpp"
+#include <sluice/values/times.hpp>
 
 namespace sluice::parquet {
 namespace {
@@ -59,7 +59,7 @@ TypeKind partition_type(const std::string& value) {
   std::from_chars(value.data(), value.data() + value.size(), integer);
   if (std::to_string(integer) == value) return TypeKind::kInt64;
   std::string date;
-  if (const auto days = value.size() == 10 ? exact::parse_date(value) : std::nullopt) exact::append_date(*days, date);
+  if (const auto days = value.size() == 10 ? values::parse_date(value) : std::nullopt) values::append_date(*days, date);
   return !date.empty() && date == value ? TypeKind::kDate : TypeKind::kString;
 }
 

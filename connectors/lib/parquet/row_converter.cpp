@@ -13,7 +13,7 @@
 #include <sluice/change_event.hpp>
 #include <sluice/outcome.hpp>
 
-#include "connectors/lib/exact/times.hpp"
+#include <sluice/values/times.hpp>
 #include "connectors/lib/parquet/array_text.hpp"
 
 namespace sluice::parquet {
@@ -55,7 +55,7 @@ std::optional<int> fitting_scale(std::string_view number) {
   if (is_written_as_integer(number)) return 0;
   for (int distance = 0; distance <= 20; ++distance) {
     for (const int scale : {std::max(0, 18 - distance), 18 + distance}) {
-      if (exact::parse_decimal(number, kDecimalDigitsMax, scale)) return scale;
+      if (values::parse_decimal(number, kDecimalDigitsMax, scale)) return scale;
     }
   }
   return std::nullopt;
@@ -104,11 +104,11 @@ void RowConverter::infer(ColumnId id, JsonValue value, unsigned depth) {
     if (depth >= kDepthMax)
       reject_fields(fmt::format("the field {:.200} is nested more than {} levels deep", schema_->path(id), kDepthMax));
     type = kind == JsonKind::kArray ? TypeKind::kList : TypeKind::kStruct;
-  } else if (kind == JsonKind::kNumber && is_written_as_integer(text) && exact::parse_integer(text)) {
+  } else if (kind == JsonKind::kNumber && is_written_as_integer(text) && values::parse_integer(text)) {
     type = TypeKind::kInt64;
     draft()[id].is_guess = true;
   } else if (kind == JsonKind::kNumber) {
-    const bool is_real = !is_written_as_integer(text) && exact::parse_double(text);
+    const bool is_real = !is_written_as_integer(text) && values::parse_double(text);
     const std::optional<int> scale = is_real ? std::nullopt : fitting_scale(text);
     type = scale ? TypeKind::kDecimal : TypeKind::kDouble;
     draft()[id].precision = kDecimalDigitsMax;
@@ -241,15 +241,15 @@ bool RowConverter::add_scalar(ColumnId id, JsonKind kind, std::string_view text)
     case TypeKind::kBool:
       return add_fixed(id, parse_boolean(text));
     case TypeKind::kInt32:
-      return add_fixed(id, narrow_to_int32(exact::parse_integer(text)));
+      return add_fixed(id, narrow_to_int32(values::parse_integer(text)));
     case TypeKind::kInt64:
-      return target.is_guess ? add_inferred_integer(id, text) : add_fixed(id, exact::parse_integer(text));
+      return target.is_guess ? add_inferred_integer(id, text) : add_fixed(id, values::parse_integer(text));
     case TypeKind::kFloat:
-      return add_fixed(id, exact::parse_float(text));
+      return add_fixed(id, values::parse_float(text));
     case TypeKind::kDouble:
-      return add_fixed(id, exact::parse_double(text));
+      return add_fixed(id, values::parse_double(text));
     case TypeKind::kDecimal:
-      return add_fixed(id, exact::parse_decimal(text, target.precision, target.scale));
+      return add_fixed(id, values::parse_decimal(text, target.precision, target.scale));
     case TypeKind::kString:
       return add_bytes(id, text);
     case TypeKind::kBinary:
@@ -264,11 +264,11 @@ bool RowConverter::add_scalar(ColumnId id, JsonKind kind, std::string_view text)
 
 bool RowConverter::add_inferred_integer(ColumnId id, std::string_view text) {
   constexpr std::int64_t kExactInDouble = std::int64_t{1} << 53;
-  if (const auto integer = exact::parse_integer(text)) {
+  if (const auto integer = values::parse_integer(text)) {
     if (*integer > kExactInDouble || *integer < -kExactInDouble) draft().settle(id, TypeKind::kInt64);
     return add_fixed(id, integer);
   }
-  const auto real = is_written_as_integer(text) ? std::nullopt : exact::parse_double(text);
+  const auto real = is_written_as_integer(text) ? std::nullopt : values::parse_double(text);
   if (real) draft().settle(id, TypeKind::kDouble);
   return add_fixed(id, real);
 }
@@ -276,17 +276,17 @@ bool RowConverter::add_inferred_integer(ColumnId id, std::string_view text) {
 bool RowConverter::add_time(ColumnId id, JsonKind kind, std::string_view text) {
   const Column& target = column(id);
   if (target.origin == Origin::kConnect && (target.type == TypeKind::kDate || target.type == TypeKind::kTime))
-    return add_fixed(id, narrow_to_int32(exact::parse_integer(text)));
-  if (target.type == TypeKind::kDate) return add_fixed(id, exact::parse_date(text));
+    return add_fixed(id, narrow_to_int32(values::parse_integer(text)));
+  if (target.type == TypeKind::kDate) return add_fixed(id, values::parse_date(text));
   if (target.type == TypeKind::kTime) {
-    const auto count = exact::parse_time(text, target.scale);
+    const auto count = values::parse_time(text, target.scale);
     return target.scale == 3 ? add_fixed(id, narrow_to_int32(count)) : add_fixed(id, count);
   }
   if (target.type != TypeKind::kTimestamp && target.type != TypeKind::kTimestampTz) return false;
-  if (kind == JsonKind::kNumber) return target.has_unit && add_fixed(id, exact::parse_integer(text));
+  if (kind == JsonKind::kNumber) return target.has_unit && add_fixed(id, values::parse_integer(text));
   // Kafka Connect's Timestamp has no zone, but is decoded with one.
   if (target.type == TypeKind::kTimestamp && target.origin == Origin::kDatabase && text.ends_with('Z')) text.remove_suffix(1);
-  return add_fixed(id, exact::parse_timestamp(text, target.scale, target.type == TypeKind::kTimestampTz));
+  return add_fixed(id, values::parse_timestamp(text, target.scale, target.type == TypeKind::kTimestampTz));
 }
 
 bool RowConverter::add_binary(ColumnId id, std::string_view text) {

@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 #include <sluice/base64.hpp>
 
-#include "connectors/lib/exact/times.hpp"
+#include <sluice/values/times.hpp>
 #include "connectors/lib/taps/json_text.hpp"
 
 namespace sluice::taps {
@@ -71,7 +71,7 @@ std::optional<PlainDecimal> parse_plain_decimal(std::string_view text) {
 
 std::optional<std::string> bigint_json(JsonValue value) {
   if (const auto plain = value.as_int64()) return std::to_string(*plain);
-  const auto whole = parse_plain_decimal(value.text()) ? exact::parse_integer(value.text()) : std::nullopt;
+  const auto whole = parse_plain_decimal(value.text()) ? values::parse_integer(value.text()) : std::nullopt;
   return whole ? std::optional(std::to_string(*whole)) : std::nullopt;
 }
 
@@ -82,7 +82,7 @@ std::optional<std::string> non_finite_json(JsonValue value) {
 
 std::optional<std::string> double_json(JsonValue value) {
   if (!parse_plain_decimal(value.text())) return non_finite_json(value);
-  const std::optional<double> real = exact::parse_double(value.text());
+  const std::optional<double> real = values::parse_double(value.text());
   if (!real) return std::nullopt;
   // With a fraction, a target that infers its types does not take the column for integers.
   const std::string text = fmt::format("{}", *real);
@@ -113,11 +113,11 @@ std::optional<std::string> moment_json(std::uint32_t type, std::string_view give
   constexpr std::size_t kClockStart = kDateSize + 1;
   constexpr std::size_t kClockSize = 5;
   const std::string text = std::string(given) + (given.size() == kDateSize ? "T00:00" : "");
-  std::optional<std::int64_t> count = exact::parse_timestamp(text, kSecondDigits, /*zoned=*/true);
-  if (!count) count = exact::parse_timestamp(text, kSecondDigits, /*zoned=*/false);
+  std::optional<std::int64_t> count = values::parse_timestamp(text, kSecondDigits, /*zoned=*/true);
+  if (!count) count = values::parse_timestamp(text, kSecondDigits, /*zoned=*/false);
   if (!count) return std::nullopt;
   std::string utc;
-  exact::append_timestamp(*count, kSecondDigits, /*zoned=*/false, utc);
+  values::append_timestamp(*count, kSecondDigits, /*zoned=*/false, utc);
   if (utc.find('T') != kDateSize || utc.starts_with("0000")) return std::nullopt;
   if (type == oid::kTimestampTz) return json_string(without_trailing_zeros(utc) + 'Z');
   const bool has_offset = utc.compare(kClockStart, kClockSize, text, kClockStart, kClockSize) != 0;
@@ -126,10 +126,10 @@ std::optional<std::string> moment_json(std::uint32_t type, std::string_view give
 }
 
 std::optional<std::string> time_of_day_json(std::string_view text) {
-  const std::optional<std::int64_t> count = exact::parse_time(text, kSecondDigits);
+  const std::optional<std::int64_t> count = values::parse_time(text, kSecondDigits);
   if (!count || *count == kDayMicroseconds) return std::nullopt;
   std::string time;
-  exact::append_time(*count, kSecondDigits, time);
+  values::append_time(*count, kSecondDigits, time);
   return json_string(without_trailing_zeros(time));
 }
 

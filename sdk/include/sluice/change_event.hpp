@@ -49,6 +49,8 @@ struct ColumnDescription {
   // For a domain over a built-in type, or an array of one: the built-in type that has the same values. Empty otherwise.
   std::string base_type = {};
   std::string base_modifier = {};
+  bool not_null = false;  // as in TableColumn
+  int key_position = 0;
 };
 
 // Decodes ChangeEvent::source_columns. Returns no columns for an empty text. Throws RecordError if the text is not JSON.

@@ -22,13 +22,16 @@ inline constexpr std::string_view kKafkaTopicHeader = SLUICE_KAFKA_TOPIC_HEADER;
 // The Kafka name of the record's topic after the connector's routers, which may put any character into it.
 [[nodiscard]] std::string kafka_topic_of(const Batch& batch, const Record& record);
 
+// A table's name that needs no quotes: "film" for public.film, and "sales_order_lines" for sales."order-lines".
+[[nodiscard]] std::string plain_name(std::string_view schema, std::string_view table);
+
 // Builds a key, subject or index name for each record from a pattern such as "orders.{field.region}". The placeholders are listed in
 // docs/reference/name-templates.md. One thread at a time.
 class NameTemplate {
  public:
   // What one setting accepts, and how it writes values. The text of `placeholders` is needed only during construction.
   struct Dialect {
-    // The accepted placeholders, as the error for any other lists them. {topic} also admits {kafka_topic}.
+    // The accepted placeholders, as the error for any other lists them. {topic} also admits {kafka_topic} and {plain_name}.
     std::string_view placeholders =
         "{stream}, {topic}, {partition}, {key}, {header.NAME}, {field.PATH}, {date}, {year}, {month}, {day}, {hour} or {minute}";
     std::string (*escape)(std::string_view value) = nullptr;  // applied to each stream, topic, key, header and field
@@ -40,6 +43,7 @@ class NameTemplate {
     Batch::Location location{};
     std::time_t time = 0;
     const Record* record = nullptr;  // required if uses_content(); without it, {kafka_topic} is not routed
+    std::string_view plain_name{};   // if empty, {plain_name} follows from the topic
   };
 
   // Both throw ConfigError at the JSON pointer `pointer`.
@@ -63,7 +67,7 @@ class NameTemplate {
   [[nodiscard]] std::string example() const;
 
  private:
-  enum class Kind : std::uint8_t { kLiteral, kStream, kTopic, kKafkaTopic, kPartition, kTime, kKey, kHeader, kField };
+  enum class Kind : std::uint8_t { kLiteral, kStream, kTopic, kKafkaTopic, kPlainName, kPartition, kTime, kKey, kHeader, kField };
   struct Part {
     Kind kind;
     std::string text;        // the literal, or the placeholder without braces

@@ -5,6 +5,9 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <utility>
+
+#include <sluice/values/bytes.hpp>
 
 namespace sluice {
 namespace {
@@ -37,23 +40,27 @@ std::string base64_encode(std::string_view bytes) {
 }
 
 std::optional<std::string> base64_decode(std::string_view text) {
-  if (text.size() % 4 != 0) return std::nullopt;
-  const std::size_t padding = text.size() - std::min(text.find_last_not_of('=') + 1, text.size());
-  if (padding > 2) return std::nullopt;
   std::string out;
   out.reserve(text.size() / 4 * 3);
+  return values::decode_base64(text, out) ? std::optional(std::move(out)) : std::nullopt;
+}
+
+bool values::decode_base64(std::string_view text, std::string& out) {
+  if (text.size() % 4 != 0) return false;
+  const std::size_t padding = text.size() - std::min(text.find_last_not_of('=') + 1, text.size());
+  if (padding > 2) return false;
   std::uint32_t group = 0;
   for (std::size_t i = 0; i < text.size(); ++i) {
     const bool is_padding = i >= text.size() - padding;
     const std::uint8_t digit = is_padding ? std::uint8_t{0} : kDigitValues[static_cast<unsigned char>(text[i])];
-    if (digit == kNoDigit) return std::nullopt;
+    if (digit == kNoDigit) return false;
     group = group << 6 | digit;
     if (i % 4 != 3) continue;
     for (const int shift : {16, 8, 0}) out.push_back(static_cast<char>(group >> shift & 0xFFU));
     group = 0;
   }
   out.resize(out.size() - padding);
-  return out;
+  return true;
 }
 
 }  // namespace sluice

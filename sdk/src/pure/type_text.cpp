@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <map>
 #include <set>
 #include <stdexcept>
 
@@ -248,6 +249,17 @@ Type parse_type(std::string_view text) {
 const TableColumn* TableSchema::find(std::string_view column) const {
   const auto found = std::ranges::find(columns, column, &TableColumn::name);
   return found == columns.end() ? nullptr : &*found;
+}
+
+std::vector<std::string> key_names(const std::vector<TableColumn>& columns) {
+  std::multimap<int, std::string_view> key;
+  for (const TableColumn& column : columns) {
+    if (column.key) key.emplace(column.key_position, column.name);
+  }
+  std::vector<std::string> names;
+  names.reserve(key.size());
+  for (const auto& [position, name] : key) names.emplace_back(name);
+  return names;
 }
 
 TableSchema table_of(Type row) {

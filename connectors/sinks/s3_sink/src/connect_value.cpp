@@ -10,7 +10,7 @@
 
 #include <sluice/outcome.hpp>
 
-#include "connectors/lib/exact/numbers.hpp"
+#include <sluice/values/numbers.hpp>
 
 namespace sluice::s3 {
 namespace {
@@ -35,8 +35,8 @@ std::size_t leading_value_size(std::string_view text) {
 }
 
 Type connect_decimal_type(JsonValue parameters) {
-  const std::int64_t scale = exact::parse_integer(parameters["scale"].text()).value_or(-1);
-  const std::int64_t declared = exact::parse_integer(parameters["connect.decimal.precision"].text()).value_or(parquet::kDecimalDigitsMax);
+  const std::int64_t scale = values::parse_integer(parameters["scale"].text()).value_or(-1);
+  const std::int64_t declared = values::parse_integer(parameters["connect.decimal.precision"].text()).value_or(parquet::kDecimalDigitsMax);
   const std::int64_t precision = std::clamp<std::int64_t>(declared, 1, parquet::kDecimalDigitsMax);
   if (scale < 0 || scale > precision) throw std::invalid_argument(fmt::format("a Decimal needs a scale from 0 to {}", precision));
   return {.kind = TypeKind::kDecimal, .precision = static_cast<int>(precision), .scale = static_cast<int>(scale)};

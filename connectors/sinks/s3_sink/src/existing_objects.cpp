@@ -7,7 +7,7 @@
 
 #include <sluice/gzip.hpp>
 
-#include "connectors/lib/exact/times.hpp"
+#include <sluice/values/times.hpp>
 
 namespace sluice::s3 {
 namespace {
@@ -30,12 +30,12 @@ struct JsonMatcher {
     const std::string_view text = stored.text();
     if (stored.kind() == JsonKind::kNumber) {
       if (stored.as_int64() && wanted.as_int64()) return stored.as_int64() == wanted.as_int64();
-      return exact::parse_double(text) && exact::parse_double(text) == exact::parse_double(wanted.text());
+      return values::parse_double(text) && values::parse_double(text) == values::parse_double(wanted.text());
     }
     const std::optional<std::int64_t> count = wanted.as_int64();
     return is_parquet && count &&
-           (exact::parse_date(text) == count || exact::parse_time(text, 3) == count ||
-            exact::parse_timestamp(text, 3, text.ends_with('Z')) == count);
+           (values::parse_date(text) == count || values::parse_time(text, 3) == count ||
+            values::parse_timestamp(text, 3, text.ends_with('Z')) == count);
   }
 
   // Writers differ in the order of members, in escapes and in the spelling of numbers.

@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "connectors/lib/exact/times.hpp"
+#include <sluice/values/times.hpp>
 #include "connectors/lib/parquet/file_reader.hpp"
 
 namespace sluice::s3 {
@@ -48,18 +48,18 @@ std::optional<std::string> canonical_number(std::string_view text) {
 std::optional<std::string> canonical_time(std::string_view text) {
   if (text.size() < 5 || !is_digit_run(text.substr(0, 2)) || (text[2] != ':' && text[4] != '-')) return std::nullopt;
   std::string out;
-  if (const auto time = exact::parse_time(text, 9)) {
-    exact::append_time(*time, 9, out);
+  if (const auto time = values::parse_time(text, 9)) {
+    values::append_time(*time, 9, out);
     return out;
   }
-  const auto moment = [&](exact::Int128 nanoseconds) {
-    exact::append_timestamp(nanoseconds, 9, false, out);
+  const auto moment = [&](values::Int128 nanoseconds) {
+    values::append_timestamp(nanoseconds, 9, false, out);
     return out;
   };
-  if (const auto days = exact::parse_date(text)) return moment(exact::Int128{*days} * kDayNs);
+  if (const auto days = values::parse_date(text)) return moment(values::Int128{*days} * kDayNs);
   for (const bool zoned : {true, false}) {
-    if (const auto count = exact::parse_timestamp(text, 6, zoned)) return moment(exact::Int128{*count} * 1000);
-    if (const auto count = exact::parse_timestamp(text, 9, zoned)) return moment(*count);
+    if (const auto count = values::parse_timestamp(text, 6, zoned)) return moment(values::Int128{*count} * 1000);
+    if (const auto count = values::parse_timestamp(text, 9, zoned)) return moment(*count);
   }
   return std::nullopt;
 }

@@ -16,9 +16,14 @@ struct TableColumn {
   std::string name = {};
   Type type = {};
   bool key = false;
+  bool not_null = false;  // the source forbade nulls when it described the table; a later row may have one
+  int key_position = 0;   // in the key, from 1; 0 if the key has the order of the columns
 
   bool operator==(const TableColumn&) const = default;
 };
+
+// The names of the key's columns, in the key's order.
+[[nodiscard]] std::vector<std::string> key_names(const std::vector<TableColumn>& columns);
 
 // A record may have fields that are not listed, and lack some that are.
 struct TableSchema {

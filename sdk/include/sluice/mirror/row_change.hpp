@@ -11,6 +11,10 @@
 #include <sluice/change/encoding_check.hpp>
 #include <sluice/change/table_info.hpp>
 
+namespace sluice::values {
+class Value;
+}
+
 namespace sluice::mirror {
 
 // Defined by a sink that looks columns up for each record.
@@ -22,6 +26,7 @@ struct Field {
   std::string_view bytes = {};           // a whole payload or key; used if `value` is missing
   bool is_payload = false;               // the value of `payload_column`
   const TargetColumn* column = nullptr;  // for the sink's own use
+  const values::Value* typed = nullptr;  // the value to store or match, in a column that TableTarget::stored_columns lists
 };
 
 // What one record asks of the database.

@@ -14,6 +14,7 @@
 #include <sluice/change/table_schema.hpp>
 #include <sluice/mirror/target.hpp>
 #include <sluice/name_template.hpp>
+#include <sluice/values/storage.hpp>
 
 namespace sluice::mirror {
 
@@ -31,6 +32,19 @@ struct Table {
   std::vector<TableColumn> columns = {};  // empty if the events do not describe them
   std::string staging_for = {};           // the table that this one will replace; empty for an ordinary table
   bool redefines = false;                 // that table cannot be altered to these columns and key, so publish will redefine it
+  bool native_types = false;              // the table was new or empty when a sink with MirrorOptions::native_types first saw it
+};
+
+// A column whose values the engine decodes for the target.
+//
+// A value that does not fit keeps its text in the string column values::original_column(name). The engine adds, renames and drops that
+// column with `alter`, and lists it in the table for `alter`, `write`, `read` and `publish`. Rows and matches have it as an ordinary field,
+// which is null if the value fits. A target without fixed columns should omit that null in a put, and remove the field in an update.
+struct StoredColumn {
+  std::string name = {};
+  values::Storage storage = {};
+  bool has_originals = false;  // the column of originals exists, or needs no definition
+  bool must_fit = false;       // the stored value identifies the row, so a value that does not fit holds the table
 };
 
 // A table that exists.
@@ -79,8 +93,9 @@ struct RowQuery {
 };
 
 struct StoredRow {
-  std::string id = {};      // needed only in a table without a key
-  std::string values = {};  // a JSON object that a put would store unchanged
+  std::string id = {};  // needed only in a table without a key
+  // A JSON object that a put would store unchanged. Its values are spelled as in the events, but a decoded list may be a JSON array.
+  std::string values = {};
 };
 
 struct RowPage {
@@ -136,6 +151,8 @@ class TableTarget {
   // Called only for a staging table, which may be missing.
   virtual void drop(const Table& staging) = 0;
 
+  // The columns whose fields get Field::typed. It is called often, also with operations buffered, and for a table that may be missing.
+  [[nodiscard]] virtual std::vector<StoredColumn> stored_columns(const Table& /*table*/) { return {}; }
   // May buffer the operation. Operations on one row take effect in order.
   virtual void write(const Table& table, const RowOperation& operation) = 0;
   // Writes the buffered operations, and throws if one is rejected. Without transactions, they are durable when it returns.

@@ -36,6 +36,8 @@ struct TrackedColumn {
   std::string base_type = {};  // of a domain
   std::string base_modifier = {};
   bool generated = false;  // the source computes it
+  bool not_null = false;   // as in TableColumn
+  int key_position = 0;
 
   [[nodiscard]] const std::string& target_name() const { return alias.empty() ? name : alias; }
 

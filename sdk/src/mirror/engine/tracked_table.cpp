@@ -53,7 +53,9 @@ std::vector<TrackedColumn> track_columns(std::string_view source_columns) {
                        .modifier = std::move(column.native_modifier),
                        .key = column.key,
                        .base_type = std::move(column.base_type),
-                       .base_modifier = std::move(column.base_modifier)});
+                       .base_modifier = std::move(column.base_modifier),
+                       .not_null = column.not_null,
+                       .key_position = column.key_position});
   }
   return columns;
 }
@@ -64,9 +66,11 @@ std::string encode_columns(const std::vector<TrackedColumn>& columns) {
     const std::string base =
         c.base_type.empty() ? ""
                             : fmt::format(R"(,"base_type":{},"base_modifier":{})", json_quote(c.base_type), json_quote(c.base_modifier));
+    std::string constraints = c.not_null ? R"(,"not_null":true)" : "";
+    if (c.key_position != 0) constraints += fmt::format(R"(,"key_position":{})", c.key_position);
     if (!list.empty()) list += ',';
     list += fmt::format(R"({{"id":{},"name":{},"type":{},"modifier":{},"key":{},"number":{},"alias":{}{}{}}})", c.id, json_quote(c.name),
-                        json_quote(c.type), json_quote(c.modifier), c.key, c.number, json_quote(c.alias), base,
+                        json_quote(c.type), json_quote(c.modifier), c.key, c.number, json_quote(c.alias), base + constraints,
                         c.generated ? R"(,"generated":true)" : "");
   }
   return '[' + list + ']';
@@ -84,7 +88,9 @@ std::vector<TrackedColumn> decode_columns(JsonValue array) {
                        .alias = std::string(column["alias"].text()),
                        .base_type = std::string(column["base_type"].text()),
                        .base_modifier = std::string(column["base_modifier"].text()),
-                       .generated = column["generated"].as_bool().value_or(false)});
+                       .generated = column["generated"].as_bool().value_or(false),
+                       .not_null = column["not_null"].as_bool().value_or(false),
+                       .key_position = static_cast<int>(column["key_position"].as_int64().value_or(0))});
   }
   return columns;
 }

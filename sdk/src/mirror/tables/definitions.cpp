@@ -62,7 +62,10 @@ void Definitions::create(const Wanted& wanted) {
   }
   // The claims end with the table.
   const Layout& old = work_.layouts.get(name);
-  work_.layouts.save(name, with_definition({.has_staging = old.has_staging, .staging_identity = old.staging_identity}, wanted));
+  const Layout fresh{.has_staging = old.has_staging,
+                     .staging_identity = old.staging_identity,
+                     .native_types = old.has_staging ? old.native_types : work_.options.native_types};
+  work_.layouts.save(name, with_definition(fresh, wanted));
   work_.target.create(work_.layouts.live(name));
 }
 
@@ -71,6 +74,12 @@ void Definitions::follow(const Wanted& wanted) {
   auto facts = inspect(name);
   if (!facts) return create(wanted);
   const Layout& layout = work_.layouts.get(name);
+  if (work_.options.native_types && !layout.is_known && !layout.native_types && !wanted.was_loaded &&
+      work_.is_empty(work_.layouts.live(name))) {
+    Layout typed = layout;
+    typed.native_types = true;
+    work_.layouts.save(name, typed);
+  }
   const auto replace_later = [&] {
     work_.barrier(name);
     Layout next = with_definition(layout, wanted);
@@ -117,7 +126,8 @@ void Definitions::finish_rename(const std::string& to) {
   old.moved_to = to;
   work_.layouts.save(from, old);
   try {
-    if (work_.inspect(from)) work_.target.rename({.name = from, .columns = work_.layouts.live(to).columns}, to);
+    if (work_.inspect(from))
+      work_.target.rename({.name = from, .columns = work_.layouts.live(to).columns, .native_types = layout.native_types}, to);
   } catch (const OutcomeError& error) {
     // A rename that was refused must not happen later, when the old name may belong to another table.
     if (error.outcome().scope == OutcomeScope::kRecord && work_.atomicity != Atomicity::kTransaction && !work_.inspect(to)) {

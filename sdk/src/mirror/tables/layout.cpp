@@ -30,7 +30,8 @@ Layout decode_layout(const std::string& key, std::string_view text) {
                 .moves_from = std::string(root["moves_from"].text()),
                 .moved_to = std::string(root["moved_to"].text()),
                 .identity = std::string(root["identity"].text()),
-                .swapped_identity = std::string(root["swapped_identity"].text())};
+                .swapped_identity = std::string(root["swapped_identity"].text()),
+                .native_types = root["native_types"].as_bool().value_or(false)};
   for (const JsonValue claim : root["claims"]) layout.claims.emplace(claim.key(), claim.text());
   return layout;
 }
@@ -44,14 +45,18 @@ std::string Layout::encode() const {
     members += fmt::format("{}{}:{}", members.empty() ? "" : ",", json_quote(holder), json_quote(state));
   return fmt::format(R"({{"columns":{},"known":{},"source_id":{},"source":{},"topic":{},"staging":{},"staging_identity":{},)"
                      R"("outdated":{},"moves_from":{},"moved_to":{},)"
-                     R"("identity":{},"swapped_identity":{},"claims":{{{}}}}})",
+                     R"("identity":{},"swapped_identity":{},"claims":{{{}}}{}}})",
                      encode_columns(columns), is_known, json_quote(source_id), json_quote(source), json_quote(topic), has_staging,
                      json_quote(staging_identity), is_outdated, json_quote(moves_from), json_quote(moved_to), json_quote(identity),
-                     json_quote(swapped_identity), members);
+                     json_quote(swapped_identity), members, native_types ? R"(,"native_types":true)" : "");
 }
 
 TableColumn table_column(const TrackedColumn& column) {
-  return {.name = column.name, .type = column.exact_type(), .key = column.key};
+  return {.name = column.name,
+          .type = column.exact_type(),
+          .key = column.key,
+          .not_null = column.not_null,
+          .key_position = column.key_position};
 }
 
 Layouts::Cached& Layouts::load(const std::string& table) {
@@ -73,9 +78,13 @@ void Layouts::save(const std::string& table, const Layout& layout) {
 }
 
 Layouts::Cached& Layouts::remember(const std::string& table, Layout layout) {
-  Table live{.name = table};
+  Table live{.name = table, .native_types = layout.native_types};
   for (const TrackedColumn& column : layout.columns) live.columns.push_back(table_column(column));
-  Table staging{.name = target_.staging_name(table), .columns = live.columns, .staging_for = table, .redefines = layout.is_outdated};
+  Table staging{.name = target_.staging_name(table),
+                .columns = live.columns,
+                .staging_for = table,
+                .redefines = layout.is_outdated,
+                .native_types = layout.native_types};
   return cached_[table] = {.layout = std::move(layout), .live = std::move(live), .staging = std::move(staging)};
 }
 

@@ -26,6 +26,7 @@ struct Layout {
   std::string identity = {};
   std::string swapped_identity = {};
   std::map<std::string, std::string> claims = {};  // the TrackedTable of each writer, without columns
+  bool native_types = false;
 
   [[nodiscard]] std::string encode() const;
 };

@@ -7,12 +7,13 @@ namespace sluice::mirror {
 
 void validate_table_template(const std::string& pointer, std::string_view pattern) {
   std::string rest(pattern);
-  for (const std::string_view stable : {"{stream}", "{topic}", "{field.source.db}", "{field.source.schema}", "{field.source.table}"}) {
+  for (const std::string_view stable :
+       {"{plain_name}", "{stream}", "{topic}", "{field.source.db}", "{field.source.schema}", "{field.source.table}"}) {
     for (std::size_t at = rest.find(stable); at != std::string::npos; at = rest.find(stable)) rest.replace(at, stable.size(), "x");
   }
   if (NameTemplate(pointer, rest, {.literal_braces = true}).is_constant()) return;
   throw ConfigError(pointer, "in cdc mode, all changes of a row must reach one target",
-                    "use only {stream}, {topic}, {field.source.db}, {field.source.schema} and {field.source.table}");
+                    "use only {plain_name}, {stream}, {topic}, {field.source.db}, {field.source.schema} and {field.source.table}");
 }
 
 std::string render_table_name(NameTemplate& pattern, const SourceName& source, std::string_view forbidden) {
@@ -24,8 +25,9 @@ std::string render_table_name(NameTemplate& pattern, const SourceName& source, s
   abi.flags = SLUICE_RECORD_HAS_PAYLOAD;
   abi.payload = abi_bytes(payload);
   const Record record(abi);
+  const std::string plain = plain_name(source.schema == source.database ? "" : source.schema, source.table);
   std::string name;
-  pattern.render({.location = {.stream = source.stream, .topic = source.topic}, .record = &record}, name, forbidden);
+  pattern.render({.location = {.stream = source.stream, .topic = source.topic}, .record = &record, .plain_name = plain}, name, forbidden);
   return name;
 }
 

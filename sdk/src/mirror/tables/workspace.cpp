@@ -45,7 +45,7 @@ void Workspace::rollback() {
     layouts.forget();
   }
   // Only a target that keeps the operations cannot report the same again.
-  if (atomicity != Atomicity::kNone || std::exchange(is_flushing_, false)) static_cast<void>(target.take_reports());
+  if (atomicity != Atomicity::kNone || std::exchange(is_flushing_, false)) static_cast<void>(target.take_all_reports());
   target.rollback();
 }
 
@@ -114,7 +114,7 @@ void Workspace::mark_at_once(Mark mark) {
 }
 
 void Workspace::mark_reported(bool at_once) {
-  for (const auto& [table, reason] : target.take_reports()) {
+  for (const auto& [table, reason] : target.take_all_reports()) {
     const Layout& layout = layouts.get(table);
     Copy copy{.source = layout.source.empty() ? table : layout.source, .target = table};
     if (const auto tracked = state.get(kTrackedEntries + table)) copy.connector = TrackedTable::decode(*tracked).connector;

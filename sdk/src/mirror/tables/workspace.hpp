@@ -11,6 +11,7 @@
 #include "layout.hpp"
 #include "marks.hpp"
 #include "state.hpp"
+#include "typed_target.hpp"
 
 namespace sluice::mirror {
 
@@ -33,7 +34,7 @@ struct Origin {
 class Workspace {
  public:
   Workspace(TableTarget& table_target, MirrorOptions mirror_options, const Context& host)
-      : target(table_target), options(std::move(mirror_options)), context(host) {}
+      : target(table_target, host), options(std::move(mirror_options)), context(host) {}
 
   void begin();
   void commit();
@@ -60,7 +61,7 @@ class Workspace {
   [[nodiscard]] std::optional<TableFacts> inspect(const std::string& table);
   [[nodiscard]] bool is_empty(const Table& table);
 
-  TableTarget& target;
+  TypedTarget target;
   const MirrorOptions options;
   const Context& context;
   const Atomicity atomicity = target.atomicity();

@@ -2,10 +2,12 @@
 #include "event_values.hpp"
 
 #include <algorithm>
-#include <charconv>
+
+#include <fmt/format.h>
 
 #include <sluice/change/table_info.hpp>
-#include <sluice/outcome.hpp>
+#include <sluice/values/bytes.hpp>
+#include <sluice/values/numbers.hpp>
 
 #include "sha256.hpp"
 
@@ -17,14 +19,8 @@ constexpr std::string_view kEventTypePrefix = "event value of ";
 
 // Returns nothing unless `text` is \x and pairs of hexadecimal digits.
 std::optional<std::string> decode_event_bytes(std::string_view text) {
-  if (!text.starts_with("\\x") || text.size() % 2 != 0) return std::nullopt;
   std::string bytes;
-  for (std::size_t at = 2; at < text.size(); at += 2) {
-    const std::string_view pair = text.substr(at, 2);
-    unsigned char byte = 0;
-    if (std::from_chars(pair.data(), pair.data() + pair.size(), byte, 16).ptr != pair.data() + pair.size()) return std::nullopt;
-    bytes += static_cast<char>(byte);
-  }
+  if (!text.starts_with("\\x") || !values::decode_hex(text.substr(2), bytes)) return std::nullopt;
   return bytes;
 }
 
@@ -54,12 +50,7 @@ std::string spell_event_time(const Column& column, std::string text, std::string
 }
 
 bool is_json_number(std::string_view text) {
-  try {
-    JsonDocument document;
-    return document.parse(text).kind() == JsonKind::kNumber;
-  } catch (const RecordError&) {
-    return false;
-  }
+  return values::split_number(text, values::NumberSyntax::kJson).has_value();
 }
 
 }  // namespace
@@ -103,6 +94,43 @@ void append_event_value(const Column& column, std::string_view canonical, JsonVa
   } else {
     append_json_string(text, out);
   }
+}
+
+ArrayJson::ArrayJson(const Type& type) : storage_(values::Storage::of(type)) {
+  storage_.nests = true;
+  storage_.children.at(0).precision = 0;  // PostgreSQL's decimals can be NaN
+}
+
+std::string_view ArrayJson::of(JsonValue array) {
+  text_.clear();
+  if (decoder_.decode(array, storage_, /*has_database_text=*/true, value_) == values::Fit::kReplaced) {
+    array.append_json(text_);
+  } else {
+    append(value_);
+  }
+  return text_;
+}
+
+void ArrayJson::append(const values::Value& value) {
+  if (value.kind == TypeKind::kList) {
+    text_ += '[';
+    for (const values::Value& item : value.items()) {
+      if (&item != value.items().data()) text_ += ',';
+      append(item);
+    }
+    text_ += ']';
+    return;
+  }
+  const std::size_t start = text_.size() + 1;  // after the quote
+  values::append_json(value, value.kind == TypeKind::kBinary ? values::JsonStyle::kEvent : values::JsonStyle::kNative, text_);
+  if (value.kind < TypeKind::kDate || value.kind == TypeKind::kTime || text_.ends_with("infinity\"")) return;
+  if (value.kind == TypeKind::kTimestampTz) text_.replace(text_.size() - 2, 1, "+00:00");
+  if (text_[start] == '+') text_.erase(start, 1);
+  const std::size_t year_size = text_.find('-', start + 1) - start;
+  const std::int64_t year = values::parse_integer(std::string_view(text_).substr(start, year_size)).value_or(1);
+  if (year > 0) return;
+  text_.replace(start, year_size, fmt::format("{:04}", 1 - year));
+  text_.insert(text_.size() - 1, " BC");
 }
 
 }  // namespace sluice::compare

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include <sluice/compare/value_form.hpp>
-#include <sluice/json_document.hpp>
+#include <sluice/values/decoder.hpp>
 
 namespace sluice::compare {
 
@@ -16,5 +16,22 @@ namespace sluice::compare {
 [[nodiscard]] std::string_view compared_text(const Column& column, JsonValue value, std::string& buffer);
 // Appends a canonical key value as JSON, spelled like `sample`, which is another value of the column.
 void append_event_value(const Column& column, std::string_view canonical, JsonValue sample, std::string& out);
+
+// Writes the arrays of one column as PostgreSQL's to_json does.
+class ArrayJson {
+ public:
+  explicit ArrayJson(const Type& type);
+
+  // Valid until the next call.
+  [[nodiscard]] std::string_view of(JsonValue array);
+
+ private:
+  void append(const values::Value& value);
+
+  values::Storage storage_;
+  values::Decoder decoder_;
+  values::Value value_;
+  std::string text_;
+};
 
 }  // namespace sluice::compare

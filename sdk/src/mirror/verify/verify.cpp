@@ -11,6 +11,7 @@
 #include <sluice/mirror/mirror.hpp>
 #include <sluice/mirror/verify.hpp>
 
+#include "../tables/typed_target.hpp"
 #include "event_values.hpp"
 #include "row_counts.hpp"
 
@@ -23,8 +24,8 @@ constexpr int kKeyOrdersTriedMax = 24;
 // Presents a table of a TableTarget to the comparison.
 class VerifiedTable final : public compare::Table {
  public:
-  VerifiedTable(TableTarget& target, mirror::Table table, TableFacts facts)
-      : target_(target), table_(std::move(table)), facts_(std::move(facts)) {}
+  VerifiedTable(TableTarget& target, const Context& context, mirror::Table table, TableFacts facts)
+      : target_(target, context, /*checks_originals=*/true), table_(std::move(table)), facts_(std::move(facts)) {}
 
   [[nodiscard]] std::string name() const override { return table_.name; }
   [[nodiscard]] std::uint64_t estimated_rows() const override { return 0; }
@@ -36,7 +37,11 @@ class VerifiedTable final : public compare::Table {
   [[nodiscard]] bool accepts_any_column() const override { return !facts_.columns; }
   [[nodiscard]] std::optional<compare::Column> column_for(const compare::Column& source) const override {
     if (facts_.columns && std::ranges::count(*facts_.columns, source.name) == 0) return std::nullopt;
-    return compare::event_column(source);
+    compare::Column column = compare::event_column(source);
+    // A native array does not keep the spelling of its items.
+    const TypedTable::Column* const stored = typed_.find(source.name);
+    if (stored != nullptr && stored->storage.kind == TypeKind::kList && source.form == compare::Form::kJson) column.form = source.form;
+    return column;
   }
   [[nodiscard]] std::optional<compare::KeyIndex> find_index(const std::vector<std::string>& key) override;
   void select(const std::vector<compare::Column>& columns, const compare::KeyIndex& index) override;
@@ -57,9 +62,11 @@ class VerifiedTable final : public compare::Table {
   void visit_rows(const RowPage& page, const compare::RowVisitor& visit);
   [[nodiscard]] bool load_sample();
 
-  TableTarget& target_;
+  TypedTarget target_;
   mirror::Table table_;
   TableFacts facts_;
+  const TypedTable typed_ = target_.typed(table_);
+  std::unordered_map<std::size_t, compare::ArrayJson> arrays_;  // by position in columns_
   std::vector<compare::Column> columns_;
   std::unordered_map<std::string_view, std::size_t> positions_;  // in columns_
   std::vector<compare::Column> key_;
@@ -85,6 +92,9 @@ void VerifiedTable::select(const std::vector<compare::Column>& columns, const co
   for (std::size_t i = 0; i < columns_.size(); ++i) {
     positions_.emplace(columns_[i].name, i);
     if (columns_[i].key) key_.push_back(columns_[i]);
+    const auto described = std::ranges::find(table_.columns, columns_[i].name, &TableColumn::name);
+    if (columns_[i].form == compare::Form::kJson && described != table_.columns.end() && described->type.kind == TypeKind::kList)
+      arrays_.try_emplace(i, described->type);
   }
 }
 
@@ -105,6 +115,8 @@ void VerifiedTable::visit_rows(const RowPage& page, const compare::RowVisitor& v
       const auto found = positions_.find(field.key());
       if (found == positions_.end()) {
         has_stale_field = has_stale_field || is_stale(field);
+      } else if (const auto array = arrays_.find(found->second); array != arrays_.end() && !field.is_null()) {
+        values[found->second] = array->second.of(field);
       } else if (!field.is_null()) {
         values[found->second] = compare::compared_text(columns_[found->second], field, texts[found->second]);
       }
@@ -189,7 +201,7 @@ std::string verify_action(TableTarget& target, const Context& context, const Act
     }
     std::optional<TableFacts> facts = target.inspect(table->name);
     if (!facts) compare::reject_request(fmt::format("the target has no table {}", table->name));
-    return std::make_unique<VerifiedTable>(target, *std::move(table), *std::move(facts));
+    return std::make_unique<VerifiedTable>(target, context, *std::move(table), *std::move(facts));
   };
   return compare::act_on_target(context, request, open, shared);
 }

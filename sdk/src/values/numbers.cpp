@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/exact/numbers.hpp"
+#include <sluice/values/numbers.hpp>
 
 #include <algorithm>
 #include <array>
@@ -8,55 +8,12 @@
 #include <cstring>
 #include <limits>
 
-namespace sluice::exact {
+namespace sluice::values {
 namespace {
-
-// A number as digits times 10^exponent. The digits have no zero at either end, and may enclose the decimal point.
-struct Significand {
-  bool negative = false;
-  std::string_view digits{};
-  std::int64_t count = 0;
-  std::int64_t exponent = 0;
-};
 
 std::size_t skip_digits(std::string_view text, std::size_t at) {
   while (at < text.size() && text[at] >= '0' && text[at] <= '9') ++at;
   return at;
-}
-
-std::optional<Significand> split_number(std::string_view text) {
-  Significand number{.negative = text.starts_with('-')};
-  if (number.negative) text.remove_prefix(1);
-  const std::size_t point = skip_digits(text, 0);
-  const std::size_t end = point < text.size() && text[point] == '.' ? skip_digits(text, point + 1) : point;
-  if (point == 0 || end == point + 1) return std::nullopt;
-  if (end < text.size()) {
-    if (text[end] != 'e' && text[end] != 'E') return std::nullopt;
-    const std::size_t start = end + (text.substr(end + 1).starts_with('+') ? 2 : 1);
-    std::int32_t exponent = 0;
-    const auto [stop, error] = std::from_chars(text.data() + start, text.data() + text.size(), exponent);
-    if (error != std::errc() || stop != text.data() + text.size()) return std::nullopt;
-    number.exponent = exponent;
-  }
-  std::size_t first = 0;
-  std::size_t last = end;
-  while (first < end && (text[first] == '0' || first == point)) ++first;
-  if (first == end) return Significand{.negative = number.negative};
-  while (text[last - 1] == '0' || last - 1 == point) --last;
-  number.digits = text.substr(first, last - first);
-  number.count = static_cast<std::int64_t>(number.digits.size()) - (first < point && point < last ? 1 : 0);
-  number.exponent += static_cast<std::int64_t>(point) - static_cast<std::int64_t>(last) + (last > point ? 1 : 0);
-  return number;
-}
-
-bool has_same_digits(const Significand& a, const Significand& b) {
-  if (a.count != b.count || a.exponent != b.exponent) return false;
-  for (std::size_t i = 0, j = 0; i < a.digits.size(); ++i, ++j) {
-    if (a.digits[i] == '.') ++i;
-    if (b.digits[j] == '.') ++j;
-    if (a.digits[i] != b.digits[j]) return false;
-  }
-  return true;
 }
 
 template <typename Real>
@@ -76,7 +33,7 @@ std::optional<Real> parse_real(std::string_view text) {
     const auto [end, error] =
         std::to_chars(buffer.data(), buffer.data() + buffer.size(), value, std::chars_format::scientific, precision...);
     const auto printed = error == std::errc() ? split_number({buffer.data(), end}) : std::nullopt;
-    return printed && has_same_digits(*number, *printed);
+    return printed && number->has_same_magnitude(*printed);
   };
   if (prints_same() || (number->count < 100 && prints_same(static_cast<int>(number->count) - 1))) return value;
   return std::nullopt;
@@ -95,6 +52,74 @@ std::optional<Real> parse_exact_real(std::string_view text) {
 }
 
 }  // namespace
+
+std::optional<Number> split_number(std::string_view text, NumberSyntax syntax) {
+  Number number{.negative = text.starts_with('-')};
+  if (number.negative) text.remove_prefix(1);
+  const std::size_t point = skip_digits(text, 0);
+  const std::size_t end = point < text.size() && text[point] == '.' ? skip_digits(text, point + 1) : point;
+  const std::size_t fraction = end > point ? end - point - 1 : 0;
+  if (syntax == NumberSyntax::kSql ? point + fraction == 0 : point == 0 || end == point + 1) return std::nullopt;
+  if (syntax == NumberSyntax::kJson && point > 1 && text[0] == '0') return std::nullopt;
+  if (end < text.size()) {
+    if ((text[end] != 'e' && text[end] != 'E') || text.substr(end + 1).starts_with("+-")) return std::nullopt;
+    const std::size_t start = end + (text.substr(end + 1).starts_with('+') ? 2 : 1);
+    std::int32_t exponent = 0;
+    const auto [stop, error] = std::from_chars(text.data() + start, text.data() + text.size(), exponent);
+    if (error != std::errc() || stop != text.data() + text.size()) return std::nullopt;
+    number.exponent = exponent;
+  }
+  number.written_scale = std::max<std::int64_t>(static_cast<std::int64_t>(fraction) - number.exponent, 0);
+  std::size_t first = 0;
+  std::size_t last = end;
+  while (first < end && (text[first] == '0' || first == point)) ++first;
+  if (first == end) return Number{.negative = number.negative, .written_scale = number.written_scale};
+  while (text[last - 1] == '0' || last - 1 == point) --last;
+  number.digits = text.substr(first, last - first);
+  number.count = static_cast<std::int64_t>(number.digits.size()) - (first < point && point < last ? 1 : 0);
+  number.exponent += static_cast<std::int64_t>(point) - static_cast<std::int64_t>(last) + (last > point ? 1 : 0);
+  return number;
+}
+
+bool Number::has_same_magnitude(const Number& other) const {
+  if (count != other.count || exponent != other.exponent) return false;
+  for (std::size_t i = 0, j = 0; i < digits.size(); ++i, ++j) {
+    if (digits[i] == '.') ++i;
+    if (other.digits[j] == '.') ++j;
+    if (digits[i] != other.digits[j]) return false;
+  }
+  return true;
+}
+
+bool is_non_finite(std::string_view text) {
+  return text == "NaN" || text == "Infinity" || text == "-Infinity";
+}
+
+void append_rounded(const Number& number, std::int64_t scale, std::string& out) {
+  const std::size_t point = number.digits.find('.');
+  const auto digit_at = [&](std::int64_t power) {
+    const std::int64_t index = number.whole_digits() - 1 - power;
+    if (index < 0 || index >= number.count) return '0';
+    const auto at = static_cast<std::size_t>(index);
+    return number.digits[at < point ? at : at + 1];
+  };
+  // The digits are written from the lowest, for the carry.
+  const std::size_t start = out.size();
+  bool carry = digit_at(-scale - 1) >= '5';
+  const bool is_zero = number.count == 0 || (!carry && number.whole_digits() <= -scale);
+  const std::int64_t end = is_zero ? 1 : std::max<std::int64_t>(number.whole_digits(), 1);
+  for (std::int64_t power = std::min<std::int64_t>(-scale, 0); power < end || carry; ++power) {
+    if (power == 0 && scale > 0) out += '.';
+    char digit = power < -scale ? '0' : digit_at(power);
+    if (carry && power >= -scale) {
+      carry = digit == '9';
+      digit = carry ? '0' : static_cast<char>(digit + 1);
+    }
+    out += digit;
+  }
+  if (number.negative && !is_zero) out += '-';
+  std::reverse(out.begin() + static_cast<std::ptrdiff_t>(start), out.end());
+}
 
 std::optional<Int128> parse_decimal(std::string_view text, int precision, int scale) {
   const auto number = split_number(text);
@@ -141,7 +166,7 @@ void append_decimal(std::string_view bytes, int scale, std::string& out) {
   }
   const std::size_t start = out.size();
   const bool is_plain = scale >= 0 && scale <= 100;
-  const std::size_t fraction = is_plain ? scale : 0;
+  const std::size_t fraction = is_plain ? static_cast<std::size_t>(scale) : 0;
   for (std::size_t digits = 0; count > 0 || digits <= fraction; ++digits) {
     std::uint64_t rest = 0;
     for (std::size_t i = count; i-- > 0;) {
@@ -157,4 +182,4 @@ void append_decimal(std::string_view bytes, int scale, std::string& out) {
   if (!is_plain) out.append("e").append(std::to_string(-std::int64_t{scale}));
 }
 
-}  // namespace sluice::exact
+}  // namespace sluice::values

@@ -1,24 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/exact/times.hpp"
+#include <sluice/values/times.hpp>
 
-#include <fmt/format.h>
-
+#include <array>
+#include <charconv>
 #include <chrono>
-#include <iterator>
 
-namespace sluice::exact {
+namespace sluice::values {
 namespace {
 
-constexpr std::int64_t kDaySeconds = 86'400;
+constexpr int kClockDigits = 9;
+constexpr std::int64_t kSecondNanoseconds = 1'000'000'000;
 // std::chrono has only 16-bit years, but the calendar repeats after 400.
 constexpr std::int64_t kCycleYears = 400;
 constexpr std::int64_t kCycleDays = 146'097;
-
-std::int64_t counts_per_second(int digits) {
-  std::int64_t counts = 1;
-  for (int i = 0; i < digits; ++i) counts *= 10;
-  return counts;
-}
 
 // After an error, every function returns a harmless value and finished() is false.
 class TimeScanner {
@@ -48,17 +42,18 @@ class TimeScanner {
     return valid_ ? std::chrono::sys_days(date).time_since_epoch().count() + (year / kCycleYears * kCycleDays) : 0;
   }
 
-  std::int64_t time_of_day(int digits) {
+  Moment time_of_day() {
     std::int64_t count = number(2, 2, 24);
     require(take(':'));
     count = (count * 60) + number(2, 2, 59);
     count = (count * 60) + (take(':') ? number(2, 2, 59) : 0);
     const bool has_fraction = take('.');
     require(!has_fraction || at_digit());
-    for (int i = 0; i < digits; ++i) count = (count * 10) + (has_fraction && at_digit() ? number(1, 1, 9) : 0);
-    while (has_fraction && at_digit()) require(number(1, 1, 9) == 0);
-    require(count <= kDaySeconds * counts_per_second(digits));
-    return count;
+    for (int i = 0; i < kClockDigits; ++i) count = (count * 10) + (has_fraction && at_digit() ? number(1, 1, 9) : 0);
+    bool is_rounded = false;
+    while (has_fraction && at_digit()) is_rounded = number(1, 1, 9) != 0 || is_rounded;
+    require(count <= kDaySeconds * kSecondNanoseconds);
+    return {.nanoseconds = count, .has_clock = true, .is_rounded = is_rounded};
   }
 
   std::int64_t offset_seconds() {
@@ -93,15 +88,55 @@ int infinity_sign(std::string_view text) {
   return static_cast<int>(text == "infinity") - static_cast<int>(text == "-infinity");
 }
 
+std::optional<std::int64_t> exact_count(const Moment& moment, int digits) {
+  const std::int64_t unit = counts_per_second(kClockDigits - digits);
+  const Int128 count = moment.nanoseconds / unit;
+  if (moment.is_rounded || count * unit != moment.nanoseconds || count >= INT64_MAX || count <= -INT64_MAX) return std::nullopt;
+  return static_cast<std::int64_t>(count);
+}
+
+void append_padded(std::uint64_t number, int width, std::string& out) {
+  std::array<char, 20> digits{};
+  char* const end = std::to_chars(digits.data(), digits.data() + digits.size(), number).ptr;
+  for (auto size = end - digits.data(); size < width; ++size) out += '0';
+  out.append(digits.data(), end);
+}
+
 void append_finite_date(std::int64_t days, std::string& out) {
   const std::chrono::year_month_day date(std::chrono::sys_days(std::chrono::days(days % kCycleDays)));
   const std::int64_t year = static_cast<int>(date.year()) + (days / kCycleDays * kCycleYears);
   if (year < 0 || year > 9999) out += year < 0 ? '-' : '+';
-  fmt::format_to(std::back_inserter(out), "{:04}-{:02}-{:02}", std::abs(year), static_cast<unsigned>(date.month()),
-                 static_cast<unsigned>(date.day()));
+  append_padded(static_cast<std::uint64_t>(std::abs(year)), 4, out);
+  append_padded(static_cast<unsigned>(date.month()), 2, out += '-');
+  append_padded(static_cast<unsigned>(date.day()), 2, out += '-');
 }
 
 }  // namespace
+
+std::int64_t counts_per_second(int digits) {
+  std::int64_t counts = 1;
+  for (int i = 0; i < digits; ++i) counts *= 10;
+  return counts;
+}
+
+std::optional<Moment> parse_moment(std::string_view text) {
+  if (const int sign = infinity_sign(text); sign != 0) return Moment{.infinity = sign};
+  TimeScanner scanner(text);
+  const std::int64_t seconds = scanner.days() * kDaySeconds;
+  Moment moment;
+  if (scanner.take('T') || scanner.take(' ') || scanner.take('t')) {
+    moment = scanner.time_of_day();
+    if (!scanner.finished()) moment.offset = scanner.offset_seconds();
+  }
+  moment.nanoseconds += Int128{seconds - moment.offset.value_or(0)} * kSecondNanoseconds;
+  return scanner.finished() ? std::optional(moment) : std::nullopt;
+}
+
+std::optional<Moment> parse_clock(std::string_view text) {
+  TimeScanner scanner(text);
+  const Moment moment = scanner.time_of_day();
+  return scanner.finished() && !text.ends_with('C') ? std::optional(moment) : std::nullopt;
+}
 
 std::optional<std::int32_t> parse_date(std::string_view text) {
   if (const int sign = infinity_sign(text); sign != 0) return sign * INT32_MAX;
@@ -112,21 +147,14 @@ std::optional<std::int32_t> parse_date(std::string_view text) {
 }
 
 std::optional<std::int64_t> parse_time(std::string_view text, int digits) {
-  TimeScanner scanner(text);
-  const std::int64_t count = scanner.time_of_day(digits);
-  return scanner.finished() && !text.ends_with('C') ? std::optional(count) : std::nullopt;
+  const auto moment = parse_clock(text);
+  return moment ? exact_count(*moment, digits) : std::nullopt;
 }
 
 std::optional<std::int64_t> parse_timestamp(std::string_view text, int digits, bool zoned) {
-  if (const int sign = infinity_sign(text); sign != 0) return sign * INT64_MAX;
-  TimeScanner scanner(text);
-  std::int64_t seconds = scanner.days() * kDaySeconds;
-  scanner.require(scanner.take('T') || scanner.take(' ') || scanner.take('t'));
-  const std::int64_t time = scanner.time_of_day(digits);
-  if (zoned) seconds -= scanner.offset_seconds();
-  const Int128 count = (Int128{seconds} * counts_per_second(digits)) + time;
-  if (!scanner.finished() || count >= INT64_MAX || count <= -INT64_MAX) return std::nullopt;
-  return static_cast<std::int64_t>(count);
+  const auto moment = parse_moment(text);
+  if (moment && moment->infinity != 0) return moment->infinity * INT64_MAX;
+  return moment && moment->has_clock && moment->offset.has_value() == zoned ? exact_count(*moment, digits) : std::nullopt;
 }
 
 void append_date(std::int64_t days, std::string& out) {
@@ -136,10 +164,13 @@ void append_date(std::int64_t days, std::string& out) {
 
 void append_time(std::int64_t count, int digits, std::string& out) {
   if (count < 0) out += '-';
-  const std::uint64_t size = count < 0 ? 0 - static_cast<std::uint64_t>(count) : count;
-  const std::uint64_t seconds = size / counts_per_second(digits);
-  fmt::format_to(std::back_inserter(out), "{:02}:{:02}:{:02}", seconds / 3600, seconds / 60 % 60, seconds % 60);
-  if (digits > 0) fmt::format_to(std::back_inserter(out), ".{:0{}}", size % counts_per_second(digits), digits);
+  const std::uint64_t size = count < 0 ? 0 - static_cast<std::uint64_t>(count) : static_cast<std::uint64_t>(count);
+  const auto unit = static_cast<std::uint64_t>(counts_per_second(digits));
+  const std::uint64_t seconds = size / unit;
+  append_padded(seconds / 3600, 2, out);
+  append_padded(seconds / 60 % 60, 2, out += ':');
+  append_padded(seconds % 60, 2, out += ':');
+  if (digits > 0) append_padded(size % unit, digits, out += '.');
 }
 
 void append_timestamp(Int128 count, int digits, bool zoned, std::string& out) {
@@ -155,4 +186,4 @@ void append_timestamp(Int128 count, int digits, bool zoned, std::string& out) {
   if (zoned) out += 'Z';
 }
 
-}  // namespace sluice::exact
+}  // namespace sluice::values

@@ -1,0 +1,125 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "typed_rows.hpp"
+
+#include <algorithm>
+
+#include <sluice/compare/value_form.hpp>
+
+namespace sluice::mirror {
+namespace {
+
+class OriginalRestorer {
+ public:
+  OriginalRestorer(const TypedTable& table, bool checks) : table_(table), checks_(checks) {}
+
+  [[nodiscard]] std::string restore(std::string_view stored) {
+    std::map<std::string_view, JsonValue> changes;  // a missing value removes the field
+    const JsonValue row = row_.parse(stored);
+    for (const auto& [name, column] : table_.columns) {
+      if (!column.has_originals || column.source_has_originals) continue;
+      const JsonValue original = row[column.original];
+      changes.emplace(column.original, JsonValue());
+      if (original.kind() != JsonKind::kString) continue;
+      const JsonValue value = column.storage.kind >= TypeKind::kList && original.text() == "null" ? null_ : original;
+      if (!checks_ || stored_text(value, column) == stored_text(row[name], column)) changes.emplace(name, value);
+    }
+    std::vector<Field> fields;
+    for (const JsonValue field : row) {
+      if (!changes.contains(field.key())) fields.push_back({.name = field.key(), .value = field});
+    }
+    for (const auto& [name, value] : changes) {
+      if (value.exists()) fields.push_back({.name = name, .value = value});
+    }
+    std::string restored;
+    append_json_object(fields, restored);
+    return restored;
+  }
+
+ private:
+  [[nodiscard]] std::string stored_text(JsonValue field, const StoredColumn& column) {
+    static_cast<void>(decoder_.decode(field, column.storage, /*has_database_text=*/true, value_));
+    std::string text;
+    values::append_json(value_, values::JsonStyle::kNative, text);
+    std::string canonical;
+    compare::append_canonical(compare::Form::kJson, text, canonical);
+    return canonical;
+  }
+
+  const TypedTable& table_;
+  const bool checks_;
+  JsonDocument row_;
+  JsonDocument constant_;
+  const JsonValue null_ = constant_.parse("null");
+  values::Decoder decoder_;
+  values::Value value_;
+};
+
+}  // namespace
+
+TypedTable::TypedTable(Table definition, std::vector<StoredColumn> stored) : table(std::move(definition)) {
+  for (StoredColumn& each : stored) {
+    Column column{std::move(each)};
+    column.original = values::original_column(column.name);
+    column.source_has_originals = std::ranges::count(table.columns, column.original, &TableColumn::name) > 0;
+    if (column.source_has_originals) {
+      column.has_originals = true;
+    } else if (column.has_originals) {
+      table.columns.push_back({.name = column.original, .type = {.kind = TypeKind::kString}});
+    }
+    columns.emplace(column.name, column);
+  }
+}
+
+const TypedTable::Column* TypedTable::find(std::string_view name) const {
+  const auto found = columns.find(name);
+  return found == columns.end() ? nullptr : &found->second;
+}
+
+void TypedFields::decode(const TypedTable& table, std::span<const Field> fields, values::Decoder& decoder) {
+  fields_.assign(fields.begin(), fields.end());
+  if (values_.size() < fields.size()) values_.resize(fields.size());
+  misfits_.clear();
+  exact_.clear();
+  for (std::size_t i = 0; i < fields_.size(); ++i) {
+    const TypedTable::Column* const column = table.find(fields_[i].name);
+    if (column == nullptr) continue;
+    const values::Fit fit = decoder.decode(fields_[i].value, column->storage, /*has_database_text=*/true, values_[i]);
+    fields_[i].typed = &values_[i];
+    if (fit != values::Fit::kExact) {
+      misfits_.push_back({.column = column, .fit = fit, .value = fields_[i].value});
+    } else if (column->has_originals && !column->source_has_originals) {
+      exact_.push_back(column);
+    }
+  }
+}
+
+void TypedFields::add_originals() {
+  if (misfits_.empty() && exact_.empty()) return;
+  json_ = "[null";
+  for (const Misfit& misfit : misfits_) {
+    text_.clear();
+    values::append_original(misfit.value, text_);
+    append_json_string(text_, json_ += ',');
+  }
+  auto item = originals_.parse(json_ += ']').begin();
+  for (const TypedTable::Column* const column : exact_) fields_.push_back({.name = column->original, .value = *item});
+  for (const Misfit& misfit : misfits_) {
+    const Field original{.name = misfit.column->original, .value = *++item};
+    // The source's own original is closer to the truth.
+    const auto own = std::ranges::find(fields_, original.name, &Field::name);
+    if (own == fields_.end()) {
+      fields_.push_back(original);
+    } else if (own->value.is_null()) {
+      *own = original;
+    }
+  }
+}
+
+void restore_originals(const TypedTable& table, bool checks, RowPage& page) {
+  OriginalRestorer restorer(table, checks);
+  for (StoredRow& row : page.rows) {
+    if (row.values.find(values::kOriginalPrefix) != std::string::npos) row.values = restorer.restore(row.values);
+  }
+}
+
+}  // namespace sluice::mirror

@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "typed_target.hpp"
+
+#include <algorithm>
+#include <deque>
+
+namespace sluice::mirror {
+namespace {
+
+TableColumn originals_of(const std::string& column) {
+  return {.name = values::original_column(column), .type = {.kind = TypeKind::kString}};
+}
+
+const std::string& published_name(const Table& table) {
+  return table.staging_for.empty() ? table.name : table.staging_for;
+}
+
+}  // namespace
+
+TableTarget& TypedTarget::uncached() {
+  tables_.clear();
+  return target_;
+}
+
+const TypedTable& TypedTarget::typed(const Table& table) {
+  if (const auto found = tables_.find(table.name); found != tables_.end()) return found->second;
+  return tables_.try_emplace(table.name, table, target_.stored_columns(table)).first->second;
+}
+
+std::vector<std::pair<std::string, std::string>> TypedTarget::take_all_reports() {
+  for (auto& [table, reason] : target_.take_reports()) report_incomplete(std::move(table), std::move(reason));
+  return take_reports();
+}
+
+// The originals move first, because the engine repeats the change only while the column itself is unchanged.
+void TypedTarget::alter(const Table& table, const ColumnChange& change) {
+  using enum ColumnChange::Kind;
+  const TypedTable::Column* const column = typed(table).find(change.before.name);
+  if ((change.kind == kDrop || change.kind == kRename) && column != nullptr && column->has_originals && !column->source_has_originals) {
+    const Table before = typed(table).table;
+    uncached().alter(before, {.kind = change.kind,
+                              .before = originals_of(change.before.name),
+                              .after = change.kind == kRename ? originals_of(change.after.name) : TableColumn()});
+  }
+  const Table before = typed(table).table;
+  uncached().alter(before, change);
+}
+
+// It needs no barrier, because earlier records fit a table with one more column.
+void TypedTarget::add_originals(const Table& table, const std::string& column) {
+  const Table before = typed(table).table;
+  target_.flush();
+  uncached().alter(before, {.after = originals_of(column)});
+  if (const TypedTable::Column* const added = typed(table).find(column); added != nullptr && !added->has_originals) {
+    throw TransientError("mirror.held", "a value does not fit column " + table.name + '.' + column,
+                         {.hint = "Add a string column named " + added->original + " to keep such values, or widen the column."});
+  }
+}
+
+// A target that copies the rows needs the same columns in both tables.
+void TypedTarget::publish(const Table& staging, bool redefines) {
+  const Table live{.name = staging.staging_for, .columns = staging.columns, .native_types = staging.native_types};
+  const auto has_originals = [&](const Table& table, const std::string& name) {
+    const TypedTable::Column* const column = typed(table).find(name);
+    return column == nullptr ? std::nullopt : std::optional(column->has_originals);
+  };
+  for (const TableColumn& column : staging.columns) {
+    const std::optional<bool> staged = redefines ? std::nullopt : has_originals(staging, column.name);
+    if (staged && has_originals(live, column.name) == !*staged) add_originals(*staged ? live : staging, column.name);
+  }
+  const Table complete = typed(staging).table;
+  uncached().publish(complete, redefines);
+}
+
+std::optional<std::string> TypedTarget::decode(const Table& table, const RowOperation& operation) {
+  const TypedTable& found = typed(table);
+  key_.decode(found, operation.key, decoder_);
+  values_.decode(found, operation.values, decoder_);
+  for (const TypedFields* const fields : {&key_, &values_}) {
+    for (const TypedFields::Misfit& misfit : fields->misfits()) {
+      if (misfit.column->must_fit) throw values::key_misfit(published_name(table), misfit.column->name);
+      if (!misfit.column->has_originals) return misfit.column->name;
+    }
+  }
+  return std::nullopt;
+}
+
+void TypedTarget::write(const Table& table, const RowOperation& operation) {
+  if (typed(table).columns.empty()) return target_.write(table, operation);
+  while (const auto column = decode(table, operation)) add_originals(table, *column);
+  for (const TypedFields::Misfit& misfit : values_.misfits()) misfits_.add(published_name(table), misfit.column->name, misfit.fit);
+  if (operation.key_is_whole_row) key_.add_originals();
+  values_.add_originals();
+  RowOperation decoded = operation;
+  decoded.key = key_.fields();
+  decoded.values = values_.fields();
+  target_.write(typed(table).table, decoded);
+}
+
+RowPage TypedTarget::read(const Table& table, const RowQuery& query) {
+  const TypedTable& found = typed(table);
+  if (found.columns.empty()) return target_.read(table, query);
+  std::deque<TypedFields> decoded;
+  std::vector<std::vector<Field>> matches;
+  const auto is_not_stored = [](const TypedFields::Misfit& misfit) { return misfit.column->must_fit || !misfit.column->has_originals; };
+  for (const std::vector<Field>& match : query.matches) {
+    TypedFields& fields = decoded.emplace_back();
+    fields.decode(found, match, decoder_);
+    if (std::ranges::any_of(fields.misfits(), is_not_stored)) continue;
+    if (!query.matches_key) fields.add_originals();
+    matches.push_back(fields.fields());
+  }
+  if (matches.empty() && !query.matches.empty()) return {};
+  RowQuery typed_query = query;
+  typed_query.matches = matches;
+  RowPage page = target_.read(found.table, typed_query);
+  restore_originals(found, checks_originals_, page);
+  return page;
+}
+
+}  // namespace sluice::mirror
