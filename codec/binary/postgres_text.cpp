@@ -1,87 +1,62 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "codec/binary/postgres_text.hpp"
 
-#include <charconv>
+#include <sluice/values/array_text.hpp>
+#include <sluice/values/bytes.hpp>
 
 #include "codec/value/json.hpp"
 
 namespace sluice::format {
 namespace {
 
-// Accepts only what the server writes: no spaces between elements, and no lower bounds, which a list cannot keep.
-class PostgresArrayReader {
- public:
-  PostgresArrayReader(std::string_view text, Arena& arena) : rest_(text), arena_(arena) {}
+using ArrayToken = values::ArrayScanner::Token;
 
-  Value read_all() {
-    const Value array = read_array(1);
-    require(rest_.empty());
-    return array;
-  }
+void require_array(bool condition) {
+  if (!condition) throw FormatError("the schema expects an array, but the string is not a PostgreSQL array such as {1,2}");
+}
 
- private:
-  static void require(bool condition) {
-    if (!condition) throw FormatError("the schema expects an array, but the string is not a PostgreSQL array such as {1,2}");
-  }
-  bool skip(char c) {
-    if (!rest_.starts_with(c)) return false;
-    rest_.remove_prefix(1);
-    return true;
-  }
+// Accepts only what the server writes, so no spaces between elements.
+Value read_array_element(const values::ArrayScanner& scanner, Arena& arena) {
+  std::string buffer;
+  const std::string_view text = scanner.item(buffer);
+  if (scanner.is_quoted()) return Value::string(arena.copy(text));
+  require_array(text.find_first_of("\\ \t\r\n") == std::string_view::npos);
+  // `box` is the one type whose elements are separated by semicolons and have unquoted commas.
+  if (text.starts_with('(') && transform::is_json_number(text.substr(1)))
+    throw FormatError("an array of PostgreSQL's box type cannot be converted; write it to a string");
+  return Value::string(text);
+}
 
-  Value read_array(std::size_t depth) {
-    require(skip('{'));
-    Value array = Value::array();
-    if (skip('}')) return array;
-    do {
-      check_limits(depth, arena_);
-      array.push(arena_, rest_.starts_with('{') ? read_array(depth + 1) : read_element());
-    } while (skip(','));
-    require(skip('}'));
-    return array;
-  }
-
-  Value read_element() {
-    if (skip('"')) return read_quoted();
-    const std::string_view word = rest_.substr(0, rest_.find_first_of(",{}\"\\ \t\r\n"));
-    require(!word.empty());
-    rest_.remove_prefix(word.size());
-    // `box` is the one type whose elements are separated by semicolons and have unquoted commas.
-    if (word.starts_with('(') && transform::is_json_number(word.substr(1)))
-      throw FormatError("an array of PostgreSQL's box type cannot be converted; write it to a string");
-    return word == "NULL" ? Value() : Value::string(word);
-  }
-
-  Value read_quoted() {
-    std::string text;
-    while (!skip('"')) {
-      skip('\\');
-      require(!rest_.empty());
-      text += rest_.front();
-      rest_.remove_prefix(1);
+// Reads from an opening brace to its closing one.
+Value read_array_elements(values::ArrayScanner& scanner, Arena& arena) {
+  Value array = Value::array();
+  for (ArrayToken token = scanner.next(); token != ArrayToken::kClose; token = scanner.next()) {
+    require_array(token != ArrayToken::kInvalid);
+    check_limits(static_cast<std::size_t>(scanner.depth()), arena);
+    if (token == ArrayToken::kOpen) {
+      array.push(arena, read_array_elements(scanner, arena));
+    } else {
+      array.push(arena, token == ArrayToken::kNull ? Value() : read_array_element(scanner, arena));
     }
-    return Value::string(arena_.copy(text));
   }
-
-  std::string_view rest_;
-  Arena& arena_;
-};
+  return array;
+}
 
 }  // namespace
 
 std::optional<std::string> parse_bytea(std::string_view text) {
-  if (!text.starts_with("\\x") || text.size() % 2 != 0) return std::nullopt;
   std::string bytes;
-  for (std::size_t at = 2; at < text.size(); at += 2) {
-    unsigned char byte = 0;
-    if (std::from_chars(text.data() + at, text.data() + at + 2, byte, 16).ptr != text.data() + at + 2) return std::nullopt;
-    bytes += static_cast<char>(byte);
-  }
+  if (!text.starts_with("\\x") || !values::decode_hex(text.substr(2), bytes)) return std::nullopt;
   return bytes;
 }
 
 Value parse_postgres_array(std::string_view text, Arena& arena) {
-  return PostgresArrayReader(text, arena).read_all();
+  values::ArrayScanner scanner(text);
+  // A list cannot keep lower bounds.
+  require_array(!scanner.has_bounds() && scanner.next() == ArrayToken::kOpen);
+  const Value array = read_array_elements(scanner, arena);
+  require_array(scanner.next() == ArrayToken::kEnd);
+  return array;
 }
 
 Value postgres_element_as(Kind kind, const Value& element) {

@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <sluice/values/numbers.hpp>
+
 #include "codec/value/decimal.hpp"
 #include "codec/value/json.hpp"
 
@@ -72,12 +74,9 @@ Unscaled encode_unscaled(std::string_view literal, std::int64_t scale) {
 
 std::int64_t scale_of_literal(std::string_view literal) {
   (void)checked_decimal(literal);
-  // With a last digit of 1, the parser drops no trailing zeros.
-  std::string marked(literal);
-  marked[std::min(literal.find_first_of("eE"), literal.size()) - 1] = '1';
-  const std::int64_t scale = -transform::Decimal::parse(marked).exponent;
+  const std::int64_t scale = values::split_number(literal).value_or(values::Number()).written_scale;
   if (scale > kDecimalDigitsMax) throw FormatError("a decimal's scale is beyond the limit of 1000 digits");
-  return std::max<std::int64_t>(scale, 0);
+  return scale;
 }
 
 }  // namespace sluice::format

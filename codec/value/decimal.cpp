@@ -3,26 +3,17 @@
 
 #include <algorithm>
 
+#include <sluice/values/numbers.hpp>
+
 #include "codec/value/json.hpp"
 
 namespace sluice::transform {
 
 Decimal Decimal::parse(std::string_view literal) {
-  constexpr std::int64_t kExponentMax = std::int64_t{1} << 56;
-  Decimal number{.negative = literal.starts_with('-')};
-  const std::size_t mark = std::min(literal.find_first_of("eE"), literal.size());
-  for (const char c : literal.substr(mark)) {
-    if (c >= '0' && c <= '9') number.exponent = std::min(number.exponent * 10 + (c - '0'), kExponentMax);
-  }
-  if (literal.substr(mark).contains('-')) number.exponent = -number.exponent;
-  bool fraction = false;
-  for (const char c : literal.substr(0, mark)) {
-    if (fraction) --number.exponent;
-    if (c == '.') fraction = true;
-    if (c > '0' || (c == '0' && !number.digits.empty())) number.digits += c;
-  }
-  for (; number.digits.ends_with('0'); number.digits.pop_back()) ++number.exponent;
-  if (number.digits.empty()) return {};
+  const auto parts = values::split_number(literal, values::NumberSyntax::kSql);
+  if (!parts || parts->count == 0) return {};
+  Decimal number{.negative = parts->negative, .digits = std::string(parts->digits), .exponent = parts->exponent};
+  std::erase(number.digits, '.');
   return number;
 }
 

@@ -2,8 +2,11 @@
 #include <algorithm>
 #include <cmath>
 #include <iterator>
+#include <utility>
 
 #include <fmt/format.h>
+
+#include <sluice/values/numbers.hpp>
 
 #include "connectors/lib/debezium/scan.hpp"
 #include "connectors/lib/debezium/values.hpp"
@@ -55,13 +58,13 @@ struct Decimal {
 };
 
 // The result has no digits if the text is not a number.
-Decimal parse_decimal(std::string_view text) {
-  Decimal number{.negative = take(text, "-"), .digits = std::string(take_digits(text))};
-  if (take(text, ".")) {
-    number.scale = std::ssize(text);
-    number.digits += take_digits(text);
-  }
-  if (!text.empty()) number.digits.clear();
+Decimal decimal_of(std::string_view text) {
+  auto parts = values::split_number(text, values::NumberSyntax::kSql);
+  // A database writes no exponent, and one could make the digits very long.
+  if (!parts || parts->written_exponent) return {};
+  Decimal number{.negative = std::exchange(parts->negative, false), .scale = parts->written_scale};
+  values::append_rounded(*parts, number.scale, number.digits);
+  std::erase(number.digits, '.');
   return number;
 }
 
@@ -98,7 +101,7 @@ Loss append_decimal(const Column& column, cdc::DecimalMode mode, std::string_vie
     out += text == "NaN" ? R"("NAN")" : fmt::format(R"("{}_INFINITY")", text.front() == '-' ? "NEGATIVE" : "POSITIVE");
     return Loss::kNone;
   }
-  Decimal number = column.type == Type::kMoney ? parse_money(text, column.scale) : parse_decimal(text);
+  Decimal number = column.type == Type::kMoney ? parse_money(text, column.scale) : decimal_of(text);
   if (number.digits.empty()) return Loss::kUnrepresentable;
   if (mode == kDouble) return append_real(number.text(), out);
   const bool is_variable = column.type == Type::kVariableDecimal;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <chrono>
 #include <iterator>
 
 #include <fmt/format.h>
+
+#include <sluice/values/times.hpp>
 
 #include "connectors/lib/cdc/envelope.hpp"
 #include "connectors/lib/debezium/scan.hpp"
@@ -18,7 +19,6 @@ constexpr std::int64_t kMinuteUs = 60 * kSecondUs;
 constexpr std::int64_t kHourUs = 60 * kMinuteUs;
 constexpr std::int64_t kDayUs = 24 * kHourUs;
 constexpr std::int64_t kMonthUs = kDayUs * 1461 / 48;  // a twelfth of 365.25 days
-constexpr std::int64_t kDaysIn400Years = 146'097;
 constexpr std::size_t kFractionDigits = 6;
 
 // Returns false on overflow.
@@ -61,31 +61,6 @@ void append_clock(std::int64_t us, std::size_t digits_min, std::string& out) {
   append_second_fraction(us, digits_min, out);
 }
 
-struct Moment {
-  std::int64_t year = 0;  // 0 is 1 BC
-  std::uint8_t month = 0;
-  std::uint8_t day = 0;
-  std::int64_t epoch_day = 0;
-  std::int64_t us_of_day = 0;
-};
-
-std::optional<Moment> parse_moment(std::string_view text) {
-  Moment at;
-  const bool is_bc = text.ends_with(" BC");
-  if (is_bc) text.remove_suffix(3);
-  std::uint32_t year = 0;
-  if (!take_number(text, year) || !take(text, "-") || !take_number(text, at.month) || !take(text, "-") || !take_number(text, at.day))
-    return std::nullopt;
-  if (take(text, " ")) at.us_of_day = take_clock(text).value_or(-1);
-  take(text, "+00");
-  at.year = is_bc ? 1 - std::int64_t{year} : year;
-  // std::chrono::year has only 16 bits.
-  const auto date = std::chrono::year(static_cast<int>(at.year % 400)) / at.month / at.day;
-  if (!text.empty() || !date.ok() || at.us_of_day < 0 || at.us_of_day >= kDayUs) return std::nullopt;
-  at.epoch_day = std::chrono::sys_days(date).time_since_epoch().count() + (at.year / 400 * kDaysIn400Years);
-  return at;
-}
-
 // Debezium's stand-ins for infinity and -infinity.
 std::pair<std::string_view, std::string_view> infinities(const Column& column, TimeMode mode) {
   if (column.type == Type::kZonedTimestamp) return {R"("infinity")", R"("-infinity")"};
@@ -124,21 +99,21 @@ Loss append_timestamp(const Column& column, TimeMode mode, std::string_view text
     out += text.front() == '-' ? past : future;
     return Loss::kNone;
   }
-  const std::optional<Moment> at = parse_moment(text);
+  const std::optional<values::Moment> at = values::parse_moment(text);
   if (!at) return Loss::kInvalidDate;
+  const values::Int128 us = at->nanoseconds / 1000;
+  const auto us_of_day = static_cast<std::int64_t>(((us % kDayUs) + kDayUs) % kDayUs);
+  const auto epoch_day = static_cast<std::int64_t>((us - us_of_day) / kDayUs);
   if (const bool is_zoned = column.type == Type::kZonedTimestamp; is_zoned || mode == TimeMode::kIsoString) {
-    out += at->year > 9999 ? "\"+" : "\"";
-    append_padded(out, at->year < 0 ? "-" : "", std::abs(at->year), 4);
-    append_padded(out, "-", at->month, 2);
-    append_padded(out, "-", at->day, 2);
-    if (column.type != Type::kDate) append_clock(at->us_of_day, is_zoned ? static_cast<std::size_t>(column.precision) : 0, out += 'T');
+    values::append_date(epoch_day, out += '"');
+    if (column.type != Type::kDate) append_clock(us_of_day, is_zoned ? static_cast<std::size_t>(column.precision) : 0, out += 'T');
     out += "Z\"";
     return Loss::kNone;
   }
   std::int64_t unit = counts_milliseconds(column, mode) ? 1000 : 1;
   if (column.type == Type::kDate) unit = kDayUs;
-  std::int64_t count = at->us_of_day / unit;
-  if (!add_product(count, at->epoch_day, kDayUs / unit)) return Loss::kUnrepresentable;
+  std::int64_t count = us_of_day / unit;
+  if (!add_product(count, epoch_day, kDayUs / unit)) return Loss::kUnrepresentable;
   cdc::append_number(out, "", count);
   return Loss::kNone;
 }

@@ -1,20 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/debezium/values.hpp"
 
+#include <sluice/values/array_text.hpp>
+
 #include "connectors/lib/cdc/envelope.hpp"
 #include "connectors/lib/debezium/scan.hpp"
 
 namespace sluice::debezium {
 namespace {
 
-// Reads an element of an array, or a key or value of an hstore. Returns nothing for NULL.
+// Reads a key or value of an hstore. Returns nothing for NULL.
 std::optional<std::string> take_item(std::string_view& text) {
+  if (take(text, "NULL") || !take(text, "\"")) return std::nullopt;
   std::string item;
-  if (!take(text, "\"")) {
-    item = text.substr(0, text.find_first_of(",}"));
-    text.remove_prefix(item.size());
-    return item == "NULL" ? std::nullopt : std::optional(item);
-  }
   for (; !text.empty() && !take(text, "\""); text.remove_prefix(1)) {
     if (text.size() > 1) take(text, "\\");
     item += text.front();
@@ -133,19 +131,22 @@ Loss append_value(const Column& column, const Settings& settings, std::string_vi
     return found == Loss::kFloatAsString && !settings.schemas ? Loss::kNone : found;
   };
   if (!column.is_array) return append_one(text);
-  Loss loss = Loss::kNone;
-  if (text.starts_with('[')) {
-    loss = Loss::kArrayShape;
-    text.remove_prefix(text.find('=') + 1);
-  }
-  if (!take(text, "{") || text.starts_with('{')) return Loss::kArrayShape;
+  using Token = values::ArrayScanner::Token;
+  values::ArrayScanner scanner(text);
+  if (scanner.next() != Token::kOpen) return Loss::kArrayShape;
+  Loss loss = scanner.has_bounds() ? Loss::kArrayShape : Loss::kNone;
+  const std::size_t array_start = out.size();
   out += '[';
-  for (bool more = text != "}"; more;) {
+  std::string buffer;
+  for (Token token = scanner.next(); token != Token::kClose; token = scanner.next()) {
+    if (token != Token::kItem && token != Token::kNull) {
+      out.resize(array_start);
+      return Loss::kArrayShape;
+    }
+    if (out.size() > array_start + 1) out += ',';
     const std::size_t start = out.size();
-    if (const auto item = take_item(text)) loss = std::max(loss, append_one(*item));
+    if (token == Token::kItem) loss = std::max(loss, append_one(scanner.item(buffer)));
     if (out.size() == start) out += "null";
-    more = take(text, ",");
-    if (more) out += ',';
   }
   out += ']';
   return loss;

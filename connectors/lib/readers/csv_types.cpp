@@ -3,11 +3,12 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
+#include <cstdlib>
 #include <optional>
 #include <utility>
 
 #include <sluice/json_document.hpp>
+#include <sluice/values/times.hpp>
 
 namespace sluice::readers {
 namespace {
@@ -27,68 +28,30 @@ struct PlainNumber {
   bool is_int64 = false;
 };
 
-std::size_t count_digits(std::string_view text, std::size_t from) {
-  std::size_t end = from;
-  while (end < text.size() && text[end] >= '0' && text[end] <= '9') ++end;
-  return end - from;
-}
-
 // Accepts only the spellings that a database prints back unchanged, so not 007, +1, .5, 1e5 or -0.
 std::optional<PlainNumber> read_plain_number(std::string_view text) {
-  constexpr std::string_view kInt64Max = "9223372036854775807";
-  const bool negative = text.front() == '-';
-  text.remove_prefix(negative ? 1 : 0);
-  const std::size_t whole = count_digits(text, 0);
-  if (whole == 0 || (whole > 1 && text.front() == '0')) return std::nullopt;
-  if (negative && text.front() == '0' && text.find_first_not_of("0.") == std::string_view::npos) return std::nullopt;
-  if (whole == text.size()) {
-    return PlainNumber{.whole_digits = whole, .is_int64 = whole < kInt64Max.size() || (whole == kInt64Max.size() && text <= kInt64Max)};
-  }
-  const std::size_t scale = count_digits(text, whole + 1);
-  if (text[whole] != '.' || scale == 0 || whole + 1 + scale != text.size()) return std::nullopt;
-  return PlainNumber{.whole_digits = whole, .scale = scale};
+  constexpr std::size_t kInt64Digits = 19;
+  const auto number = values::split_number(text, values::NumberSyntax::kJson);
+  if (!number || number->written_exponent || (number->negative && number->count == 0)) return std::nullopt;
+  const auto whole = static_cast<std::size_t>(std::max<std::int64_t>(number->whole_digits(), 1));
+  const auto scale = static_cast<std::size_t>(number->written_scale);
+  const bool is_int64 = scale == 0 && (whole < kInt64Digits || values::parse_integer(text.substr(number->negative ? 1 : 0)));
+  return PlainNumber{.whole_digits = whole, .scale = scale, .is_int64 = is_int64};
 }
 
-// 100 if there are not two digits at that position.
-unsigned digit_pair(std::string_view text, std::size_t at) {
-  if (at + 2 > text.size()) return 100;
-  const auto tens = static_cast<unsigned>(text[at] - '0');
-  const auto ones = static_cast<unsigned>(text[at + 1] - '0');
-  return tens > 9 || ones > 9 ? 100 : (tens * 10) + ones;
-}
-
-bool starts_with_iso_date(std::string_view text) {
-  if (text.size() < 10 || text[4] != '-' || text[7] != '-') return false;
-  const unsigned century = digit_pair(text, 0);
-  const unsigned year = digit_pair(text, 2);
-  if (century > 99 || year > 99 || century + year == 0) return false;
-  const std::chrono::month month(digit_pair(text, 5));
-  const unsigned day = digit_pair(text, 8);
-  if (day >= 1 && day <= 28) return month.ok();
-  return std::chrono::year_month_day(std::chrono::year(static_cast<int>((century * 100) + year)), month, std::chrono::day(day)).ok();
-}
-
-// Z, +01, +0100 or +01:00.
-bool is_iso_offset(std::string_view text) {
-  if (text == "Z") return true;
-  if ((text.front() != '+' && text.front() != '-') || digit_pair(text, 1) > kCsvOffsetHoursMax) return false;
-  return text.size() == 3 || (text.size() == (text[3] == ':' ? 6U : 5U) && digit_pair(text, text.size() - 2) < 60);
-}
-
-// kString unless the text is an ISO 8601 date, or a timestamp with seconds and at most microseconds.
+// kString unless the text is an ISO 8601 date of the years 1 to 9999, or a timestamp with seconds and at most microseconds.
 TypeKind kind_of_time(std::string_view text) {
-  if (!starts_with_iso_date(text)) return TypeKind::kString;
-  if (text.size() == 10) return TypeKind::kDate;
-  if (text.size() < 19 || (text[10] != 'T' && text[10] != ' ') || text[13] != ':' || text[16] != ':') return TypeKind::kString;
-  if (digit_pair(text, 11) > 23 || digit_pair(text, 14) > 59 || digit_pair(text, 17) > 59) return TypeKind::kString;
-  text.remove_prefix(19);
-  if (text.starts_with('.')) {
-    const std::size_t digits = count_digits(text, 1);
-    if (digits == 0 || digits > kCsvSecondDigits) return TypeKind::kString;
-    text.remove_prefix(1 + digits);
-  }
-  if (text.empty()) return TypeKind::kTimestamp;
-  return is_iso_offset(text) ? TypeKind::kTimestampTz : TypeKind::kString;
+  constexpr std::size_t kSecondsEnd = 19;
+  constexpr std::size_t kOffsetSizeMax = 6;
+  if (text.size() < 10 || text[4] != '-' || text.starts_with("0000") || text.back() == 'C' || text.back() == 'z') return TypeKind::kString;
+  const auto moment = values::parse_moment(text);
+  if (!moment) return TypeKind::kString;
+  if (!moment->has_clock) return TypeKind::kDate;
+  if (text.size() < kSecondsEnd || text[10] == 't' || text[16] != ':' || text.substr(11, 2) == "24") return TypeKind::kString;
+  const std::size_t zone = moment->offset ? text.find_last_of("Z+-") : text.size();
+  if (zone > kSecondsEnd + 1 + kCsvSecondDigits || text.size() - zone > kOffsetSizeMax) return TypeKind::kString;
+  if (!moment->offset) return TypeKind::kTimestamp;
+  return std::abs(*moment->offset) / 3600 <= kCsvOffsetHoursMax ? TypeKind::kTimestampTz : TypeKind::kString;
 }
 
 bool is_boolean_word(std::string_view text) {

@@ -8,6 +8,7 @@
 #include <map>
 
 #include <sluice/change/headers.hpp>
+#include <sluice/change/table.hpp>
 
 #include "codec/binary/connect_types.hpp"
 #include "codec/value/json.hpp"
@@ -19,28 +20,26 @@
 namespace sluice::format {
 namespace {
 
-enum class ConnectKind : std::uint8_t { kInteger, kFloat, kBoolean, kString, kBytes, kArray, kMap, kStruct };
-
 struct ConnectKindName {
   std::string_view name;
-  ConnectKind kind;
+  TypeKind kind;
 };
 // JsonConverter writes "float" and "double". Other producers use the names of Connect's API.
 constexpr auto kConnectKinds = std::to_array<ConnectKindName>({
-    {"string", ConnectKind::kString},
-    {"int32", ConnectKind::kInteger},
-    {"int64", ConnectKind::kInteger},
-    {"struct", ConnectKind::kStruct},
-    {"int8", ConnectKind::kInteger},
-    {"int16", ConnectKind::kInteger},
-    {"float", ConnectKind::kFloat},
-    {"double", ConnectKind::kFloat},
-    {"float32", ConnectKind::kFloat},
-    {"float64", ConnectKind::kFloat},
-    {"boolean", ConnectKind::kBoolean},
-    {"bytes", ConnectKind::kBytes},
-    {"array", ConnectKind::kArray},
-    {"map", ConnectKind::kMap},
+    {"string", TypeKind::kString},
+    {"int32", TypeKind::kInt64},
+    {"int64", TypeKind::kInt64},
+    {"struct", TypeKind::kStruct},
+    {"int8", TypeKind::kInt64},
+    {"int16", TypeKind::kInt64},
+    {"float", TypeKind::kDouble},
+    {"double", TypeKind::kDouble},
+    {"float32", TypeKind::kDouble},
+    {"float64", TypeKind::kDouble},
+    {"boolean", TypeKind::kBool},
+    {"bytes", TypeKind::kBinary},
+    {"array", TypeKind::kList},
+    {"map", TypeKind::kMap},
 });
 
 // A schema is read once per document, so that the time for an array does not depend on the size of its items' schema.
@@ -52,16 +51,16 @@ class ConnectSchema {
     if (found == kConnectKinds.end()) throw FormatError(fmt::format("the schema has the unknown type \"{:.40}\"", type_name_));
     kind_ = found->kind;
     logical_ = ConnectType::named(name_, member(json, "parameters"));
-    if (!logical_ && kind_ == ConnectKind::kBytes) logical_.meaning = ConnectType::Meaning::kBytes;
-    if (kind_ == ConnectKind::kArray) {
+    if (!logical_ && kind_ == TypeKind::kBinary) logical_.meaning = ConnectType::Meaning::kBytes;
+    if (kind_ == TypeKind::kList) {
       ConnectType& item = children_.emplace_back(member(json, "items"), source).logical_;
       if (item.meaning == ConnectType::Meaning::kJson) item = {};
     }
-    if (kind_ == ConnectKind::kMap) {
+    if (kind_ == TypeKind::kMap) {
       children_.emplace_back(member(json, "keys"), source);
       children_.emplace_back(member(json, "values"), source);
     }
-    if (kind_ != ConnectKind::kStruct) return;
+    if (kind_ != TypeKind::kStruct) return;
     for (const Value& field : member(json, "fields").items()) {
       fields_.emplace(member(field, "field").text(), children_.size());
       children_.emplace_back(field, source);
@@ -75,11 +74,11 @@ class ConnectSchema {
     if (logical_) {
       value = decode_connect_type(logical_, value, arena);
       check_limits(0, arena);
-    } else if (kind_ == ConnectKind::kStruct) {
+    } else if (kind_ == TypeKind::kStruct) {
       convert_fields(value, arena);
-    } else if (kind_ == ConnectKind::kMap) {
+    } else if (kind_ == TypeKind::kMap) {
       convert_entries(value, arena);
-    } else if (kind_ == ConnectKind::kArray) {
+    } else if (kind_ == TypeKind::kList) {
       if (value.items().size() > 1 && detail::is_unavailable_array(value.items())) return;  // the bytes of a TOAST placeholder
       for (Value& item : value.items()) children_.front().convert(item, arena);
     }
@@ -89,21 +88,21 @@ class ConnectSchema {
  private:
   [[nodiscard]] bool accepts(const Value& value) const {
     switch (kind_) {
-      case ConnectKind::kInteger:
+      case TypeKind::kInt64:
         return value.to_int64().has_value();
-      case ConnectKind::kFloat:
+      case TypeKind::kDouble:
         return value.is(Kind::kNumber) || value.text() == "NaN" || value.text() == "Infinity" || value.text() == "-Infinity";
-      case ConnectKind::kBoolean:
+      case TypeKind::kBool:
         return value.is(Kind::kBool);
-      case ConnectKind::kString:
+      case TypeKind::kString:
         return value.is(Kind::kString);
-      case ConnectKind::kBytes:  // decimal.format = NUMERIC writes a number
+      case TypeKind::kBinary:  // decimal.format = NUMERIC writes a number
         return value.is(Kind::kString) || (value.is(Kind::kNumber) && logical_.meaning == ConnectType::Meaning::kDecimal);
-      case ConnectKind::kArray:
+      case TypeKind::kList:
         return value.is(Kind::kArray);
-      case ConnectKind::kMap:
+      case TypeKind::kMap:
         return value.is_container();
-      case ConnectKind::kStruct:
+      default:
         break;
     }
     return value.is(Kind::kObject);
@@ -134,7 +133,7 @@ class ConnectSchema {
   std::string_view type_name_;
   std::string_view name_;
   DebeziumSource source_;
-  ConnectKind kind_ = ConnectKind::kString;
+  TypeKind kind_ = TypeKind::kString;
   ConnectType logical_;
   std::vector<ConnectSchema> children_;
   std::map<std::string_view, std::size_t> fields_;  // positions in children_

@@ -37,7 +37,8 @@ ArrayScanner::Token ArrayScanner::scan() {
 
 ArrayScanner::Token ArrayScanner::scan_item() {
   has_escapes_ = false;
-  if (!take('"')) {
+  is_quoted_ = take('"');
+  if (!is_quoted_) {
     const std::array stops{delimiter_, '{', '}', '"'};
     item_ = rest_.substr(0, rest_.find_first_of(std::string_view(stops.data(), stops.size())));
     rest_.remove_prefix(item_.size());

@@ -16,6 +16,17 @@ std::size_t skip_digits(std::string_view text, std::size_t at) {
   return at;
 }
 
+// Reads text such as e-12. A longer exponent is capped far outside every type's range.
+std::optional<std::int64_t> parse_exponent(std::string_view text) {
+  constexpr std::int64_t kExponentCap = std::int64_t{1} << 56;
+  if (text.size() < 2 || (text[0] != 'e' && text[0] != 'E')) return std::nullopt;
+  const std::size_t start = text[1] == '+' || text[1] == '-' ? 2 : 1;
+  if (start == text.size() || skip_digits(text, start) != text.size()) return std::nullopt;
+  std::int64_t exponent = 0;
+  for (const char digit : text.substr(start)) exponent = std::min((exponent * 10) + (digit - '0'), kExponentCap);
+  return text[1] == '-' ? -exponent : exponent;
+}
+
 template <typename Real>
 std::optional<Real> parse_real(std::string_view text) {
   using Limits = std::numeric_limits<Real>;
@@ -62,18 +73,17 @@ std::optional<Number> split_number(std::string_view text, NumberSyntax syntax) {
   if (syntax == NumberSyntax::kSql ? point + fraction == 0 : point == 0 || end == point + 1) return std::nullopt;
   if (syntax == NumberSyntax::kJson && point > 1 && text[0] == '0') return std::nullopt;
   if (end < text.size()) {
-    if ((text[end] != 'e' && text[end] != 'E') || text.substr(end + 1).starts_with("+-")) return std::nullopt;
-    const std::size_t start = end + (text.substr(end + 1).starts_with('+') ? 2 : 1);
-    std::int32_t exponent = 0;
-    const auto [stop, error] = std::from_chars(text.data() + start, text.data() + text.size(), exponent);
-    if (error != std::errc() || stop != text.data() + text.size()) return std::nullopt;
-    number.exponent = exponent;
+    const auto exponent = parse_exponent(text.substr(end));
+    if (!exponent) return std::nullopt;
+    number.exponent = *exponent;
+    number.written_exponent = exponent;
   }
   number.written_scale = std::max<std::int64_t>(static_cast<std::int64_t>(fraction) - number.exponent, 0);
   std::size_t first = 0;
   std::size_t last = end;
   while (first < end && (text[first] == '0' || first == point)) ++first;
-  if (first == end) return Number{.negative = number.negative, .written_scale = number.written_scale};
+  if (first == end)
+    return Number{.negative = number.negative, .written_scale = number.written_scale, .written_exponent = number.written_exponent};
   while (text[last - 1] == '0' || last - 1 == point) --last;
   number.digits = text.substr(first, last - first);
   number.count = static_cast<std::int64_t>(number.digits.size()) - (first < point && point < last ? 1 : 0);

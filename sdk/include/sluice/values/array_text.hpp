@@ -19,6 +19,7 @@ class ArrayScanner {
   [[nodiscard]] Token next();
   // The text of the last kItem. It points into `buffer` if the item has escapes.
   [[nodiscard]] std::string_view item(std::string& buffer) const;
+  [[nodiscard]] bool is_quoted() const { return is_quoted_; }
   // The number of open braces.
   [[nodiscard]] int depth() const { return depth_; }
   // True if the text begins with bounds, such as [0:1]=. The tokens omit them.
@@ -35,6 +36,7 @@ class ArrayScanner {
   int depth_ = 0;
   Token last_ = Token::kOpen;
   bool has_bounds_;
+  bool is_quoted_ = false;
   bool has_escapes_ = false;
 };
 

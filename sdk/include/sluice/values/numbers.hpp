@@ -18,6 +18,7 @@ struct Number {
   std::int64_t count = 0;     // of the digits; 0 for zero
   std::int64_t exponent = 0;
   std::int64_t written_scale = 0;  // the fraction digits of the text with its trailing zeros, after applying its exponent
+  std::optional<std::int64_t> written_exponent = {};
 
   // The digits before the point. 0.05 has -1.
   [[nodiscard]] std::int64_t whole_digits() const { return count + exponent; }

@@ -9,6 +9,7 @@
 
 #include <sluice/json_document.hpp>
 #include <sluice/outcome.hpp>
+#include <sluice/values/numbers.hpp>
 
 namespace sluice::compare {
 namespace {
@@ -30,42 +31,12 @@ bool parse_whole(std::string_view text, Number& value) {
 
 // Writes a decimal number without an exponent and without redundant zeros.
 void append_decimal(std::string_view text, std::string& out) {
-  const bool negative = text.starts_with('-');
-  std::string_view mantissa = text.substr(negative ? 1 : 0);
-  if (!mantissa.starts_with('0') && is_digits(mantissa)) {
+  const auto number = values::split_number(text, values::NumberSyntax::kSql);
+  if (!number || std::abs(number->written_exponent.value_or(0)) > kExponentMax) {
     out += text;
     return;
   }
-  int exponent = 0;
-  bool valid = true;
-  if (const std::size_t mark = mantissa.find_first_of("eE"); mark != std::string_view::npos) {
-    const std::string_view power = mantissa.substr(mark + 1);
-    valid = parse_whole(power.substr(power.starts_with('+') && !power.starts_with("+-") ? 1 : 0), exponent) && exponent >= -kExponentMax &&
-            exponent <= kExponentMax;
-    mantissa = mantissa.substr(0, mark);
-  }
-  const std::size_t point = std::min(mantissa.find('.'), mantissa.size());
-  std::string digits(mantissa.substr(0, point));
-  digits += mantissa.substr(std::min(point + 1, mantissa.size()));
-  if (!valid || digits.empty() || !is_digits(digits)) {
-    out += text;
-    return;
-  }
-  const std::size_t zeros = digits.find_first_not_of('0');
-  if (zeros == std::string::npos) {
-    out += '0';
-    return;
-  }
-  digits = digits.substr(zeros, digits.find_last_not_of('0') + 1 - zeros);
-  const std::ptrdiff_t whole = static_cast<std::ptrdiff_t>(point) - static_cast<std::ptrdiff_t>(zeros) + exponent;
-  if (negative) out += '-';
-  if (whole <= 0) {
-    out.append("0.").append(static_cast<std::size_t>(-whole), '0').append(digits);
-  } else if (whole >= std::ssize(digits)) {
-    out.append(digits).append(static_cast<std::size_t>(whole) - digits.size(), '0');
-  } else {
-    out.append(digits.insert(static_cast<std::size_t>(whole), 1, '.'));
-  }
+  values::append_rounded(*number, std::max<std::int64_t>(number->scale(), 0), out);
 }
 
 template <typename Float>

@@ -9,8 +9,17 @@ namespace {
 
 Row row_of(std::span<const Field> fields) {
   Row row;
-  for (const Field& field : fields) field.value.append_json(row[std::string(field.name)]);
+  for (const Field& field : fields) {
+    std::string& json = row[std::string(field.name)];
+    field.typed == nullptr ? field.value.append_json(json) : values::append_json(*field.typed, values::JsonStyle::kEvent, json);
+  }
   return row;
+}
+
+values::Fit shorten(values::Value& value) {
+  if (!value.text.starts_with('v') || value.text.size() < 4 || value.text.back() > '4') return values::Fit::kExact;
+  value.text.resize(2);
+  return values::Fit::kRounded;
 }
 
 bool has_values(const Row& row, const Row& wanted) {
@@ -123,6 +132,17 @@ void MemoryTarget::publish(const Table& staging, bool redefines) {
 
 void MemoryTarget::drop(const Table& staging) {
   define([&](MemoryTables& tables) { tables.erase(staging.name); });
+}
+
+std::vector<StoredColumn> MemoryTarget::stored_columns(const Table& table) {
+  std::vector<StoredColumn> columns;
+  const auto found = view().find(table.name);
+  for (const TableColumn& column : table.columns) {
+    if (!db_.rounds || found == view().end() || column.type.kind != TypeKind::kString) continue;
+    const bool has_originals = std::ranges::count(found->second.columns, values::original_column(column.name), &TableColumn::name) > 0;
+    columns.push_back({.name = column.name, .storage = {.adjust = shorten}, .has_originals = has_originals || !db_.has_columns});
+  }
+  return columns;
 }
 
 void MemoryTarget::write(const Table& table, const RowOperation& operation) {

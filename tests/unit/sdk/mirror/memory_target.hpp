@@ -31,6 +31,7 @@ struct Database {
   bool swaps_tables = false;    // publish renames the staging table, and a rename copies
   bool retypes = true;          // otherwise only a new table can have another type
   bool rejects_poison = false;  // a value that contains "poison" is rejected
+  bool rounds = false;          // a text such as "v123" does not fit, and becomes "v1"
   MemoryTables tables = {};
   std::map<std::string, std::string> state = {};
   std::uint64_t identities = 0;
@@ -51,6 +52,7 @@ class MemoryTarget final : public TableTarget {
   void rename(const Table& from, const std::string& to) override;
   void publish(const Table& staging, bool redefines) override;
   void drop(const Table& staging) override;
+  [[nodiscard]] std::vector<StoredColumn> stored_columns(const Table& table) override;
   void write(const Table& table, const RowOperation& operation) override;
   void flush() override;
   [[nodiscard]] RowPage read(const Table& table, const RowQuery& query) override;

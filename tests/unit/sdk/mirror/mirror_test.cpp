@@ -42,6 +42,18 @@ TEST_F(MirrorTest, ATableIsStreamingOnlyAfterItsSnapshotHasEnded) {
   EXPECT_EQ(sink.host.tables().at(0).state, "streaming");
 }
 
+TEST_F(MirrorTest, AValueThatDoesNotFitKeepsItsOriginalThroughARename) {
+  sink.drain();
+  db.rounds = true;
+  source.insert(table, "\"v120\"");
+  rename_label();
+  sink.drain();
+  const Row& row = db.tables.at("t1").rows.begin()->second;
+  EXPECT_EQ(row.at("title"), "\"v1\"");
+  EXPECT_EQ(row.at("_sluice_original_title"), "\"v120\"");
+  EXPECT_THAT(sink.conditions(), ElementsAre("value.rounded t1.a", "value.rounded t1.label"));
+}
+
 TEST_F(MirrorTest, WithoutFollowMigrationsARenameKeepsTheDocumentsAndIsReported) {
   db.has_columns = false;
   sink.options.follow_migrations = false;

@@ -22,7 +22,17 @@ std::multiset<std::string> rows_of(const Database& database, const std::string& 
   const auto found = database.tables.find(table);
   if (found == database.tables.end()) return {"no table"};
   std::multiset<std::string> rows;
-  for (const auto& [id, row] : found->second.rows) rows.insert(row_json(row));
+  for (const auto& [id, row] : found->second.rows) {
+    Row restored = row;
+    for (const auto& [name, value] : row) {
+      auto original = restored.extract(values::original_column(name));
+      if (original && value == original.mapped().substr(0, 3) + '"')
+        restored[name] = original.mapped();
+      else if (original)
+        restored[name] += " with a stale original";
+    }
+    rows.insert(row_json(restored));
+  }
   return rows;
 }
 

@@ -23,6 +23,7 @@ class Simulation {
     db_.retypes = pick(4) > 0;
     db_.rejects_poison = source_.has_poison = pick(3) == 0;
     source_.has_bulk_changes = pick(3) > 0;
+    db_.rounds = pick(2) == 0;
     db_.fault_point = [this] { fault_point(); };
   }
 
@@ -146,7 +147,7 @@ class Simulation {
     for (const Condition& condition : sink_.host.conditions()) {
       const bool is_expected =
           condition.code == "mirror.dropped" || condition.code == "mirror.reloading" || condition.code == "mirror.open_transaction" ||
-          condition.code == "mirror.stale" ||
+          condition.code == "mirror.stale" || (db_.rounds && condition.code == "value.rounded") ||
           (condition.code == "mirror.held" && (source_.has_poison || condition.text.find("being renamed") != std::string::npos));
       const bool may_miss_bulk = source_.has_poison || db_.atomicity == Atomicity::kPerTable;
       if (may_miss_bulk && condition.text.find(kMissedBulkChange) != std::string::npos) continue;
@@ -165,6 +166,7 @@ class Simulation {
       names.insert(table.name);
     }
     for (const Condition& condition : sink_.host.conditions()) {
+      if (db_.rounds && condition.code == "value.rounded") continue;
       EXPECT_TRUE(source_.dropped.contains(condition.subject.substr(condition.subject.find('.') + 1))) << condition.text;
     }
     for (const auto& [name, table] : db_.tables) EXPECT_TRUE(names.contains(name) || drops_targets_) << "table " << name << " is left over";

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// A decoded value must be valid JSON, and decoding that again must change nothing.
+#include <cstdint>
+#include <cstdlib>
+
+#include <sluice/outcome.hpp>
+#include <sluice/values/decoder.hpp>
+
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
+extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
+  namespace values = sluice::values;
+  static const values::Storage kColumns = values::Storage::of(sluice::parse_type(
+      "struct<a:boolean,b:int16,c:int64,d:float,e:double,f:decimal(5,2),g:decimal,h:binary,i:json,j:uuid,k:date,l:time(3),m:timestamp(ns),"
+      "n:timestamptz,o:list<string>,p:list<list<double>>,q:list<json>,r:map<date>,s:struct<a:list<int32>>>"));
+  sluice::JsonDocument input;
+  sluice::JsonValue field;
+  try {
+    field = input.parse({reinterpret_cast<const char*>(data), size});
+  } catch (const sluice::RecordError&) {
+    return 0;
+  }
+  values::Decoder decoder;
+  values::Value value;
+  sluice::JsonDocument stored;
+  for (const values::Storage& storage : kColumns.children) {
+    std::string first;
+    std::string second;
+    static_cast<void>(decoder.decode(field, storage, /*has_database_text=*/true, value));
+    append_json(value, values::JsonStyle::kEvent, first);
+    if (decoder.decode(stored.parse(first), storage, /*has_database_text=*/true, value) != values::Fit::kExact) std::abort();
+    append_json(value, values::JsonStyle::kEvent, second);
+    if (first != second) std::abort();
+  }
+  return 0;
+}
