@@ -66,6 +66,28 @@ TEST(PostgresSink, MapsJsonFieldsAlikeWithAndWithoutCopy) {
             Lines{"40"});
 }
 
+TEST(PostgresSink, CopiesInBinaryUntilAValueNeedsText) {
+  const Client db = fresh_database(
+      "CREATE TYPE mood AS ENUM ('ok'); CREATE DOMAIN price AS numeric(4, 2);"
+      "CREATE TABLE t (m mood[], p price, c char(3), d date, command text DEFAULT current_query())");
+  Records records(40, {.payload = R"({"m":["ok"],"p":1.5,"c":"a","d":"2024-01-02"})"});
+  records[30].payload = R"({"m":["ok"],"p":1.5,"c":"a","d":"January 2, 2024"})";
+  EXPECT_EQ(Writer(R"("table": "t")").write(records), Lines{});
+  EXPECT_EQ(db("SELECT DISTINCT (m, p, c, d)::text FROM t"), Lines{R"(({ok},1.50,"a  ",2024-01-02))"});
+  EXPECT_EQ(db("SELECT right(command, 7) || count(*) FROM t WHERE command LIKE 'COPY%' GROUP BY command ORDER BY count(*)"),
+            (Lines{"M STDIN10", "binary)14"}));
+}
+
+TEST(PostgresSink, BinaryCopyFollowsATypeThatTheOwnerHasChanged) {
+  const Client db = fresh_database("CREATE TABLE t (n bigint)");
+  Writer writer(R"("table": "t")");
+  const Records records(40, {.payload = R"({"n":7})"});
+  EXPECT_EQ(writer.write(records), Lines{});
+  db("ALTER TABLE t ALTER n TYPE double precision");
+  EXPECT_EQ(writer.write(records), Lines{});
+  EXPECT_EQ(db("SELECT count(*) FROM t WHERE n = 7"), Lines{"80"});
+}
+
 TEST(PostgresSink, StoresConvertedConnectValuesExactlyAndWarnsOfBase64) {
   const Client db = fresh_database("CREATE TABLE topic (id bytea PRIMARY KEY, j jsonb)");
   Writer writer(R"("mode": "upsert")");

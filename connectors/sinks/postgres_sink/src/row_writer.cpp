@@ -9,29 +9,7 @@
 namespace sluice::postgres {
 namespace {
 
-constexpr std::size_t kRunBeforeCopy = 16;  // COPY costs two round trips
-constexpr std::size_t kCopyChunkBytes = 65'536;
-
-// The loop has no branch, so that the compiler can vectorize it.
-bool may_need_copy_escapes(std::string_view text) {
-  std::uint8_t found = 0;
-  for (const char c : text)
-    found |= static_cast<std::uint8_t>(static_cast<int>(c == '\\') | static_cast<int>(static_cast<unsigned char>(c) < ' '));
-  return found != 0;
-}
-
-void append_copy_escaped(std::string_view text, std::string& out) {
-  constexpr std::string_view kSpecial = "\\\t\n\r";
-  constexpr std::string_view kEscapes = "\\tnr";
-  std::size_t start = 0;
-  for (std::size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    if (c != '\\' && c != '\t' && c != '\n' && c != '\r') continue;
-    out.append(text.substr(start, i - start)).append(1, '\\').push_back(kEscapes[kSpecial.find(c)]);
-    start = i + 1;
-  }
-  out += text.substr(start);
-}
+constexpr std::size_t kRunBeforeCopy = 16;  // COPY costs four round trips
 
 }  // namespace
 
@@ -45,13 +23,15 @@ void RowWriter::write(const Statement& statement, const Tuple& row, bool may_cop
     send_prepared(statement, row, {.rows_needed = needs_row ? 1U : 0U, .scans = scans});
     return;
   }
-  if (mode_ != Mode::kCopy) {
-    finish();
-    sql_.query(statement.copy_sql());
-    mode_ = Mode::kCopy;
-  }
-  append_copy_row(row);
-  if (copy_data_.size() >= kCopyChunkBytes) send_copy_data();
+  if (mode_ != Mode::kCopy) finish();
+  mode_ = Mode::kCopy;
+  copy_.write(statement, row);
+}
+
+void RowWriter::expect_run(const Statement& statement) {
+  if (mode_ == Mode::kCopy && run_ != &statement) finish();
+  run_ = &statement;
+  run_length_ = kRunBeforeCopy;
 }
 
 void RowWriter::write_set(const std::string& statement, const std::vector<std::string>& parameters, std::size_t rows_needed) {
@@ -92,33 +72,10 @@ void RowWriter::send_prepared(const Statement& statement, const Tuple& row, Comm
   pipeline_.push_back(command);
 }
 
-void RowWriter::append_copy_row(const Tuple& row) {
-  for (const Cell& cell : row) {
-    if (cell.kind != Cell::Kind::kText) {
-      copy_data_ += "\\N";
-    } else if (may_need_copy_escapes(cell.text)) {
-      append_copy_escaped(cell.text, copy_data_);
-    } else {
-      copy_data_ += cell.text;
-    }
-    copy_data_ += '\t';
-  }
-  copy_data_.back() = '\n';
-}
-
-void RowWriter::send_copy_data() {
-  sql_.require(PQputCopyData(sql_.get(), copy_data_.data(), static_cast<int>(copy_data_.size())) == 1);
-  copy_data_.clear();
-  sql_.flush();
-}
-
 void RowWriter::finish() {
   const Mode mode = std::exchange(mode_, Mode::kIdle);
   if (mode == Mode::kPipeline) finish_pipeline();
-  if (mode != Mode::kCopy) return;
-  send_copy_data();
-  sql_.require(PQputCopyEnd(sql_.get(), nullptr) == 1);
-  sql_.finish();
+  if (mode == Mode::kCopy) copy_.finish();
 }
 
 void RowWriter::finish_pipeline() {

@@ -5,7 +5,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "statement.hpp"
+#include "copy_writer.hpp"
 
 namespace sluice::postgres {
 
@@ -17,6 +17,8 @@ class RowWriter {
 
   // With `needs_row`, a statement that finds no row is an error. If the statement has a locator and scans, finish increments `scans`.
   void write(const Statement& statement, const Tuple& row, bool may_copy, bool needs_row, std::size_t* scans = nullptr);
+  // Many inserts with this statement follow, so COPY begins with the first.
+  void expect_run(const Statement& statement);
   // Sends a statement whose parameters are in binary format. It is an error if it finds fewer rows than `rows_needed`.
   void write_set(const std::string& statement, const std::vector<std::string>& parameters, std::size_t rows_needed);
   // Waits for everything written. The connection then takes ordinary queries again, even if a row failed.
@@ -35,8 +37,6 @@ class RowWriter {
 
   void enter_pipeline();
   void send_prepared(const Statement& statement, const Tuple& row, Command command);
-  void append_copy_row(const Tuple& row);
-  void send_copy_data();
   void finish_pipeline();
 
   Connection& sql_;
@@ -46,7 +46,7 @@ class RowWriter {
   std::unordered_map<const Statement*, std::string> prepared_;
   std::unordered_map<const char*, std::string> prepared_queries_;
   std::vector<Command> pipeline_;
-  std::string copy_data_;
+  CopyWriter copy_{sql_};
   std::vector<std::string> values_;
   std::vector<const char*> pointers_;
 };

@@ -15,10 +15,6 @@ constexpr std::size_t kSetRowBytesMax = 64U << 10U;
 constexpr std::size_t kCollectedBytesMax = 4U << 20U;
 constexpr std::int32_t kTextOid = 25;
 
-void append_int32(std::int32_t value, std::string& out) {
-  for (unsigned bits = 32; bits > 0; bits -= 8) out += static_cast<char>(static_cast<std::uint32_t>(value) >> (bits - 8));
-}
-
 // Calls `visit` for each longest run of elements with the same `key`.
 template <typename T, typename Key, typename Visit>
 void for_each_run(std::span<const T> all, Key key, Visit visit) {
@@ -119,7 +115,9 @@ void SetWriter::send_wave(const Collected& collected, Group wave) {
   });
   for_each_run(wave, kind, [&](Group group) {
     const Entry& first = group.front();
-    if (group.size() >= kSetRowsMin && !first.is_new) {
+    const bool copies = first.is_new && group.size() >= (first.statement->sql.empty() ? kSetRowsMin : kSetRowsAim);
+    if (copies) writer_.expect_run(*first.statement->row);
+    if (group.size() >= kSetRowsMin && !copies) {
       send_set(collected, group, first.is_replaced ? first.statement->check_sql : first.statement->sql);
     } else if (!first.is_replaced) {
       send_rows(collected, group);
@@ -139,10 +137,10 @@ void SetWriter::send_set(const Collected& collected, Group group, const std::str
   arrays_.resize(group.front().statement->row->parameters().size());
   for (std::size_t column = 0; column < arrays_.size(); ++column) {
     std::string array;
-    for (const std::int32_t field : {1, 1, kTextOid, static_cast<std::int32_t>(group.size()), 1}) append_int32(field, array);
+    for (const std::int32_t field : {1, 1, kTextOid, static_cast<std::int32_t>(group.size()), 1}) append_big_endian(field, 4, array);
     for (const Entry& entry : group) {
       const StoredCell& cell = collected.cells[entry.first_cell + column];
-      append_int32(cell.size, array);
+      append_big_endian(cell.size, 4, array);
       if (cell.size > 0) array.append(collected.text, cell.begin, static_cast<std::size_t>(cell.size));
     }
     arrays_[column] = std::move(array);

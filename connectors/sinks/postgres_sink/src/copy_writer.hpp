@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "binary_format.hpp"
+#include "statement.hpp"
+
+namespace sluice::postgres {
+
+// Sends a run of inserts with COPY. The binary format saves the server's parsing. From the first row that has no binary form, the rest of
+// the run is sent as text. Errors surface in a later write or in finish.
+class CopyWriter {
+ public:
+  explicit CopyWriter(Connection& sql) : sql_(sql) {}
+
+  // All rows until finish must have the same statement. The connection must be idle before the first.
+  void write(const Statement& statement, const Tuple& row);
+  // The connection then takes ordinary queries again, even if a row failed.
+  void finish();
+
+ private:
+  enum class Format : std::uint8_t { kNone, kText, kBinary };
+
+  void begin(const Statement& statement, Format format);
+  // Returns false if a column cannot be sent in binary.
+  [[nodiscard]] bool load_types(const Statement& statement);
+  [[nodiscard]] BinaryType binary_type(Oid type);
+  // Appends nothing if it returns false.
+  [[nodiscard]] bool append_binary_row(const Tuple& row);
+  void append_text_row(const Tuple& row);
+  void send();
+
+  Connection& sql_;
+  Format format_ = Format::kNone;
+  std::vector<BinaryType> types_;
+  std::map<Oid, BinaryType> known_types_;
+  std::string data_;
+};
+
+}  // namespace sluice::postgres
