@@ -91,6 +91,11 @@ class OutboxCases:
         self.daemon.start()
         self.expect_snapshot(["a", "b"])
 
+        # A change of a column would explain the new file too.
+        self.sql("BEGIN; ALTER TABLE box SET UNLOGGED; INSERT INTO box (id, payload) VALUES (3, 'c');"
+                 "ALTER TABLE box SET LOGGED; ALTER TABLE box ALTER id TYPE bigint; COMMIT")
+        self.expect_snapshot(["a", "b", "c"])
+
     def test_a_snapshot_is_published_after_an_insert_between_two_migrations(self):
         self.daemon.stop()
         self.sql("ALTER TABLE box ADD n int; INSERT INTO box (id, payload) VALUES (2, 'b'); ALTER TABLE box ALTER n TYPE bigint")

@@ -48,8 +48,8 @@ bool has_sent_every_row(const TableState& known, const TableDefinition& table) {
   if (std::ranges::any_of(table.members, brings_rows)) return false;
   // A partition that was attached or rewritten may hold rows that were never sent.
   if (table.partitioned) return table.fingerprint_of_members(before.newest_member) == before.members;
-  // A new file may come from SET UNLOGGED, unless a change of the columns explains it.
-  return table.shape.filenode == before.filenode || table.stays_logged || table.shape.signature != before.signature;
+  // A new file may come from SET UNLOGGED, even if a change of the columns would explain it too.
+  return table.shape.filenode == before.filenode || table.stays_logged;
 }
 
 }  // namespace
