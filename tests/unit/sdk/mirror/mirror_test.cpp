@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <sluice/change/columns_header.hpp>
+
 #include "tests/unit/sdk/mirror/model_sink.hpp"
 
 namespace sluice::mirror::simulation {
@@ -254,6 +256,23 @@ TEST_F(MirrorTest, TheStateThatACommitWritesDoesNotGrowWithTheTables) {
   large.stop();
   large.drain();
   EXPECT_EQ(large.host.tables().size(), 200);
+}
+
+TEST_F(MirrorTest, ANativeTableGetsTheClosestTypesAndKeepsThemWithoutFullSchema) {
+  const std::vector<cdc::ColumnEntry> columns{{.name = "id", .type = {.type = oid::kOid}, .key = true, .key_position = 1, .not_null = true},
+                                              {.name = "v", .type_name = "public._mood", .is_text_array = true},
+                                              {.name = "boxes", .type = {.type = oid::array_of(oid::kBox)}}};
+  const std::string full = cdc::columns_header(columns);
+  sink.options.native_types = true;
+  for (const std::string& header : {full, cdc::short_columns_header(full)}) {
+    add_debezium_event('c', 1, "{a}");
+    source.topics["debezium"].back().headers = {{cdc::kColumnsHeader, header}};
+    sink.drain();
+    std::vector<std::string> types;
+    for (const TableColumn& column : db.tables.at("d").columns) types.push_back(format_type(column.type));
+    EXPECT_THAT(types, ElementsAre("int64", "list<string>", "other"));
+    EXPECT_THAT(sink.conditions(), IsEmpty());
+  }
 }
 
 }  // namespace
