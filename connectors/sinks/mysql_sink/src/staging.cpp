@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/values/storage.hpp>
+
 #include "schema_plan.hpp"
 #include "table_state.hpp"
 
@@ -64,6 +66,11 @@ void Staging::alter_like(const Table& live, const sql::TargetName& target) {
   for (const auto& [lower_name, column] : staged.definitions()) {
     const Table::Definition* const wanted = live.definition(lower_name);
     if (wanted != nullptr && define_like(*wanted) != define_like(column)) sql::append_item(clauses, "MODIFY " + define_like(*wanted));
+  }
+  // A source adds a column of originals at the first value that needs it.
+  for (const auto& [lower_name, column] : live.definitions()) {
+    if (lower_name.starts_with(values::kOriginalPrefix) && staged.definition(lower_name) == nullptr)
+      sql::append_item(clauses, "ADD " + define_like(column));
   }
   if (!clauses.empty()) {
     writer_.flush();
