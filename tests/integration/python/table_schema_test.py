@@ -24,6 +24,12 @@ class Descriptions(unittest.TestCase):
                          TableSchema({"id": Type("int64"), 'a "b"': times}, ("id",), "orders"))
         self.assertIsNone(read_table_schema({}))
 
+    def test_both_headers_have_not_null_and_the_order_of_the_key(self):
+        for header in (schema_header({"a": "int32", "b": "int32"}, key=["b", "a"], not_null=["a"]),
+                       ("postgres.columns", b'{"a":[23,-1,1,23,-1,1,2],"b":[23,-1,1,23,-1,0,1]}')):
+            table = read_table_schema(dict([header]))
+            self.assertEqual((table.key, table.not_null, table.columns["a"]), (("b", "a"), {"a"}, Type("int32")))
+
     def test_invalid_descriptions_are_refused(self):
         for text in ("", "int", "decimal(5,6)", "int32(4)", "list<int32", "list<date,date>", "struct<a>", 'struct<"a:int32>', "date x", "list<" * 9999):
             self.assertRaises(ValueError, parse_type, text)

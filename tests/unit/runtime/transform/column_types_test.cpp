@@ -59,6 +59,17 @@ TEST(ColumnTypes, AnUnwrappedRowGetsADescriptionIfItsSourceColumnsAreWrong) {
   EXPECT_EQ(event_schema_after(unwrap + ',' + jq(".n |= tostring")), "key(id) struct<id:int32,n:auto>");
 }
 
+TEST(ColumnTypes, NotNullAndTheOrderOfTheKeyFollowTheSteps) {
+  const auto after = [](const std::string& steps) {
+    return schema_after(steps, "{`a`:1,`b`:2,`n`:3}", "postgres.columns",
+                        "{`a`:[23,-1,1,23,-1,0,2],`b`:[23,-1,1,23,-1,0,1],`n`:[23,-1,0,23,-1,1,0]}");
+  };
+  EXPECT_EQ(after("{`type`:`rename_fields`,`fields`:{`b`:`c`}}"), "key(c,a) struct<a:int32,c:int32,n\t:int32>");
+  EXPECT_EQ(after("{`type`:`mask`,`fields`:[`n`]}"), "key(b,a) struct<a:int32,b:int32,n:auto>");
+  EXPECT_EQ(after("{`type`:`delete_fields`,`fields`:[`n`],`when`:{`field`:`a`,`equals`:2}}"), "key(b,a) struct<a:int32,b:int32,n:int32>");
+  EXPECT_EQ(after(jq(".n = null")), "key(b,a) struct<a:int32,b:int32,n:int32>");
+}
+
 TEST(ColumnTypes, ADescribedEnvelopeGivesTheTypesOfItsRow) {
   EXPECT_EQ(
       schema_after("{`type`:`unwrap_envelope`}", "{`op`:`c`,`after`:{`n`:1}}", "sluice.types", "struct<op:string,after:struct<n:int32>>"),

@@ -36,6 +36,15 @@ TEST(TableText, HasNameKeyAndColumns) {
   EXPECT_EQ(parse_table_schema(format_table_schema(table)), table);
 }
 
+TEST(TableText, KeepsTheOrderOfTheKeyAndNotNull) {
+  const std::string text = "key(\"b\",\"a\") struct<\"a\"\t:date,\"b\":date>";
+  const TableSchema table = parse_table_schema(text);
+  EXPECT_EQ(key_names(table.columns), (std::vector<std::string>{"b", "a"}));
+  EXPECT_TRUE(table.find("a")->not_null);
+  EXPECT_EQ(format_table_schema(table), text);
+  EXPECT_FALSE(parse_table_schema("struct<a\t: struct<\"a\"\t:date>>").find("a")->not_null);
+}
+
 TEST(TableText, LeavesOutWhatDoesNotFit) {
   TableSchema table{.columns = {{.name = "first", .type = parse_type("struct<a:date>"), .key = true}, {.name = std::string(1, '\0')}}};
   for (int i = 0; i < 5000; ++i) table.columns.push_back({.name = "column " + std::to_string(i), .key = i == 4999});
