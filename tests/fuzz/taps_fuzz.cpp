@@ -2,6 +2,8 @@
 // The first line of the input is the output of discovery, and the others are the output of a run.
 #include <cstdlib>
 
+#include <sluice/utf8.hpp>
+
 #include "connectors/lib/taps/column_value.hpp"
 #include "connectors/lib/taps/secret_mask.hpp"
 #include "connectors/sources/airbyte_source/src/airbyte_protocol.hpp"
@@ -25,14 +27,12 @@ class CheckingListener final : public taps::Listener {
   void row(const taps::Feed& feed, JsonValue data, taps::TapRecord record, std::string_view /*version*/) override {
     require_object(record.payload.value_or(""));
     require_object(taps::record_key(feed.id, feed.key, data, *this).value_or("{}"));
-    JsonDocument document;
     for (const JsonValue value : data) {
       for (const std::uint32_t type : {oid::kBool, oid::kInt8, oid::kFloat8, oid::kNumeric, oid::kDate, oid::kTime, oid::kTimestamp,
                                        oid::kTimestampTz, oid::kUuid, oid::kBytea, oid::kJsonb, oid::kText}) {
-        try {
-          if (!value.is_null()) (void)document.parse(taps::column_json({.type = type}, value).value_or("null"));
-        } catch (const RecordError&) {
-          std::abort();
+        for (const std::uint32_t column : {type, oid::array_of(type)}) {
+          const taps::ColumnValue cell = taps::column_value({.type = column}, value);
+          if (cell.text ? !is_utf8(*cell.text) : !value.is_null() && cell.fit != values::Fit::kReplaced) std::abort();
         }
       }
     }

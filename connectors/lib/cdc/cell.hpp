@@ -8,8 +8,9 @@
 namespace sluice::cdc {
 
 // One column value in the database's text format. kUnchanged is a value that the database did not send, such as a TOAST value.
+// A row has no field for a value that is kOmitted.
 struct Cell {
-  enum class Kind : std::uint8_t { kNull, kUnchanged, kText };
+  enum class Kind : std::uint8_t { kNull, kUnchanged, kText, kOmitted };
   Kind kind = Kind::kNull;
   std::string_view text = {};
 

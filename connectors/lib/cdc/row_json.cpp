@@ -50,6 +50,7 @@ std::string RowJson::value(std::size_t column, const Cell& cell) const {
 void RowJson::append_cell(std::size_t column, const Cell& cell, std::string& out) const {
   switch (cell.kind) {
     case Cell::Kind::kNull:
+    case Cell::Kind::kOmitted:
       out += "null";
       break;
     case Cell::Kind::kUnchanged:
@@ -64,7 +65,7 @@ void RowJson::append_cell(std::size_t column, const Cell& cell, std::string& out
 void RowJson::append_object(const Tuple& row, bool key_only, std::string& out) const {
   out += '{';
   for (std::size_t i = 0; i < columns_.size(); ++i) {
-    if (key_only && !columns_[i].key) continue;
+    if ((key_only && !columns_[i].key) || row.at(i).kind == Cell::Kind::kOmitted) continue;
     if (out.back() != '{') out += ',';
     out += labels_[i];
     append_cell(i, row.at(i), out);

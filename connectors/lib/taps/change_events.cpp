@@ -20,8 +20,18 @@ std::int64_t column_id_of(std::string_view name) {
   return static_cast<std::int64_t>(text_hash(name) >> 16U) + 1;
 }
 
-std::string columns_checksum(std::string_view header) {
-  return fmt::format("{:016x}", text_hash(header));
+// A staging table can gain a column of originals.
+std::string columns_checksum(std::vector<cdc::ColumnEntry> columns) {
+  std::erase_if(columns, [](const cdc::ColumnEntry& column) { return column.name.starts_with(values::kOriginalPrefix); });
+  return fmt::format("{:016x}", text_hash(cdc::short_columns_header(cdc::columns_header(columns))));
+}
+
+cdc::CaptureSettings capture_settings_of(const TapSettings& settings) {
+  cdc::CaptureSettings capture;
+  capture.tombstones = false;
+  capture.mirror_protocol = 2;
+  capture.full_schema = settings.full_schema;
+  return capture;
 }
 
 bool is_deleted_row(JsonValue data) {
@@ -41,6 +51,21 @@ ValueType restored_value_type(JsonValue pair) {
 }
 
 }  // namespace
+
+// The emitter refuses no event: the text is valid, and `failure.record` handles a large record.
+ChangeEvents::ChangeEvents(const TapSettings& settings, Context& context, Listener& listener)
+    : settings_(settings),
+      context_(context),
+      listener_(listener),
+      capture_(capture_settings_of(settings)),
+      emitter_(capture_, context,
+               {.invalid_text_code = "",
+                .large_event_code = "",
+                .checks_text = false,
+                .enqueue = [this](cdc::Event&& event) { send(std::move(event)); }}),
+      misfits_(context) {
+  emitter_.limit_records(UINT64_MAX);
+}
 
 void ChangeEvents::restore(JsonValue stored) {
   generation_ = stored["generation"].text();
@@ -178,16 +203,24 @@ bool ChangeEvents::prepare(Table& table, const Feed& feed) {
 void ChangeEvents::follow_schema(Table& table, const Feed& feed, bool begins) {
   if (!begins && !table.name.empty() && table.key != feed.key) restart(table, feed, "its key has changed");
   table.key = feed.key;
-  std::erase_if(table.columns, [&](const Column& column) {
+  std::set<std::string> dropped;
+  for (Column& column : table.columns) {
     const bool is_gone = column.declared != kUntyped && std::ranges::count(feed.columns, column.name, &TableColumn::name) == 0;
-    return feed.excluded.contains(column.name) || (is_gone && begins && table.due == Due::kAlways);
-  });
+    if (feed.excluded.contains(column.name) || (is_gone && begins && table.due == Due::kAlways))
+      dropped.insert({column.name, values::original_column(column.name)});
+    column.latest = feed.columns.empty() ? column.declared : kUntyped;
+    column.not_null = false;
+  }
+  std::erase_if(table.columns, [&](const Column& column) { return dropped.contains(column.name); });
   table.run.positions.clear();
   for (std::size_t i = 0; i < table.columns.size(); ++i) table.run.positions[table.columns[i].name] = i;
   for (const TableColumn& described : feed.columns) {
     Column& column = table.columns[column_position(table, described.name)];
-    const ValueType declared = first_type(table, described.name, value_type_of(described.type));
-    if (declared != column.declared && (begins || column.type == kUntyped)) column.type = column.declared = declared;
+    // An array that has been sent as JSON stays JSON.
+    const bool has_lists = settings_.full_schema && column.declared.type != oid::kJsonb;
+    column.latest = first_type(table, described.name, value_type_of(described.type, has_lists));
+    column.not_null = described.not_null;
+    if (column.latest != column.declared && (begins || column.type == kUntyped)) column.type = column.declared = column.latest;
   }
   table.run.key_positions.clear();
   for (const std::vector<std::string>& path : table.key) table.run.key_positions.push_back(column_position(table, key_column_name(path)));
@@ -197,6 +230,7 @@ void ChangeEvents::follow_schema(Table& table, const Feed& feed, bool begins) {
 
 ValueType ChangeEvents::first_type(const Table& table, const std::string& column, ValueType type) const {
   const bool is_key = std::ranges::count(table.key, column, key_column_name) > 0;
+  if (is_key && oid::is_array(type.type)) return {.type = oid::kJsonb};
   return settings_.number_type == NumberType::kDouble && !is_key ? prefer_double(type) : type;
 }
 
@@ -220,16 +254,18 @@ bool ChangeEvents::encode(Table& table, const Feed& feed, JsonValue data, bool k
     values_[position] = member;
   }
   for (std::size_t i = 0; i < table.key.size(); ++i) values_[table.run.key_positions[i]] = field_at(data, table.key[i]);
-  cells_.assign(values_.size(), "null");
+  cells_.assign(values_.size(), {});
   bool suits = true;
   for (std::size_t i = 0; i < values_.size(); ++i) {
     if (!values_[i].exists() || values_[i].is_null()) continue;
     Column& column = table.columns[i];
     const ValueType old = column.type;
     if (old == kUntyped) column.type = first_type(table, column.name, value_type_of(values_[i]));
-    std::optional<std::string> cell;
-    while (!(cell = column_json(column.type, values_[i]))) column.type = wider_type(column.type);
-    cells_[i] = *std::move(cell);
+    cells_[i] = column_value(column.type, values_[i]);
+    while (cells_[i].fit != values::Fit::kExact && widens(table, i)) {
+      column.type = wider_type(column.type);
+      cells_[i] = column_value(column.type, values_[i]);
+    }
     if (column.type == old) continue;
     changed(table);
     if (old == kUntyped) continue;
@@ -241,6 +277,30 @@ bool ChangeEvents::encode(Table& table, const Feed& feed, JsonValue data, bool k
   return suits;
 }
 
+bool ChangeEvents::widens(const Table& table, std::size_t position) const {
+  // Rounding a key could merge two rows.
+  if (!settings_.full_schema || std::ranges::count(table.run.key_positions, position) > 0) return true;
+  const Column& column = table.columns[position];
+  const values::Fit fit = cells_[position].fit;
+  if (column.latest == kUntyped)
+    return column.type.type != oid::kFloat8 || fit != values::Fit::kRounded || values_[position].kind() != JsonKind::kNumber;
+  // The schema may have changed since the column got its type. A double that rounds a value still keeps more of it than an integer.
+  if (column.latest == column.declared) return false;
+  const values::Fit declared_fit = column_value(column.latest, values_[position]).fit;
+  return declared_fit < fit || (declared_fit == values::Fit::kRounded && column.type.type == oid::kInt8);
+}
+
+void ChangeEvents::note_misfits(Table& table, const Feed& feed) {
+  for (std::size_t i = 0; i < cells_.size(); ++i) {
+    if (cells_[i].fit == values::Fit::kExact) continue;
+    misfits_.add(feed.name(), table.columns[i].name, cells_[i].fit);
+    const std::size_t original = column_position(table, values::original_column(table.columns[i].name));
+    if (std::exchange(table.columns[original].type, {}) != ValueType{}) changed(table);
+  }
+  values_.resize(table.columns.size());
+  cells_.resize(table.columns.size());
+}
+
 void ChangeEvents::restart(Table& table, const Feed& feed, std::string_view reason) {
   if (std::exchange(table.restarts, true)) return;
   listener_.log(LogLevel::kInfo, fmt::format("the stream {} will be read again from its start, because {}", feed.id, reason));
@@ -248,41 +308,55 @@ void ChangeEvents::restart(Table& table, const Feed& feed, std::string_view reas
 }
 
 void ChangeEvents::changed(Table& table) {
-  table.run.columns_header.clear();
-  table.run.table_header.clear();
+  table.run.events.reset();
   status_is_current_ = false;
   listener_.state_changed();
 }
 
 void ChangeEvents::describe(Table& table, const Feed& feed) {
-  if (!table.run.table_header.empty()) return;
+  if (table.run.events) return;
   if (table.name.empty()) {
     table.schema = feed.schema;
     table.name = feed.table;
     table.topic = feed.topic;
   }
-  cdc::TableInfo info{.connector = std::string(context_.connector_key()),
-                      .origin = fmt::format("tap-{}/{}", generation_, context_.connector_key()),
+  cdc::TableInfo info{.origin = fmt::format("tap-{}/{}", generation_, context_.connector_key()),
                       .id = feed.id,
                       .schema = table.schema,
                       .name = table.name,
                       .version = table.version,
-                      .phase = table.open ? cdc::Phase::kReload : cdc::Phase::kStreaming,
-                      .has_column_ids = true,
-                      .marks_ends = true};
-  std::vector<std::string> columns;
+                      .has_column_ids = true};
+  std::vector<cdc::ColumnEntry> columns;
+  table.run.originals.clear();
   for (std::size_t i = 0; i < table.columns.size(); ++i) {
     Column& column = table.columns[i];
-    const bool is_key = std::ranges::count(table.run.key_positions, i) > 0;
+    const int key_position = cdc::key_position(table.run.key_positions, i);
+    const bool is_key = key_position != 0;
     if (is_key && (column.type == kUntyped || column.type.type == oid::kJsonb)) column.type = {};
     if (column.type == kUntyped) continue;
-    columns.push_back(fmt::format("{}:[{},{},{}]", json_string(column.name), column.type.type, column.type.modifier, is_key ? 1 : 0));
+    const auto original = table.run.positions.find(values::original_column(column.name));
+    const bool has_originals = original != table.run.positions.end();
+    if (has_originals) table.run.originals.emplace_back(i, original->second);
+    columns.push_back({.name = column.name,
+                       .type = column.type,
+                       .key = is_key,
+                       .key_position = key_position,
+                       .not_null = column.not_null && !has_originals});
     info.column_ids.push_back(column_id_of(column.name));
   }
-  table.run.columns_header = fmt::format("{{{}}}", fmt::join(columns, ","));
-  table.run.table_header = info.encode();
+  table.run.events =
+      cdc::EventTable{.rows = cdc::RowJson(columns),
+                      .topic = table.topic,
+                      .label = {},
+                      .on_refusal = {},
+                      .source = fmt::format(R"("connector":"tap","db":{},"schema":{},"table":{})", json_string(context_.connector_key()),
+                                            json_string(table.schema), json_string(table.name))};
+  emitter_.describe(
+      *table.run.events,
+      {.info = std::move(info), .snapshot = {.reading = table.open, .reload = true, .marks_end = true}, .generation = generation_});
+  table.run.checksum = columns_checksum(std::move(columns));
   // MySQL's staging table cannot gain a column.
-  if (!table.staged.empty() && table.staged != columns_checksum(table.run.columns_header)) restart(table, feed, "it has a new field");
+  if (!table.staged.empty() && table.staged != table.run.checksum) restart(table, feed, "it has a new field");
 }
 
 void ChangeEvents::begin(Table& table, const Feed& feed) {
@@ -293,26 +367,23 @@ void ChangeEvents::begin(Table& table, const Feed& feed) {
   const bool has_rows = !table.name.empty();
   changed(table);
   describe(table, feed);
-  if (has_rows) table.staged = columns_checksum(table.run.columns_header);
-  const std::int64_t now_us = context_.wall_us();
-  send(table, {.payload = envelope(table, 't', "null", "null", now_us),
-               .headers = {{cdc::kMarkerHeader, cdc::Marker{.kind = cdc::Marker::Kind::kBegin}.encode()}, {cdc::kTableCountHeader, "1"}},
-               .time_us = now_us});
+  if (has_rows) table.staged = table.run.checksum;
+  emitter_.truncate(*table.run.events, next_change(table, 't', {}, context_.wall_us()), {.begins_snapshot = true});
 }
 
-std::string ChangeEvents::envelope(const Table& table, char op, std::string_view before, std::string_view after, std::int64_t time_us) {
-  return fmt::format(R"({{"before":{},"after":{},"source":{{"connector":"tap","db":{},"schema":{},"table":{},"commit_lsn":{},"index":{}}},)"
-                     R"("op":"{}","ts_ms":{}}})",
-                     before, after, json_string(context_.connector_key()), json_string(table.schema), json_string(table.name), commit_,
-                     ++index_, op, time_us / 1000);
+cdc::Change ChangeEvents::next_change(const Table& table, char op, const cdc::RowImages& rows, std::int64_t time_us) {
+  return {.op = op, .rows = rows, .commit = commit_, .index = ++index_, .time_us = time_us, .source = table.run.events->source};
 }
 
-void ChangeEvents::send(const Table& table, TapRecord record) {
-  record.topic = table.topic;
+void ChangeEvents::send(cdc::Event event) {
+  TapRecord record = std::exchange(record_, {});
+  record.topic = event.destination->topic;
+  if (record.key) record.key = std::move(event.key);
+  record.payload = std::move(event.payload);
+  record.headers.insert(record.headers.end(), event.headers.begin(), event.headers.end());
+  record.headers.insert(record.headers.end(), event.destination->headers.begin(), event.destination->headers.end());
+  record.time_us = event.timestamp_us;
   record.is_ordered = true;
-  record.headers.emplace_back(cdc::kColumnsHeader, table.run.columns_header);
-  record.headers.emplace_back(cdc::kGenerationHeader, generation_);
-  record.headers.emplace_back(cdc::kTableHeader, table.run.table_header);
   listener_.record(std::move(record));
 }
 
@@ -324,33 +395,41 @@ void ChangeEvents::row(const Feed& feed, JsonValue data, TapRecord record, std::
   const bool begins = prepare(table, feed);
   const bool deletes = record.key && !settings_.ignore_deletes && is_deleted_row(data);
   if (!encode(table, feed, data, deletes) && !begins) restart(table, feed, "a column needs a wider type");
+  note_misfits(table, feed);
   if (begins) begin(table, feed);
   if (!table.restarts) describe(table, feed);
   if (table.restarts) return;
-  std::string row = "{";
-  std::string key = "{";
-  const auto append = [&](std::string& object, std::size_t i) {
-    append_json_string(table.columns[i].name, object.size() > 1 ? object += ',' : object);
-    object.append(":").append(cells_[i]);
-  };
-  for (std::size_t i = 0; i < cells_.size(); ++i) {
-    const bool is_omitted = !values_[i].exists() && feed.omits_unchanged && !table.open;
-    if (table.columns[i].type != kUntyped && !is_omitted) append(row, i);
-    if (is_omitted && !deletes && record.key) warn_of_omission(feed, table.columns[i]);
-    if (std::ranges::count(table.run.key_positions, i) > 0) append(key, i);
-  }
-  key += '}';
-  if (record.time_us == 0) record.time_us = context_.wall_us();
+  build_tuple(table, feed, record.key && !deletes);
+  const std::int64_t time_us = record.time_us != 0 ? record.time_us : context_.wall_us();
   const char change = record.key ? 'u' : 'c';
-  record.payload = deletes ? envelope(table, 'd', key, "null", record.time_us)
-                           : envelope(table, table.open ? 'r' : change, "null", row + '}', record.time_us);
-  if (record.key) record.key = std::move(key);
-  send(table, std::move(record));
+  record_ = std::move(record);
+  emitter_.row(*table.run.events, deletes ? next_change(table, 'd', {.before = &tuple_, .before_is_key = true}, time_us)
+                                          : next_change(table, table.open ? 'r' : change, {.after = &tuple_}, time_us));
+}
+
+void ChangeEvents::build_tuple(const Table& table, const Feed& feed, bool is_upsert) {
+  using Kind = cdc::Cell::Kind;
+  for (const auto& [position, original] : table.run.originals) {
+    // The tap's own original is closer to the truth.
+    if (cells_[original].text) continue;
+    values_[original] = values_[position];
+    if (cells_[position].fit != values::Fit::kExact) cells_[original] = column_value({}, values_[position]);
+  }
+  tuple_.clear();
+  for (std::size_t i = 0; i < cells_.size(); ++i) {
+    if (table.columns[i].type == kUntyped) continue;
+    const bool is_omitted = !values_[i].exists() && feed.omits_unchanged && !table.open;
+    if (is_omitted && is_upsert) warn_of_omission(feed, table.columns[i]);
+    const std::optional<std::string>& text = cells_[i].text;
+    tuple_.push_back(text ? cdc::Cell{.kind = Kind::kText, .text = *text} : cdc::Cell{.kind = is_omitted ? Kind::kOmitted : Kind::kNull});
+  }
 }
 
 void ChangeEvents::warn_of_omission(const Feed& feed, const Column& column) {
-  const bool can_be_large = column.type == ValueType{} || column.type.type == oid::kJsonb || column.type.type == oid::kBytea;
-  if (settings_.partial_rows || !can_be_large || column.name.starts_with("_sdc_")) return;
+  const bool can_be_large =
+      column.type == ValueType{} || column.type.type == oid::kJsonb || column.type.type == oid::kBytea || oid::is_array(column.type.type);
+  if (settings_.partial_rows || !can_be_large || column.name.starts_with("_sdc_") || column.name.starts_with(values::kOriginalPrefix))
+    return;
   listener_.warn_of_records(
       {"tap.field_omitted", feed.id, Severity::kWarning,
        fmt::format("a row of {} lacked the field {}, so the sink may have replaced its value with null", feed.id, column.name),
@@ -372,8 +451,7 @@ void ChangeEvents::completed(const Feed& feed) {
   if (!table.open || table.restarts || awaits_activation) return;
   describe(table, feed);
   if (table.restarts) return;
-  const cdc::Marker end{.kind = cdc::Marker::Kind::kEnd, .commit = commit_, .index = ++index_};
-  send(table, {.payload = std::nullopt, .headers = {{cdc::kMarkerHeader, end.encode()}}, .time_us = context_.wall_us()});
+  emitter_.marker(*table.run.events, {.kind = cdc::Marker::Kind::kEnd, .commit = commit_, .index = ++index_}, context_.wall_us());
   table.open = false;
   table.staged.clear();
   changed(table);

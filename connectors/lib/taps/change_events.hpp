@@ -8,8 +8,9 @@
 #include <string>
 #include <vector>
 
-#include <sluice/change/table_info.hpp>
+#include <sluice/values/misfit_report.hpp>
 
+#include "connectors/lib/cdc/emitter.hpp"
 #include "connectors/lib/taps/column_value.hpp"
 #include "connectors/lib/taps/protocol.hpp"
 
@@ -19,8 +20,9 @@ namespace sluice::taps {
 // only if the stream was complete. Functions name a stream by its Feed::id.
 class ChangeEvents {
  public:
-  ChangeEvents(const TapSettings& settings, Context& context, Listener& listener)
-      : settings_(settings), context_(context), listener_(listener) {}
+  ChangeEvents(const TapSettings& settings, Context& context, Listener& listener);
+  ChangeEvents(const ChangeEvents&) = delete;
+  ChangeEvents& operator=(const ChangeEvents&) = delete;
 
   void restore(JsonValue stored);
   [[nodiscard]] std::string state() const;
@@ -51,7 +53,9 @@ class ChangeEvents {
   struct Column {
     std::string name;
     ValueType declared = kUntyped;
-    ValueType type = kUntyped;  // wider than `declared` after a value that did not fit
+    ValueType type = kUntyped;    // wider than `declared` after a value that did not fit
+    ValueType latest = kUntyped;  // what this run's schema declares; it replaces `declared` at the next reload
+    bool not_null = false;        // in that schema
   };
   // What a table has only during one run.
   struct Run {
@@ -63,8 +67,9 @@ class ChangeEvents {
     bool has_unversioned_rows = false;
     std::map<std::string, std::size_t, std::less<>> positions;  // in Table::columns
     std::vector<std::size_t> key_positions;
-    std::string columns_header;  // both are empty after a change
-    std::string table_header;
+    std::vector<std::pair<std::size_t, std::size_t>> originals;  // the positions of a column and of its originals; set with `events`
+    std::optional<cdc::EventTable> events;                       // nothing after a change
+    std::string checksum;                                        // for Table::staged; set with `events`
   };
   struct Table {
     std::string schema = {};
@@ -94,6 +99,12 @@ class ChangeEvents {
   std::size_t column_position(Table& table, std::string_view name);
   // Fills cells_. Returns false if the rows that were sent do not suit the columns any more.
   bool encode(Table& table, const Feed& feed, JsonValue data, bool key_only);
+  // Whether the column takes a wider type for a value that does not fit, instead of the nearest value.
+  [[nodiscard]] bool widens(const Table& table, std::size_t position) const;
+  // Reports the values of cells_ that do not fit, and adds the columns for their originals.
+  void note_misfits(Table& table, const Feed& feed);
+  // Fills tuple_ from cells_.
+  void build_tuple(const Table& table, const Feed& feed, bool is_upsert);
   void restart(Table& table, const Feed& feed, std::string_view reason);
   void changed(Table& table);
   // Builds the headers. It can make the stream restart.
@@ -101,12 +112,15 @@ class ChangeEvents {
   // A database's log leaves out large values that did not change. Only some sinks keep the stored value.
   void warn_of_omission(const Feed& feed, const Column& column);
   void begin(Table& table, const Feed& feed);
-  [[nodiscard]] std::string envelope(const Table& table, char op, std::string_view before, std::string_view after, std::int64_t time_us);
-  void send(const Table& table, TapRecord record);
+  [[nodiscard]] cdc::Change next_change(const Table& table, char op, const cdc::RowImages& rows, std::int64_t time_us);
+  void send(cdc::Event event);
 
   const TapSettings& settings_;
   Context& context_;
   Listener& listener_;
+  const cdc::CaptureSettings capture_;
+  cdc::Emitter emitter_;
+  values::MisfitReport misfits_;
   std::string generation_;
   std::int64_t commit_ = 0;  // of all events of a run
   std::int64_t index_ = 0;
@@ -114,7 +128,9 @@ class ChangeEvents {
   bool status_is_current_ = false;
   std::map<std::string, Table> tables_;
   std::vector<JsonValue> values_;  // of the current row, parallel to its table's columns
-  std::vector<std::string> cells_;
+  std::vector<ColumnValue> cells_;
+  cdc::Tuple tuple_;
+  TapRecord record_;  // the protocol's part of the row that is being emitted
 };
 
 }  // namespace sluice::taps

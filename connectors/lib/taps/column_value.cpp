@@ -2,153 +2,113 @@
 #include "connectors/lib/taps/column_value.hpp"
 
 #include <algorithm>
-#include <cctype>
-#include <charconv>
-#include <utility>
 
 #include <fmt/format.h>
-#include <sluice/base64.hpp>
 
+#include <sluice/values/array_text.hpp>
+#include <sluice/values/bytes.hpp>
+#include <sluice/values/scalars.hpp>
 #include <sluice/values/times.hpp>
+
 #include "connectors/lib/taps/json_text.hpp"
 
 namespace sluice::taps {
 namespace {
 
-constexpr int kDecimalDigitsMax = 38;
-constexpr int kExponentMax = 1000;
-constexpr int kSecondDigits = 6;  // only text keeps nanoseconds in every sink
-constexpr std::int64_t kDayMicroseconds = 86'400'000'000;
+using values::Fit;
 
-bool take_one_of(std::string_view& text, std::string_view characters) {
-  if (text.empty() || characters.find(text.front()) == std::string_view::npos) return false;
-  text.remove_prefix(1);
-  return true;
-}
+constexpr std::int64_t kExponentMax = 1000;
+constexpr std::int64_t kDayMicroseconds = values::kDaySeconds * 1'000'000;
+// Every sink holds the years 1 to 9999.
+constexpr std::int64_t kFirstDay = -719'162;
+constexpr std::int64_t kLastDay = 2'932'896;
 
-std::string_view take_digits(std::string_view& text) {
-  const std::string_view digits = text.substr(0, text.find_first_not_of("0123456789"));
-  text.remove_prefix(digits.size());
-  return digits;
-}
-
-// A number without an exponent.
-struct PlainDecimal {
-  bool negative = false;
-  std::string whole = {};
-  std::string fraction = {};
-
-  [[nodiscard]] std::string text() const { return (negative ? "-" : "") + whole + (fraction.empty() ? "" : ".") + fraction; }
-  [[nodiscard]] std::size_t needed_scale() const { return fraction.find_last_not_of('0') + 1; }
-};
-
-// Accepts only JSON's numbers, so that a text such as 007 keeps its zeros.
-std::optional<PlainDecimal> parse_plain_decimal(std::string_view text) {
-  const bool negative = take_one_of(text, "-");
-  std::string digits(take_digits(text));
-  if (digits.empty() || (digits.size() > 1 && digits.front() == '0')) return std::nullopt;
-  std::ptrdiff_t point = std::ssize(digits);
-  if (take_one_of(text, ".")) {
-    digits += take_digits(text);
-    if (std::ssize(digits) == point) return std::nullopt;
+values::Storage portable_storage(ValueType type) {
+  values::Storage storage = values::Storage::of(type_of_postgres(type.type, type.modifier));
+  if (storage.kind == TypeKind::kTime) storage.max = kDayMicroseconds - 1;
+  if (storage.kind == TypeKind::kDate || storage.kind == TypeKind::kTimestamp || storage.kind == TypeKind::kTimestampTz) {
+    const std::int64_t day = storage.kind == TypeKind::kDate ? 1 : kDayMicroseconds;
+    storage.min = kFirstDay * day;
+    storage.max = ((kLastDay + 1) * day) - 1;
   }
-  if (take_one_of(text, "eE")) {
-    const bool is_down = text.starts_with('-');
-    take_one_of(text, "+-");
-    const std::string_view written = take_digits(text);
-    int exponent = kExponentMax + 1;
-    std::from_chars(written.data(), written.data() + written.size(), exponent);
-    if (exponent > kExponentMax) return std::nullopt;
-    point += is_down ? -exponent : exponent;
+  return storage;
+}
+
+bool is_plain_number(std::string_view text) {
+  if (!values::split_number(text, values::NumberSyntax::kJson)) return values::is_non_finite(text);
+  const std::size_t mark = text.find_first_of("eE");
+  return mark == std::string_view::npos || values::parse_integer(text.substr(text.find_first_not_of("+-", mark + 1))) <= kExponentMax;
+}
+
+// The library also reads a database's spellings. In a tap's value they carry information, such as the zeros of 007.
+bool has_declared_form(TypeKind kind, JsonKind json, std::string_view text) {
+  constexpr std::size_t kClockStart = 11;
+  if (kind == TypeKind::kBool) return json == JsonKind::kBool;
+  if (kind == TypeKind::kBinary) return json == JsonKind::kString && !text.starts_with('\\');
+  if (kind == TypeKind::kDate || kind == TypeKind::kTimestamp)
+    return values::parse_moment(text).value_or(values::Moment()).offset.value_or(0) == 0 && text.find("24:") != kClockStart;
+  return kind > TypeKind::kDecimal || is_plain_number(text);
+}
+
+std::string cell_text(const values::Value& value, std::string_view given) {
+  if (value.kind == TypeKind::kBool) return value.integer != 0 ? "t" : "f";
+  // A negative zero keeps its sign.
+  if (value.kind == TypeKind::kDecimal) return given.starts_with('-') && !value.text.starts_with('-') ? '-' + value.text : value.text;
+  std::string text;
+  if (value.kind == TypeKind::kBinary) {
+    values::append_hex(value.text, text.append("\\x"));
+  } else if (value.kind == TypeKind::kDouble && !values::is_non_finite(given)) {
+    // With a fraction, a target that infers its types does not take the column for integers.
+    text = fmt::to_string(value.real);
+    if (text.find_first_of(".e") == std::string::npos) text += ".0";
+  } else {
+    values::append_json(value, values::JsonStyle::kEvent, text);
+    std::erase(text, '"');
   }
-  if (!text.empty()) return std::nullopt;
-  if (point < 1) digits.insert(0, static_cast<std::size_t>(1 - point), '0');
-  const auto whole = static_cast<std::size_t>(std::max<std::ptrdiff_t>(point, 1));
-  digits.resize(std::max(digits.size(), whole), '0');
-  const std::size_t zeros = std::min(digits.find_first_not_of('0'), whole - 1);
-  return PlainDecimal{.negative = negative, .whole = digits.substr(zeros, whole - zeros), .fraction = digits.substr(whole)};
+  return text;
 }
 
-std::optional<std::string> bigint_json(JsonValue value) {
-  if (const auto plain = value.as_int64()) return std::to_string(*plain);
-  const auto whole = parse_plain_decimal(value.text()) ? values::parse_integer(value.text()) : std::nullopt;
-  return whole ? std::optional(std::to_string(*whole)) : std::nullopt;
+ColumnValue scalar_value(ValueType type, JsonValue json) {
+  if (json.kind() == JsonKind::kArray || json.kind() == JsonKind::kObject) return {.fit = Fit::kReplaced};
+  const std::string given = as_payload(std::string(json.text()));
+  values::Value value;
+  const Fit fit = values::decode_scalar(given, portable_storage(type), value);
+  if (value.is_null()) return {.fit = fit};
+  return {.text = cell_text(value, given), .fit = has_declared_form(value.kind, json.kind(), given) ? fit : std::max(fit, Fit::kRounded)};
 }
 
-std::optional<std::string> non_finite_json(JsonValue value) {
-  const std::string word = as_strict(std::string(value.text()));
-  return word == "NaN" || word == "Infinity" || word == "-Infinity" ? std::optional(json_string(word)) : std::nullopt;
-}
-
-std::optional<std::string> double_json(JsonValue value) {
-  if (!parse_plain_decimal(value.text())) return non_finite_json(value);
-  const std::optional<double> real = values::parse_double(value.text());
-  if (!real) return std::nullopt;
-  // With a fraction, a target that infers its types does not take the column for integers.
-  const std::string text = fmt::format("{}", *real);
-  return text.find_first_of(".e") == std::string::npos ? text + ".0" : text;
-}
-
-std::optional<std::string> numeric_json(std::int64_t modifier, JsonValue value) {
-  std::optional<PlainDecimal> number = parse_plain_decimal(value.text());
-  if (!number) return modifier < 0 ? non_finite_json(value) : std::nullopt;
-  if (modifier >= 0) {
-    const int scale = std::clamp(oid::numeric_scale(modifier), 0, kDecimalDigitsMax);
-    if (std::cmp_greater(number->needed_scale(), scale) || std::ssize(number->whole) + scale > kDecimalDigitsMax) return std::nullopt;
-    number->fraction.resize(static_cast<std::size_t>(scale), '0');
+ColumnValue list_value(ValueType element, JsonValue json) {
+  if (json.kind() != JsonKind::kArray) return {.fit = Fit::kReplaced};
+  std::string text = "{";
+  Fit fit = Fit::kExact;
+  for (const JsonValue member : json) {
+    if (text.size() > 1) text += ',';
+    const ColumnValue item = column_value(element, member);
+    fit = std::max(fit, item.fit);
+    if (item.text) {
+      values::append_array_item(*item.text, text);
+    } else {
+      text += "NULL";
+    }
   }
-  return json_string(number->text());
+  return {.text = text + '}', .fit = fit};
 }
 
-// `time` ends with a fraction of a second.
-std::string without_trailing_zeros(std::string time) {
-  time.erase(time.find_last_not_of('0') + 1);
-  if (time.ends_with('.')) time.pop_back();
-  return time;
+// Its type is 0 unless `type` is a list.
+ValueType element_type(ValueType type) {
+  return {.type = oid::element_of(type.type), .modifier = type.modifier};
 }
 
-// A time without an offset is in UTC, as Singer and Airbyte define it. Every sink holds the years 1 to 9999.
-std::optional<std::string> moment_json(std::uint32_t type, std::string_view given) {
-  constexpr std::size_t kDateSize = 10;
-  constexpr std::size_t kClockStart = kDateSize + 1;
-  constexpr std::size_t kClockSize = 5;
-  const std::string text = std::string(given) + (given.size() == kDateSize ? "T00:00" : "");
-  std::optional<std::int64_t> count = values::parse_timestamp(text, kSecondDigits, /*zoned=*/true);
-  if (!count) count = values::parse_timestamp(text, kSecondDigits, /*zoned=*/false);
-  if (!count) return std::nullopt;
-  std::string utc;
-  values::append_timestamp(*count, kSecondDigits, /*zoned=*/false, utc);
-  if (utc.find('T') != kDateSize || utc.starts_with("0000")) return std::nullopt;
-  if (type == oid::kTimestampTz) return json_string(without_trailing_zeros(utc) + 'Z');
-  const bool has_offset = utc.compare(kClockStart, kClockSize, text, kClockStart, kClockSize) != 0;
-  if (has_offset || (type == oid::kDate && *count % kDayMicroseconds != 0)) return std::nullopt;
-  return json_string(type == oid::kDate ? utc.substr(0, kDateSize) : without_trailing_zeros(utc));
-}
-
-std::optional<std::string> time_of_day_json(std::string_view text) {
-  const std::optional<std::int64_t> count = values::parse_time(text, kSecondDigits);
-  if (!count || *count == kDayMicroseconds) return std::nullopt;
-  std::string time;
-  values::append_time(*count, kSecondDigits, time);
-  return json_string(without_trailing_zeros(time));
-}
-
-std::optional<std::string> uuid_json(std::string_view text) {
-  constexpr std::string_view kShape = "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx";
-  const auto fits = [](unsigned char c, char shape) { return shape == '-' ? c == '-' : std::isxdigit(c) != 0; };
-  if (!std::ranges::equal(text, kShape, fits)) return std::nullopt;
-  return json_string(lower_case(text));
-}
-
-std::optional<std::string> bytea_json(JsonValue value) {
-  const auto bytes = value.kind() == JsonKind::kString ? base64_decode(value.text()) : std::nullopt;
-  return bytes ? std::optional(json_string("\\x" + hex_text(*bytes))) : std::nullopt;
+ValueType list_type(ValueType element) {
+  if (element == kUntyped || element.type == oid::kJsonb) return {.type = oid::kJsonb};
+  return {.type = oid::array_of(element.type), .modifier = element.modifier};
 }
 
 }  // namespace
 
-ValueType value_type_of(const Type& type) {
+ValueType value_type_of(const Type& type, bool has_lists) {
   if (type.kind == TypeKind::kUnknown) return kUntyped;
+  if (type.kind == TypeKind::kList && has_lists) return list_type(value_type_of(type.children.at(0), /*has_lists=*/false));
   if (type.kind >= TypeKind::kList) return {.type = oid::kJsonb};
   return type.kind == TypeKind::kDecimal ? oid::of(type) : ValueType{.type = oid::of(type).type};
 }
@@ -161,43 +121,23 @@ ValueType value_type_of(JsonValue value) {
 }
 
 ValueType prefer_double(ValueType type) {
+  if (const ValueType element = element_type(type); element.type != 0) return list_type(prefer_double(element));
   return type.type == oid::kNumeric && type.modifier < 0 ? ValueType{.type = oid::kFloat8} : type;
 }
 
 ValueType wider_type(ValueType type) {
+  if (const ValueType element = element_type(type); element.type != 0 && element.type != oid::kText) return list_type(wider_type(element));
   if (type.type == oid::kInt8 || type.type == oid::kFloat8 || (type.type == oid::kNumeric && type.modifier >= 0))
     return {.type = oid::kNumeric};
   return {.type = type.type == oid::kDate ? oid::kTimestampTz : oid::kText};
 }
 
-std::optional<std::string> column_json(ValueType type, JsonValue value) {
-  switch (type.type) {
-    case oid::kText:
-      if (value.kind() == JsonKind::kString) return as_strict(to_json(value));
-      [[fallthrough]];
-    case oid::kJsonb:
-      return json_string(as_strict(to_json(value)));
-    case oid::kBool:
-      return value.kind() == JsonKind::kBool ? std::optional(std::string(value.text())) : std::nullopt;
-    case oid::kInt8:
-      return bigint_json(value);
-    case oid::kFloat8:
-      return double_json(value);
-    case oid::kNumeric:
-      return numeric_json(type.modifier, value);
-    case oid::kDate:
-    case oid::kTimestamp:
-    case oid::kTimestampTz:
-      return moment_json(type.type, value.text());
-    case oid::kTime:
-      return time_of_day_json(value.text());
-    case oid::kUuid:
-      return uuid_json(value.text());
-    case oid::kBytea:
-      return bytea_json(value);
-    default:
-      return std::nullopt;
-  }
+ColumnValue column_value(ValueType type, JsonValue value) {
+  if (!value.exists() || value.is_null()) return {};
+  if (type.type == oid::kText && value.kind() == JsonKind::kString) return {.text = as_payload(std::string(value.text()))};
+  if (type.type == oid::kText || type.type == oid::kJsonb) return {.text = as_strict(to_json(value))};
+  const ValueType element = element_type(type);
+  return element.type != 0 ? list_value(element, value) : scalar_value(type, value);
 }
 
 }  // namespace sluice::taps

@@ -7,6 +7,7 @@
 
 #include <sluice/change/postgres_oids.hpp>
 #include <sluice/json_document.hpp>
+#include <sluice/values/storage.hpp>
 
 namespace sluice::taps {
 
@@ -15,14 +16,21 @@ using ValueType = oid::Modified;
 // The type of a column whose schema and values have not shown one yet.
 inline constexpr ValueType kUntyped{.type = 0};
 
-[[nodiscard]] ValueType value_type_of(const Type& type);
+// A nested type is JSON, except for a list of scalars if `has_lists`.
+[[nodiscard]] ValueType value_type_of(const Type& type, bool has_lists);
 // `value` is not null.
 [[nodiscard]] ValueType value_type_of(JsonValue value);
 // A double instead of a decimal of any precision.
 [[nodiscard]] ValueType prefer_double(ValueType type);
 // The next type that holds more values. The last one is text, which holds all.
 [[nodiscard]] ValueType wider_type(ValueType type);
-// Returns JSON, or nothing if the type cannot hold the value. `value` is not null.
-[[nodiscard]] std::optional<std::string> column_json(ValueType type, JsonValue value);
+
+struct ColumnValue {
+  std::optional<std::string> text = {};  // for a cdc::Cell; nothing is null
+  values::Fit fit = values::Fit::kExact;
+};
+
+// The nearest value that the type holds.
+[[nodiscard]] ColumnValue column_value(ValueType type, JsonValue value);
 
 }  // namespace sluice::taps

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include <sluice/change/columns_header.hpp>
+
 #include "connectors/lib/taps/json_text.hpp"
 
 namespace sluice::taps {
@@ -76,6 +78,14 @@ Type common_type(const Type& a, const Type& b) {
   return {.kind = is_text(a) && is_text(b) ? TypeKind::kString : TypeKind::kUnknown};
 }
 
+void mark_required(std::vector<TableColumn>& columns, JsonValue schema) {
+  for (const std::string& name : strings_of(schema["required"])) {
+    const std::vector<std::string> types = strings_of(schema["properties"][name]["type"]);
+    const auto column = std::ranges::find(columns, name, &TableColumn::name);
+    if (column != columns.end()) column->not_null = !types.empty() && std::ranges::count(types, "null") == 0;
+  }
+}
+
 }  // namespace
 
 Type type_of_json_schema(JsonValue schema) {
@@ -94,18 +104,21 @@ Type type_of_json_schema(JsonValue schema) {
   return type;
 }
 
-void describe_feed(Feed& feed, JsonValue schema) {
+void describe_feed(Feed& feed, JsonValue schema, bool full_schema) {
   const KeyFields& key = feed.key;
   TableSchema table = table_of(named_schema_type("object", schema));
   table.name = feed.name();
   std::erase_if(table.columns, [&](const TableColumn& column) { return feed.excluded.contains(column.name); });
+  if (full_schema && !feed.omits_unchanged) mark_required(table.columns, schema);
   feed.columns = table.columns;
   ++feed.revision;
   // A nested key field is no column.
   if (std::ranges::all_of(key, [](const auto& path) { return path.size() == 1; })) {
     for (const std::vector<std::string>& path : key) {
       if (table.find(path.front()) == nullptr) table.columns.push_back({.name = path.front()});
-      std::ranges::find(table.columns, path.front(), &TableColumn::name)->key = true;
+      TableColumn& column = *std::ranges::find(table.columns, path.front(), &TableColumn::name);
+      column.key = true;
+      if (full_schema) column.key_position = cdc::key_position(key, path);
     }
   }
   std::erase_if(table.columns, [](const TableColumn& column) { return column.type.kind == TypeKind::kUnknown && !column.key; });

@@ -12,6 +12,6 @@ namespace sluice::taps {
 // The type of the values that a JSON Schema allows. It is unknown if they are of several kinds, or if the schema refers to another.
 [[nodiscard]] Type type_of_json_schema(JsonValue schema);
 // Sets the feed's columns and table_schema from the stream's JSON Schema. Its name, key and excluded fields must be set.
-void describe_feed(Feed& feed, JsonValue schema);
+void describe_feed(Feed& feed, JsonValue schema, bool full_schema);
 
 }  // namespace sluice::taps

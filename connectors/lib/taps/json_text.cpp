@@ -163,17 +163,6 @@ std::string lower_case(std::string_view text) {
   return out;
 }
 
-std::string hex_text(std::string_view bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  std::string out;
-  out.reserve(2 * bytes.size());
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    out.append({kDigits[byte >> 4U], kDigits[byte & 15U]});
-  }
-  return out;
-}
-
 // FNV-1a, and then a step of MurmurHash3's finaliser, so that the last bytes affect every bit.
 std::uint64_t text_hash(std::string_view text) {
   std::uint64_t hash = 0xcbf29ce484222325U;

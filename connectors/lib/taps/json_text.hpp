@@ -27,7 +27,6 @@ namespace sluice::taps {
 [[nodiscard]] JsonValue field_at(JsonValue object, const std::vector<std::string>& path);
 
 [[nodiscard]] std::string lower_case(std::string_view text);
-[[nodiscard]] std::string hex_text(std::string_view bytes);
 // Stored data depends on its values.
 [[nodiscard]] std::uint64_t text_hash(std::string_view text);
 

@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <sluice/values/bytes.hpp>
+
 namespace sluice::taps {
 namespace {
 
@@ -14,7 +16,9 @@ constexpr std::size_t kRankedBytesMax = 64;
 
 // Orders keys by length first, as numbers need.
 std::string rank_of_key(std::string_view key) {
-  return fmt::format("{:08x}{}", key.size(), hex_text(key.substr(0, kRankedBytesMax)));
+  std::string rank = fmt::format("{:08x}", key.size());
+  values::append_hex(key.substr(0, kRankedBytesMax), rank);
+  return rank;
 }
 
 }  // namespace

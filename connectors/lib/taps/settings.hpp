@@ -43,6 +43,7 @@ struct TapSettings {
   PerStream sync_modes;
   PerStream exclude_fields;
   Records records = Records::kRows;
+  bool full_schema = false;
   NumberType number_type = NumberType::kDecimal;
   bool partial_rows = false;
   bool ignore_deletes = false;
@@ -85,6 +86,9 @@ void bind_tap(Binding<S>& b, std::initializer_list<Mode> modes) {
                                  "For each stream, the fields to leave out, separated by commas.");
   b.template optional<Records>("records", &S::records, Records::kRows,
                                "Store each row as the program wrote it, or as a change event for a sink in `cdc` mode.");
+  b.template optional<bool>("full_schema", &S::full_schema, false,
+                            "Also describe required fields and the order of the key. In change events, arrays of scalars are lists, and a "
+                            "value does not change a declared type.");
   b.template optional<NumberType>(
       "number_type", &S::number_type, NumberType::kDecimal,
       "In change events, the first type of a number without a scale. Use double if the sink has no decimal of any precision.");

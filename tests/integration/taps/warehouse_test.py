@@ -31,6 +31,8 @@ def source_rows(*numbers, stream="a"):
 
 
 class Warehouse(TapTest):
+    plugin = "singer_source"
+
     @classmethod
     def setUpClass(cls):
         cls.server = cls.enterClassContext(Postgres())
@@ -167,6 +169,31 @@ class Warehouse(TapTest):
         self.assertEqual(self.types("exact.a"), ["bigint", "text", "timestamp with time zone", "text", "double precision", "double precision", "numeric", "numeric"])
         self.assertEqual(self.sql("SET timezone = UTC; SELECT at, padded, clock, short, printed, long, tiny = 1e-400 FROM exact.a ORDER BY id"),
                          ["2024-01-01T00:00:00.123456789Z|2024-01-01 00:00:00.123456+00|01:02:03.0000001|19.99|0.1|9007199254740993|t", "|||Infinity|1e+300||"])
+
+    def test_full_schema_widens_only_keys_undeclared_fields_and_changed_schemas(self):
+        integer = {"type": "integer"}
+        settings = {"records": "changes", "cursor_fields": {"a": "id"}, "full_schema": True}
+        keyed = self.singer("keyed", [schema(), row(id=1, free=1), row(id=1.2, free="x")], **settings)
+        moved = self.singer("moved", [schema(n=integer, secret=integer), row(id=1, n=1, secret="x")], [schema(n=TEXT, secret=integer), row(id=2, n="two")],
+                            entries=[singer.entry("a", schema=schema(secret=integer)["schema"])], **settings)
+        numbers = {"type": "array", "items": integer}
+        older = self.singer("older", [schema(old=numbers), row(id=1, old=[1])], [schema(old=numbers, new=numbers), row(id=1, old=[1], new=[1, 2.5])])
+        self.assertEqual(self.run_once(keyed, moved, older), {"moved": ["value.replaced"]})
+        moved.configure(exclude_fields={"a": "secret"}, **settings)
+        older.configure(records="changes", full_schema=True)
+        self.run_once(moved, older)
+        self.assertEqual(self.sql("SELECT * FROM keyed.a ORDER BY id"), ["1|1", "1.2|x"])
+        self.assertEqual(self.sql("SELECT * FROM moved.a ORDER BY id"), ["1|1", "2|two"])
+        self.assertEqual(self.sql("SELECT * FROM older.a"), ["1|[1]|{1,3}|[1,2.5]"])
+
+    def test_full_schema_describes_required_fields_and_the_order_of_the_key(self):
+        described = schema(key=["k", "id"], k=TEXT)
+        described["schema"]["required"] = ["id", "k"]
+        taps = [self.tap(records, [described, row(id=1, k="x")], catalog_flag="none", records=records, full_schema=True) for records in ("rows", "changes")]
+        self.daemon.start()
+        rows, changes = ({each["name"]: each["value"] for each in tap.finished().records("a")[0]["headers"]} for tap in taps)
+        self.assertEqual(rows["sluice.schema"], 'table "a" key("k","id") struct<"id"\t:int64,"k":string>')
+        self.assertEqual(changes["postgres.columns"], '{"id":[20,-1,1,20,-1,1,2],"k":[25,-1,1,25,-1,0,1]}')
 
     def test_a_stream_that_never_settles_fails_the_run(self):
         tap = self.singer("flapping", [schema(), *rows(1), schema(key=["n"]), row(n=1)])
