@@ -135,6 +135,11 @@ void Worker::set_paused(bool paused) {
   inbox_->ring();
 }
 
+void Worker::request_flush() {
+  flush_requested_ = true;
+  inbox_->ring();
+}
+
 bool Worker::submit(const std::shared_ptr<PendingAction>& action) {
   if (!actions_.push(action)) return false;
   inbox_->ring();

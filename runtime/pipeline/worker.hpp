@@ -124,6 +124,8 @@ class Worker {
   // Drain and end by `deadline`. The first deadline counts.
   void stop(Instant deadline);
   void set_paused(bool paused);
+  // A sink flushes the records that it has accepted, without waiting for its flush interval.
+  void request_flush();
   // Queues an instance action. Returns false unless the instance is open.
   [[nodiscard]] bool submit(const std::shared_ptr<PendingAction>& action);
   // Makes the running and every later call of the plugin return soon.
@@ -188,6 +190,7 @@ class Worker {
   [[nodiscard]] Instant now() const { return context_.clock->monotonic(); }
   [[nodiscard]] const config::ConnectorConfig& config() const { return *context_.config; }
   [[nodiscard]] bool stopping() const { return stopping_.load(std::memory_order_acquire); }
+  [[nodiscard]] bool take_flush_request() { return flush_requested_.exchange(false); }
   [[nodiscard]] bool paused() const { return paused_.load(std::memory_order_acquire); }
   [[nodiscard]] bool woken() const { return woken_->load(std::memory_order_acquire); }
   // When everything must have ended: as told, or from the first time of asking.
@@ -210,6 +213,7 @@ class Worker {
  private:
   std::atomic<bool> stopping_{false};
   std::atomic<bool> paused_{false};
+  std::atomic<bool> flush_requested_{false};
   std::atomic<Instant::rep> deadline_{0};  // 0 = none yet
   std::shared_ptr<plugin::Instance> watched_;
   std::mutex watched_mutex_;

@@ -141,7 +141,7 @@ void ApiForwarder::wrap(http::Route& route) {
   const bool is_status = name == "GET /api/v1/connectors/{key}" || name.ends_with("{key}/why") || name == "GET /ready/{key}";
   decltype(&ApiForwarder::act_on_connector) handle = nullptr;
   if (is_status || route.pattern.starts_with("/api/v1/connectors/{key}")) handle = &ApiForwarder::act_on_connector;
-  if (is_status && shared_sinks_) handle = &ApiForwarder::merge_status;
+  if ((is_status || name.ends_with("{key}/flush")) && shared_sinks_) handle = &ApiForwarder::merge_status;
   if (name.ends_with("{key}/acknowledge") && shared_sinks_) handle = &ApiForwarder::acknowledge_on_instances;
   if (name.ends_with("{key}/restart") && shared_sinks_) handle = &ApiForwarder::restart_instances;
   if (name == "GET /api/v1/nodes") handle = &ApiForwarder::list_nodes;

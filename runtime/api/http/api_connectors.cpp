@@ -192,6 +192,9 @@ void add_connector_routes(Router& router, Api& api) {
   router.add({.method = "POST",
               .pattern = "/api/v1/connectors/{key}/resume",
               .handler = action(api, std::bind_front(&pipeline::Supervisor::resume, &api.supervisor))});
+  router.add({.method = "POST",
+              .pattern = "/api/v1/connectors/{key}/flush",
+              .handler = action(api, std::bind_front(&pipeline::Supervisor::request_flush, &api.supervisor))});
   router.add({.method = "POST", .pattern = "/api/v1/connectors/{key}/restart", .handler = action(api, api.restart), .waits = true});
   router.add({.method = "POST", .pattern = "/api/v1/connectors/{key}/acknowledge", .handler = once_started(api, acknowledge_conditions)});
   router.add({.method = "POST",

@@ -18,6 +18,7 @@ void FlushTimer::progressed(Instant now, bool in_flight) {
 }
 
 void FlushTimer::flushed(Instant started) {
+  is_requested_ = false;
   quiet_since_.reset();
   in_flight_since_.reset();
   idle_pacer_.count(started, std::exchange(writes_, 0));
@@ -25,7 +26,7 @@ void FlushTimer::flushed(Instant started) {
 
 std::optional<Instant> FlushTimer::due_at() const {
   if (!quiet_since_) return std::nullopt;
-  if (holds_when_idle()) return *quiet_since_ + interval_;
+  if (holds_when_idle()) return is_requested_ ? *quiet_since_ : *quiet_since_ + interval_;
   return std::min(*quiet_since_ + kInterval, in_flight_since_.value_or(*quiet_since_) + kBusyInterval);
 }
 

@@ -25,6 +25,8 @@ class FlushTimer {
   void progressed(Instant now, bool in_flight);
   void flushed(Instant started);
   void flush_failed(Instant now) { quiet_since_ = now; }
+  // Makes the accepted records due at once. It has no effect on a sink that is flushed every second anyway.
+  void request() { is_requested_ = quiet_since_.has_value(); }
 
   // Returns nothing if there is nothing to flush.
   [[nodiscard]] std::optional<Instant> due_at() const;
@@ -34,6 +36,7 @@ class FlushTimer {
   std::chrono::milliseconds interval_;
   Pacer idle_pacer_;
   std::uint64_t writes_ = 0;  // since the last flush
+  bool is_requested_ = false;
   std::optional<Instant> quiet_since_;
   std::optional<Instant> in_flight_since_;
 };

@@ -201,6 +201,7 @@ Ending SinkWorker::serve() {
     }
     if (!partitions_.back()->reader.is_redrive() && (patterns_.changed(turn) || restart_for_new_layout())) break;
     maintain_conditions();
+    if (take_flush_request()) writer_->request_flush();
     const bool busy = writer_->step(turn);
     if (partitions_.back()->redrive_done()) end_redrive();
     writer_->show(turn);

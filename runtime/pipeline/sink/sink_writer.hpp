@@ -40,6 +40,7 @@ class SinkWriter {
   [[nodiscard]] bool in_flight() const;
 
   [[nodiscard]] bool has_unflushed() const { return flush_timer_.due_at().has_value(); }
+  void request_flush() { flush_timer_.request(); }
   // Flushes and commits, or schedules a retry.
   void flush(Instant now);
   // Only flushes and tells the lanes what is durable. Returns the failure, if any.

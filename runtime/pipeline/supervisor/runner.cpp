@@ -122,6 +122,11 @@ void Runner::set_paused(bool paused) {
   if (worker_) worker_->set_paused(paused);
 }
 
+void Runner::request_flush() {
+  const std::lock_guard lock(mutex_);
+  if (worker_) worker_->request_flush();
+}
+
 std::weak_ptr<Worker> Runner::request_restart(Instant deadline, std::shared_ptr<OutcomeWindow> outcomes,
                                               std::shared_ptr<DeadLetterWriter> dead_letters) {
   const std::lock_guard lock(mutex_);

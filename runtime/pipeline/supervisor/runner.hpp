@@ -28,6 +28,7 @@ class Runner : public std::enable_shared_from_this<Runner> {
   [[nodiscard]] Epoch placement() const { return context_.placement; }
   [[nodiscard]] bool paused() const;
   void set_paused(bool paused);
+  void request_flush();
   // Ends the session by `deadline` and begins another, which is judged by `outcomes` and buries with `dead_letters`. Answers the session
   // that is to end, an expired pointer if there is none.
   [[nodiscard]] std::weak_ptr<Worker> request_restart(Instant deadline, std::shared_ptr<OutcomeWindow> outcomes,

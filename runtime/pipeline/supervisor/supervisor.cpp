@@ -348,6 +348,12 @@ Result<void> Supervisor::resume(const std::string& key) {
   return {};
 }
 
+Result<void> Supervisor::request_flush(const std::string& key) {
+  SLUICE_TRY(const auto crew, impl_->find(key));
+  for (const auto& runner : crew.runners()) runner->request_flush();
+  return {};
+}
+
 Result<void> Supervisor::edit_conditions(const std::string& key, const std::function<void(ConditionStore&)>& edit) const {
   SLUICE_TRY(const auto crew, impl_->find(key));
   ConditionStore& conditions = crew.conditions();

@@ -127,6 +127,8 @@ class Supervisor {
   [[nodiscard]] Result<std::vector<plugin::Condition>> acknowledge(const std::string& key, std::string_view code);
   // Lets the daemon raise and resolve lasting conditions of a connector, and stores them. Errors: kConditionsNotStored.
   [[nodiscard]] Result<void> edit_conditions(const std::string& key, const std::function<void(ConditionStore&)>& edit) const;
+  // Asks each worker of a sink to flush, and does not wait for it. A source ignores the request.
+  [[nodiscard]] Result<void> request_flush(const std::string& key);
   // Applies the stored pause flags, which another node may have changed.
   void refresh_paused();
   // Stops and starts the instance again; a rebuilt plugin file is picked up. One that was held back for its crashes may start again. kBusy

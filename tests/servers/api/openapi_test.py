@@ -67,7 +67,7 @@ SCRIPT = [
     ("exportState", {"key": "numbers"}, None),
     ("importState", {"key": "numbers"}, {"state": {"state_version": 1, "bytes": "{}"}}),
     ("seekConnector", {}, {"to": "earliest"}),
-    *((name, {}, {}) for name in ("pauseConnector", "resumeConnector", "restartConnector")),
+    *((name, {}, {}) for name in ("pauseConnector", "resumeConnector", "flushConnector", "restartConnector")),
     ("purgeConnector", {"key": "retired"}, {}),
 ]
 

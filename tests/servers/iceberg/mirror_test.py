@@ -94,6 +94,19 @@ class Postgres(unittest.TestCase):
         job.reload()
         job.converges("keyed", "keyless")
 
+    def test_a_comparison_does_not_wait_for_the_flush_interval(self):
+        job = self.mirror("CREATE TABLE items (id int PRIMARY KEY); INSERT INTO items VALUES (1)")
+        job.converges("items")
+        job.sink_options = ""
+        job.reload()
+        job.source("INSERT INTO items VALUES (2)")
+        job.wait(lambda: job.state(job.sink_key, "items") == "streaming", "the new instance")
+        job.daemon.command("mirror", "verify", job.source_key, job.sink_key)
+        job.sink_options = 'verify.interval = "1s"'
+        job.reload()
+        job.source("INSERT INTO items VALUES (3)")
+        job.converges("items")
+
     def test_a_row_moves_between_partitions(self):
         job = self.mirror("""CREATE TABLE items (id int PRIMARY KEY, v text, at timestamptz);
                              INSERT INTO items SELECT i, 'a', '2024-01-01'::timestamptz + i * interval '9h' FROM generate_series(1, 9) i""",

@@ -5,6 +5,7 @@
 #include <condition_variable>
 #include <mutex>
 #include <set>
+#include <tuple>
 
 #include <fmt/format.h>
 
@@ -22,6 +23,7 @@ namespace {
 constexpr std::chrono::seconds kMirrorActionTimeout{310};  // longer than the daemon's
 constexpr std::chrono::milliseconds kFirstMirrorPoll{10};
 constexpr std::chrono::milliseconds kLastMirrorPoll{250};
+constexpr std::chrono::milliseconds kFirstFlushRequest{100};
 
 std::unexpected<Error> fail_with_hint(ErrorEnum auto code, std::string text, std::string hint) {
   return fail(Error(code, std::move(text)).with("hint", std::move(hint)));
@@ -298,12 +300,29 @@ RemoteMirror::Check RemoteMirror::check_sink(const Offsets& goal) const {
   return pending;
 }
 
+// A flush covers only the records that the sink has read, so the request repeats. It backs off, because each flush may write small files.
+Result<void> RemoteMirror::await_sink(const Offsets& goal) const {
+  using Clock = std::chrono::steady_clock;
+  const auto pause_max = std::chrono::milliseconds(std::chrono::seconds(options_.timeout_seconds)) / 4;
+  auto pause = kFirstFlushRequest;
+  auto request_at = Clock::now() + pause;
+  return await([&] {
+    if (Clock::now() >= request_at) {
+      // A node of an earlier release lacks the route. Its sink still flushes at its interval.
+      std::ignore = remote_.post(connector_target(options_.sink) + "/flush", json::object());
+      pause = std::min(pause * 2, pause_max);
+      request_at = Clock::now() + pause;
+    }
+    return check_sink(goal);
+  });
+}
+
 Result<void> RemoteMirror::catch_up(const MirroredTable& table, Snapshots snapshots) const {
   // A snapshot's last rows are covered only by a position that is read after it has ended.
   SLUICE_CHECK(await([&] { return check_table(Side::kSource, table, snapshots); }));
   SLUICE_CHECK(await_source());
   SLUICE_TRY(const Offsets goal, log_end(table));
-  SLUICE_CHECK(await([&] { return check_sink(goal); }));
+  SLUICE_CHECK(await_sink(goal));
   SLUICE_CHECK(await([&] { return check_table(Side::kTarget, table, snapshots); }));
   return await([&] { return check_table(Side::kSource, table, snapshots); });
 }

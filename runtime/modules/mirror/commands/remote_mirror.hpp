@@ -92,6 +92,7 @@ class RemoteMirror {
   [[nodiscard]] Result<void> await_source() const;
   [[nodiscard]] Result<Offsets> log_end(const MirroredTable& table) const;
   [[nodiscard]] Check check_sink(const Offsets& goal) const;
+  [[nodiscard]] Result<void> await_sink(const Offsets& goal) const;
 
   Remote remote_;
   MirrorOptions options_;

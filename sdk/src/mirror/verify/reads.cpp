@@ -3,9 +3,11 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
 #include <set>
 #include <unordered_map>
 #include <unordered_set>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -19,6 +21,8 @@ namespace {
 
 constexpr std::uint64_t kMillisecondNs = 1'000'000;
 constexpr std::uint64_t kPageNs = 2000 * kMillisecondNs;
+constexpr std::uint64_t kSlowPageNs = 30'000 * kMillisecondNs;
+constexpr std::uint64_t kLatenciesPerPage = 10;
 constexpr std::uint64_t kQuickStatementNs = 100 * kMillisecondNs;
 constexpr std::uint64_t kSamplePauseNs = 2 * kMillisecondNs;
 constexpr std::size_t kFirstStatementRows = 256;
@@ -147,6 +151,32 @@ class PageBuilder {
   std::size_t listed_bytes_ = 0;
 };
 
+// Sizes the statements of one page. Their rows may take as long as the fixed latency of a query, which smaller statements would only
+// multiply. After the first slow statement, a read of one row measures that latency.
+class StatementSizer {
+ public:
+  [[nodiscard]] std::size_t rows() const { return slow_ns_ ? 1 : rows_; }
+  [[nodiscard]] std::uint64_t page_ns() const {
+    return std::clamp(kLatenciesPerPage * slow_ns_.value_or(latency_ns_.value_or(0)), kPageNs, kSlowPageNs);
+  }
+
+  void note(std::uint64_t elapsed_ns) {
+    if (slow_ns_) latency_ns_ = std::exchange(elapsed_ns, *slow_ns_);
+    slow_ns_.reset();
+    const std::uint64_t latency_ns = latency_ns_.value_or(0);
+    if (elapsed_ns < latency_ns + std::max(latency_ns, kQuickStatementNs)) {
+      rows_ = std::min(rows_ * 4, kStatementRowsMax);
+    } else if (!latency_ns_) {
+      slow_ns_ = elapsed_ns;
+    }
+  }
+
+ private:
+  std::size_t rows_ = kFirstStatementRows;
+  std::optional<std::uint64_t> slow_ns_;  // of the statement before the measurement
+  std::optional<std::uint64_t> latency_ns_;
+};
+
 Key key_argument(JsonValue value, std::string_view name, std::size_t size) {
   Key key = texts_argument(value, name);
   if (!key.empty() && key.size() != size) reject_request(fmt::format("`{}` needs {} values", name, size));
@@ -168,12 +198,12 @@ std::string scan_page(Table& table, const Context& context, JsonValue arguments)
   // A range was a whole chunk on the other side, and may have a few more rows here.
   const std::size_t rows_max = page.is_sparse() || through.empty() ? chunk_rows : 2 * chunk_rows;
   const RowVisitor visit = [&](const RowView& row) { page.add(row); };
-  const std::uint64_t deadline = context.monotonic_ns() + kPageNs;
-  std::size_t statement_rows = kFirstStatementRows;
+  const std::uint64_t page_start = context.monotonic_ns();
+  StatementSizer sizer;
   do {
     const std::uint64_t start = context.monotonic_ns();
     const std::size_t before = page.scanned();
-    const std::size_t limit = std::min(statement_rows, rows_max - before);
+    const std::size_t limit = std::min(sizer.rows(), rows_max - before);
     if (key_size == 0) {
       cursor = table.read_unordered(cursor, limit, visit);
     } else {
@@ -181,8 +211,8 @@ std::string scan_page(Table& table, const Context& context, JsonValue arguments)
       const bool ended = (page.scanned() - before < limit && !page.is_large()) || page.last_key() == through;
       cursor = ended ? Key{} : page.last_key();
     }
-    if (context.monotonic_ns() - start < kQuickStatementNs) statement_rows = std::min(statement_rows * 4, kStatementRowsMax);
-  } while (!cursor.empty() && page.scanned() < rows_max && !page.is_large() && context.monotonic_ns() < deadline);
+    sizer.note(context.monotonic_ns() - start);
+  } while (!cursor.empty() && page.scanned() < rows_max && !page.is_large() && context.monotonic_ns() - page_start < sizer.page_ns());
   return page.json(cursor);
 }
 

@@ -19,6 +19,7 @@ using Sinks = ApiForwarder::Sinks;
 constexpr const char* kList = "/api/v1/connectors";
 constexpr const char* kShow = "/api/v1/connectors/{key}";
 constexpr const char* kPause = "/api/v1/connectors/{key}/pause";
+constexpr const char* kFlush = "/api/v1/connectors/{key}/flush";
 constexpr const char* kAcknowledge = "/api/v1/connectors/{key}/acknowledge";
 
 // Three nodes that pass encoded requests in memory. All have the file of the sink `out`, which node b owns.
@@ -69,6 +70,7 @@ class Forwarding : public testing::Test {
       router.add({.method = "GET", .pattern = kList, .handler = list});
       router.add({.method = "GET", .pattern = kShow, .handler = show});
       router.add({.method = "POST", .pattern = kPause, .handler = show});
+      router.add({.method = "POST", .pattern = kFlush, .handler = show});
       router.add(
           {.method = "POST", .pattern = kAcknowledge, .handler = [this, name](const http::Request&) { return acknowledgements.at(name); }});
       router.add({.method = "GET", .pattern = "/metrics", .handler = [](const http::Request&) { return http::Response{.status = 503}; }});
@@ -104,6 +106,12 @@ TEST_F(Forwarding, OnlyTheOwnerSpeaksForAConnectorThatIsNotShared) {
   EXPECT_EQ(ask(kShow).body, http::json_response(json::parse(R"({"key":"out","state":"paused","node":"b"})")).body);
   EXPECT_EQ(ask(kPause).body, ask(kShow).body);
   EXPECT_EQ(body_of(ask(kList)).at("connectors"), json::parse(R"([{"key":"out","state":"paused","node":"b"}])"));
+}
+
+TEST_F(Forwarding, EveryInstanceOfASharedSinkIsAskedToFlush) {
+  start(Sinks::kShared);
+  EXPECT_EQ(ask(kFlush).body, ask(kShow).body);
+  EXPECT_NE(ask(kFlush).body, ask(kPause).body);
 }
 
 TEST_F(Forwarding, TheMostUrgentInstanceSpeaksForASharedSink) {

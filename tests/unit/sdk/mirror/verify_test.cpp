@@ -9,7 +9,7 @@ namespace sluice::mirror {
 namespace {
 
 // Holds documents whose id is the exact text of their key, and returns two per page.
-class VerifiedDocuments final : public TableTarget {
+class VerifiedDocuments : public TableTarget {
  public:
   explicit VerifiedDocuments(std::vector<StoredRow> rows) : rows_(std::move(rows)) {}
 
@@ -44,6 +44,50 @@ class VerifiedDocuments final : public TableTarget {
  private:
   std::vector<StoredRow> rows_;
 };
+
+// Has 10,000 rows, and takes a fixed time for each query and for each row.
+class SlowDocuments final : public VerifiedDocuments {
+ public:
+  SlowDocuments(Duration latency, Duration per_row) : VerifiedDocuments({}), latency_(latency), per_row_(per_row) {
+    host_.use_manual_clock();
+  }
+
+  RowPage read(const Table& /*table*/, const RowQuery& query) override {
+    constexpr std::size_t kRows = 10'000;
+    const std::size_t first = query.cursor.empty() ? 0 : std::stoul(std::string(query.cursor));
+    const std::size_t count = sizes.emplace_back(std::min(query.limit, kRows - first));
+    host_.advance(latency_ + (per_row_ * static_cast<int>(count)));
+    return {.rows = std::vector<StoredRow>(count, {.values = "{}"}), .cursor = first + count < kRows ? std::to_string(first + count) : ""};
+  }
+  // Returns the number of rows in the first page.
+  std::int64_t scan() {
+    const Context context(host_.table());
+    const char* const request = R"({"schema":"public","name":"items","output":"cells","columns":[{"name":"v","form":"text"}]})";
+    JsonDocument document;
+    return document.parse(verify_action(*this, context, {"compare_scan", request}, /*shared=*/false))["count"].as_int64().value_or(0);
+  }
+
+  std::vector<std::size_t> sizes;
+
+ private:
+  testing::TestHost host_;
+  Duration latency_;
+  Duration per_row_;
+};
+
+TEST(VerifyPages, GrowDespiteTheFixedLatencyOfAQuery) {
+  for (const int latency_ms : {1, 150, 3000}) {
+    SlowDocuments target(Duration(latency_ms), Duration(0));
+    EXPECT_EQ(target.scan(), 10'000) << latency_ms;
+    EXPECT_LE(target.sizes.size(), 8) << latency_ms;
+  }
+}
+
+TEST(VerifyPages, StaySmallIfTheRowsAreSlow) {
+  SlowDocuments target(Duration(1), Duration(2));
+  EXPECT_LT(target.scan(), 2000);
+  EXPECT_EQ(std::ranges::max(target.sizes), 256);
+}
 
 class VerifyTargetTest : public ::testing::Test {
  protected:
