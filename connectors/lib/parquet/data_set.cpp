@@ -55,11 +55,12 @@ bool is_hidden(std::string_view path, bool is_parquet, std::span<const std::stri
 }
 
 std::string LoggedTable::problem() const {
-  return fmt::format("{} is a table of {}, whose files can hold replaced and deleted rows", directory.empty() ? "./" : directory, format);
+  return fmt::format("{} is a table of {}, whose files can hold replaced and deleted rows; export it with a query engine",
+                     directory.empty() ? "./" : directory, format);
 }
 
 std::string LoggedTable::cure() const {
-  return fmt::format("Export the table with a query engine. To read all its files regardless, add \"{}**\" to `exclude`.", log);
+  return fmt::format("To read all its files regardless, add \"{}**\" to `exclude`.", log);
 }
 
 std::optional<LoggedTable> find_logged_table(std::string_view path, const ListNames& list) {

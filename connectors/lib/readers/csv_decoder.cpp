@@ -67,7 +67,8 @@ class CsvDecoder final : public Decoder {
       ++lines_read_;
       if (!had_header && rows_.has_header() && rows_.last_title_line() > 0) {
         consumer.warn(
-            fmt::format("skipped a title up to line {} and took the next row as the CSV header; set csv.header_line to choose the header",
+            fmt::format("skipped a title up to line {} and took the next row as the CSV header; set csv.header_line to choose the header "
+                        "[csv.guessed_header]",
                         rows_.last_title_line()));
       }
     }

@@ -68,7 +68,8 @@ void SourceWorker::pass_signals() {
 bool SourceWorker::sinks_are_behind() {
   if (!backlog_ || !backlog_->check(now())) return false;
   context_.board->update([&](ConnectorStatus& status, StateTracker&, Instant) {
-    if (std::erase_if(status.conditions, is_backlog_condition) == 0) log_.warn("{}", backlog_->conditions().front().text);
+    if (std::erase_if(status.conditions, is_backlog_condition) == 0)
+      log_.warn("{} [{}]", backlog_->conditions().front().text, kSinkBehindCode);
     status.conditions.insert(status.conditions.end(), backlog_->conditions().begin(), backlog_->conditions().end());
   });
   return true;

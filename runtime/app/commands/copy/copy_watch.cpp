@@ -68,8 +68,7 @@ const pipeline::Problem* retried_problem(const ConnectorStatus& status) {
 // Replaces advice about a daemon's settings and commands with this command's.
 std::string copy_hint(const CopyProblem& problem) {
   if (problem.code == "s3.directory_not_empty") return std::string(error_info(CopyErrc::kNotEmpty).explanation);
-  if (problem.code.ends_with(".unreadable") && !problem.hint.contains("query engine"))
-    return "Correct the file, or describe it with --format or --source-option KEY=VALUE.";
+  if (problem.code.ends_with(".unreadable")) return "Correct the file, or describe it with --format or --source-option KEY=VALUE.";
   if (problem.code == "s3.object_changed") return "Copy it again with --replace.";
   if (problem.code.ends_with(".column_retyped")) return "Copy it again with --replace --source-option csv.infer_types=false.";
   if (problem.code == "clickhouse.missing_column") return "For a table of your own, pass --destination-option id_column= with no value.";
@@ -278,11 +277,12 @@ ExitCode CopyWatch::finish(ExitCode code) {
 void CopyWatch::on_log(logging::Level level, std::string_view connector, std::string_view message) {
   // The daemon's own warnings concern its API and its recovery after a kill.
   if (level < (connector.empty() ? logging::Level::kError : logging::Level::kWarn)) return;
-  if (message.starts_with("the source waits for sink") && !job_.options.follow) return;
+  const auto has_code = [&](std::string_view code) { return message.contains(fmt::format(" [{}]", code)); };
+  if (has_code(pipeline::kSinkBehindCode) && !job_.options.follow) return;
   const std::string text =
       connector.empty() ? std::string(message) : fmt::format("{}: {}", connector.starts_with("source") ? "source" : "destination", message);
   const std::lock_guard lock(mutex_);
-  if (message.contains("skipped a title") && !job_.options.follow) {
+  if (has_code("csv.guessed_header") && !job_.options.follow) {
     guessed_header_ = message;
   } else if (connector.empty() || job_.options.follow) {
     if (is_terminal_) fmt::print(stderr, "\r\x1b[K");
