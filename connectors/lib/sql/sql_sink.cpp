@@ -5,8 +5,6 @@
 
 #include <sluice/mirror/maintenance.hpp>
 
-#include "connectors/lib/sql/moved_row.hpp"
-
 namespace sluice::sql {
 
 std::unique_ptr<Session> SqlSink::take_session(std::string_view statement) {
@@ -39,7 +37,6 @@ void SqlSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t>
     resume_next[i] = row.committed();
     offsets_.insert_or_assign(PartitionId(parts[i].stream(), parts[i].topic(), parts[i].partition()), std::move(row));
   }
-  if (mirror_.is_tracking()) debezium_tables_.use_stored(*session);
   session_ = std::move(session);
   if (settings_.mode == Mode::kCdc && !retrier_.joinable()) {
     retrier_ = mirror::start_maintenance(context_, mutex_, [this] { return maintain(); });
@@ -54,6 +51,11 @@ void SqlSink::close() {
 bool SqlSink::maintain() {
   mirror::Engine& engine = mirror_.engine();
   engine.refresh_status();
+  if (mirror_.has_acknowledgements()) {
+    auto session = take_session(dialect_.ping);
+    mirror_.follow_acknowledgements(*session);
+    session_ = std::move(session);
+  }
   bool more = false;
   for (const std::string& key : engine.held_keys()) {
     auto session = take_session("BEGIN");
@@ -77,9 +79,9 @@ void SqlSink::revoke(std::span<const Assignment> parts) {
 
 void SqlSink::write(const Batch& batch, WriteResult& result) {
   const std::scoped_lock lock(mutex_);
-  if (mirror_.missed_starts().concerns(batch)) {
+  if (mirror_.has_missed_start(batch)) {
     auto session = take_session(dialect_.ping);
-    mirror_.missed_starts().observe(*session, batch);
+    mirror_.observe(*session, batch);
     session_ = std::move(session);
   }
   write_in_transactions(batch, result, [this](const Batch& records, std::uint32_t begin, std::uint32_t end, bool first_attempt) {
@@ -105,14 +107,15 @@ std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin
   Progress progress = offsets.lock(*session);
   std::optional<Outcome> fault;
   try {
-    MovedRow moved;
-    for (std::uint32_t i = begin; i < end; ++i) {
-      if (batch[i].offset() < progress.next_offset) continue;
-      const Record record = settings_.mode == Mode::kCdc ? moved.next(batch, i, end) : batch[i];
+    std::uint32_t i = begin;
+    while (i < end && batch[i].offset() < progress.next_offset) ++i;
+    while (i < end) {
+      const Record record = settings_.mode == Mode::kCdc ? mirror_.untracked().take(batch, i, end) : batch[i++];
       session->apply(record, tables_.table_or_topic(batch, record), progress.applied, first_attempt);
     }
     session->flush();
     progress.next_offset = std::max(progress.next_offset, batch[end - 1].offset() + 1);
+    mirror_.marks().before_commit();
     offsets.commit(*session, progress);  // a deferred constraint fails here
   } catch (const RepeatTransaction&) {
     session_ = std::move(session);
@@ -131,6 +134,7 @@ std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin
     }
   }
   if (fault) session->rollback(first_attempt);
+  mirror_.marks().raise();
   session_ = std::move(session);
   return fault;
 }

@@ -12,7 +12,6 @@
 #include <sluice/plugin.hpp>
 #include <sluice/retry_call.hpp>
 
-#include "connectors/lib/sql/debezium_tables.hpp"
 #include "connectors/lib/sql/mirror/mirror.hpp"
 #include "connectors/lib/sql/offset_row.hpp"
 #include "connectors/lib/sql/table_template.hpp"
@@ -34,7 +33,7 @@ class SqlSink : public Sink {
   template <typename S, typename Settings>
   SqlSink(std::type_identity<S> /*session*/, const Dialect& dialect, const Settings& settings, Context& context)
       : dialect_(dialect), settings_(settings), connect_retry_(settings.connect), context_(context), connect_([this, settings, &context] {
-          return std::make_unique<S>(settings, context, debezium_tables_);
+          return std::make_unique<S>(settings, context, mirror_);
         }) {}
 
   static constexpr Descriptor describe(const char* id, const char* summary) {
@@ -55,13 +54,12 @@ class SqlSink : public Sink {
   const SinkSettings settings_;
   const RetryKeys connect_retry_;
   Context& context_;
-  DebeziumTables debezium_tables_{dialect_, settings_, context_};
+  Mirror mirror_{dialect_, settings_, context_};
   const std::function<std::unique_ptr<Session>()> connect_;  // owns the settings that the session refers to
   std::unique_ptr<Session> session_;
   std::map<PartitionId, OffsetRow> offsets_;
   TableTemplate tables_{settings_};
-  Mirror mirror_{dialect_, settings_, context_};
-  std::mutex mutex_;  // guards session_, debezium_tables_ and mirror_
+  std::mutex mutex_;  // guards session_ and mirror_
   std::jthread retrier_;
 };
 

@@ -77,6 +77,12 @@ class Job(unittest.TestCase):
         self.daemon.kill()
         self.daemon.start()
 
+    def acknowledge(self, code):
+        hint = wait_for(lambda: self.hints().get(code), code, interval=0.1)
+        self.assertNotIn("DELETE", hint)
+        self.daemon.command(*re.search("`sluice (connector acknowledge .*?)`", hint)[1].split())
+        self.assertNotIn(code, self.hints())
+
     def hints(self):
         return {found["code"]: found["hint"] for found in self.daemon.status(self.target.name)["conditions"] if found["code"].startswith("mirror.")}
 
@@ -89,10 +95,36 @@ class Tables(Job):
             self.restart()
             self.deliver(event({"b": 1}))
             self.restart()
-            hint = wait_for(lambda: self.hints().get("mirror.columns_changed"), "the warning", interval=0.1)
-            target.sql(re.search("`(DELETE .*?)`", hint)[1])
+            self.acknowledge("mirror.columns_changed")
+            self.restart()
             self.deliver(event({"b": 2}))
             self.assertEqual(self.hints(), {})
+            self.deliver(event({"c": 1}))
+            self.assertIn("mirror.columns_changed", self.hints())
+
+    def test_the_stored_warnings_of_a_release_last_until_they_are_acknowledged(self):
+        released = '{"database":"shop","columns":"","columns_changed":true,"lost_in_failover":true}'
+        for target in empty_targets():
+            self.start(target)
+            self.deliver(event({"a": 1}))
+            target.sql(f"UPDATE sluice_tables SET state = '{released}' WHERE connector LIKE '%/debezium'")
+            for code in ("mirror.columns_changed", "mirror.incomplete"):
+                self.restart()
+                self.acknowledge(code)
+            self.restart()
+            self.deliver(event({"a": 2}))
+            self.assertEqual(self.hints(), {})
+            self.assertNotIn("mark/", str(target.sql("SELECT target FROM sluice_tables")))
+
+    def test_a_key_change_keeps_an_unchanged_toast_value(self):
+        def change(op, key, value, header):
+            payload = {"op": op, "after": value and {"id": key, "v": value}, "source": {"table": "t", "lsn": 7}}
+            return record(payload, {"id": key}) | {"headers": [{"name": header, "value": "{}"}]}
+
+        for database in (PostgresDatabase, MysqlDatabase):
+            self.start(database("CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t VALUES (1, 'long')"), "")
+            self.deliver(change("d", 1, None, "__debezium.newkey"), change("c", 2, "__debezium_unavailable_value", "__debezium.oldkey"))
+            self.assertEqual(self.target.rows("t"), [{"id": 2, "v": "long"}])
 
     def test_changed_columns_are_shown_without_a_connect_schema(self):
         avro = {"values": "postgres_text"}
@@ -169,6 +201,8 @@ class Tables(Job):
         self.start(target)
         self.deliver(event({"a": 2}))
         self.assertIn("Grant CREATE", self.hints()["mirror.untracked"])
+        self.deliver(event({"a": 3}), event({"A": 4}))
+        self.acknowledge("mirror.columns_changed")
 
     def test_a_second_database_after_a_restart_stops_the_sink(self):
         for target in empty_targets():
@@ -178,6 +212,10 @@ class Tables(Job):
             produce(self.daemon, "db/changes", [event({"a": 2}, db="other")])
             wait_for_status(self.daemon, target, "overwrite each other")
             self.assertEqual(target.rows("t"), [{"a": 1}])
+            target.sql("ALTER TABLE t RENAME TO old")
+            self.restart()
+            self.deliver(event({"a": 3}, db="other"))
+            self.assertEqual(target.rows("t"), [{"a": 2}, {"a": 3}])
 
 
 class Failovers(Job):

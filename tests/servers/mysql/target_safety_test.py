@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
 """A SQL sink keeps the data that its target already has, and reports the data that the target has missed."""
-import re
 import shutil
 
 from tests.servers.mysql_cdc.job import THREE_ITEMS, CaptureCase, MysqlDatabase, shared_mysql
@@ -32,6 +31,11 @@ def downgrade_tracking(job):
     job.target("DELETE FROM sluice_tables WHERE connector LIKE '%/partitions'")
     state = "JSON_REMOVE(CONVERT(state USING utf8mb4), '$.job', '$.publication')" if "database" in job.sink else "state - 'job' - 'publication'"
     job.target(f"UPDATE sluice_tables SET state = {state}")
+
+
+def acknowledge(job, pattern):
+    job.complains(pattern, "sluice connector acknowledge")
+    job.daemon.command("connector", "acknowledge", job.sink_key, "mirror.incomplete")
 
 
 def has_ids(job, *ids):
@@ -84,6 +88,37 @@ class EitherDatabase:
         first.target("DELETE FROM sluice_tables WHERE target IN ('items', 'public.items')")
         second.follow_snapshots(refusal)
         second.converges("items")
+
+    def test_dropping_a_table_hands_it_over(self):
+        first = self.mirror(THREE_ITEMS)
+        first.daemon.kill()
+        second = self.second_job(first)
+        second.sink_key = "second"
+        refusal = second.start().complains("mirror.same_target.*items", "drop or rename the target table")
+        second.settle()
+        first.target("DROP TABLE items")
+        second.follow_snapshots(refusal)
+        second.converges("items")
+        second.source("TRUNCATE items")
+        has_ids(second)
+
+    def test_acknowledging_ends_the_warnings_that_a_release_stored(self):
+        job = self.mirror(THREE_ITEMS)
+        with job.down():
+            use_new_target(job)
+        job.source("INSERT INTO items VALUES (4, 'd')")
+        job.complains("items needs a snapshot", "acknowledge")
+        # The rows of a release have no marks, and its daemon has no lasting conditions for them.
+        job.target("DELETE FROM sluice_tables WHERE connector LIKE '%/marks/%'")
+        acknowledge(job, MISSED_START)
+        job.crash()
+        job.complains(MISSED_START)
+        acknowledge(job, "mirror.incomplete.*items needs a snapshot")
+        job.wait(lambda: job.state(job.sink_key, "items") == "streaming", "the table to stream")
+        job.crash()
+        job.source("INSERT INTO items VALUES (5, 'e')")
+        has_ids(job, 4, 5)
+        self.assertNotIn("mirror.incomplete", str(job.daemon.status(job.sink_key)["conditions"]))
 
     def test_tracking_without_an_owner_is_protected_and_continues(self):
         first = self.mirror(THREE_ITEMS)
@@ -176,9 +211,8 @@ class PostgresIntoPostgres(EitherDatabase, MirrorCase):
         job.no_complaints()
         with job.down():
             job.sink["schema"] = "accepted"
-        hint = job.complains(MISSED_START).hint
-        with job.down():
-            job.target(re.search("`(DELETE .*)`", hint)[1])
+        acknowledge(job, MISSED_START)
+        job.crash()
         job.settle()
         job.no_complaints()
         with job.down():
@@ -271,9 +305,8 @@ class MysqlIntoPostgres(CaptureCase):
             use_new_target(job)
         job.source("INSERT INTO items VALUES (3, 'd')")
         job.settle()
-        hint = job.complains(MISSED_START).hint
-        with job.down():
-            job.target(re.search("`(DELETE .*)`", hint)[1])
+        acknowledge(job, MISSED_START)
+        job.crash()
         self.has_rows(job, (3, "d"))
 
     def test_table_of_a_job_with_debezium_envelope_is_protected(self):

@@ -1,11 +1,39 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/sql/mirror/mirror.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 namespace sluice::sql {
 
-using mirror::Engine;
+using mirror::Engine, mirror::Marks;
+
+namespace {
+
+constexpr std::size_t kSourceNameBytesMax = 1000;
+
+// Nothing for a name that no database has, and that kTablesTable could not store.
+std::optional<std::string> source_label(const RowChange& change) {
+  std::string name = fmt::format("{}{}{}", change.schema, change.schema.empty() ? "" : ".", change.source_table);
+  if (name.size() > kSourceNameBytesMax || name.find('\0') != std::string::npos) return std::nullopt;
+  return name;
+}
+
+mirror::Mark failover_mark(const std::string& name) {
+  mirror::Mark mark = Marks::incomplete({.source = name}, mirror::kLostInFailover);
+  mark.hint = R"(Set `debezium.skipped_operations = "none"` on the source and run `sluice connector snapshot` for the table.)";
+  return mark;
+}
+
+void warn_untracked(const Context& context, std::string subject, std::string_view effect) {
+  context.set_condition({.code = "mirror.untracked",
+                         .subject = std::move(subject),
+                         .text = fmt::format("the user may not create or write {} and {}, so {}", kTablesTable, kHeldTable, effect),
+                         .hint = "Grant CREATE, restart the connector, and check the tables with `sluice mirror verify`."});
+}
+
+}  // namespace
 
 Mirror::Mirror(const Dialect& dialect, const SinkSettings& settings, const Context& context)
     : dialect_(dialect),
@@ -14,29 +42,91 @@ Mirror::Mirror(const Dialect& dialect, const SinkSettings& settings, const Conte
       engine_({.record_error = std::string(dialect.record_error),
                .apply_truncates = settings.apply_truncates,
                .rename_tables = settings.create_tables,
-               .keeps_dropped_columns = !settings.create_tables || !settings.drop_columns},
+               .keeps_dropped_columns = !settings.create_tables || !settings.drop_columns,
+               .own_condition =
+                   [this](const TrackedTable& table) {
+                     const auto mark = tracking_.mark_of(table);
+                     return mark ? std::optional(tracking_.marks.condition_of(*mark)) : std::nullopt;
+                   },
+               .reloads_lost_values = false},
               context) {
   engine_.on_commit([this](const TrackedTable& table) {
     if (table.publication.starts_with('[') && !shared_publications_.contains(table.origin + table.publication)) unshared_.push_back(table);
   });
 }
 
+Tracking& Mirror::use(Session& sql) {
+  tracking_.sql = is_stored_ ? &sql : nullptr;
+  return tracking_;
+}
+
 void Mirror::assign(Session& sql, std::span<const Assignment> parts) {
-  if (sql.mirror() == nullptr) return;
-  tracking_ = sql.mirror()->prepare_tracking();
-  if (!tracking_) return;
+  if (sql.mirror() == nullptr || parts.empty()) return;
+  is_stored_ = sql.mirror()->prepare_tracking();
+  if (!is_stored_) return;
+  context_.clear_condition("mirror.untracked", "debezium");
+  tracking_.job = job_of(parts[0].cluster_id());
+  tracking_.mark_notes = SqlNotes(tracking_, "/marks/" + tracking_.job);
+  if (has_acknowledgements()) follow_acknowledgements(sql);
+  SqlStore store(use(sql));
   std::map<std::string, std::string> applied;
   std::vector<std::string> topics;
   for (const Assignment& part : parts) {
-    job_ = job_of(part.cluster_id());
     const OffsetHistory history = OffsetRow::history(sql, dialect_, settings_.offsets_table, context_.connector_key(), part);
     applied[topics.emplace_back(fmt::format("{}/{}", part.stream(), part.topic()))] += history.applied;
-    open_queues_[partition_name(part)] = choose_queue(sql, part, history);
-    missed_starts_.assign(sql, part, history.is_new);
+    open_queues_[partition_name(part)] = choose_queue(part, history);
+    missed_starts_.assign(part, history.is_new);
   }
-  SqlStore store(sql, dialect_, context_.connector_key());
+  topics_.insert(topics.begin(), topics.end());
   adopt_tables(store, applied);
-  engine_.assign(store, job_, topics);
+  adopt_warnings(store);
+  tracking_.marks.raise_all_later();
+  tracking_.marks.raise();
+  engine_.assign(store, tracking_.job, topics);
+}
+
+void Mirror::adopt_warnings(SqlStore& store) {
+  const auto lacks_mark = [&](const std::string& /*key*/, const TrackedTable& table) {
+    const auto mark = tracking_.mark_of(table);
+    return mark && topics_.contains(table.topic) && !tracking_.marks.has_incomplete(mark->copy);
+  };
+  Engine::edit_tables(store, lacks_mark, [&](const TrackedTable& table) { tracking_.marks.add(*tracking_.mark_of(table)); });
+  for (const auto& [name, text] : tracking_.sources.list("")) {
+    if (const SourceRow row = SourceRow::decode(name, text); !row.columns_changed && !row.lost_in_failover) continue;
+    store.begin();
+    tracking_.sources.update(name, lock_source(name).encode());
+    store.commit(std::nullopt);
+  }
+}
+
+Mirror::Acknowledgements Mirror::acknowledgements() const {
+  return {context_.lasting_condition(mirror::kIncompleteCode).acknowledged_before_us,
+          context_.lasting_condition(mirror::kColumnsChangedCode).acknowledged_before_us};
+}
+
+// Each cause goes before its mark, because a cause without a mark would be adopted after a crash.
+void Mirror::follow_acknowledgements(Session& sql) {
+  const Acknowledgements latest = acknowledgements();
+  SqlStore store(use(sql));
+  Marks& marks = tracking_.marks;
+  const std::vector<mirror::Mark> accepted = marks.acknowledged();
+  const auto is_accepted = [&](const std::string& /*key*/, const TrackedTable& table) {
+    const auto mark = tracking_.mark_of(table);
+    return mark && marks.has_incomplete(mark->copy) && !marks.find_incomplete(mark->copy);
+  };
+  Engine::edit_tables(store, is_accepted, [](TrackedTable& table) { table.incomplete.clear(); });
+  for (const mirror::Mark& mark : accepted) {
+    missed_starts_.accept(mark);
+    marks.drop_acknowledged(mark);
+  }
+  marks.raise();
+  engine_.assign(store, tracking_.job, {topics_.begin(), topics_.end()});
+  followed_acknowledgements_ = latest;
+}
+
+void Mirror::observe(Session& sql, const Batch& batch) {
+  use(sql);
+  missed_starts_.observe(batch);
 }
 
 void Mirror::adopt_tables(SqlStore& store, const std::map<std::string, std::string>& applied) {
@@ -45,7 +135,7 @@ void Mirror::adopt_tables(SqlStore& store, const std::map<std::string, std::stri
     return table.job.empty() && positions != applied.end() &&
            positions->second.find(cdc::json_quote(table.generation)) != std::string::npos;
   };
-  Engine::edit_tables(store, is_adoptable, [&](TrackedTable& table) { table.job = job_; });
+  Engine::edit_tables(store, is_adoptable, [&](TrackedTable& table) { table.job = tracking_.job; });
 }
 
 void Mirror::share_publications(SqlStore& store) {
@@ -61,15 +151,11 @@ void Mirror::share_publications(SqlStore& store) {
 }
 
 // The first job keeps the name that release 0.2.0 uses, because the nodes of a cluster upgrade one at a time.
-std::string Mirror::choose_queue(Session& sql, const Assignment& part, const OffsetHistory& history) {
+std::string Mirror::choose_queue(const Assignment& part, const OffsetHistory& history) {
   const std::string queue = "open transaction of " + partition_name(part);
-  PartitionNotes notes(sql, dialect_, context_.connector_key());
-  auto owner = notes.find(queue);
-  if (!owner) {
-    notes.add(queue, cdc::json_quote(history.is_new && !history.last_job.empty() ? history.last_job : job_));
-    owner = notes.find(queue);
-  }
-  return owner == cdc::json_quote(job_) ? queue : queue + " in " + job_;
+  const std::string owner =
+      tracking_.partitions.lock(queue, cdc::json_quote(history.is_new && !history.last_job.empty() ? history.last_job : tracking_.job));
+  return owner == cdc::json_quote(tracking_.job) ? queue : queue + " in " + tracking_.job;
 }
 
 bool Mirror::accepts(Session& sql, const Batch& batch, std::uint32_t begin, std::uint32_t end) {
@@ -80,34 +166,95 @@ bool Mirror::accepts(Session& sql, const Batch& batch, std::uint32_t begin, std:
   for (std::uint32_t i = begin; i < end && !any; ++i) any = tracked(batch[i]);
   // Redriven dead letters are in no particular order.
   if (!any || batch[begin].is_redriven() || sql.mirror() == nullptr) return false;
-  if (!tracking_) {
-    context_.set_condition(
-        {.code = "mirror.untracked",
-         .text = fmt::format("the user may not create or write {} and {}, so the sink follows no schema changes, keeps no transactions "
-                             "whole, and dead-letters rejected rows",
-                             kTablesTable, kHeldTable),
-         .hint = "Grant CREATE, restart the connector, and check the tables with `sluice mirror verify`."});
-  }
-  return tracking_;
+  if (!is_stored_)
+    warn_untracked(context_, "", "the sink follows no schema changes, keeps no transactions whole, and dead-letters rejected rows");
+  return is_stored_;
 }
 
 std::optional<Outcome> Mirror::write(Session& sql, OffsetRow& offsets, const Batch& batch, std::uint32_t begin, std::uint32_t end) {
-  SqlStore store(sql, dialect_, context_.connector_key(), /*has_begun=*/true, &offsets);
+  SqlStore store(use(sql), /*has_begun=*/true, &offsets);
   auto fault = engine_.write({.target = *sql.mirror(), .store = store}, batch, begin, end, open_queues_.at(partition_name(batch)));
+  tracking_.marks.raise();
   share_publications(store);
   return fault;
 }
 
 bool Mirror::retry(Session& sql, const std::string& key) {
-  SqlStore store(sql, dialect_, context_.connector_key(), /*has_begun=*/true);
+  SqlStore store(use(sql), /*has_begun=*/true);
   const bool more = engine_.retry({.target = *sql.mirror(), .store = store}, key);
+  tracking_.marks.raise();
   share_publications(store);
   return more;
 }
 
 void Mirror::check_targets(Session& sql) {
-  SqlStore store(sql, dialect_, context_.connector_key(), /*has_begun=*/true);
+  SqlStore store(use(sql), /*has_begun=*/true);
   engine_.check_targets({.target = *sql.mirror(), .store = store});
+}
+
+void Mirror::start_transaction(Session& sql) {
+  use(sql).marks.rollback();
+  sources_.clear();
+}
+
+RowChange* Mirror::decode(Session& sql, RecordDecoder& decoder, const Record& record, std::string_view topic, AppliedChanges& applied) {
+  const auto decode_record = [&](AppliedChanges& filter) { return decoder.decode(record, topic, filter); };
+  if (settings_.mode != Mode::kCdc || record.is_tombstone()) return decode_record(applied);
+  RowChange* const change = untracked_.read(record, applied, decode_record, [&](const RowChange& first) {
+    if (const auto name = source_label(first)) tracking_.marks.add(failover_mark(*name));
+  });
+  if (change != nullptr && (change->needs_value_check || change->source != nullptr)) note_source(sql, record, *change);
+  return change;
+}
+
+SourceRow Mirror::lock_source(const std::string& name) {
+  SourceRow row = SourceRow::decode(name, tracking_.sources.lock(name, "{}"));
+  if (row.columns_changed) tracking_.marks.add(Marks::columns_changed({.source = name}));
+  if (row.lost_in_failover) tracking_.marks.add(failover_mark(name));
+  return row;
+}
+
+void Mirror::note_source(Session& sql, const Record& record, const RowChange& change) {
+  const auto name = source_label(change);
+  if (!name) return;
+  const auto [known, is_first] = sources_.try_emplace(*name);
+  SourceRow& row = known->second;
+  if (is_first) row = SourceRow::decode(*name, tracking_.sources.get(*name).value_or("{}"));
+  if (is_first && !is_stored_)
+    warn_untracked(context_, "debezium", "a restart hides changed columns and a second database with the same table");
+  const auto target = [&] { return sql.mirror()->target_of(change.schema, change.table); };
+  const auto is_foreign = [&] { return !row.database.empty() && !change.database.empty() && row.database != change.database; };
+  // Events without an input format have always been merged.
+  const bool may_merge = !settings_.apply_truncates || (!change.is_debezium && !change.has_postgres_text && change.source == nullptr);
+  const bool truncates = change.operation == ChangeOperation::kTruncate && settings_.apply_truncates;
+  // A retried dead letter of a tracked table has older columns.
+  const std::string_view columns = change.is_debezium || change.source_columns.empty() ? untracked_.signature(record, change) : "";
+  const bool is_current = (change.database.empty() || row.database == change.database) && (columns.empty() || row.columns == columns) &&
+                          (!is_first || row.target == target().label());
+  if ((is_current && !truncates) || (may_merge && is_foreign())) return;
+  row = lock_source(*name);
+  if (is_foreign()) {
+    if (may_merge) return tracking_.sources.update(*name, row.encode());
+    sql.flush();
+    if (!sql.mirror()->inspect(target()).identity.empty() && !sql.mirror()->is_empty(target())) {
+      throw ConfigError(
+          "/mode",
+          fmt::format("the databases {} and {} both have a table {}, and its rows would overwrite each other", row.database,
+                      change.database, *name),
+          R"(Give each database its own sink, or add the transform { type = "add_fields", copy = { "source.schema" = "source.db" } }. )"
+          "To merge the tables, set `apply_truncates = false`. If the first database is gone, drop or rename the target table and restart "
+          "the connector.");
+    }
+  }
+  if (truncates || is_foreign()) {
+    row.columns.clear();
+    tracking_.marks.clear({.source = *name});
+  }
+  tracking_.marks.compare_columns({.source = *name}, row.columns, columns);
+  if (!columns.empty()) row.columns = columns;
+  if (!change.database.empty()) row.database = change.database;
+  row.target = target().label();
+  tracking_.sources.update(*name, row.encode());
 }
 
 }  // namespace sluice::sql

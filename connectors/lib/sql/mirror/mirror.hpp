@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <sluice/mirror/engine.hpp>
+#include <sluice/mirror/untracked.hpp>
 #include <sluice/sink.hpp>
 
 #include "connectors/lib/sql/mirror/missed_starts.hpp"
@@ -23,8 +24,6 @@ class Mirror {
 
   // Prepares the tracking tables and shows the stored state of the partitions' tables. Call before their offset rows are created.
   void assign(Session& sql, std::span<const Assignment> parts);
-  // False if the tracking tables cannot be used. Known after assign.
-  [[nodiscard]] bool is_tracking() const { return tracking_; }
   // Whether write must handle these records.
   [[nodiscard]] bool accepts(Session& sql, const Batch& batch, std::uint32_t begin, std::uint32_t end);
 
@@ -34,25 +33,52 @@ class Mirror {
   void check_targets(Session& sql);
 
   [[nodiscard]] mirror::Engine& engine() { return engine_; }
-  [[nodiscard]] MissedStarts& missed_starts() { return missed_starts_; }
+
+  // These two run outside a transaction, if the function before them returns true.
+  [[nodiscard]] bool has_missed_start(const Batch& batch) const { return is_stored_ && missed_starts_.concerns(batch); }
+  void observe(Session& sql, const Batch& batch);
+  [[nodiscard]] bool has_acknowledgements() const { return is_stored_ && acknowledgements() != followed_acknowledgements_; }
+  void follow_acknowledgements(Session& sql);
+
+  // The session calls these two. `decode` is like RecordDecoder::decode, and adds the engine's rules for events without a table header.
+  // It throws ConfigError if two databases would share a target table.
+  void start_transaction(Session& sql);
+  [[nodiscard]] RowChange* decode(Session& sql, RecordDecoder& decoder, const Record& record, std::string_view topic,
+                                  AppliedChanges& applied);
+  // For a transaction that does not go through write.
+  [[nodiscard]] mirror::UntrackedEvents& untracked() { return untracked_; }
+  [[nodiscard]] mirror::Marks& marks() { return tracking_.marks; }
 
  private:
+  using Acknowledgements = std::pair<std::int64_t, std::int64_t>;
+
+  Tracking& use(Session& sql);
+  [[nodiscard]] Acknowledgements acknowledgements() const;
+  // Adds the marks for the warnings that earlier releases stored in other rows.
+  void adopt_warnings(SqlStore& store);
+  // The caller stores the result, because the row's warnings have become marks.
+  [[nodiscard]] SourceRow lock_source(const std::string& name);
+  void note_source(Session& sql, const Record& record, const RowChange& change);
   // Records this job in its rows from release 0.2.0. `applied` has the job's source positions by topic.
   void adopt_tables(SqlStore& store, const std::map<std::string, std::string>& applied);
   // Copies each MySQL table's publication to the rows that release 0.2.0 wrote for the same database.
   void share_publications(SqlStore& store);
-  [[nodiscard]] std::string choose_queue(Session& sql, const Assignment& part, const OffsetHistory& history);
+  [[nodiscard]] std::string choose_queue(const Assignment& part, const OffsetHistory& history);
 
   const Dialect& dialect_;
   const SinkSettings& settings_;
   const Context& context_;
+  Tracking tracking_{dialect_, context_, settings_.apply_truncates};
   mirror::Engine engine_;
-  MissedStarts missed_starts_{dialect_, settings_, context_};
-  std::string job_;
+  mirror::UntrackedEvents untracked_;
+  MissedStarts missed_starts_{tracking_, settings_};
+  std::set<std::string> topics_;              // those that were assigned
+  std::map<std::string, SourceRow> sources_;  // those that this transaction has read
+  Acknowledgements followed_acknowledgements_;
   std::map<std::string, std::string> open_queues_;  // by partition_name
   std::set<std::string> shared_publications_;       // each after its origin
   std::vector<TrackedTable> unshared_;              // committed tables whose publications are new
-  bool tracking_ = false;
+  bool is_stored_ = false;
 };
 
 }  // namespace sluice::sql

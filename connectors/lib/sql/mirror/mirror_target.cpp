@@ -3,18 +3,22 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/sql/mirror/tracking.hpp"
+
 namespace sluice::sql {
 
 // Only the name of the database is known for the tables that arrive in Debezium's envelope.
 std::string MirrorTarget::untracked_owner(const TargetName& target, const cdc::TableInfo& info, std::optional<std::string_view> database,
                                           bool is_new) {
-  if (!debezium_writers_) debezium_writers_ = DebeziumTables::writers(session_);
+  if (!debezium_writers_) debezium_writers_ = SourceRow::list_all(session_);
   const std::string label = target.label();
-  for (const DebeziumTables::Writer& writer : *debezium_writers_) {
+  for (const auto& row : *debezium_writers_) {
+    const std::string& source = row[0];
+    const SourceRow writer = SourceRow::decode(source, row[1]);
     if (writer.database.empty() || writer.database == database) continue;
-    const bool may_share = writer.target.empty() && is_new && writer.source == info.label();
+    const bool may_share = writer.target.empty() && is_new && source == info.label();
     if (writer.target == label || (may_share && !inspect(target).identity.empty() && !is_empty(target))) {
-      return fmt::format("{} from database {}", writer.source, writer.database);
+      return fmt::format("{} from database {}", source, writer.database);
     }
   }
   if (sink_settings_.keep_existing_rows && is_new && !inspect(target).identity.empty() && !is_empty(target))

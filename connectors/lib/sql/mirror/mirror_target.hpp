@@ -8,7 +8,6 @@
 
 #include <sluice/mirror/target.hpp>
 
-#include "connectors/lib/sql/debezium_tables.hpp"
 #include "connectors/lib/sql/record_decoder.hpp"
 
 namespace sluice::sql {
@@ -58,7 +57,7 @@ class MirrorTarget : public mirror::Target {
   Session& session_;
   const std::string record_error_;
   const SinkSettings& sink_settings_;
-  std::optional<std::vector<DebeziumTables::Writer>> debezium_writers_;
+  std::optional<Session::Rows> debezium_writers_;
 };
 
 }  // namespace sluice::sql

@@ -3,13 +3,12 @@
 
 #include <charconv>
 
-#include "connectors/lib/sql/offset_row.hpp"
+#include <fmt/format.h>
+
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
 namespace {
-
-constexpr const char* kMissedStartCode = "mirror.incomplete";
 
 std::string gap_note(std::string_view partition, std::string_view job) {
   return fmt::format("missed start of {} in {}", partition, job);
@@ -67,43 +66,51 @@ MissedStarts::Gap MissedStarts::Gap::decode(std::string_view text) {
   return gap;
 }
 
-void MissedStarts::assign(Session& sql, const Assignment& part, bool is_new) {
+void MissedStarts::assign(const Assignment& part, bool is_new) {
   if (part.stream() == "dlq") return;  // a redrive starts at any offset
-  PartitionNotes notes(sql, dialect_, context_.connector_key());
+  SqlNotes& notes = tracking_.partitions;
   const std::string topic = fmt::format("{}/{}", part.stream(), part.topic());
   const std::string partition = partition_name(part);
-  job_ = job_of(part.cluster_id());
-  const std::string note = gap_note(partition, job_);
+  const std::string note = gap_note(partition, tracking_.job);
   if (part.committed_next() == 0) {
-    if (is_new) notes.remove(note);
-  } else if (const Placement placement = find_placement(sql, context_.connector_key(), topic, job_); !placement.is_tracked) {
-    if (is_new) notes.add(note, Gap().encode());
+    if (is_new) notes.set(note, std::nullopt);
+  } else if (const Placement placement = find_placement(*tracking_.sql, tracking_.context.connector_key(), topic, tracking_.job);
+             !placement.is_tracked) {
+    if (is_new) notes.lock(note, Gap().encode());
     // Each change of the schema is reported once, so that the operator can clear the warning.
-    const std::string reported = fmt::format("schema of {} in {}", partition, job_);
+    const std::string reported = fmt::format("schema of {} in {}", partition, tracking_.job);
     const std::string schema = cdc::json_quote(placement.new_schema);
-    if (!placement.new_schema.empty() && notes.find(reported) != schema) {
+    if (!placement.new_schema.empty() && notes.get(reported) != schema) {
       notes.set(note, Gap().encode());
       notes.set(reported, schema);
     }
   }
-  const auto stored = notes.find(note);
-  if (!stored) {
-    if (gaps_.erase(partition) > 0) context_.clear_condition(kMissedStartCode, partition);
-    return;
+  const mirror::Copy copy{.source = partition};
+  if (!notes.get(note)) {
+    tracking_.marks.clear(copy);
+    return tracking_.marks.before_commit();
   }
-  gaps_[partition] = Gap::decode(*stored);
-  context_.set_condition({.code = kMissedStartCode,
-                          .subject = partition,
-                          .text = fmt::format("the target did not receive the start of topic {}, so it may lack tables and rows", topic),
-                          .hint = fmt::format("Run `sluice connector snapshot SOURCE '*'` with the key of the source. If the target is "
-                                              "complete and this warning stays, run `{}` on the target and restart the connector.",
-                                              notes.delete_statement(note))});
+  gaps_.insert(partition);
+  if (tracking_.marks.has_incomplete(copy)) return;
+  tracking_.marks.add({.copy = copy,
+                       .code = mirror::kIncompleteCode,
+                       .text = fmt::format("the target did not receive the start of topic {}, so it may lack tables and rows", topic),
+                       .hint = "Run `sluice connector snapshot SOURCE '*'` with the key of the source, unless the target is complete.",
+                       .is_uncertain = true});
 }
 
-void MissedStarts::observe(Session& sql, const Batch& batch) {
+void MissedStarts::accept(const mirror::Mark& mark) {
+  if (mark.is_uncertain) tracking_.partitions.set(gap_note(mark.copy.source, tracking_.job), std::nullopt);
+}
+
+void MissedStarts::observe(const Batch& batch) {
+  Session& sql = *tracking_.sql;
   const std::string partition = partition_name(batch);
-  Gap gap = gaps_.at(partition);
-  bool closed = false;
+  const std::string note = gap_note(partition, tracking_.job);
+  const auto stored = tracking_.partitions.get(note);
+  const Gap before = stored ? Gap::decode(*stored) : Gap();
+  Gap gap = before;
+  bool closed = !stored;
   for (std::uint32_t i = 0; i < batch.size() && !closed; ++i) {
     try {
       closed = closes(gap, *sql.mirror(), batch[i], batch.topic());
@@ -113,14 +120,13 @@ void MissedStarts::observe(Session& sql, const Batch& batch) {
       gap.confirmed = true;
     }
   }
-  PartitionNotes notes(sql, dialect_, context_.connector_key());
   if (closed) {
-    notes.remove(gap_note(partition, job_));
+    tracking_.partitions.set(note, std::nullopt);
+    tracking_.marks.clear({.source = partition});
+    tracking_.marks.before_commit();
     gaps_.erase(partition);
-    context_.clear_condition(kMissedStartCode, partition);
-  } else if (gap != gaps_.at(partition)) {
-    notes.update(gap_note(partition, job_), gap.encode());
-    gaps_[partition] = std::move(gap);
+  } else if (gap != before) {
+    tracking_.partitions.update(note, gap.encode());
   }
 }
 
@@ -139,7 +145,7 @@ bool MissedStarts::closes(Gap& gap, MirrorTarget& target, const Record& record, 
   }
   if (gap.confirmed || (info != nullptr && info->phase == cdc::Phase::kPending)) return false;
   // The topic marks no snapshots. Rows in the target mean that the sink continues a dump or another consumer's work.
-  ChangeEventReader reader(std::string(dialect_.record_error), KeyChanges::kDeleteAndInsert);
+  ChangeEventReader reader(std::string(tracking_.dialect.record_error), KeyChanges::kDeleteAndInsert);
   const ChangeEvent* const event = reader.read(record);
   if (event == nullptr) return false;
   gap.confirmed = true;

@@ -1,28 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <map>
 #include <set>
 #include <string>
 
 #include <sluice/sink.hpp>
 
-#include "connectors/lib/sql/mirror/partition_notes.hpp"
+#include "connectors/lib/sql/mirror/mirror_target.hpp"
+#include "connectors/lib/sql/mirror/tracking.hpp"
+#include "connectors/lib/sql/offset_row.hpp"
 
 namespace sluice::sql {
 
-// Warns about each partition whose first records the target never received, until all of its tables have begun a snapshot. A quiet table
-// has no events, so no table status can report it. All functions run outside a transaction. One thread at a time.
+// Marks each partition whose first records the target never received, until all of its tables have begun a snapshot. A quiet table
+// has no events, so no table status can report it. The functions need no transaction: the gap's note decides, and its mark follows. One
+// thread at a time.
 class MissedStarts {
  public:
-  MissedStarts(const Dialect& dialect, const SinkSettings& settings, const Context& context)
-      : dialect_(dialect), settings_(settings), context_(context) {}
+  MissedStarts(Tracking& tracking, const SinkSettings& settings) : tracking_(tracking), settings_(settings) {}
 
-  // Shows the partition's warning. `is_new` means that the target has no offset for the partition.
-  void assign(Session& sql, const Assignment& part, bool is_new);
+  // `is_new` means that the target has no offset for the partition.
+  void assign(const Assignment& part, bool is_new);
   [[nodiscard]] bool concerns(const Batch& batch) const { return !gaps_.empty() && gaps_.contains(partition_name(batch)); }
   // Call before a batch is written, if concerns() is true. A batch may repeat.
-  void observe(Session& sql, const Batch& batch);
+  void observe(const Batch& batch);
+  // Forgets the gap of an acknowledged mark.
+  void accept(const mirror::Mark& mark);
 
  private:
   struct Gap {
@@ -37,12 +40,10 @@ class MissedStarts {
   // Updates `gap`, and returns true if the record ends it.
   [[nodiscard]] bool closes(Gap& gap, MirrorTarget& target, const Record& record, std::string_view topic);
 
-  const Dialect& dialect_;
+  Tracking& tracking_;
   const SinkSettings& settings_;
-  const Context& context_;
   cdc::TableInfoReader sources_;
-  std::string job_;
-  std::map<std::string, Gap> gaps_;  // by partition_name
+  std::set<std::string> gaps_;  // each a partition_name
 };
 
 }  // namespace sluice::sql

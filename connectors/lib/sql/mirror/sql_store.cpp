@@ -22,29 +22,23 @@ std::string SqlStore::where(std::string_view column, const std::string& name) co
 void SqlStore::begin() {
   if (!std::exchange(has_begun_, false)) sql_.query("BEGIN");
   sql_.start_transaction();
+  locked_.clear();
 }
 
 void SqlStore::commit(const std::optional<Progress>& progress) {
+  tracking_.marks.before_commit();
   if (MirrorTarget* const target = sql_.mirror()) target->before_commit();
   if (progress) return offsets_->commit(sql_, *progress);
   sql_.query("COMMIT");
 }
 
 std::string SqlStore::lock_table(const std::string& key) {
-  const std::string select = fmt::format("SELECT state FROM {} {} FOR UPDATE", kTablesTable, where("target", key));
-  auto rows = sql_.query(select);
-  if (rows.empty()) {
-    // The new row serializes two workers that find the same target.
-    sql_.query(fmt::format("INSERT INTO {} (connector, target, state) VALUES ({}, {}, '{{}}') {}", kTablesTable, connector_,
-                           sql_.literal(key), dialect_.keep_existing));
-    rows = sql_.query(select);
-  }
-  return rows.at(0).at(0);
+  return locked_[key] = tracking_.tables.lock(key, "{}");
 }
 
 void SqlStore::save_table(const std::string& key, const std::optional<std::string>& state) {
-  sql_.query(state ? fmt::format("UPDATE {} SET state = {} {}", kTablesTable, sql_.literal(*state), where("target", key))
-                   : fmt::format("DELETE FROM {} {}", kTablesTable, where("target", key)));
+  state ? tracking_.tables.update(key, *state) : tracking_.tables.set(key, std::nullopt);
+  tracking_.follow(TrackedTable::decode(locked_.at(key)), TrackedTable::decode(state.value_or("{}")));
 }
 
 std::vector<SqlStore::TableRow> SqlStore::list_tables(const std::string& id) {
@@ -57,14 +51,32 @@ std::vector<SqlStore::TableRow> SqlStore::list_tables(const std::string& id) {
   return tables;
 }
 
+Session::Rows SqlStore::writer_rows(const std::string& label) {
+  return sql_.query(fmt::format("SELECT target, state, connector FROM {} WHERE target = {} OR POSITION({} IN target) = 1", kTablesTable,
+                                sql_.literal(label), sql_.literal(label + " from ")));
+}
+
 std::vector<SqlStore::TableRow> SqlStore::list_writers(const std::string& label) {
   std::vector<TableRow> tables;
-  for (const auto& row : sql_.query(fmt::format(
-           "SELECT CASE WHEN connector = {} THEN 1 ELSE 0 END, target, state FROM {} WHERE target = {} OR POSITION({} IN target) = 1",
-           connector_, kTablesTable, sql_.literal(label), sql_.literal(label + " from ")))) {
-    tables.push_back({.key = row[1], .state = row[2], .is_own = row[0] == "1"});
-  }
+  for (const auto& row : writer_rows(label))
+    tables.push_back({.key = row[0], .state = row[1], .is_own = row[2] == tracking_.context.connector_key()});
   return tables;
+}
+
+bool SqlStore::release_dropped(const TargetName& target) {
+  Session::Rows owners = SourceRow::list_all(sql_);
+  std::erase_if(owners, [&](const auto& row) { return SourceRow::decode(row[0], row[1]).target != target.label(); });
+  for (const auto& row : writer_rows(target.label())) {
+    const TrackedTable table = TrackedTable::decode(row[1]);
+    if (table.target != target || table.retired || table.refused) continue;
+    if (!table.held.empty()) return false;  // its queue waits for the table
+    if (row[2] != tracking_.context.connector_key() || !locked_.contains(row[0])) owners.push_back(row);
+  }
+  if (!sql_.mirror()->inspect(target).identity.empty()) return false;
+  for (const auto& row : owners)
+    sql_.query(
+        fmt::format("DELETE FROM {} WHERE connector = {} AND target = {}", kTablesTable, sql_.literal(row[2]), sql_.literal(row[0])));
+  return true;
 }
 
 void SqlStore::append_to_queue(const std::string& queue, std::string_view bytes) {

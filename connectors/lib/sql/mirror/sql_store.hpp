@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <string>
 
 #include <sluice/mirror/store.hpp>
 
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
+#include "connectors/lib/sql/mirror/tracking.hpp"
 #include "connectors/lib/sql/offset_row.hpp"
 
 namespace sluice::sql {
@@ -14,8 +16,12 @@ namespace sluice::sql {
 class SqlStore final : public mirror::Store {
  public:
   // `has_begun` means that the session is in a transaction that has done nothing yet. `offsets` is needed only for lock_progress.
-  SqlStore(Session& sql, const Dialect& dialect, std::string_view connector, bool has_begun = false, OffsetRow* offsets = nullptr)
-      : sql_(sql), dialect_(dialect), connector_(sql.literal(connector)), has_begun_(has_begun), offsets_(offsets) {}
+  explicit SqlStore(Tracking& tracking, bool has_begun = false, OffsetRow* offsets = nullptr)
+      : tracking_(tracking),
+        sql_(*tracking.sql),
+        connector_(sql_.literal(tracking.context.connector_key())),
+        has_begun_(has_begun),
+        offsets_(offsets) {}
 
   void begin() override;
   void commit(const std::optional<Progress>& progress) override;
@@ -34,15 +40,20 @@ class SqlStore final : public mirror::Store {
 
   [[nodiscard]] std::string tables_place() const override { return std::string(kTablesTable); }
   [[nodiscard]] std::string queues_place() const override { return std::string(kHeldTable); }
+  [[nodiscard]] std::string release_hint() const override { return "drop or rename the target table"; }
+  [[nodiscard]] bool release_dropped(const TargetName& target) override;
 
  private:
+  // The target, state and connector of the rows that may name this target.
+  [[nodiscard]] Session::Rows writer_rows(const std::string& label);
   [[nodiscard]] std::string where(std::string_view column, const std::string& name) const;
 
+  Tracking& tracking_;
   Session& sql_;
-  const Dialect& dialect_;
   const std::string connector_;
   bool has_begun_;
   OffsetRow* offsets_;
+  std::map<std::string, std::string> locked_;  // the states that lock_table has returned
 };
 
 }  // namespace sluice::sql

@@ -28,10 +28,10 @@ bool is_mirror_value_error(unsigned code, std::string_view sqlstate) {
 
 }  // namespace
 
-SinkSession::SinkSession(const Settings& settings, const Context& context, sql::DebeziumTables& debezium_tables)
+SinkSession::SinkSession(const Settings& settings, const Context& context, sql::Mirror& engine)
     : settings_(settings),
       context_(context),
-      debezium_tables_(debezium_tables),
+      engine_(engine),
       sql_(settings, context, settings.mode == Mode::kCdc ? is_mirror_value_error : is_value_error) {}
 
 sql::Session::Rows SinkSession::query(const std::string& statement) {
@@ -65,7 +65,7 @@ void SinkSession::create_offsets_table_if_missing() {
 
 void SinkSession::start_transaction() {
   mirror_.start_transaction();
-  debezium_tables_.start_transaction();
+  engine_.start_transaction(*this);
   if (context_.monotonic_ns() < tables_expire_ns_) return;
   writer_.forget();
   row_tables_.forget();
@@ -90,7 +90,7 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   const bool mirrors = settings_.mode == Mode::kCdc;
   // The table comes first, so that no record is dead-lettered while the table is missing.
   const Table* table = mirrors || settings_.create_tables ? nullptr : &writer_.table(decoder_.table_or(topic));
-  RowChange* const change = debezium_tables_.decode(*this, decoder_, record, topic, applied);
+  RowChange* const change = engine_.decode(*this, decoder_, record, topic, applied);
   if (change == nullptr || (change->operation == ChangeOperation::kTruncate && !settings_.apply_truncates)) return;
   if (mirrors) {
     const TargetName target = mirror_.target_of(change->schema, change->table);

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "change_writer.hpp"
-#include "connectors/lib/sql/debezium_tables.hpp"
+#include "connectors/lib/sql/mirror/mirror.hpp"
 #include "debezium_ddl.hpp"
 #include "mirror_tables.hpp"
 #include "row_tables.hpp"
@@ -28,7 +28,7 @@ inline constexpr sql::Dialect kDialect{
 
 class SinkSession final : public sql::Session {
  public:
-  SinkSession(const Settings& settings, const Context& context, sql::DebeziumTables& debezium_tables);
+  SinkSession(const Settings& settings, const Context& context, sql::Mirror& engine);
 
   Rows query(const std::string& statement) override;
   [[nodiscard]] std::string literal(std::string_view text) const override { return sql_.literal(text); }
@@ -47,7 +47,7 @@ class SinkSession final : public sql::Session {
 
   const Settings& settings_;
   const Context& context_;
-  sql::DebeziumTables& debezium_tables_;
+  sql::Mirror& engine_;
   Connection sql_;
   sql::RecordDecoder decoder_{kDialect, settings_, context_};
   ChangeWriter writer_{sql_, settings_, context_};

@@ -29,9 +29,9 @@ constexpr sql::StoredNames::Rule kFreeNames{.is_possible = is_free_name, .replac
 
 }  // namespace
 
-SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::DebeziumTables& debezium_tables)
+SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::Mirror& engine)
     : config_(config),
-      debezium_tables_(debezium_tables),
+      engine_(engine),
       sql_(config, context),
       decoder_(kDialect, config, context),
       writer_(sql_, config, context),
@@ -100,7 +100,7 @@ bool SinkSession::is_table_fault(const ConnectorError& error) const {
 void SinkSession::start_transaction() {
   writer_.discard();
   mirror_.start_transaction();
-  debezium_tables_.start_transaction();
+  engine_.start_transaction(*this);
   checked_.clear();
 }
 
@@ -141,7 +141,7 @@ void SinkSession::match_cut_names(RowChange& change) {
 }
 
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) {
-  RowChange* const change = debezium_tables_.decode(*this, decoder_, record, topic, applied);
+  RowChange* const change = engine_.decode(*this, decoder_, record, topic, applied);
   if (change == nullptr) return;
   if (!config_.schema.empty()) change->schema = config_.schema;
   if (config_.follow_description) return apply_described(record, *change);

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "change_writer.hpp"
-#include "connectors/lib/sql/debezium_tables.hpp"
+#include "connectors/lib/sql/mirror/mirror.hpp"
 #include "connectors/lib/sql/stored_names.hpp"
 #include "mirror_tables.hpp"
 
@@ -24,7 +24,7 @@ inline constexpr sql::Dialect kDialect{
 
 class SinkSession final : public sql::Session {
  public:
-  SinkSession(const SinkConfig& config, const Context& context, sql::DebeziumTables& debezium_tables);
+  SinkSession(const SinkConfig& config, const Context& context, sql::Mirror& engine);
 
   Rows query(const std::string& statement) override;
   [[nodiscard]] std::string literal(std::string_view text) const override;
@@ -53,7 +53,7 @@ class SinkSession final : public sql::Session {
   void match_cut_names(RowChange& change);
 
   const SinkConfig& config_;
-  sql::DebeziumTables& debezium_tables_;
+  sql::Mirror& engine_;
   Connection sql_;
   sql::RecordDecoder decoder_;
   TableSchemaReader schemas_;

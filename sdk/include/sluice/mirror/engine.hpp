@@ -25,6 +25,7 @@ struct EngineOptions {
   bool whole_transactions = true;      // an incomplete source transaction waits in a queue
   // If set, the sink shows its own conditions for tables that need a snapshot. Returns the one for this table, if it is still open.
   std::function<std::optional<Condition>(const TrackedTable&)> own_condition = {};
+  bool reloads_lost_values = true;  // with `own_condition`: a snapshot alone frees a table that kValuesLost holds
 };
 
 // Applies change events to a Target, and does no I/O of its own. It drops repeats, joins split events, follows migrations and reloads,

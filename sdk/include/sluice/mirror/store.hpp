@@ -12,6 +12,8 @@
 
 namespace sluice::mirror {
 
+struct TargetName;
+
 // How much of one partition the target contains.
 struct Progress {
   std::uint64_t next_offset = 0;
@@ -74,6 +76,9 @@ class Store {
   [[nodiscard]] virtual std::string queues_place() const = 0;
   // How an operator frees the target of a source table that is gone.
   [[nodiscard]] virtual std::string release_hint() const { return "delete its rows from " + tables_place(); }
+  // Runs when a snapshot begins for a target that has another owner. If the target was dropped, it may delete the rows of its owners
+  // and return true.
+  [[nodiscard]] virtual bool release_dropped(const TargetName& /*target*/) { return false; }
 };
 
 }  // namespace sluice::mirror

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include <sluice/mirror/engine.hpp>
+#include <sluice/mirror/untracked.hpp>
 
 #include "mirror_status.hpp"
 #include "mirror_transaction.hpp"
@@ -34,6 +35,7 @@ class Engine::Impl {
   const EngineOptions options;
   const Context& context;
   ChangeDecoder decoder{options.record_error, context};
+  UntrackedEvents untracked;
   MirrorStatus status{context, options};
   std::string job;
   std::map<std::string, std::uint64_t> open_since_ns;  // by topic: when it last grew an unfinished source transaction
@@ -90,7 +92,7 @@ std::optional<Outcome> Engine::Impl::write_until_cut(Backend backend, const Batc
     const auto apply_queued = [&](const Record& record) { return record.offset() >= progress.next_offset || apply(record); };
     if (complete > first) transaction.queues().take(open, SIZE_MAX, apply_queued);
     std::uint32_t next = first;
-    while (next < complete && apply(batch[next])) ++next;
+    for (std::uint32_t taken = next; next < complete && apply(untracked.take(batch, taken, complete));) next = taken;
     const bool is_cut = next < complete;
     for (; !is_cut && next < end; ++next) transaction.queues().push(open, batch[next]);
     MirrorTransaction::Result result = transaction.finish();

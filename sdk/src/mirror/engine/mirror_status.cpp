@@ -105,7 +105,7 @@ void MirrorStatus::publish(const std::string& key, Shown& shown, std::int64_t la
   if (condition.severity == Severity::kError && !condition.code.empty() && condition.text != shown.status.text) {
     context_.log(LogLevel::kWarn, condition.text);
   }
-  const bool needs_new_table = options_.own_condition && table.held == table.incomplete;
+  const bool needs_new_table = options_.own_condition && options_.reloads_lost_values && table.held == table.incomplete;
   shown.status = {
       .name = table.source,
       .state = table.loading || shown.fills ? "snapshot" : "streaming",

@@ -303,7 +303,8 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
   if (table.id.empty() && info.version != 0 && mirror_.replaces(info) && retire_if_renamed(table, target, event)) return false;
   const std::string owner = other_owner(table, target, event);
   const auto is_freed = [&] {
-    return parts_.options.frees_dropped_targets && table.held.empty() && target_.inspect(target).identity.empty();
+    if (!table.held.empty()) return false;
+    return parts_.options.frees_dropped_targets ? target_.inspect(target).identity.empty() : begins && tables_.release_dropped(target);
   };
   if (!owner.empty() && !is_freed()) {
     TrackedTable& refusal = tables_.lock(separate_key(target, info));

@@ -62,6 +62,11 @@ std::vector<TableStore::Writer> TableStore::writers_of(const TargetName& target)
   return writers;
 }
 
+bool TableStore::release_dropped(const TargetName& target) {
+  by_target_.erase(target.label());
+  return store_.release_dropped(target);
+}
+
 TrackedTables TableStore::save() {
   for (const auto& [key, table] : locked_) {
     const std::string state = table.encode();

@@ -30,6 +30,8 @@ class TableStore {
   };
   // The source tables that any connector writes to the target, without locks.
   [[nodiscard]] std::vector<Writer> writers_of(const TargetName& target);
+  // See Store::release_dropped.
+  [[nodiscard]] bool release_dropped(const TargetName& target);
   // Stores the locked rows that have changed, and deletes those without an id. Returns all locked rows.
   TrackedTables save();
 

@@ -221,7 +221,7 @@ bool Mirror::Impl::retry(const std::string& key) {
 
 // A table stops being incomplete when its mark is gone.
 void Mirror::Impl::follow_marks() {
-  if (work_.marks.has_acknowledged()) transact([&] { work_.marks.drop_acknowledged(); });
+  if (!work_.marks.acknowledged().empty()) transact([&] { work_.marks.drop_acknowledged(); });
   const bool has_failed = std::exchange(has_failed_, false);
   if (!work_.marks.take_changed() && !has_failed) return;
   // A commit whose response was lost has changed tables that the status does not show.

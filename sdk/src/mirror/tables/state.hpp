@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include <sluice/mirror/marks.hpp>
 #include <sluice/mirror/table_target.hpp>
 
 namespace sluice::mirror {
@@ -14,10 +15,8 @@ namespace sluice::mirror {
 //
 // One stored value, the head, holds the entries that have changed lately, so writing it commits them. When it grows large, they move to
 // buckets, whose number grows with the state. The cost of a commit therefore does not depend on the number of tables.
-class State {
+class State final : public Notes {
  public:
-  using Entries = std::map<std::string, std::string>;
-
   explicit State(TableTarget& target) : target_(target) {}
 
   // Selects the job. Precedes the other calls.
@@ -30,13 +29,14 @@ class State {
 
   [[nodiscard]] std::optional<std::string> get(const std::string& key) const;
   // The entries whose keys start with `key_prefix`, and whose values contain `text`.
-  [[nodiscard]] Entries list(const std::string& key_prefix, std::string_view text = {}) const;
+  [[nodiscard]] Entries list(const std::string& key_prefix, std::string_view text) const;
+  [[nodiscard]] Entries list(const std::string& key_prefix) const override { return list(key_prefix, {}); }
   // May also be true if this transaction has deleted them.
   [[nodiscard]] bool has_any(const std::string& key_prefix) const;
   // Takes effect at commit. No value deletes the entry.
-  void set(const std::string& key, std::optional<std::string> value) { pending_[key] = std::move(value); }
+  void set(const std::string& key, std::optional<std::string> value) override { pending_[key] = std::move(value); }
   // Outlasts a rollback.
-  void set_committed(const std::string& key, const std::optional<std::string>& value);
+  void set_committed(const std::string& key, const std::optional<std::string>& value) override;
   void commit();
   void rollback() { pending_.clear(); }
 
@@ -65,8 +65,6 @@ class State {
   std::uint64_t changes_ = 0;
 };
 
-// Parses a value that the engine has stored under `key`. Throws FatalError.
-[[nodiscard]] JsonValue parse_stored(JsonDocument& document, const std::string& key, std::string_view text);
 [[nodiscard]] inline std::uint64_t stored_count(JsonValue value) {
   return static_cast<std::uint64_t>(value.as_int64().value_or(0));
 }

@@ -5,6 +5,8 @@
 #include <map>
 #include <string>
 
+#include <sluice/mirror/untracked.hpp>
+
 #include "definitions.hpp"
 #include "row_writer.hpp"
 
@@ -72,6 +74,7 @@ class TableAdapter final : public Target {
   Definitions definitions_{work_};
   RowWriter rows_{work_};
   ChangeDecoder decoder_;
+  UntrackedEvents untracked_;
   cdc::TableInfoReader infos_;
   const std::function<bool(const std::string&)> reads_topic_;
   std::map<std::string, Followed> followed_;  // in this transaction, by database, schema and table

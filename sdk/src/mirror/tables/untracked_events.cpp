@@ -2,7 +2,6 @@
 // TableAdapter's handling of the events that have no table header, such as Debezium's, and of dead letters.
 #include <fmt/format.h>
 
-#include <sluice/change/failover.hpp>
 #include <sluice/change/fingerprint.hpp>
 
 #include "table_adapter.hpp"
@@ -21,21 +20,6 @@ std::string rejected_row(const std::string& table, const RowChange& change) {
   std::string key;
   append_json_object(change.match, key);
   return fmt::format("{}{:x}", rejected_rows_of(table), cdc::Fingerprint().add(key).value());
-}
-
-// A basis, a colon and a checksum. Empty if the event does not show its table's columns.
-std::string columns_signature(const Record& record, const RowChange& change) {
-  cdc::Fingerprint print;
-  const char* basis = "schema";
-  if (const std::string_view checksum = header_or_empty(record, cdc::kRowSchemaHeader); !change.source_columns.empty()) {
-    print.add(change.source_columns);
-  } else if (!checksum.empty()) {
-    print.add(checksum);
-    basis = "checksum";
-  } else {
-    return "";
-  }
-  return fmt::format("{}:{:x}", basis, print.value());
 }
 
 }  // namespace
@@ -69,37 +53,27 @@ const Copy& TableAdapter::follow_untracked(const Record& record, const RowChange
   definitions_.follow(wanted);
   // Several tables of one topic leave the name of the first.
   if (!work_.state.get(known_key) || !work_.options.merges_untracked) work_.state.set(known_key, copy.source);
-  const std::string signature = columns_signature(record, change);
-  const std::string signature_key = fmt::format("columns/{} {}", wanted.topic, copy.source);
-  const std::string earlier = work_.state.get(signature_key).value_or("");
-  // Another input format describes the same columns differently.
-  if (!signature.empty() && signature != earlier && earlier.starts_with(signature.substr(0, signature.find(':')))) {
-    work_.marks.add(
-        {.copy = copy,
-         .code = kColumnsChangedCode,
-         .text = fmt::format("the columns of table {} have changed at the source, and its events do not say how", copy.source)});
+  // Without a schema, the target takes whatever fields an event has.
+  if (!columns.empty()) {
+    const std::string signature(untracked_.signature(record, change));
+    const std::string signature_key = fmt::format("columns/{} {}", wanted.topic, copy.source);
+    work_.marks.compare_columns(copy, work_.state.get(signature_key).value_or(""), signature);
+    work_.state.set(signature_key, signature);
   }
-  if (!signature.empty()) work_.state.set(signature_key, signature);
   return (followed_[table] = {std::string(columns), copy}).copy;
 }
 
 void TableAdapter::apply_untracked(const Record& record, std::string_view topic, AppliedChanges& applied, bool /*optimistic*/) {
-  const cdc::TableInfo* const info = infos_.read(record);
-  if (cdc::is_covered(record, info)) return;
-  const bool has_lost = info != nullptr && cdc::follow_failover(record, *info, applied);
-  RowChange* const change = decoder_.decode(record, applied);
-  if (change == nullptr) return;
-  change->source = info;
-  change->row_may_be_missing = info != nullptr && info->phase != cdc::Phase::kStreaming;
-  const Copy& copy = follow_untracked(record, *change, info);
-  if (has_lost) {
+  const auto decode = [&](AppliedChanges& filter) { return decoder_.decode(record, filter); };
+  RowChange* const change = untracked_.read(record, applied, decode, [&](const RowChange& first) {
+    const Copy& copy = follow_untracked(record, first, first.source);
     const std::string prefix = fmt::format("{}{} ", kUntrackedEntries, topic);
     for (const auto& [key, source] : work_.state.list(prefix)) {
       work_.marks.add(
           Marks::incomplete({.source = source, .target = key.substr(prefix.size()), .connector = copy.connector}, kLostInFailover));
     }
-  }
-  write_untracked(copy, *change);
+  });
+  if (change != nullptr) write_untracked(follow_untracked(record, *change, change->source), *change);
 }
 
 void TableAdapter::check_not_shared(const Copy& copy) {

@@ -9,7 +9,6 @@
 #include <sluice/mirror/mirror.hpp>
 
 #include "layout.hpp"
-#include "marks.hpp"
 #include "state.hpp"
 #include "typed_target.hpp"
 

@@ -165,6 +165,33 @@ TEST_F(MirrorTest, ARejectedDebeziumEventIsDeadLetteredAloneAndReportedUntilAckn
   EXPECT_THAT(sink.conditions(), IsEmpty());
 }
 
+TEST_F(MirrorTest, ADebeziumKeyChangeKeepsAnUnchangedToastValue) {
+  db.has_columns = false;
+  add_debezium_event('c', 1, "long");
+  const std::string end = R"("source":{"schema":"public","table":"d","lsn":7}})";
+  auto& topic = source.topics["debezium"];
+  topic.push_back({.key = R"({"id":1})", .payload = R"({"op":"d",)" + end, .headers = {{cdc::kNewKeyHeader, "2"}}});
+  topic.push_back({.key = R"({"id":1})"});
+  topic.push_back({.key = R"({"id":2})",
+                   .payload = R"({"op":"c","after":{"id":2,"v":"__debezium_unavailable_value"},)" + end,
+                   .headers = {{cdc::kOldKeyHeader, "1"}}});
+  sink.drain();
+  EXPECT_THAT(rows_of(db, "d"), ElementsAre(::testing::AllOf(::testing::HasSubstr("2"), ::testing::HasSubstr("long"))));
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
+TEST_F(MirrorTest, LostCommitsAreReportedIfTheFirstDebeziumEventAfterAFailoverIsARepeat) {
+  db.has_columns = false;
+  for (const auto& [commit, fork] : {std::pair(2, 0), std::pair(8, 0), std::pair(2, 5)}) {
+    add_debezium_event('c', commit, "v");
+    source.topics["debezium"].back().headers = {
+        {"sluice.position", fmt::format("g-{} {} 0", fork, commit)},
+        {"sluice.capture", fmt::format(R"({{"connector":"c","origin":"o","id":"1","name":"d","phase":"streaming","fork":{}}})", fork)}};
+  }
+  sink.drain();
+  EXPECT_THAT(sink.conditions(), ElementsAre("mirror.incomplete public.d"));
+}
+
 TEST_F(MirrorTest, TheTablesOfAnEarlierVersionContinueWithoutASnapshot) {
   sink.drain();
   sink.stop();

@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/mirror/tracking.hpp"
+
+#include <fmt/format.h>
+
+#include "connectors/lib/sql/mirror/mirror_target.hpp"
+
+namespace sluice::sql {
+namespace {
+
+// Source tables of one name can share a target.
+mirror::Copy marked_copy(const TrackedTable& table) {
+  return {.source = table.source, .target = fmt::format("{} from {}/{}", table.target.label(), table.origin, table.id)};
+}
+
+}  // namespace
+
+std::string SqlNotes::connector() const {
+  return tracking_->sql->literal(fmt::format("{}{}", tracking_->context.connector_key(), scope_));
+}
+
+std::string SqlNotes::where(const std::string& key) const {
+  return fmt::format("WHERE connector = {} AND target = {}", connector(), tracking_->sql->literal(key));
+}
+
+std::optional<std::string> SqlNotes::get(const std::string& key) const {
+  if (tracking_->sql == nullptr) return unstored_.contains(key) ? std::optional(unstored_.at(key)) : std::nullopt;
+  const auto rows = tracking_->sql->query(fmt::format("SELECT state FROM {} {}", kTablesTable, where(key)));
+  return rows.empty() ? std::nullopt : std::optional(rows[0][0]);
+}
+
+SqlNotes::Entries SqlNotes::list(const std::string& key_prefix) const {
+  Session* const sql = tracking_->sql;
+  if (sql == nullptr) return {unstored_.lower_bound(key_prefix), unstored_.lower_bound(key_prefix + '\xff')};
+  Entries entries;
+  for (const auto& row : sql->query(fmt::format("SELECT target, state FROM {} WHERE connector = {} AND POSITION({} IN target) = 1",
+                                                kTablesTable, connector(), sql->literal(key_prefix)))) {
+    entries[row[0]] = row[1];
+  }
+  return entries;
+}
+
+std::string SqlNotes::lock(const std::string& key, const std::string& initial) {
+  Session* const sql = tracking_->sql;
+  if (sql == nullptr) return unstored_.try_emplace(key, initial).first->second;
+  const std::string select = fmt::format("SELECT state FROM {} {} FOR UPDATE", kTablesTable, where(key));
+  auto rows = sql->query(select);
+  if (rows.empty()) {
+    // The new row serializes two workers that find the same key.
+    sql->query(fmt::format("INSERT INTO {} (connector, target, state) VALUES ({}, {}, {}) {}", kTablesTable, connector(), sql->literal(key),
+                           sql->literal(initial), tracking_->dialect.keep_existing));
+    rows = sql->query(select);
+  }
+  if (rows.empty()) throw ConnectorError("mirror.state", fmt::format("the row for {} in {} was deleted during a write", key, kTablesTable));
+  return rows[0][0];
+}
+
+void SqlNotes::update(const std::string& key, const std::string& value) {
+  if (Session* const sql = tracking_->sql) {
+    sql->query(fmt::format("UPDATE {} SET state = {} {}", kTablesTable, sql->literal(value), where(key)));
+  } else if (unstored_.contains(key)) {
+    unstored_[key] = value;
+  }
+}
+
+void SqlNotes::set(const std::string& key, std::optional<std::string> value) {
+  if (value) {
+    if (lock(key, *value) != *value) update(key, *value);
+  } else if (tracking_->sql != nullptr) {
+    tracking_->sql->query(fmt::format("DELETE FROM {} {}", kTablesTable, where(key)));
+  } else {
+    unstored_.erase(key);
+  }
+}
+
+std::optional<mirror::Mark> Tracking::mark_of(const TrackedTable& table) const {
+  const bool is_live = !table.retired && !table.refused && !table.is_foreign_to(job);
+  if (table.incomplete.empty() || !is_live || !table.held.empty() || table.reloading || table.frozen) return std::nullopt;
+  return mirror::Mark{.copy = marked_copy(table),
+                      .code = mirror::kIncompleteCode,
+                      .text = fmt::format("table {} needs a snapshot: {}", table.source, table.incomplete),
+                      .hint = fmt::format("Run {}.", cdc::snapshot_command(table.connector, table.source))};
+}
+
+void Tracking::follow(const TrackedTable& before, const TrackedTable& after) {
+  const auto old = mark_of(before);
+  const auto mark = mark_of(after);
+  const bool has_snapshot = after.version != before.version && !after.id.empty() && !after.refused;
+  if (old && mark && old->text == mark->text && old->copy.target == mark->copy.target && !has_snapshot) return;
+  if (old) marks.clear(old->copy);
+  // The daemon may still show the condition of an earlier target.
+  if (has_snapshot) marks.clear(marked_copy(after));
+  if (mark) marks.add(*mark);
+}
+
+std::string SourceRow::encode() const {
+  return fmt::format(R"({{"database":{},"target":{},"columns":{}}})", cdc::json_quote(database), cdc::json_quote(target),
+                     cdc::json_quote(columns));
+}
+
+SourceRow SourceRow::decode(const std::string& name, std::string_view text) {
+  JsonDocument document;
+  const JsonValue root = mirror::parse_stored(document, name, text);
+  return {.database = std::string(root["database"].text()),
+          .target = std::string(root["target"].text()),
+          .columns = std::string(root["columns"].text()),
+          .columns_changed = root["columns_changed"].as_bool().value_or(false),
+          .lost_in_failover = root["lost_in_failover"].as_bool().value_or(false)};
+}
+
+Session::Rows SourceRow::list_all(Session& sql) {
+  return sql.query(fmt::format("SELECT target, state, connector FROM {} WHERE connector LIKE '%/debezium'", kTablesTable));
+}
+
+}  // namespace sluice::sql
