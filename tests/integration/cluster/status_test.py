@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`sluice status` and `connector acknowledge` on a node that does not run the connector."""
+"""`sluice status`, `connector acknowledge` and a flush request on a node that does not run the connector."""
 import json
 
 from tests.integration.actions.ledger import ledger
 from tests.support.cluster import ClusterTest, eventually
 from tests.support.command_line import main
+from tests.support.connector_files import connector
 
 
 def report(node):
@@ -13,6 +14,16 @@ def report(node):
 
 
 class Status(ClusterTest):
+    def test_a_flush_request_reaches_the_owner(self):
+        n1 = self.nodes[0]
+        self.cluster.deploy("out", connector("out", "file_sink", "s/t", 'node = "n2"\nbatching.flush_interval = "1h"',
+                                             'path = "../out.txt"\nflush_interval = "1h"'))
+        self.cluster.form()
+        eventually(lambda: n1.serving(["out"]), "the sink")
+        eventually(lambda: n1.produce("s/t", ["a"]) or True, "the append")
+        eventually(lambda: n1.status("out")["partitions"][0]["lag_records"], "the unflushed record")
+        eventually(lambda: n1.post("connectors/out/flush") and n1.status("out")["partitions"][0]["committed_next"], "the commit")
+
     def test_one_node_reports_and_acknowledges_for_all(self):
         n1, n2, n3 = self.nodes
         self.cluster.deploy("cdc", ledger("cdc", "source", 'node = "n2"'))
