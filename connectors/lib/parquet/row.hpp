@@ -22,11 +22,17 @@ struct Cell {
   std::string_view bytes{};      // any other scalar
 };
 
+struct Misfit {
+  ColumnId column = kRoot;
+  values::Fit fit = values::Fit::kExact;
+};
+
 // The values of one record in document order, each container before its content. A struct's null members are left out.
 // Cells point into the JSON document and into `decoded`.
 struct Row {
   std::vector<Cell> cells{};
   std::deque<std::string> decoded{};
+  std::vector<Misfit> misfits{};
 };
 
 }  // namespace sluice::parquet

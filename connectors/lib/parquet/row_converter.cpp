@@ -4,17 +4,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstring>
 #include <set>
 #include <utility>
 
-#include <sluice/base64.hpp>
 #include <sluice/change_event.hpp>
 #include <sluice/outcome.hpp>
-
+#include <sluice/values/array_text.hpp>
+#include <sluice/values/bytes.hpp>
+#include <sluice/values/decoder.hpp>
+#include <sluice/values/scalars.hpp>
 #include <sluice/values/times.hpp>
-#include "connectors/lib/parquet/array_text.hpp"
 
 namespace sluice::parquet {
 namespace {
@@ -34,16 +34,6 @@ std::optional<std::int32_t> narrow_to_int32(std::optional<std::int64_t> value) {
 std::optional<bool> parse_boolean(std::string_view text) {
   if (text == "true" || text == "t") return true;
   return text == "false" || text == "f" ? std::optional(false) : std::nullopt;
-}
-
-std::optional<std::string> decode_hex_bytes(std::string_view hex) {
-  std::string bytes;
-  for (; hex.size() >= 2; hex.remove_prefix(2)) {
-    unsigned byte = 0;
-    if (std::from_chars(hex.data(), hex.data() + 2, byte, 16).ptr != hex.data() + 2) return std::nullopt;
-    bytes += static_cast<char>(byte);
-  }
-  return hex.empty() ? std::optional(std::move(bytes)) : std::nullopt;
 }
 
 bool is_written_as_integer(std::string_view number) {
@@ -72,6 +62,8 @@ SchemaPtr RowConverter::convert(const SchemaPtr& schema, JsonValue object, Row& 
   row_ = &row;
   object_ = object;
   row.cells.clear();
+  row.misfits.clear();
+  fit_.reset();
   if (!row.decoded.empty()) row.decoded.clear();
   seen_in_.resize(schema->size());
   add(kRoot, object, 0);
@@ -119,27 +111,77 @@ void RowConverter::infer(ColumnId id, JsonValue value, unsigned depth) {
 
 void RowConverter::add(ColumnId id, JsonValue value, unsigned depth) {
   const JsonKind kind = value.kind();
-  if (kind == JsonKind::kNull) {
-    if (column(column(id).parent).type != TypeKind::kStruct) row_->cells.push_back({.column = id, .is_null = true});
-    return;
-  }
+  if (kind == JsonKind::kNull) return add_null(id);
   if (column(id).type == TypeKind::kUnknown) infer(id, value, depth);
   const TypeKind type = column(id).type;
   if (type == TypeKind::kJson) return add_json(id, value);
   if (type < TypeKind::kList) {
     if (kind < JsonKind::kArray && add_scalar(id, kind, value.text())) return;
     // The event's own list of unchanged columns tells this from a null.
-    if (value.text() != cdc::kUnavailableValue || !object_["unchanged"].exists()) reject(id, value);
+    if (value.text() != cdc::kUnavailableValue || !object_["unchanged"].exists()) add_misfit(id, value);
     return;
   }
   if (type == TypeKind::kList && kind == JsonKind::kString && column(id).origin != Origin::kInferred) return add_array_text(id, value);
   if (type == TypeKind::kStruct && kind == JsonKind::kArray && column(id).origin == Origin::kConnect) return add_pair(id, value, depth + 1);
-  if (kind != (type == TypeKind::kList ? JsonKind::kArray : JsonKind::kObject)) reject(id, value);
+  if (kind != (type == TypeKind::kList ? JsonKind::kArray : JsonKind::kObject)) return add_misfit(id, value);
   row_->cells.push_back({.column = id});
   if (type == TypeKind::kStruct) return add_members(id, value, depth + 1);
   if (type == TypeKind::kMap) return add_entries(id, value, depth + 1);
   const ColumnId element = column(id).children.front();
   for (const JsonValue item : value) add(element, item, depth + 1);
+}
+
+void RowConverter::add_null(ColumnId id) {
+  if (column(column(id).parent).type != TypeKind::kStruct) row_->cells.push_back({.column = id, .is_null = true});
+}
+
+void RowConverter::add_misfit(ColumnId id, JsonValue value) {
+  if (!fit_) reject(id, value);
+  if (value.kind() >= JsonKind::kArray && column(id).type == TypeKind::kString) return add_json(id, value);
+  add_nearest(id, value.kind(), value.text());
+}
+
+void RowConverter::add_nearest(ColumnId id, JsonKind kind, std::string_view text) {
+  using enum TypeKind;
+  const Column& target = column(id);
+  nearest_.reset();
+  // add_binary has refused the text on purpose, and a guessed integer must stay exact as a double.
+  const bool has_nearest = kind < JsonKind::kArray && target.type != kBinary && !target.is_guess;
+  fit_ = std::max(*fit_, has_nearest ? values::decode_scalar(text, storage_of(target), nearest_) : values::Fit::kReplaced);
+  if (nearest_.is_null()) {
+    add_null(id);
+  } else if (target.type == kString) {
+    add_bytes(id, text);
+  } else if (target.type == kDecimal) {
+    add_fixed(id, values::parse_decimal(nearest_.text, target.precision, target.scale));
+  } else if (target.type == kFloat) {
+    add_fixed(id, std::optional(static_cast<float>(nearest_.real)));
+  } else if (target.type == kDouble) {
+    add_fixed(id, std::optional(nearest_.real));
+  } else {
+    add_fixed(id, std::optional(nearest_.integer));  // a narrower column takes the low bytes
+  }
+}
+
+void RowConverter::add_keeping_original(ColumnId id, JsonValue value, unsigned depth) {
+  fit_ = values::Fit::kExact;
+  add(id, value, depth);
+  if (fit_ != values::Fit::kExact) row_->misfits.push_back({id, *fit_});
+  fit_.reset();
+}
+
+void RowConverter::add_original(ColumnId id, JsonValue object) {
+  const std::string name = values::original_column(column(id).name);
+  if (const JsonValue sent = object[name]; sent.exists() && !sent.is_null()) return;
+  const JsonValue value = object[column(id).name];
+  const ColumnId parent = column(id).parent;
+  const auto found = column(parent).members.find(name);
+  const ColumnId original = found != column(parent).members.end() ? found->second : draft().member(parent, name);
+  seen_in_.resize(schema_->size());
+  if (column(original).type == TypeKind::kUnknown) draft().set_type(original, TypeKind::kString, Origin::kDeclared);
+  if (column(original).type != TypeKind::kString) reject(id, value);
+  values::append_original(value, row_->decoded.emplace_back());
+  add_bytes(original, row_->decoded.back());
 }
 
 ColumnId RowConverter::find_member(ColumnId parent, std::size_t position, std::string_view name) {
@@ -164,7 +206,10 @@ void RowConverter::add_members(ColumnId id, JsonValue object, unsigned depth) {
     const ColumnId member = find_member(id, position++, value.key());
     if (std::exchange(seen_in_[member], serial) == serial)
       reject_fields(fmt::format("the field {:.200} occurs twice", schema_->path(member)));
-    add(member, value, depth);
+    column(member).keeps_original ? add_keeping_original(member, value, depth) : add(member, value, depth);
+  }
+  for (const Misfit& misfit : row_->misfits) {
+    if (column(misfit.column).parent == id) add_original(misfit.column, object);
   }
   if (id == kRoot && schema_->absent_list() != kRoot) add_absent_names(serial);
 }
@@ -201,17 +246,29 @@ void RowConverter::add_pair(ColumnId id, JsonValue pair, unsigned depth) {
 
 void RowConverter::add_array_text(ColumnId id, JsonValue value) {
   if (value.text() == cdc::kUnavailableValue && object_["unchanged"].exists()) return;
-  auto items = split_array_text(value.text());
-  if (!items) reject(id, value);
+  using Token = values::ArrayScanner::Token;
+  values::ArrayScanner scanner(value.text());
+  if (scanner.next() != Token::kOpen || (scanner.has_bounds() && !fit_)) return add_misfit(id, value);
+  const std::size_t start = row_->cells.size();
   row_->cells.push_back({.column = id});
   const ColumnId element = column(id).children.front();
-  for (std::optional<std::string>& item : *items) {
-    if (!item) {
-      row_->cells.push_back({.column = element, .is_null = true});
-    } else if (!add_scalar(element, JsonKind::kString, row_->decoded.emplace_back(std::move(*item)))) {
-      reject(id, value);
+  Token token = scanner.next();
+  for (; token == Token::kItem || token == Token::kNull; token = scanner.next()) {
+    if (token == Token::kNull) {
+      add_null(element);
+      continue;
     }
+    std::string_view item = scanner.item(item_);
+    if (item.data() == item_.data()) item = row_->decoded.emplace_back(item);
+    if (add_scalar(element, JsonKind::kString, item)) continue;
+    if (!fit_ || column(element).type == TypeKind::kUnknown) break;
+    add_nearest(element, JsonKind::kString, item);
   }
+  if (token != Token::kClose || scanner.next() != Token::kEnd) {
+    row_->cells.resize(start);
+    return add_misfit(id, value);
+  }
+  if (scanner.has_bounds()) fit_ = std::max(*fit_, values::Fit::kRounded);
 }
 
 template <typename T>
@@ -255,8 +312,7 @@ bool RowConverter::add_scalar(ColumnId id, JsonKind kind, std::string_view text)
     case TypeKind::kBinary:
       return kind == JsonKind::kString && add_binary(id, text);
     case TypeKind::kJson:
-      add_json_text(id, text);
-      return true;
+      return add_json_text(id, text);
     default:
       return add_time(id, kind, text);
   }
@@ -293,24 +349,32 @@ bool RowConverter::add_binary(ColumnId id, std::string_view text) {
   if (text == cdc::kUnavailableValue) return add_bytes(id, text);
   // Any other text for a database's column comes from a transform, and need not be base64.
   if (column(id).origin == Origin::kDatabase && !text.starts_with("\\x")) return false;
-  auto bytes = text.starts_with("\\x") ? decode_hex_bytes(text.substr(2)) : base64_decode(text);
-  return bytes && add_bytes(id, row_->decoded.emplace_back(std::move(*bytes)));
+  std::string& bytes = row_->decoded.emplace_back();
+  return (text.starts_with("\\x") ? values::decode_hex(text.substr(2), bytes) : values::decode_base64(text, bytes)) && add_bytes(id, bytes);
 }
 
 void RowConverter::add_json(ColumnId id, JsonValue value) {
-  if (value.kind() == JsonKind::kString && column(id).origin == Origin::kDatabase) return add_json_text(id, value.text());
+  if (value.kind() == JsonKind::kString && column(id).origin == Origin::kDatabase) {
+    if (!add_json_text(id, value.text())) add_misfit(id, value);
+    return;
+  }
   value.append_json(row_->decoded.emplace_back());
   add_bytes(id, row_->decoded.back());
 }
 
 // A database gives a JSON column as its text. One invalid value would make readers reject the whole file.
-void RowConverter::add_json_text(ColumnId id, std::string_view text) {
+bool RowConverter::add_json_text(ColumnId id, std::string_view text) {
   if (text == cdc::kUnavailableValue) {
     append_json_string(text, row_->decoded.emplace_back());
     text = row_->decoded.back();
   }
-  (void)embedded_.parse(text);
-  add_bytes(id, text);
+  try {
+    (void)embedded_.parse(text);
+  } catch (const RecordError&) {
+    if (!fit_) throw;
+    return false;
+  }
+  return add_bytes(id, text);
 }
 
 }  // namespace sluice::parquet

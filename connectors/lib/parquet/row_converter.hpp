@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <optional>
+
 #include <sluice/json_document.hpp>
 
 #include "connectors/lib/parquet/row.hpp"
@@ -13,7 +15,7 @@ class RowConverter {
   explicit RowConverter(std::size_t max_columns) : max_columns_(max_columns) {}
 
   // Returns `schema` itself, or an extended copy. In the second case, rows that were converted earlier, and `row`, must be converted again.
-  // Throws RecordError if a value does not fit its column.
+  // Throws RecordError if a value does not fit its column, unless that keeps originals.
   [[nodiscard]] SchemaPtr convert(const SchemaPtr& schema, JsonValue object, Row& row);
 
  private:
@@ -21,6 +23,12 @@ class RowConverter {
   [[nodiscard]] const Column& column(ColumnId id) const { return (*schema_)[id]; }
   void add(ColumnId id, JsonValue value, unsigned depth);
   void add_members(ColumnId id, JsonValue object, unsigned depth);
+  void add_keeping_original(ColumnId id, JsonValue value, unsigned depth);
+  void add_original(ColumnId id, JsonValue object);
+  void add_null(ColumnId id);
+  // Stores the nearest value, or throws.
+  void add_misfit(ColumnId id, JsonValue value);
+  void add_nearest(ColumnId id, JsonKind kind, std::string_view text);
   void add_absent_names(std::uint64_t serial);
   void add_entries(ColumnId id, JsonValue object, unsigned depth);
   void add_pair(ColumnId id, JsonValue pair, unsigned depth);
@@ -30,7 +38,7 @@ class RowConverter {
   [[nodiscard]] bool add_time(ColumnId id, JsonKind kind, std::string_view text);
   [[nodiscard]] bool add_binary(ColumnId id, std::string_view text);
   void add_json(ColumnId id, JsonValue value);
-  void add_json_text(ColumnId id, std::string_view text);
+  [[nodiscard]] bool add_json_text(ColumnId id, std::string_view text);
   template <typename T>
   bool add_fixed(ColumnId id, const std::optional<T>& value);
   bool add_bytes(ColumnId id, std::string_view bytes);
@@ -46,6 +54,9 @@ class RowConverter {
   std::vector<std::uint64_t> seen_in_;  // for each column, the last JSON object that had it
   std::uint64_t objects_ = 0;
   JsonDocument embedded_;
+  std::optional<values::Fit> fit_;  // of the current column, if that keeps originals
+  values::Value nearest_;
+  std::string item_;
 };
 
 }  // namespace sluice::parquet

@@ -7,15 +7,31 @@
 #include <stdexcept>
 
 namespace sluice::parquet {
+namespace {
 
-Type stored_type(const Type& type, bool has_database_text) {
+constexpr int kUnboundedScale = 18;
+
+// Gives up fraction digits for whole ones, but only those after the 18th.
+Type widest_decimal(const Type& type) {
+  const int scale = std::min(type.scale, std::max(kUnboundedScale, kDecimalDigitsMax - (type.precision - type.scale)));
+  return {.kind = TypeKind::kDecimal, .precision = kDecimalDigitsMax, .scale = type.precision == 0 ? kUnboundedScale : scale};
+}
+
+}  // namespace
+
+values::Storage storage_of(const Column& column) {
+  return {.kind = column.type, .precision = column.precision, .scale = column.scale, .count_digits = column.has_unit ? column.scale : -1};
+}
+
+Type stored_type(const Type& type, bool has_database_text, bool native_types) {
   using enum TypeKind;
   Type stored = type;
-  for (Type& child : stored.children) child = stored_type(child, has_database_text);
+  for (Type& child : stored.children) child = stored_type(child, has_database_text, native_types);
   switch (type.kind) {
     case kInt16:
       return {.kind = kInt32};
     case kDecimal:
+      if (native_types && (type.precision == 0 || type.precision > kDecimalDigitsMax)) return widest_decimal(type);
       if (type.precision == 0 && !has_database_text) return {.kind = kDouble};
       return type.precision < 1 || type.precision > kDecimalDigitsMax ? Type{.kind = kString} : stored;
     case kOther:

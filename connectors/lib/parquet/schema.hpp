@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <sluice/change/type.hpp>
+#include <sluice/values/storage.hpp>
 
 namespace sluice::parquet {
 
@@ -29,12 +30,16 @@ struct Column {
   int scale = 0;                     // fraction digits of a decimal, or of the seconds of a time
   bool has_unit = false;             // a timestamp also accepts a count of its unit
   bool is_guess = false;             // a double holds every value of this int64 so far, so it can still become one
+  bool keeps_original = false;       // a value that does not fit goes to a column of originals, instead of failing the record
   std::vector<ColumnId> children{};  // a struct's members, a list's element, or a map's key and value
   std::map<std::string, ColumnId, std::less<>> members{};
 };
 
-// The type that stores every value of `type`. A decimal without a precision is a string if a database wrote it, and otherwise a double.
-[[nodiscard]] Type stored_type(const Type& type, bool has_database_text);
+// The Parquet type of a described type. A decimal without a precision, or with more than 38 digits, gets 38 digits with `native_types`.
+// Otherwise it is a string, or a double if it has no precision and is not from a database.
+[[nodiscard]] Type stored_type(const Type& type, bool has_database_text, bool native_types = false);
+// What a column of a scalar type holds.
+[[nodiscard]] values::Storage storage_of(const Column& column);
 
 // A tree of nullable columns, whose root is a struct. Columns are only added, so an id stays valid in every later copy.
 class Schema {

@@ -52,17 +52,26 @@ bool Tables::restore(std::string_view inferred) {
   return true;
 }
 
-SchemaPtr Tables::build_rows(const TableSchema& table) const {
+// The user can correct a configured or inferred type, so a value that does not fit one stays a dead letter.
+bool Tables::keeps_original(const TableColumn& column) const {
+  return column.type.kind != TypeKind::kUnknown && !settings_.columns.contains(column.name) &&
+         !column.name.starts_with(values::kOriginalPrefix);
+}
+
+SchemaPtr Tables::build_rows(const TableSchema& table, bool native_types) const {
   const auto schema = std::make_shared<Schema>();
   for (const TableColumn& column : table.columns) schema->member(kRoot, column.name);
   declare_configured(*schema, kRoot);
-  for (const TableColumn& column : table.columns)
-    schema->declare(schema->member(kRoot, column.name), stored_type(column.type, /*has_database_text=*/false), Origin::kDeclared);
+  for (const TableColumn& column : table.columns) {
+    const ColumnId id = schema->member(kRoot, column.name);
+    schema->declare(id, stored_type(column.type, /*has_database_text=*/false, native_types), Origin::kDeclared);
+    (*schema)[id].keeps_original = native_types && keeps_original(column);
+  }
   return schema;
 }
 
-SchemaPtr Tables::build(Description kind, const TableSchema& table, JsonValue payload) const {
-  if (kind == Description::kTypes || kind == Description::kTableSchema) return build_rows(table);
+SchemaPtr Tables::build(Description kind, const TableSchema& table, JsonValue payload, bool native_types) const {
+  if (kind == Description::kTypes || kind == Description::kTableSchema) return build_rows(table, native_types);
   const auto schema = std::make_shared<Schema>();
   std::vector<ColumnId> rows{kRoot};
   if (kind == Description::kEnvelopeColumns) rows = {schema->member(kRoot, "before"), schema->member(kRoot, "after")};
@@ -70,11 +79,13 @@ SchemaPtr Tables::build(Description kind, const TableSchema& table, JsonValue pa
     schema->set_type(row, TypeKind::kStruct, Origin::kDatabase);
     for (const TableColumn& column : table.columns) {
       const auto configured = settings_.columns.find(column.name);
-      const Type source = stored_type(column.type, /*has_database_text=*/true);
+      const Type source = stored_type(column.type, /*has_database_text=*/true, native_types);
       const Type type = configured != settings_.columns.end() ? parse_type(configured->second) : source;
       const bool is_json_text = type.kind == TypeKind::kJson && source == type;
       const Origin origin = configured == settings_.columns.end() || is_json_text ? Origin::kDatabase : Origin::kDeclared;
-      schema->declare(schema->member(row, column.name), type, origin);
+      const ColumnId id = schema->member(row, column.name);
+      schema->declare(id, type, origin);
+      (*schema)[id].keeps_original = native_types && keeps_original(column);
     }
   }
   // unwrap_envelope removes an unchanged TOAST value, which must not pass for a null.
@@ -105,11 +116,12 @@ const TablePtr& Tables::find(const Record& record, JsonValue payload, Rules rule
       !table_schema.empty() && (text.empty() ? rules.follows_schema : rules.corrects_schema && kind != Description::kEnvelopeColumns);
   if (uses_table_schema) text = table_schema;
   if (text.empty()) return undescribed_;
-  key_.assign({static_cast<char>(kind), static_cast<char>(uses_table_schema)}).append(text);
+  key_.assign({static_cast<char>(kind), static_cast<char>(uses_table_schema), static_cast<char>(rules.native_types)}).append(text);
   if (const auto found = described_.find(key_); found != described_.end()) return found->second;
   SchemaPtr schema;
   try {
-    schema = build(kind, uses_table_schema || kind == Description::kTypes ? parse_table_schema(text) : table_of_database(text), payload);
+    schema = build(kind, uses_table_schema || kind == Description::kTypes ? parse_table_schema(text) : table_of_database(text), payload,
+                   rules.native_types);
   } catch (const std::invalid_argument& error) {
     const std::string header(uses_table_schema ? cdc::kTableSchemaHeader : cdc::kTypesHeader);
     throw RecordError("parquet.invalid_fields", "the header " + header + " is invalid: " + error.what());

@@ -28,6 +28,7 @@ class Tables {
     bool follows_schema = false;   // cdc::kTableSchemaHeader counts if it is the only description
     bool corrects_schema = false;  // it counts beside an older header, which a transform has made wrong
     bool has_whole_rows = false;   // the payload is a row of a snapshot
+    bool native_types = false;
   };
 
   // Throws RecordError if the record's description is invalid.
@@ -43,8 +44,9 @@ class Tables {
  private:
   enum class Description : char { kColumns = 'c', kUnwrappedColumns = 'u', kEnvelopeColumns = 'e', kTypes = 't', kTableSchema = 's' };
 
-  [[nodiscard]] SchemaPtr build(Description kind, const TableSchema& table, JsonValue payload) const;
-  [[nodiscard]] SchemaPtr build_rows(const TableSchema& table) const;
+  [[nodiscard]] SchemaPtr build(Description kind, const TableSchema& table, JsonValue payload, bool native_types) const;
+  [[nodiscard]] SchemaPtr build_rows(const TableSchema& table, bool native_types) const;
+  [[nodiscard]] bool keeps_original(const TableColumn& column) const;
   void declare_configured(Schema& schema, ColumnId row) const;
 
   const WriterSettings& settings_;

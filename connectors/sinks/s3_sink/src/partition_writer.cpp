@@ -12,6 +12,7 @@
 
 #include <sluice/record_json.hpp>
 
+#include "columns_file.hpp"
 #include "compression.hpp"
 #include "connectors/lib/parquet/envelope.hpp"
 
@@ -27,6 +28,13 @@ constexpr unsigned kEncodingThreadsMax = 4;
 bool has_long_segment(std::string_view directory) {
   for (std::size_t slash = 0; (slash = directory.find('/')) != std::string_view::npos; directory.remove_prefix(slash + 1)) {
     if (slash > kSegmentBytesMax) return true;
+  }
+  return false;
+}
+
+bool has_originals(const parquet::Schema& schema) {
+  for (parquet::ColumnId id = 0; id < schema.size(); ++id) {
+    if (parquet::is_original(schema[id])) return true;
   }
   return false;
 }
@@ -111,7 +119,7 @@ NameTemplate::Input PartitionWriter::input_of(const Batch& batch, const Record& 
 }
 
 void PartitionWriter::claim_directory(const NameTemplate::Input& input, JsonValue payload) {
-  if (table_directory_ && table_directory_->claim(input, payload) && shared_types_) shared_types_->reset(input, payload);
+  if (table_directory_ && table_directory_->claim(input, payload) && shared_types_) shared_types_->begin(input, payload);
 }
 
 bool PartitionWriter::apply_marker(const Batch& batch, const Record& record) {
@@ -172,7 +180,8 @@ void PartitionWriter::select_table(const Batch& batch, const Record& record, std
   const parquet::Tables::Rules rules{
       .follows_schema = !header_or_empty(record, cdc::kTableSchemaHeader).empty() && shared_types_->follows_schemas(input, payload, tables),
       .corrects_schema = !dataset->has_first_layout,
-      .has_whole_rows = settings_.mode != SinkMode::kAppend};
+      .has_whole_rows = settings_.mode != SinkMode::kAppend,
+      .native_types = dataset->native_types};
   entry.target.table = entry.has_row ? rows_.select(index, tables, record, rules) : tables.find(record, payload, rules);
 }
 
@@ -223,7 +232,24 @@ void PartitionWriter::prepare(const Batch& batch, std::uint32_t first, bool ends
     entry.object = found == object_index_.end() ? nullptr : found->second;
     if (path_.uses_content() && entry.object == nullptr) check_new_directory(entry.target.directory);
   }
-  if (is_parquet) rows_.convert(completes_envelopes);
+  if (!is_parquet) return;
+  rows_.convert(completes_envelopes);
+  report_misfits();
+}
+
+void PartitionWriter::report_misfits() {
+  const auto for_each_misfit = [&](const auto& visit) {
+    for (std::size_t i = 0; i < entries_.size(); ++i) {
+      const Entry& entry = entries_[i];
+      if (entry.skipped || !entry.has_row) continue;
+      for (const parquet::Misfit& misfit : rows_.row(i).misfits)
+        visit(entry.dataset->table_name(), (*entry.target.table->schema)[misfit.column].name, misfit.fit);
+    }
+  };
+  for_each_misfit([&](std::string_view table, const std::string& column, values::Fit /*fit*/) {
+    if (std::ranges::count(entry_scope_.key, column, &KeyColumn::name) > 0) throw values::key_misfit(table, column);
+  });
+  for_each_misfit([&](std::string_view table, const std::string& column, values::Fit fit) { misfits_.add(table, column, fit); });
 }
 
 bool PartitionWriter::has_space_for_entries() const {
@@ -318,6 +344,10 @@ void PartitionWriter::seal(const Target& target, OpenObject& object) const {
     context_.throw_if_cancelled();
     if (target.table && object.file->accepts(target.table->schema)) object.file->extend(target.table->schema);
     object.columns.schema = object.file->schema();
+    if (object.columns.dataset && object.columns.dataset->native_types && has_originals(*object.columns.schema)) {
+      const parquet::FileLayout layout = object.columns.dataset->common_layout();
+      object.columns_body = parquet::FileWriter(settings_.parquet, layout, object.columns.schema, context_.stop()).finish();
+    }
     object.body = object.file->finish();
     object.file.reset();
   }
@@ -389,6 +419,10 @@ void PartitionWriter::announce() {
 
 void PartitionWriter::send(OpenObject& object) {
   if (object.complete) return;
+  if (!object.columns_body.empty()) {
+    store_.complete_upload(store_.create_upload(columns_file_of(object.attempt->key)), object.columns_body);
+    object.columns_body.clear();
+  }
   object.in_doubt = true;
   try {
     store_.complete_upload(*object.attempt, object.body);
@@ -422,7 +456,8 @@ void PartitionWriter::upload_upserts(const std::vector<SharedTypes::File>& files
     uploaded[object.attempt->key] = !object.rows.empty();
     done.objects.push_back({{object.attempt->key}, object.offsets});
   }
-  if (upserter_->remove_earlier_rows(scope_, uploaded)) shared_types_->reset(files.front().dataset->name);
+  if (upserter_->remove_earlier_rows(scope_, uploaded))
+    shared_types_->reset(files.front().dataset->name, files.front().dataset->native_types);
   if (shared_types_->exchange(files)) (void)shared_types_->exchange(files);
   store_.put(state_key_, done.encode());
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include <sluice/record.hpp>
+#include <sluice/values/misfit_report.hpp>
 
 #include "announcement.hpp"
 #include "connect_value.hpp"
@@ -70,6 +71,7 @@ class PartitionWriter {
     std::string body{};
     SharedTypes::File columns{};                  // has the schema once the object is sealed
     std::unique_ptr<parquet::FileWriter> file{};  // becomes the body when it is sealed
+    std::string columns_body{};                   // of its columns file, until that is uploaded
     OffsetList offsets{};
     std::vector<Upserter::RowOrigin> rows{};  // in upsert mode
     bool sealed = false;                      // the body is final and compressed
@@ -126,6 +128,7 @@ class PartitionWriter {
   void set_directory(const Batch& batch, const Record& record, JsonValue payload, std::string& directory);
   void check_new_directory(const std::string& directory);
   void prepare(const Batch& batch, std::uint32_t first, bool ends_empty_table);
+  void report_misfits();
   [[nodiscard]] bool has_space_for_entries() const;
   // Returns the object's uncompressed size.
   std::size_t encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object);
@@ -152,6 +155,7 @@ class PartitionWriter {
   ObjectStore& store_;
   ParquetRows& rows_;
   Context& context_;
+  values::MisfitReport misfits_{context_};
   PathTemplate path_;
   std::optional<HivePath> hive_path_;  // replaces path_ for Parquet
   parquet::Tables* tables_ = nullptr;  // of the partition's topic

@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include <sluice/values/times.hpp>
 #include "connectors/lib/parquet/file_reader.hpp"
@@ -22,24 +21,12 @@ bool is_digit_run(std::string_view text) {
 
 // Returns nothing unless the text is a JSON number, so 007 is not 7.
 std::optional<std::string> canonical_number(std::string_view text) {
-  const bool is_negative = text.starts_with('-');
-  text.remove_prefix(is_negative ? 1 : 0);
-  std::int32_t power = 0;
-  if (const std::size_t mark = text.find_first_of("eE"); mark != std::string_view::npos) {
-    const std::string_view rest = text.substr(mark + (text.substr(mark + 1).starts_with('+') ? 2 : 1));
-    const auto [end, error] = std::from_chars(rest.data(), rest.data() + rest.size(), power);
-    if (error != std::errc() || end != rest.data() + rest.size()) return std::nullopt;
-    text = text.substr(0, mark);
-  }
-  const std::string_view whole = text.substr(0, text.find('.'));
-  const std::string_view fraction = text.substr(std::min(whole.size() + 1, text.size()));
-  if (!is_digit_run(whole) || (whole.size() > 1 && whole[0] == '0') || (whole != text && !is_digit_run(fraction))) return std::nullopt;
-  std::string digits = std::string(whole).append(fraction);
-  digits.erase(0, digits.find_first_not_of('0'));
-  if (digits.empty()) return "0";
-  std::int64_t exponent = power - std::ssize(fraction);
-  for (; digits.back() == '0'; ++exponent) digits.pop_back();
-  if (is_negative) digits.insert(0, 1, '-');
+  const auto number = values::split_number(text, values::NumberSyntax::kJson);
+  if (!number) return std::nullopt;
+  if (number->count == 0) return "0";
+  std::string digits = std::string(number->negative ? "-" : "").append(number->digits);
+  std::erase(digits, '.');
+  const std::int64_t exponent = number->exponent;
   if (exponent < 0 || exponent > kPlainZerosMax) return fmt::format("{}e{}", digits, exponent);
   return digits.append(exponent, '0');
 }

@@ -22,6 +22,8 @@ constexpr std::string_view kDeclaredPrefix = "declared ";
 constexpr std::string_view kSchemaMark("\0schema", 7);  // in place of a column's path: a file took its types from a table schema
 constexpr std::string_view kLayoutMark("\0layout", 7);  // Dataset::has_first_layout is false
 constexpr std::string_view kShapeMark("\0shape ", 7);   // followed by a hash of a file's columns
+constexpr std::string_view kNativeMark("\0native", 7);  // Dataset::native_types
+constexpr std::string_view kNoNativeTypes = "{\"\\u0000native\":[]}\n";  // that mark in a state object that counts as empty
 constexpr std::size_t kKnownDatasetsMax = 10'000;
 
 // Such as {"price":["double","integer"]}.
@@ -120,9 +122,20 @@ std::vector<std::string> unshared_paths(const std::vector<StoredColumn>& columns
 
 }  // namespace
 
+parquet::FileLayout Dataset::common_layout() const {
+  parquet::FileLayout common = layout;
+  common.omits_originals = native_types;
+  return common;
+}
+
+std::string_view Dataset::table_name() const {
+  return std::string_view(name).substr(0, name.rfind('/', name.find('*')));
+}
+
 SharedTypes::SharedTypes(const SinkSettings& settings, ObjectStore& store, Context& context, const Assignment& part, std::string_view stem)
     : store_(store),
       context_(context),
+      native_types_(settings.native_types),
       state_directory_(settings.state_directory()),
       dataset_path_(dataset_pattern(settings.path_template)),
       conflicts_key_(fmt::format("{}{}/{}-{:.16}.conflicts", state_directory_, key_segment(context.connector_key()), stem,
@@ -167,8 +180,16 @@ bool SharedTypes::follows_schemas(const NameTemplate::Input& input, JsonValue pa
   return follows_schemas_[std::move(dataset)] = types.contains(std::string(kSchemaMark)) || (types.empty() && !tables.has_inferred());
 }
 
-const DatasetPtr& SharedTypes::remember(const std::string& dataset, const NameSets& types) {
-  Dataset known{.name = dataset, .has_first_layout = !types.empty() && !types.contains(std::string(kLayoutMark))};
+const DatasetPtr& SharedTypes::recall(const std::string& dataset) {
+  const std::string key = types_key(dataset);
+  const std::optional<std::string> stored = store_.get(key);
+  const NameSets types = decode_name_sets(stored.value_or("{}"), key);
+  return remember(dataset, types, stored ? *stored == kNoNativeTypes || types.contains(std::string(kNativeMark)) : native_types_);
+}
+
+const DatasetPtr& SharedTypes::remember(const std::string& dataset, const NameSets& types, bool native_types) {
+  Dataset known{
+      .name = dataset, .has_first_layout = !types.empty() && !types.contains(std::string(kLayoutMark)), .native_types = native_types};
   known.layout.allows_null_type = known.has_first_layout;
   for (const auto& [name, holds_field] : partition_names_) {
     if (holds_field && !known.has_first_layout) known.layout.omitted.insert(name);
@@ -187,20 +208,26 @@ const DatasetPtr& SharedTypes::find(const NameTemplate::Input& input, JsonValue 
   if (last_dataset_ && directory == last_directory_) return last_dataset_;
   const std::string dataset = dataset_of(input, payload);
   const auto known = datasets_.find(dataset);
-  const DatasetPtr& found = known != datasets_.end() ? known->second : remember(dataset, load(dataset));
+  const DatasetPtr& found = known != datasets_.end() ? known->second : recall(dataset);
   last_directory_ = directory;
   return last_dataset_ = found;
 }
 
-void SharedTypes::reset(const std::string& dataset) {
+void SharedTypes::reset(const NameTemplate::Input& input, JsonValue payload) {
+  const std::string dataset = dataset_of(input, payload);
+  reset(dataset, recall(dataset)->native_types);
+}
+
+void SharedTypes::reset(const std::string& dataset, bool native_types) {
+  const std::string empty(native_types ? kNoNativeTypes : "{}\n");
   for (const std::string& name : {dataset, topic_dataset_}) {
-    if (name.empty() || load(name).empty()) continue;
-    store_.put(types_key(name), "{}\n");
+    if (name.empty() || store_.get(types_key(name)).value_or(empty) == empty) continue;
+    store_.put(types_key(name), empty);
     show(name, {});
     context_.resolve_condition(kColumnsDiffer, name);
   }
   follows_schemas_.erase(dataset);
-  remember(dataset, {});
+  remember(dataset, {}, native_types);
 }
 
 bool SharedTypes::is_declared(std::string_view path) const {
@@ -209,13 +236,13 @@ bool SharedTypes::is_declared(std::string_view path) const {
 }
 
 void SharedTypes::add_types(const File& file, NameSets& types) const {
-  for (const StoredColumn& column : typed_columns(*file.schema, file.dataset->layout))
+  for (const StoredColumn& column : typed_columns(*file.schema, file.dataset->common_layout()))
     types[column.path].insert(std::string(is_declared(column.path) ? kDeclaredPrefix : "") + column.family);
 }
 
 void SharedTypes::add_file(const File& file, NameSets& types) {
   const Dataset& dataset = *file.dataset;
-  const std::vector<StoredColumn> columns = typed_columns(*file.schema, dataset.layout);
+  const std::vector<StoredColumn> columns = typed_columns(*file.schema, dataset.common_layout());
   std::set<std::string> exact;
   for (const StoredColumn& column : columns) exact.insert(column.path + '\0' + column.exact);
   const std::string shape = fmt::format("{}{:.16}", kShapeMark, aws::sha256_hex(fmt::format("{}", fmt::join(exact, "\n"))));
@@ -228,6 +255,7 @@ void SharedTypes::add_file(const File& file, NameSets& types) {
   types[shape].insert("used");
   if (file.table->has_table_schema) types[std::string(kSchemaMark)].insert("used");
   if (!dataset.has_first_layout) types[std::string(kLayoutMark)].insert("2");
+  if (dataset.native_types) types[std::string(kNativeMark)].insert("used");
   if (!is_new) return;
   std::string problem;
   std::string hint =
@@ -268,7 +296,7 @@ bool SharedTypes::exchange(const std::vector<File>& files) {
     for (const auto& [schema, file] : distinct) dataset == topic_dataset_ ? add_types(*file, types) : add_file(*file, types);
     if (types != stored) store_.put(types_key(dataset), encode_name_sets(types));
     has_added = has_added || types != stored;
-    remember(dataset, types);
+    remember(dataset, types, types.contains(std::string(kNativeMark)));
     show(dataset, types);
   }
   return has_added;

@@ -95,6 +95,8 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
   b.optional("existing_files", &SinkSettings::existing_files, ExistingFiles::kKeep,
              "Whether to keep, refuse or delete the files of other jobs in a table's directory, before the first write there.");
   b.section("parquet", &SinkSettings::parquet, "How to write Parquet files.");
+  b.optional("native_types", &SinkSettings::native_types, false,
+             "In a new Parquet directory, store every described decimal as one, and keep a value that does not fit beside its column.");
   b.optional("nested_payload", &SinkSettings::nested_payload, false,
              "Write a JSON payload as a nested value instead of an escaped string.");
   b.optional("compression", &SinkSettings::compression, Compression::kNone, "Compression of each `ndjson` or `raw` object.");

@@ -78,6 +78,7 @@ struct SinkSettings : ClientSettings {
   SinkMode mode = SinkMode::kAppend;
   ExistingFiles existing_files = ExistingFiles::kKeep;
   parquet::WriterSettings parquet{};
+  bool native_types = false;
   bool nested_payload = false;
   Compression compression = Compression::kNone;
   Size object_size{};

@@ -10,6 +10,7 @@
 #include <sluice/outcome.hpp>
 
 #include "announcement.hpp"
+#include "columns_file.hpp"
 #include "key_template.hpp"
 
 namespace sluice::s3 {
@@ -69,6 +70,7 @@ std::vector<std::string> TableDirectory::data_files(const std::string& directory
   origins_.clear();
   std::vector<std::string> keys = store_.list_table(directory);
   std::erase_if(keys, [&](const std::string& key) { return !key.ends_with(settings_.extension()); });
+  std::ranges::sort(keys, std::greater());  // a columns file is deleted after its data file
   return keys;
 }
 
@@ -202,7 +204,7 @@ TableDirectory::Files TableDirectory::files_of(const std::string& directory, con
   Files files;
   for (std::string& file : data_files(directory)) {
     const bool is_of_job = is_of_this_job(file);
-    const bool is_own = is_of_job && has_records_of(file, partition);
+    const bool is_own = is_of_job && has_records_of(data_file_of(file), partition);
     files.has_others = files.has_others || !is_own;
     if (is_of_job) (is_own ? files.own : files.siblings).push_back(std::move(file));
   }

@@ -5,10 +5,12 @@
 
 #include <algorithm>
 #include <array>
+#include <iterator>
 #include <utility>
 
 #include <sluice/outcome.hpp>
 
+#include "columns_file.hpp"
 #include "connectors/lib/parquet/row_filter.hpp"
 #include "key_template.hpp"
 
@@ -52,6 +54,7 @@ std::string Upserter::upload_key(const Scope& scope, const std::string& key) con
 std::vector<std::string> Upserter::staged_files(const std::string& directory) {
   std::vector<std::string> files = store_.list_table(staging_directory() + directory);
   std::erase_if(files, [](const std::string& file) { return !file.ends_with(kStagedSuffix); });
+  std::ranges::sort(files);  // a columns file is published before its data file
   return files;
 }
 
@@ -229,6 +232,9 @@ bool Upserter::remove_earlier_rows(const Scope& scope, const std::map<std::strin
   TableDirectory::Files files = scope.is_staged ? TableDirectory::Files{.own = staged_files(scope.directory), .has_others = true}
                                                 : tables_.files_of(scope.directory, scope.location());
   for (const std::string& file : files.siblings) check_sibling(scope, file);
+  std::vector<std::string> columns_files;
+  std::ranges::copy_if(files.own, std::back_inserter(columns_files), is_columns_file);
+  std::erase_if(files.own, is_columns_file);
   Census census;
   Census* const wanted = reads_all && !scope.is_staged ? &census : nullptr;
   std::erase_if(files.own, [&](const std::string& file) { return uploaded.contains(file) || !remove_rows(scope, file, wanted); });
@@ -240,7 +246,14 @@ bool Upserter::remove_earlier_rows(const Scope& scope, const std::map<std::strin
   // Readers need one file for the columns of an empty table.
   const bool has_rows = !files.own.empty() || std::ranges::any_of(uploaded, [](const auto& file) { return file.second; });
   for (const auto& [file, is_filled] : uploaded) {
-    if (has_rows && !is_filled) store_.remove(file);
+    if (has_rows && !is_filled) {
+      store_.remove(file);
+    } else {
+      present.insert(file);
+    }
+  }
+  for (const std::string& file : columns_files) {
+    if (!present.contains(data_file_of(file))) store_.remove(file);
   }
   return files.own.empty() && !files.has_others;
 }

@@ -213,6 +213,7 @@ JobEnd object_sink_end(const CopyJob& job) {
     prefix = job.destination.path + "/";
   }
   settings["format"] = job.options.format == "jsonl" ? "raw" : "parquet";
+  if (job.options.format != "jsonl") settings["native_types"] = true;
   settings["compression"] = nullptr;
   settings["path_template"] = config_literal(prefix + (job.source.is_database() ? "{table}" : job.table));
   settings["state_prefix"] = config_literal(prefix + "_sluice");

@@ -32,6 +32,19 @@ constexpr std::size_t kCopyMessagesMax = 10;
 constexpr auto kHarmlessCopyWarnings = std::to_array<std::string_view>(
     {"file.polling", "mysql.collation", "mysql.durability", "mysql.replica", "mysql.triggers", "postgres.triggers"});
 
+// The destination keeps the original of such a value, so the copy succeeds and names the column.
+bool is_misfit_condition(const plugin::Condition& condition) {
+  return condition.code == "value.rounded" || condition.code == "value.replaced";
+}
+
+// A resumed copy has the conditions of its earlier runs, which its log lacks.
+void add_misfit_warnings(const ConnectorStatus& status, std::vector<std::string>& warnings) {
+  for (const plugin::Condition& condition : status.conditions | std::views::filter(is_misfit_condition)) {
+    std::erase_if(warnings, [&](const std::string& logged) { return logged.contains(condition.text); });
+    warnings.push_back(fmt::format("{}. {}", condition.text, condition.hint));
+  }
+}
+
 // These can be mere notices, because a daemon expects its input to change.
 constexpr auto kFatalCopyNotices =
     std::to_array<std::string_view>({"file.compressed", "file.no_match", "s3.no_objects", "s3.object_changed"});
@@ -50,7 +63,7 @@ std::string_view copy_side_of(const ConnectorStatus& status) {
 bool fails_copy(const plugin::Condition& condition, bool follows) {
   if (condition.code == pipeline::kSinkBehindCode) return false;
   if (condition.severity == plugin::Severity::kError) return true;
-  if (follows) return false;
+  if (follows || is_misfit_condition(condition)) return false;
   if (std::ranges::count(kFatalCopyNotices, condition.code) > 0) return true;
   return condition.severity == plugin::Severity::kWarning && std::ranges::count(kHarmlessCopyWarnings, condition.code) == 0;
 }
@@ -271,6 +284,7 @@ ExitCode CopyWatch::finish(ExitCode code) {
     if (is_terminal_) fmt::print(stderr, "\r\x1b[K");
     outcome_.warnings = logged_;
   }
+  for (const ConnectorStatus& status : latest_) add_misfit_warnings(status, outcome_.warnings);
   const ExitCode result = finish_(std::move(outcome_));
   return result == ExitCode::kOk || code == ExitCode::kOk ? result : code;
 }
