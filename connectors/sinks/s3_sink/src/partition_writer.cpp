@@ -69,6 +69,7 @@ PartitionWriter::PartitionWriter(const SinkSettings& settings, ObjectStore& stor
   }
   if (settings.manages_tables()) table_directory_.emplace(settings, store, context, part, file_stem_);
   if (settings.mode == SinkMode::kUpsert) upserter_.emplace(settings, store, context, *table_directory_);
+  if (upserter_) retry_order_.emplace(store, context, table_directory_->state_key(stem_, "order"));
   recover();
 }
 
@@ -132,6 +133,7 @@ bool PartitionWriter::apply_marker(const Batch& batch, const Record& record) {
   claim_directory(input, {});
   upload();
   if (kind == cdc::Marker::Kind::kBegin) {
+    if (retry_order_) retry_order_->forget();
     if (upserter_ ? upserter_->begin_reload(input) : table_directory_->restart(input)) shared_types_->reset(input, {});
     return false;
   }
@@ -223,6 +225,7 @@ void PartitionWriter::prepare(const Batch& batch, std::uint32_t first, bool ends
       claimed_directory_ = entry.target.directory;
     }
     if (upserter_) set_scope(input_of(batch, record), payload, std::exchange(is_first, false));
+    entry.keyed_row = payload;
     if (is_parquet) {
       if (!is_change_log_ && settings_.mode == SinkMode::kAppend && parquet::is_change_envelope(payload)) note_change_log();
       select_table(batch, record, i, payload);
@@ -235,6 +238,23 @@ void PartitionWriter::prepare(const Batch& batch, std::uint32_t first, bool ends
   if (!is_parquet) return;
   rows_.convert(completes_envelopes);
   report_misfits();
+}
+
+void PartitionWriter::prepare_upserts(const Batch& batch, std::uint32_t first, bool ends_empty_table, RetryOrder& order) {
+  for (Entry& entry : entries_) entry.keyed_row = {};
+  try {
+    prepare(batch, first, ends_empty_table);
+  } catch (const RecordError&) {
+    for (const Entry& entry : entries_) {
+      if (entry.keyed_row.kind() == JsonKind::kObject) order.reject(batch, batch[first], entry_scope_, entry.keyed_row);
+    }
+    // With open objects, their upload precedes the commit of this offset.
+    if (objects_.empty()) order.save();
+    throw;
+  }
+  for (Entry& entry : entries_) {
+    if (entry.keyed_row.exists()) entry.skipped = !order.admit(batch, batch[first], entry_scope_, entry.keyed_row);
+  }
 }
 
 void PartitionWriter::report_misfits() {
@@ -254,7 +274,7 @@ void PartitionWriter::report_misfits() {
 
 bool PartitionWriter::has_space_for_entries() const {
   std::size_t added = 0;
-  for (const auto& [target, skipped, object, dataset, has_row] : entries_) {
+  for (const auto& [target, skipped, object, dataset, has_row, keyed_row] : entries_) {
     if (skipped) continue;
     if (object != nullptr) {
       if (target.table && !object->file->accepts(target.table->schema)) return false;
@@ -299,11 +319,11 @@ void PartitionWriter::count_record(OpenObject& object, std::uint64_t offset, std
             open_records_ == settings_.object_records;
 }
 
-std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
+std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first, PartitionWriter& original) {
   const std::uint64_t offset = batch[first].offset();
   std::uint32_t end = first;
   while (end < batch.size() && batch[end].offset() == offset) ++end;
-  if (uploading_offset_ != offset) named_ ? append_named(batch, first, end) : append_to_directories(batch, first, end);
+  if (uploading_offset_ != offset) named_ ? append_named(batch, first, end) : append_to_directories(batch, first, end, original);
   accepted_next_ = offset + 1;
   // The host repeats a failed write at once, but would repeat the upload of accepted records only at its next flush.
   if (closed_ && (named_ || settings_.object_records > 0)) {
@@ -314,11 +334,11 @@ std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
   return end;
 }
 
-void PartitionWriter::append_to_directories(const Batch& batch, std::uint32_t first, std::uint32_t end) {
+void PartitionWriter::append_to_directories(const Batch& batch, std::uint32_t first, std::uint32_t end, PartitionWriter& original) {
   const std::uint64_t offset = batch[first].offset();
   const bool ends_empty_table = apply_marker(batch, batch[first]);
   entries_.resize(end - first);
-  prepare(batch, first, ends_empty_table);
+  upserter_ ? prepare_upserts(batch, first, ends_empty_table, *original.retry_order_) : prepare(batch, first, ends_empty_table);
   if (closed_ || !has_space_for_entries() || scope_ != entry_scope_) upload();
   if (scope_ != entry_scope_) scope_ = entry_scope_;
   for (std::uint32_t i = 0; i < entries_.size(); ++i) {
@@ -441,6 +461,7 @@ void PartitionWriter::send_all() {
 }
 
 void PartitionWriter::upload_upserts(const std::vector<SharedTypes::File>& files) {
+  retry_order_->save();
   if (!has_last_rows_) {
     std::vector<Upserter::NewFile> added;
     added.reserve(objects_.size());

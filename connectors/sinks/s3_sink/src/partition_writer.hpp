@@ -22,6 +22,7 @@
 #include "object_template.hpp"
 #include "parquet_rows.hpp"
 #include "path_clock.hpp"
+#include "retry_order.hpp"
 #include "shared_types.hpp"
 #include "table_directory.hpp"
 #include "upserter.hpp"
@@ -44,7 +45,8 @@ class PartitionWriter {
   // Adds the record at index `first` and those that share its offset (a transform can split a record), or throws and adds none.
   // Uploads the open objects first if they are full. Returns the next index.
   // At `object_records` it also uploads afterwards. If that throws, the records stay, and a repeated call only finishes the upload.
-  [[nodiscard]] std::uint32_t append(const Batch& batch, std::uint32_t first);
+  // In upsert mode, `original` is the writer of a retried dead letter's partition. Otherwise it is this one.
+  [[nodiscard]] std::uint32_t append(const Batch& batch, std::uint32_t first, PartitionWriter& original);
   // Uploads the open objects, if any. After a failure, they take no more records and the call can be repeated.
   void upload();
 
@@ -85,7 +87,8 @@ class PartitionWriter {
     bool skipped = false;
     OpenObject* object = nullptr;  // null if the target has no open object
     DatasetPtr dataset{};
-    bool has_row = true;  // false for the marker that ends an empty table
+    bool has_row = true;    // false for the marker that ends an empty table
+    JsonValue keyed_row{};  // in upsert mode, once its key is checked
   };
   struct NamedEntry {
     Target target{};
@@ -128,12 +131,13 @@ class PartitionWriter {
   void set_directory(const Batch& batch, const Record& record, JsonValue payload, std::string& directory);
   void check_new_directory(const std::string& directory);
   void prepare(const Batch& batch, std::uint32_t first, bool ends_empty_table);
+  void prepare_upserts(const Batch& batch, std::uint32_t first, bool ends_empty_table, RetryOrder& order);
   void report_misfits();
   [[nodiscard]] bool has_space_for_entries() const;
   // Returns the object's uncompressed size.
   std::size_t encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object);
   void count_record(OpenObject& object, std::uint64_t offset, std::size_t size);
-  void append_to_directories(const Batch& batch, std::uint32_t first, std::uint32_t end);
+  void append_to_directories(const Batch& batch, std::uint32_t first, std::uint32_t end, PartitionWriter& original);
   void append_named(const Batch& batch, std::uint32_t first, std::uint32_t end);
   void read_named(const Batch& batch, const Record& record, NamedEntry& entry);
   [[nodiscard]] bool can_project(const ConnectSchema& from, const ConnectSchema& to) const;
@@ -162,6 +166,7 @@ class PartitionWriter {
   std::optional<SharedTypes> shared_types_;
   std::optional<TableDirectory> table_directory_;  // if the settings manage tables
   std::optional<Upserter> upserter_;
+  std::optional<RetryOrder> retry_order_;
   std::unique_ptr<Named> named_;
   std::uint64_t open_records_ = 0;
   std::optional<std::uint64_t> uploading_offset_;  // it was added, but append() threw

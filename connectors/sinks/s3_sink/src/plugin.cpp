@@ -24,6 +24,8 @@ constexpr sluice::Code kS3SinkCodes[] = {
      "s3_sink in `snapshot` mode got a change, unmarked rows, or two tables for one directory. Use `append` for a log of changes."},
     {"s3.object_exists", sluice::CodeKind::kConflict,
      "A key of `object_template` belongs to an object with other records. Stop its writer, move it away, or choose another prefix."},
+    {"s3.retry_order", sluice::CodeKind::kConflict,
+     "In `upsert` mode, a retried dead letter may have replaced a newer row. Check it, then run `sluice connector acknowledge`."},
     {"s3.stale_rows", sluice::CodeKind::kConflict,
      "A directory in `upsert` mode has earlier rows that repeat or lack its key. Load the table again into a new directory."},
     {"s3.tombstone", sluice::CodeKind::kGiveUp, "s3_sink cannot write a tombstone in the raw or parquet format."},

@@ -110,6 +110,17 @@ bool RowKey::matches(const RowKey& other) const {
   return true;
 }
 
+std::string key_text(JsonValue row, const std::vector<KeyColumn>& columns) {
+  RowKey key;
+  for (const KeyColumn& column : columns) {
+    std::string json;
+    row[column.name].append_json(json);
+    append_key_value(json, column.is_text && json.starts_with('"'), key);
+  }
+  std::erase(key.spellings, '"');  // 7 and "7" are one key
+  return key.values + key.spellings;
+}
+
 std::vector<std::optional<RowKey>> read_row_keys(std::string_view path, std::string_view body, const std::vector<KeyColumn>& columns,
                                                  const Context& context) {
   parquet::FileReader reader([&](std::uint64_t offset, char* out, std::size_t size) { body.copy(out, size, offset); }, body.size(), 0, {});

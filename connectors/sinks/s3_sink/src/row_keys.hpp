@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <sluice/context.hpp>
+#include <sluice/json_document.hpp>
 
 namespace sluice::s3 {
 
@@ -26,6 +27,9 @@ struct RowKey {
   // A column can become text, so a text matches the number or time that it spells. Two texts must be equal.
   [[nodiscard]] bool matches(const RowKey& other) const;
 };
+
+// Equal for two JSON objects that have the same key.
+[[nodiscard]] std::string key_text(JsonValue row, const std::vector<KeyColumn>& columns);
 
 // One entry for each row, which is empty if the row lacks a value. `path` is the file's key or directory. Bad content throws
 // std::runtime_error.

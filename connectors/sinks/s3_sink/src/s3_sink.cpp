@@ -5,6 +5,8 @@
 
 #include <algorithm>
 
+#include "file_check.hpp"
+
 namespace sluice::s3 {
 
 S3Sink::S3Sink(Config settings, Context& context)
@@ -12,6 +14,11 @@ S3Sink::S3Sink(Config settings, Context& context)
       context_(context),
       store_(settings_.directory.empty() ? make_bucket_store(settings_, context) : make_directory_store(settings_, context)),
       rows_(settings_.parquet, settings_.mode) {}
+
+std::string S3Sink::act_detached(const Config& settings, Context& context, const ActionRequest& /*request*/) {
+  const S3Sink sink(settings, context);
+  return check_files(settings, *sink.store_, context.connector_key());
+}
 
 void S3Sink::open() {
   store_->open();
@@ -30,20 +37,20 @@ void S3Sink::write(const Batch& batch, WriteResult& result) {
   PartitionWriter& writer = writers_.at(id_of(batch));
   const std::uint64_t durable_before = writer.durable_next();
   while (result.accepted() < batch.size()) {
-    if (settings_.mode == SinkMode::kUpsert) take_turn(batch, batch[result.accepted()]);
+    PartitionWriter& original = settings_.mode == SinkMode::kUpsert ? take_turn(batch, batch[result.accepted()], writer) : writer;
     const std::uint64_t offset = batch[result.accepted()].offset();
-    result.accept_until(writer.append(batch, result.accepted()));
+    result.accept_until(writer.append(batch, result.accepted(), original));
     if (writer.has_ended_table()) writer.upload();
     if (writer.durable_next() != durable_before || durable_before == offset + 1) result.durable_until(writer.durable_next());
   }
 }
 
 // A retried dead letter changes the files of its original partition, so their uploads must not overlap.
-void S3Sink::take_turn(const Batch& batch, const Record& record) {
+PartitionWriter& S3Sink::take_turn(const Batch& batch, const Record& record, PartitionWriter& writer) {
   if (!record.is_redriven()) {
     if (retrying_ && writers_.contains(*retrying_)) writers_.at(*retrying_).upload();
     retrying_.reset();
-    return;
+    return writer;
   }
   const Batch::Location from = batch.origin_of(record);
   const auto original = writers_.find({std::string(from.stream), std::string(from.topic), from.partition});
@@ -54,6 +61,7 @@ void S3Sink::take_turn(const Batch& batch, const Record& record) {
   }
   original->second.upload();
   retrying_ = id_of(batch);
+  return original->second;
 }
 
 void S3Sink::limit_memory() {

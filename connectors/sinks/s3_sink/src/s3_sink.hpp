@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <array>
 #include <map>
 #include <tuple>
 
@@ -19,8 +20,11 @@ class S3Sink final : public Sink {
                                           .own_positions = true,
                                           .parallel = true,
                                           .writes_objects = true};
+  static constexpr std::array<Action, 1> kActions{
+      {{"check_files", "Looks for written files that are gone, for `sluice copy`", ActionKind::kDetached, false}}};
 
   S3Sink(Config settings, Context& context);
+  static std::string act_detached(const Config& settings, Context& context, const ActionRequest& request);
 
   void open() override;
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
@@ -36,7 +40,8 @@ class S3Sink final : public Sink {
     return {std::string(part.stream()), std::string(part.topic()), part.partition()};
   }
   void limit_memory();
-  void take_turn(const Batch& batch, const Record& record);
+  // Returns the writer of the record's original partition.
+  [[nodiscard]] PartitionWriter& take_turn(const Batch& batch, const Record& record, PartitionWriter& writer);
 
   Config settings_;
   Context& context_;

@@ -19,14 +19,13 @@ namespace {
 constexpr std::size_t kIdentityHashChars = 16;
 constexpr std::string_view kRetryStream = "/dlq";  // follows the job in the origin of retried dead letters
 
-// A file's name is its stem and two offsets, joined by dashes.
+}  // namespace
+
 std::string_view stem_of_file(std::string_view key) {
   std::string_view name = key.substr(key.rfind('/') + 1);
   for (int offsets = 0; offsets < 2; ++offsets) name = name.substr(0, name.rfind('-'));
   return name;
 }
-
-}  // namespace
 
 std::string table_pattern(std::string_view path_template) {
   std::string pattern;

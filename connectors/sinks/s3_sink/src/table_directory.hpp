@@ -11,6 +11,8 @@
 
 namespace sluice::s3 {
 
+// A file's name is its stem and two offsets, joined by dashes.
+[[nodiscard]] std::string_view stem_of_file(std::string_view key);
 // The start of `path_template` that names a table's directory. Throws ConfigError unless all levels below it are `name=value`.
 [[nodiscard]] std::string table_pattern(std::string_view path_template);
 

@@ -122,9 +122,10 @@ class CopyRun {
 
   [[noreturn]] void run(bool shows_log) {
     if (resumes_ && !console_.json()) {
-      console_.warn(
-          fmt::format("Resuming the copy that began at {}Z.{}", attempt_.began.substr(0, 19),
-                      job_.destination.is_database() ? "" : " If you have deleted any of its files, run it with --fresh instead."));
+      console_.warn(fmt::format("Resuming the copy that began at {}Z.{}", attempt_.began.substr(0, 19),
+                                job_.destination.is_database() || !job_.options.follow
+                                    ? ""
+                                    : " If you have deleted any of its files, run it with --fresh instead."));
     }
     CopyWatch watch(console_, job_, endpoints_.sink(), [this](CopyOutcome outcome) { return finish(std::move(outcome)); });
     if (must_truncate_) watch.hold_sink(attempt_.run, [this] { return truncate(); });
@@ -235,6 +236,11 @@ class CopyRun {
     const std::string& key_field = job_.sink.declaration.url.key_field;
     const bool may_merge_rows = !key_field.empty() && !job_.source.is_database() && !attempt_.appends;
     if (!resumes_ && !may_merge_rows) return {};
+    if (!job_.destination.is_database()) {
+      SLUICE_TRY(const bool is_checked, endpoints_.check_files(outcome.rows));
+      if (!is_checked) warnings_.emplace_back("the files were not checked, so any that were deleted during the copy are missing");
+      return {};
+    }
     SLUICE_TRY(const std::vector<CopiedTable> tables, destination_tables(/*exact=*/true));
     for (const CopiedTable& table : tables) {
       if (!table.uncounted.empty()) {

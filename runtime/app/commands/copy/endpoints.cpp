@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <system_error>
+#include <utility>
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
@@ -205,6 +206,19 @@ json::object CopyEndpoints::step_arguments(const char* step) const {
 
 Result<json::value> CopyEndpoints::act_on_destination(const char* step) {
   return act(sink_, "destination", "load_target", step_arguments(step));
+}
+
+Result<bool> CopyEndpoints::check_files(std::uint64_t rows) {
+  const Result<json::value> found = act(sink_, "destination", "check_files", {});
+  if (!found) return false;
+  const std::string missing = text_field(*found, "missing");
+  const json::value records = value_field(*found, "records_max");
+  if (missing.empty() && (!records.is_int64() || std::cmp_greater_equal(records.get_int64(), rows))) return records.is_int64();
+  const std::string text = missing.empty() ? fmt::format("the files hold at most {} of the {} copied rows", records.get_int64(), rows)
+                                           : fmt::format("the copied file {} is missing", missing);
+  return fail(
+      copy_failure("destination", "", text,
+                   job_.options.append ? "Delete the other appended files, then pass --fresh." : "Copy it again with --fresh --replace."));
 }
 
 Result<json::value> CopyEndpoints::act(const config::ConnectorConfig& connector, std::string_view side, const char* action,

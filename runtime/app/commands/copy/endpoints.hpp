@@ -44,6 +44,8 @@ class CopyEndpoints {
 
   // Opens a declared sink once, within a deadline.
   [[nodiscard]] Result<void> check_destination();
+  // Fails if the destination's files cannot hold `rows` rows. Returns false if the sink cannot tell.
+  [[nodiscard]] Result<bool> check_files(std::uint64_t rows);
 
   // The remaining functions need a database as the destination.
   // Without `exact`, `rows` is 1 for a table that has any.
