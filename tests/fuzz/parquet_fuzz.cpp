@@ -42,6 +42,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   } catch (const std::invalid_argument&) {
     return 0;
   }
+  for (const columnar::ColumnId id : (*declared)[columnar::kRoot].children)
+    (*declared)[id].keeps_original = size % 2 == 0 && !columnar::is_original((*declared)[id]);
   columnar::RowGroup group(declared);
   store_parquet_rows(lines, group);
 

@@ -179,6 +179,28 @@ class Writers(table_test.TableTest):
         self.assertIn("a key that another partition wrote", self.refusal())
         self.assertIn(6, found(3))
 
+    def test_a_retried_dead_letter_keeps_the_newer_row_or_is_reported(self):
+        keyed = {"sluice.schema": "key(id) struct<id: int64, n: int64>"}
+
+        def retry(*rows):
+            self.start(["t"], mode="upsert")
+            for offset, row in rows:
+                self.daemon.command("dlq", "edit", "out", str(offset), "--payload", json.dumps(row))
+            before = self.files()
+            self.daemon.command("dlq", "retry", "out")
+            self.wait(lambda: self.files() != before, "the retried row")
+            codes = [code for code, _ in self.warnings() if code.startswith("s3.")]
+            self.assertEqual(self.daemon.stop(), 0)
+            return {row["id"]: row["n"] for row in self.table("t")}, codes
+
+        self.start(["t"], mode="upsert")
+        self.write("t", {"id": 1, "n": "two"}, {"id": "1.0", "n": 3}, {"id": 2, "n": 1}, {"id": 2, "n": "two"}, headers=keyed)
+        self.assertEqual(retry((0, {"id": 1, "n": 2}), (1, {"id": 2, "n": 2})), ({1: 3, 2: 2}, []))
+        self.start(["t"], mode="upsert")
+        self.write("t", {"n": 0}, headers=keyed)
+        letter = self.daemon.run_json("dlq", "list", "out")["dead_letters"][-1]
+        self.assertEqual(retry((letter["offset"], {"id": 3, "n": 0})), ({1: 3, 2: 2, 3: 0}, ["s3.retry_order"]))
+
     def committed_rows(self):
         return sum(part["committed_next"] for part in self.daemon.status("out")["partitions"] if part["topic"] == "s/t")
 

@@ -211,7 +211,7 @@ Result<json::value> CopyEndpoints::act_on_destination(const char* step) {
 Result<bool> CopyEndpoints::check_files(std::uint64_t rows) {
   const Result<json::value> found = act(sink_, "destination", "check_files", {});
   if (!found) return false;
-  const std::string missing = text_field(*found, "missing");
+  const std::string missing = value_field(*found, "missing").is_string() ? text_field(*found, "missing") : "";
   const json::value records = value_field(*found, "records_max");
   if (missing.empty() && (!records.is_int64() || std::cmp_greater_equal(records.get_int64(), rows))) return records.is_int64();
   const std::string text = missing.empty() ? fmt::format("the files hold at most {} of the {} copied rows", records.get_int64(), rows)

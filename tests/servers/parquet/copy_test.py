@@ -1,0 +1,45 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`sluice copy` from PostgreSQL to Parquet. Usage: copy_test.py BUILD_DIR [unittest arguments]"""
+from decimal import Decimal
+
+import duckdb
+
+from tests.integration.copy import copy_case
+from tests.support.command_line import main
+from tests.support.waiting import wait_for
+
+
+class Copy(copy_case.CopyCase):
+    def test_numbers_are_decimals_and_the_command_names_misfits(self):
+        large = "79812042284098215031627424085742912847.808901592419987254"
+        self.sql("CREATE TABLE t (id int PRIMARY KEY, price numeric, odd numeric, hundreds numeric(5,-2));"
+                 f"INSERT INTO t VALUES (1, 20, 1/3.0, 1200), (2, 17.685, {large}, NULL), (3, 100, 'NaN', NULL)")
+        warnings = self.copy(copy_case.SHOP, "lake")["warnings"]
+        self.assertEqual(["_sluice_original_odd" in text for text in warnings], [True, True], warnings)
+        files = f"'{self.root}/lake/t/*.parquet'"
+        self.assertEqual(duckdb.sql(f"SELECT max(price), sum(price), sum(hundreds) FROM {files}").fetchall(), [(100, Decimal("137.685"), 1200)])
+        self.assertEqual(duckdb.sql(f"SELECT _sluice_original_odd FROM read_parquet({files}, union_by_name = true) ORDER BY id").fetchall(),
+                         [("0.33333333333333333333",), (large,), ("NaN",)])
+        self.copy("lake/t", copy_case.WAREHOUSE)
+        self.assertIn(large, str(self.sql("SELECT _sluice_original_odd FROM t", "warehouse")))
+
+    def test_a_resumed_copy_notices_deleted_files(self):
+        self.sql("CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1); CREATE TABLE empty (id int PRIMARY KEY);"
+                 "CREATE TABLE b (id int PRIMARY KEY); INSERT INTO b SELECT generate_series(1, 1100);"
+                 "CREATE TABLE c (id int PRIMARY KEY); INSERT INTO c SELECT generate_series(1, 4000)")
+        command = [copy_case.SHOP, "lake", "--source-option", "snapshot_rows_per_second=400", "--destination-option", "object_records=500"]
+        process = self.start(*command)
+        wait_for(lambda: list(self.root.glob("lake/c/*.parquet")), "the third table")
+        process.kill()
+        process.wait()
+        for table, text in (("a", "is missing"), ("b", "at most 4602 of the 5101")):
+            file = min(self.root.glob(f"lake/{table}/*.parquet"))
+            moved = file.rename(self.root / "moved")
+            self.assertIn(text, self.refusal(*command))
+            moved.rename(file)
+        result = self.copy(*command)
+        self.assertEqual((result["rows"], result["resumed"], result["warnings"]), (5101, True, []))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,87 @@
+# SPDX-License-Identifier: Apache-2.0
+"""s3_sink with native_types keeps a column's type whatever its values are. Usage: native_types_test.py BUILD_DIR [unittest arguments]"""
+from datetime import date
+from decimal import Decimal
+
+import pyarrow.parquet as pq
+
+from tests.integration.taps import singer_test as singer
+from tests.integration.taps.tap_fixture import Tap
+from tests.servers.parquet import table_test
+from tests.servers.parquet.upsert_test import described, rows, schema
+from tests.support.command_line import main
+
+PRICES = {"sluice.schema": "key(id) struct<id: int64, price: decimal>"}
+
+
+class NativeTypes(table_test.TableTest):
+    def plain(self, name):
+        """The rows that both readers give with default options."""
+        found = pq.read_table(self.root / "lake" / name).to_pylist()
+        self.assertCountEqual(self.db.sql(f"FROM read_parquet('{self.root}/lake/{name}')").to_arrow_table().to_pylist(), found)
+        return found
+
+    def prices(self, name="t"):
+        return {row["id"]: row["price"] for row in self.plain(name)}
+
+    def test_plain_readers_work_when_the_first_file_has_originals(self):
+        self.start(["t"], native_types=True, path_template="{topic}/g={field.g}")
+        self.write("t", {"id": 1, "g": "b", "price": 9.5}, {"id": 2, "g": "a", "price": "0.33333333333333333333"}, headers=PRICES)
+        self.assertEqual([(each["code"], each["severity"]) for each in self.daemon.status("out")["conditions"]], [("value.rounded", "info")])
+        self.write("t", {"id": 3, "g": "a", "price": "NaN"}, {"id": 4, "g": "a", "price": "x", "_sluice_original_price": "sent"}, headers=PRICES)
+        self.assertEqual(self.prices(), {1: Decimal("9.5"), 2: Decimal("0.333333333333333333"), 3: None, 4: None})
+        self.assertEqual(self.query("SELECT _sluice_original_price FROM lake ORDER BY id"), [(None,), ("0.33333333333333333333",), ("NaN",), ("sent",)])
+        self.assertEqual(list(self.warnings()), [("value.replaced", "t.price")])
+
+    def test_a_log_of_changes_keeps_originals_in_its_rows(self):
+        headers = {"sluice.columns": '{"id":[23,-1,1],"price":[1700,-1,0]}'}
+        for price in ("NaN", "1.5"):
+            self.start(["t"], native_types=True)
+            self.write("t", {"before": None, "after": {"id": 1, "price": price}, "source": {"table": "t"}, "op": "c"}, headers=headers)
+        self.assertEqual([row["after"]["price"] for row in self.plain("t")], [None, Decimal("1.5")])
+        self.assertCountEqual(self.query("SELECT after._sluice_original_price FROM lake"), [("NaN",), (None,)])
+        self.assertEqual(list(self.warnings()), [("value.replaced", "t.price")])
+
+    def test_each_type_stores_its_nearest_value(self):
+        cases = [("int32", -2.5, -3, "-2.5"), ("int32", 1 << 40, None, str(1 << 40)), ("boolean", "maybe", None, "maybe"), ("boolean", 1, True, None),
+                 ("double", "0.33333333333333333333", 1 / 3, "0.33333333333333333333"), ("float", 16777217, 16777216, "16777217"),
+                 ("decimal(50,0)", 10**37, 10**37, None), ("decimal(65,30)", "1e-19", 0, "1e-19"), ("binary", "?", None, "?"),
+                 ("date", "0000-00-00", None, "0000-00-00"), ("date", "1960-01-02 03:04", date(1960, 1, 2), "1960-01-02 03:04"),
+                 ("string", {"a": 1}, '{"a":1}', None), ("list<int64>", [1, "x", [2], 3], [1, None, None, 3], '[1,"x",[2],3]'),
+                 ("list<int64>", "{{1},{2}}", None, "{{1},{2}}"), ("list<int64>", "[0:1]={1,2}", [1, 2], "[0:1]={1,2}"),
+                 ("list<string>", r'{"a\"","b\""}', ['a"', 'b"'], None), ("map<int64>", {"a": "x", "b": 1}, [("a", None), ("b", 1)], '{"a":"x","b":1}'),
+                 ("struct<a: int64>", {"a": "x"}, {"a": None}, '{"a":"x"}'), ("struct<a: int64>", 7, None, "7")]
+        columns = ", ".join(f"c{n}: {case[0]}" for n, case in enumerate(cases))
+        letters = self.convert([{}, {f"c{n}": case[1] for n, case in enumerate(cases)}, {"own": "x"}], described(f"struct<{columns}, own: int64>"),
+                               native_types=True, parquet={"columns": {"own": "int32"}})
+        row = pq.read_table(self.files()[-1]).to_pylist()[-1]
+        self.assertEqual([(*case[:2], row[f"c{n}"], row.get(f"_sluice_original_c{n}")) for n, case in enumerate(cases)], cases)
+        self.assertEqual(list(letters), [2])
+
+    def test_upserts_need_an_exact_key_and_leave_no_unused_file(self):
+        self.start(["t"], native_types=True, mode="upsert")
+        self.write("t", {"id": 1, "price": "NaN"}, {"id": 1.4, "price": 5}, headers=PRICES)
+        self.start(["t"], native_types=True, mode="upsert")
+        self.write("t", {"id": 2, "price": 2}, headers=PRICES)
+        self.assertEqual(self.prices(), {1: None, 2: 2})
+        self.write("t", {"id": 1, "price": 1}, headers=PRICES)
+        self.assertEqual((self.prices(), len(self.files())), ({1: 1, 2: 2}, 2))
+        self.assertIn("value.key", self.finish()[1])
+
+    def test_a_directory_keeps_its_types_through_a_full_refresh(self):
+        def run(price, *names):
+            return [line for name in names for line in (schema(name, price={"type": "number"}), *rows(name, 1, price=price))] + [singer.state({})]
+
+        tap = Tap(self.daemon, "tap", "singer_source", singer.catalog(singer.entry("old")), [run(0.5, "old"), run(1e-30, "old"), run(1.5, "old")])
+        tap.configure(records="changes", sync_modes={"old": "FULL_TABLE"})
+        found = []
+        for is_first in (True, False, False):
+            for key, native_types in (("text", not is_first), ("native", is_first)):
+                self.deploy(key, '{ stream = "tap", topic_pattern = "*" }', mode="upsert", existing_files="fail", path_template=key, native_types=native_types)
+            self.drain()
+            found.append((type(self.prices("text")[1]), self.prices("native")[1], len(self.files())))
+        self.assertEqual(found, [(str, Decimal("0.5"), 2), (str, 0, 3), (str, Decimal("1.5"), 2)])
+
+
+if __name__ == "__main__":
+    main()
