@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """s3_sink with native_types keeps a column's type whatever its values are. Usage: native_types_test.py BUILD_DIR [unittest arguments]"""
+import tempfile
 from datetime import date
 from decimal import Decimal
 
@@ -10,6 +11,7 @@ from tests.integration.taps.tap_fixture import Tap
 from tests.servers.parquet import table_test
 from tests.servers.parquet.upsert_test import described, rows, schema
 from tests.support.command_line import main
+from tests.support.minio_server import SECRET, USER, Minio, isolate_from_aws
 
 PRICES = {"sluice.schema": "key(id) struct<id: int64, price: decimal>"}
 
@@ -32,6 +34,23 @@ class NativeTypes(table_test.TableTest):
         self.assertEqual(self.prices(), {1: Decimal("9.5"), 2: Decimal("0.333333333333333333"), 3: None, 4: None})
         self.assertEqual(self.query("SELECT _sluice_original_price FROM lake ORDER BY id"), [(None,), ("0.33333333333333333333",), ("NaN",), ("sent",)])
         self.assertEqual(list(self.warnings()), [("value.replaced", "t.price")])
+
+    def test_a_bucket_gets_columns_files_which_count_as_no_record(self):
+        isolate_from_aws()
+        server = Minio(self.enterContext(tempfile.TemporaryDirectory(prefix="sluice-parquet-")))
+        self.addCleanup(server.kill)
+        self.addCleanup(server.s3.close)
+        server.start()
+        server.s3.create_bucket(Bucket="lake")
+        self.start(["t"], native_types=True, path_template="a/{topic}", directory=None, bucket="lake", url=server.endpoint,
+                   aws={"access_key_id": USER, "secret_access_key": SECRET})
+        self.write("t", {"id": 1, "price": "NaN"}, headers=PRICES)
+        first, data = (entry["Key"] for entry in server.s3.list_objects_v2(Bucket="lake", Prefix="a/t/")["Contents"])
+        self.assertEqual(first, data.replace(".parquet", ".columns.parquet"))
+        action = "/api/v1/connectors/out/actions/check_files"
+        self.assertRegex(str(self.daemon.http_post(action, "{}")), r"records_max.: ?1\b")
+        server.s3.delete_object(Bucket="lake", Key=data)
+        self.assertIn(data, str(self.daemon.http_post(action, "{}")))
 
     def test_a_log_of_changes_keeps_originals_in_its_rows(self):
         headers = {"sluice.columns": '{"id":[23,-1,1],"price":[1700,-1,0]}'}

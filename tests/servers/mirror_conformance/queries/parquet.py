@@ -24,6 +24,7 @@ class Adapter(SqlQueries):
     destination = destinations.Parquet
     command = [CACHE / "parquet-tools/bin/python", "-c", SHELL]
     is_mirror = False
+    lacks = {"type uuid": "a UUID is a string, which every reader supports"}
     text_types = "VARCHAR"
     conditions = SqlQueries.conditions | {"contains": "list_contains({column}, {operand})", "member_equal": "({column} ->> 'colour') = {operand}",
                                           "member_greater": "({column} ->> '$.box.size')::DOUBLE > {operand}"}
