@@ -6,3 +6,8 @@ foreach(adapter IN ITEMS clickhouse iceberg mongodb mysql opensearch postgres)
       WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
   endforeach()
 endforeach()
+
+foreach(adapter IN ITEMS clickhouse iceberg mongodb mysql opensearch parquet postgres)
+  sluice_python_test(Queries.${adapter} queries/query_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${adapter}
+    WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
+endforeach()

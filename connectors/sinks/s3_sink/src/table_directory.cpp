@@ -10,6 +10,7 @@
 #include <sluice/outcome.hpp>
 
 #include "announcement.hpp"
+#include "columns_file.hpp"
 #include "key_template.hpp"
 
 namespace sluice::s3 {
@@ -18,14 +19,13 @@ namespace {
 constexpr std::size_t kIdentityHashChars = 16;
 constexpr std::string_view kRetryStream = "/dlq";  // follows the job in the origin of retried dead letters
 
-// A file's name is its stem and two offsets, joined by dashes.
+}  // namespace
+
 std::string_view stem_of_file(std::string_view key) {
   std::string_view name = key.substr(key.rfind('/') + 1);
   for (int offsets = 0; offsets < 2; ++offsets) name = name.substr(0, name.rfind('-'));
   return name;
 }
-
-}  // namespace
 
 std::string table_pattern(std::string_view path_template) {
   std::string pattern;
@@ -69,6 +69,7 @@ std::vector<std::string> TableDirectory::data_files(const std::string& directory
   origins_.clear();
   std::vector<std::string> keys = store_.list_table(directory);
   std::erase_if(keys, [&](const std::string& key) { return !key.ends_with(settings_.extension()); });
+  std::ranges::sort(keys, std::greater());  // a columns file is deleted after its data file
   return keys;
 }
 
@@ -202,7 +203,7 @@ TableDirectory::Files TableDirectory::files_of(const std::string& directory, con
   Files files;
   for (std::string& file : data_files(directory)) {
     const bool is_of_job = is_of_this_job(file);
-    const bool is_own = is_of_job && has_records_of(file, partition);
+    const bool is_own = is_of_job && has_records_of(data_file_of(file), partition);
     files.has_others = files.has_others || !is_own;
     if (is_of_job) (is_own ? files.own : files.siblings).push_back(std::move(file));
   }
