@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/parquet/tables.hpp"
 
+#include <sluice/change/closest_type.hpp>
 #include <sluice/outcome.hpp>
 
 #include "connectors/lib/parquet/envelope.hpp"
@@ -10,9 +11,13 @@ namespace {
 
 constexpr std::size_t kDescriptionBytesMax = 2 << 20;
 
-TableSchema table_of_database(std::string_view columns) {
+TableSchema table_of_database(std::string_view columns, bool native_types) {
   TableSchema table;
-  for (const ColumnDescription& column : describe_columns(columns)) table.columns.push_back({.name = column.name, .type = type_of(column)});
+  for (const ColumnDescription& column : describe_columns(columns)) {
+    const std::uint32_t closest =
+        native_types ? cdc::closest_type(column.native_type, column.native_modifier, column.base_type, column.base_modifier) : 0;
+    table.columns.push_back({.name = column.name, .type = closest != 0 ? type_of_postgres(closest, -1) : type_of(column)});
+  }
   return table;
 }
 
@@ -120,8 +125,9 @@ const TablePtr& Tables::find(const Record& record, JsonValue payload, Rules rule
   if (const auto found = described_.find(key_); found != described_.end()) return found->second;
   SchemaPtr schema;
   try {
-    schema = build(kind, uses_table_schema || kind == Description::kTypes ? parse_table_schema(text) : table_of_database(text), payload,
-                   rules.native_types);
+    schema = build(
+        kind, uses_table_schema || kind == Description::kTypes ? parse_table_schema(text) : table_of_database(text, rules.native_types),
+        payload, rules.native_types);
   } catch (const std::invalid_argument& error) {
     const std::string header(uses_table_schema ? cdc::kTableSchemaHeader : cdc::kTypesHeader);
     throw RecordError("parquet.invalid_fields", "the header " + header + " is invalid: " + error.what());
