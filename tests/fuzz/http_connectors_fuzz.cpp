@@ -4,7 +4,6 @@
 #include <sluice/paging/link.hpp>
 
 #include "connectors/sinks/influxdb_sink/src/timestamp.hpp"
-#include "connectors/sinks/mongodb_sink/src/date.hpp"
 #include "connectors/sources/http_source/src/page.hpp"
 #include "connectors/sources/http_source/src/position.hpp"
 
@@ -21,7 +20,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
   };
   (void)sluice::influxdb_sink::parse_timestamp(text, 6);
-  (void)sluice::mongodb_sink::parse_date(text);
   if (sluice::find_next_link(text).contains('>')) std::abort();
   may_reject([&] {
     const source::Position position = source::Position::decode(text);

@@ -151,10 +151,11 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.assertEqual(list(self.db.t.find({}, {"_id": False})),
                          [{"at": at, "any": [at], "items": [{"shipped": at}, {"shipped": None}]}] * len(spellings))
         self.db.t.delete_many({})
-        bad = [{"at": "soon"}, {"at": "2025-02-30"}, {"at": 1.5}, {"at": True}, {"at": {}}, {"other": {"$date": "soon"}}]
-        self.deliver_rows(*bad, {"at": ["0001-01-01", "1969-12-31T23:59:59.999Z", "9999-12-31"], "text": "2025-03-01"})
+        bad = [{"at": "soon"}, {"at": "infinity"}, {"at": "2025-02-30"}, {"at": 1.5}, {"at": True}, {"at": {}}, {"other": {"$date": "soon"}}]
+        self.deliver_rows(*bad, {"at": ["0001-01-01", "1969-12-31T23:59:59.999Z", "9999-12-31", "2016-12-31T23:59:60Z"], "text": "2025-03-01"})
         self.assertEqual(list(self.db.t.find({}, {"_id": False})),
-                         [{"at": [datetime(1, 1, 1), datetime(1969, 12, 31, 23, 59, 59, 999000), datetime(9999, 12, 31)], "text": "2025-03-01"}])
+                         [{"at": [datetime(1, 1, 1), datetime(1969, 12, 31, 23, 59, 59, 999000), datetime(9999, 12, 31), datetime(2017, 1, 1)],
+                           "text": "2025-03-01"}])
         self.assertEqual(self.dead_lettered(), len(bad))
 
     def test_a_time_series_gets_dates_and_no_repeats(self):

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <span>
 
+#include <sluice/values/storage.hpp>
+
 namespace sluice::mongodb_sink {
 namespace {
 
@@ -13,6 +15,27 @@ bool has_dollar_field(const Document& document) {
     if (std::string_view(bson_iter_key(&field)).starts_with('$')) return true;
   }
   return false;
+}
+
+// The expression for Action::kMerge.
+Document merged_with(const Document& document) {
+  Document kept;
+  Document removed;
+  std::size_t count = 0;
+  bson_iter_t field;
+  for (bson_iter_init(&field, document.get()); bson_iter_next(&field);) {
+    const std::string_view name = bson_iter_key(&field);
+    if (name.starts_with(values::kOriginalPrefix) && bson_iter_type(&field) == BSON_TYPE_NULL) {
+      removed.add(std::to_string(count++), name);
+    } else {
+      bson_append_iter(kept.get(), nullptr, 0, &field);
+    }
+  }
+  Document merged(BCON_NEW("$mergeObjects", "[", "$$ROOT", "{", "$literal", BCON_DOCUMENT(kept.get()), "}", "]"));
+  if (count == 0) return merged;
+  Document filter = single("input", single("$objectToArray", merged));
+  filter.add("cond", single("$not", Document(BCON_NEW("$in", "[", "$$this.k", BCON_ARRAY(removed.get()), "]"))));
+  return single("$arrayToObject", single("$filter", filter));
 }
 
 bool try_append(mongoc_bulk_operation_t* bulk, Action action, const Document& document, bson_error_t* error) {
@@ -33,8 +56,7 @@ bool try_append(mongoc_bulk_operation_t* bulk, Action action, const Document& do
   if (replaces && !has_dollar_field(document))
     return mongoc_bulk_operation_replace_one_with_opts(bulk, filter.get(), document.get(), kUpsert.get(), error);
   // $set would read a dot in a field name as a path, and a replacement would read a $ as an operator.
-  Document result = single("$literal", document);
-  if (!replaces) result = Document(BCON_NEW("$mergeObjects", "[", "$$ROOT", BCON_DOCUMENT(result.get()), "]"));
+  const Document result = replaces ? single("$literal", document) : merged_with(document);
   return mongoc_bulk_operation_update_one_with_opts(bulk, filter.get(), single("0", single("$replaceWith", result)).get(),
                                                     (replaces ? kUpsert : kUnchecked).get(), error);
 }

@@ -18,7 +18,7 @@ namespace sluice::mongodb_sink {
 enum class Action : std::uint8_t {
   kInsert,  // like kReplace, but faster if the document is new
   kReplace,
-  kMerge,  // sets the document's fields and keeps the others, if it exists
+  kMerge,  // sets the document's fields and keeps the others, if it exists; a null original is removed
   kDelete,
   kDeleteMany,    // the document is a filter
   kInsertOnly,    // an existing `_id` rejects the record

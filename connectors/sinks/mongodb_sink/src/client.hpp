@@ -23,6 +23,7 @@ using Uri = std::unique_ptr<mongoc_uri_t, Destroy<mongoc_uri_destroy>>;
 using BulkHandle = std::shared_ptr<mongoc_bulk_operation_t>;
 
 inline constexpr std::int64_t kUnauthorized = 13;
+inline constexpr std::int64_t kNamespaceExists = 48;
 // True for the code of an error that a document causes.
 [[nodiscard]] bool is_document_error(std::int64_t code);
 

@@ -8,6 +8,7 @@
 
 #include "connectors/lib/cdc/released_checkpoint.hpp"
 #include "document_json.hpp"
+#include "native_types.hpp"
 
 namespace sluice::mongodb_sink {
 namespace {
@@ -18,7 +19,6 @@ using RowKind = mirror::RowOperation::Kind;
 
 constexpr std::int64_t kIllegalOperation = 20;
 constexpr std::int64_t kNamespaceNotFound = 26;
-constexpr std::int64_t kNamespaceExists = 48;
 
 // The ids of the released checkpoints start with a connector key, which has no slash.
 Document state_id(const std::string& key) {
@@ -32,6 +32,7 @@ Document any_id_of(std::span<const Document> documents, const char* op = "$in") 
   return Document(BCON_NEW(op, BCON_ARRAY(ids.get())));
 }
 
+// The `_id` has the event's JSON even with native types, because rounding could merge two rows.
 Document id_of_key(std::span<const Field> key) {
   if (key.size() == 1) return single("_id", key.front().value);
   std::vector<Field> sorted(key.begin(), key.end());
@@ -41,13 +42,20 @@ Document id_of_key(std::span<const Field> key) {
   return single("_id", fields);
 }
 
-Document with_columns(Document id, std::span<const Field> values, const DatePaths& dates) {
+void add_column(Document& document, std::string_view name, const Field& field, const DatePaths& dates) {
+  if (field.typed != nullptr) return add_native(document, name, *field.typed);
+  document.add(name, field.value, dates.below(field.name));
+}
+
+Document with_columns(Document id, const mirror::RowOperation& operation, const DatePaths& dates) {
+  const std::span<const Field> values = operation.values;
   const auto own_id = std::ranges::find(values, std::string_view("_id"), &Field::name);
   if (own_id != values.end() && !bson_equal(single("_id", own_id->value).get(), id.get())) {
     reject_record("the column _id is not the table's key");
   }
   for (const Field& field : values) {
-    if (field.name != "_id") id.add(field.name, field.value, dates.below(field.name));
+    const bool is_omitted = operation.kind == RowKind::kPut && field.value.is_null() && field.name.starts_with(values::kOriginalPrefix);
+    if (field.name != "_id" && !is_omitted) add_column(id, field.name, field, dates);
   }
   return id;
 }
@@ -65,7 +73,7 @@ Document same_fields(std::span<const Field> fields, const DatePaths& dates) {
   for (std::size_t i = 0; i < fields.size(); ++i) {
     stored.add(std::to_string(i), get_field(fields[i].name));
     Document literal;
-    literal.add("$literal", fields[i].value, dates.below(fields[i].name));
+    add_column(literal, "$literal", fields[i], dates);
     wanted.add(std::to_string(i), literal);
   }
   return single("$expr", Document(BCON_NEW("$eq", "[", BCON_ARRAY(stored.get()), BCON_ARRAY(wanted.get()), "]")));
@@ -127,10 +135,10 @@ void CollectionTarget::throw_if_rejected(const std::optional<Rejection>& rejecti
 
 std::string CollectionTarget::name_of(const mirror::SourceName& source) {
   std::string name(source.table);
+  if (!name.empty() && !source.schema.empty() && source.schema != "public") name = fmt::format("{}.{}", source.schema, source.table);
   if (!settings_.collection.empty()) {
-    name = mirror::render_table_name(template_, source);
-  } else if (!name.empty() && !source.schema.empty() && source.schema != "public") {
-    name = fmt::format("{}.{}", source.schema, source.table);
+    const std::string rendered = mirror::render_table_name(template_, source);
+    name = plain_names_.applies(rendered, name) ? plain_names_.choose(client(), rendered, name) : rendered;
   }
   if (!settings_.is_target_name(name)) reject_record(fmt::format("\"{}\" cannot be a target collection", name.substr(0, 255)));
   return name;
@@ -151,6 +159,8 @@ std::optional<mirror::TableFacts> CollectionTarget::inspect(const std::string& t
 }
 
 void CollectionTarget::create(const mirror::Table& table) {
+  plain_names_.create_view(client(), table.name);
+  if (table.native_types && table.staging_for.empty()) mark_native_types(client(), settings_, table.name);
   run(single("create", table.name), {kNamespaceExists});
 }
 
@@ -170,6 +180,10 @@ void CollectionTarget::check_rename(const mirror::Table& table, const ColumnChan
 }
 
 void CollectionTarget::alter(const mirror::Table& table, const ColumnChange& change) {
+  if (change.kind == ColumnChange::Kind::kRetype && table.native_types && !are_comparable(change.before.type, change.after.type)) {
+    throw TransientError(std::string(mirror::kValuesLost), fmt::format("column {} now needs another BSON type", change.after.name),
+                         {.hint = "The table needs a snapshot."});
+  }
   if (change.kind == ColumnChange::Kind::kAdd || change.kind == ColumnChange::Kind::kRetype) return;
   if (change.kind == ColumnChange::Kind::kRename) check_rename(table, change);
   const Document pipeline = pipeline_of(change);
@@ -187,6 +201,8 @@ void CollectionTarget::alter(const mirror::Table& table, const ColumnChange& cha
 void CollectionTarget::rename(const mirror::Table& from, const std::string& to) {
   Document request = single("renameCollection", settings_.database + '.' + from.name);
   request.add("to", settings_.database + '.' + to);
+  plain_names_.drop_view(client(), from.name);
+  plain_names_.create_view(client(), to);
   run(std::move(request), {kNamespaceNotFound}, "admin");
 }
 
@@ -231,6 +247,16 @@ void CollectionTarget::delete_many(const std::string& collection, const Document
   throw_if_rejected(client().execute(bulk));
 }
 
+std::vector<mirror::StoredColumn> CollectionTarget::stored_columns(const mirror::Table& table) {
+  std::vector<mirror::StoredColumn> stored;
+  if (!table.native_types) return stored;
+  for (const TableColumn& column : table.columns) {
+    if (auto storage = native_storage(column, dates_, /*has_database_text=*/true))
+      stored.push_back({.name = column.name, .storage = *std::move(storage), .has_originals = true});
+  }
+  return stored;
+}
+
 void CollectionTarget::write(const mirror::Table& table, const mirror::RowOperation& operation) {
   if (operation.kind == RowKind::kClear) {
     flush();
@@ -238,7 +264,7 @@ void CollectionTarget::write(const mirror::Table& table, const mirror::RowOperat
                                 [&](std::span<const Document> page) { delete_many(table.name, single("_id", any_id_of(page))); });
   }
   Document id = operation.key.empty() ? id_from_text(operation.row_id) : id_of_key(operation.key);
-  Operation next{.action = Action::kDelete, .document = with_columns(std::move(id), operation.values, dates_)};
+  Operation next{.action = Action::kDelete, .document = with_columns(std::move(id), operation, dates_)};
   if (operation.kind == RowKind::kUpdate) {
     next.action = Action::kMerge;
     if (buffers_[table.name].expects_rows == !operation.must_exist) flush();
@@ -314,8 +340,9 @@ mirror::RowPage CollectionTarget::read(const mirror::Table& table, const mirror:
   const Document after = id_from_text(query.cursor);
   mirror::RowPage page;
   const Query selected{.filter = filter_of(query, dates_), .after = query.cursor.empty() ? nullptr : &after, .limit = query.limit};
+  RowReader reader(table, dates_);
   for (const Document& document : find(table.name, selected)) {
-    page.rows.push_back({.id = id_text(document), .values = row_json(document, table, dates_)});
+    page.rows.push_back({.id = id_text(document), .values = reader.json(document)});
   }
   // A reply has at most 16 MiB, so a short page need not be the last.
   if (!page.rows.empty()) page.cursor = page.rows.back().id;

@@ -28,6 +28,7 @@ class CollectionTarget final : public mirror::TableTarget {
   void publish(const mirror::Table& staging, bool redefines) override;
   void drop(const mirror::Table& staging) override;
 
+  [[nodiscard]] std::vector<mirror::StoredColumn> stored_columns(const mirror::Table& table) override;
   void write(const mirror::Table& table, const mirror::RowOperation& operation) override;
   void flush() override;
   void rollback() override { buffers_.clear(); }
@@ -70,6 +71,7 @@ class CollectionTarget final : public mirror::TableTarget {
   const Settings& settings_;
   const Context& context_;
   NameTemplate template_ = settings_.collection_template();
+  PlainNames plain_names_{settings_};
   const DatePaths dates_{settings_.date_fields};
   std::map<std::string, Buffer> buffers_;  // by collection
   std::optional<Client> client_;

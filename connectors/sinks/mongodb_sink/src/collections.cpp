@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include "bulk_writer.hpp"
+
 namespace sluice::mongodb_sink {
 namespace {
 
@@ -10,6 +12,10 @@ constexpr std::size_t kCachedCollectionsMax = 4096;
 
 Document list_collection(Client& client, const std::string& name, bool with_options) {
   return client.command(list_request(name, with_options));
+}
+
+Document native_types_marker(const std::string& name) {
+  return single("_id", "native_types/" + name);
 }
 
 bool covers(const Document& resource, const std::string& database, const std::string& collection) {
@@ -47,7 +53,16 @@ Document list_request(const std::string& name, bool with_options) {
   return request;
 }
 
-const std::string& Collections::name_for(const Batch& batch, const Record& record, std::string_view fallback) {
+void mark_native_types(Client& client, const Settings& settings, const std::string& name) {
+  const BulkHandle bulk = client.new_bulk(settings.checkpoint_collection);
+  append_operation(bulk, Action::kReplace, native_types_marker(name));
+  if (const auto rejection = client.execute(bulk)) {
+    throw ConnectorError("mongodb.server", fmt::format("cannot write to {}: {}", settings.checkpoint_collection, rejection->text),
+                         {.hint = "Grant the role readWrite, or set `native_types = false`."});
+  }
+}
+
+const std::string& Collections::name_for(Client& client, const Batch& batch, const Record& record, std::string_view fallback) {
   const auto& by_topic = settings_.topic_collections;
   if (const auto own = by_topic.empty() ? by_topic.end() : by_topic.find(kafka_topic_of(batch, record)); own != by_topic.end()) {
     name_ = own->second;
@@ -55,6 +70,7 @@ const std::string& Collections::name_for(const Batch& batch, const Record& recor
     name_ = fallback;
   } else {
     template_.render(batch, record, name_);
+    if (plain_names_.applies(name_, fallback)) name_ = plain_names_.choose(client, name_, std::string(fallback));
   }
   if (!settings_.is_target_name(name_)) reject_record(fmt::format("\"{}\" cannot be a target collection", name_.substr(0, 255)));
   return name_;
@@ -74,8 +90,19 @@ const Collection& Collections::find(Client& client, const std::string& name) {
   if (collection.is_time_series) {
     collection.date_fields.push_back(list_collection(client, name, true).text("cursor.firstBatch.0.options.timeseries.timeField"));
   }
+  if (type.empty()) plain_names_.create_view(client, name);
   if (cache_.size() >= kCachedCollectionsMax) cache_.clear();
   return cache_.emplace(name, std::move(collection)).first->second;
+}
+
+// Every worker stores the marker before its first document, so the marker is read after the collection.
+bool Collections::has_native_types(Client& client, const std::string& name) {
+  std::optional<bool>& known = cache_.at(name).has_native_types;
+  if (known) return *known;
+  const bool is_empty = !client.find_one(name, {});
+  if (is_empty) mark_native_types(client, settings_, name);
+  known = is_empty || client.find_one(settings_.checkpoint_collection, native_types_marker(name));
+  return *known;
 }
 
 void Collections::check(Client& client) {

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include <sluice/name_template.hpp>
 
 #include "client.hpp"
+#include "plain_names.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -15,10 +17,14 @@ struct Collection {
   std::string name{};
   bool is_time_series = false;
   std::vector<std::string> date_fields{};  // with the time field of a time series
+  std::optional<bool> has_native_types{};  // unknown until the first described row
 };
 
 // The name and type need no privilege; the options need listCollections.
 [[nodiscard]] Document list_request(const std::string& name, bool with_options);
+
+// Records that the modes `insert` and `upsert` must write native types to this collection.
+void mark_native_types(Client& client, const Settings& settings, const std::string& name);
 
 // Chooses each record's collection, and caches what the server says about it.
 class Collections {
@@ -30,9 +36,11 @@ class Collections {
     return settings_.collection.empty() || !template_.is_constant() || !settings_.topic_collections.empty();
   }
   // Throws RecordError for an invalid name. `fallback` is the name if `collection` is not set.
-  [[nodiscard]] const std::string& name_for(const Batch& batch, const Record& record, std::string_view fallback);
+  [[nodiscard]] const std::string& name_for(Client& client, const Batch& batch, const Record& record, std::string_view fallback);
   // Valid until the next call. Throws a retried error if the sink cannot write to this kind of collection.
   [[nodiscard]] const Collection& find(Client& client, const std::string& name);
+  // True if the collection was empty before its first described row. Call it after `find`.
+  [[nodiscard]] bool has_native_types(Client& client, const std::string& name);
   // Checks the collection if it does not depend on the record.
   void check(Client& client);
   void clear() { cache_.clear(); }
@@ -40,6 +48,7 @@ class Collections {
  private:
   const Settings& settings_;
   NameTemplate template_;
+  PlainNames plain_names_{settings_};
   std::string name_;
   std::map<std::string, Collection> cache_;
 };

@@ -10,6 +10,7 @@
 
 #include <sluice/outcome.hpp>
 #include <sluice/utf8.hpp>
+#include <sluice/values/bytes.hpp>
 
 #include "date.hpp"
 
@@ -25,8 +26,7 @@ const char* data_of(std::string_view text) {
   return text.empty() ? "" : text.data();
 }
 
-template <typename Fields>
-void check_names(const Fields& fields) {
+void check_names(JsonValue fields) {
   std::vector<std::string_view> names;
   for (const JsonValue field : fields) names.push_back(field.key());
   std::ranges::sort(names);
@@ -179,7 +179,7 @@ std::string Document::hex(const char* path) const {
   const std::uint8_t* data = nullptr;
   bson_iter_binary(&found, nullptr, &size, &data);
   std::string digits;
-  for (const std::uint8_t byte : std::span(data, size)) digits += fmt::format("{:02x}", byte);
+  values::append_hex({reinterpret_cast<const char*>(data), size}, digits);
   return digits;
 }
 
@@ -194,17 +194,14 @@ Document id_of(std::span<const JsonValue> key) {
   return single("_id", fields);
 }
 
-Document with_fields(Document id, std::span<const JsonValue> fields, const DatePaths& dates) {
-  check_names(fields);
-  const auto own_id = std::ranges::find(fields, std::string_view("_id"), &JsonValue::key);
-  if (own_id != fields.end() && !bson_equal(single("_id", *own_id).get(), id.get())) {
+void check_fields(const Document& id, JsonValue object) {
+  check_names(object);
+  if (const JsonValue own_id = object["_id"]; own_id.exists() && !bson_equal(single("_id", own_id).get(), id.get())) {
     reject_record("the field _id differs from the record's key in value or type");
   }
-  for (const JsonValue field : fields) {
+  for (const JsonValue field : object) {
     if (field.key().starts_with('$')) reject_record(fmt::format("the top-level field \"{}\" starts with $", field.key()));
-    if (field.key() != "_id") id.add(field.key(), field, dates.below(field.key()));
   }
-  return id;
 }
 
 Document same_id(const Document& document) {

@@ -25,6 +25,7 @@ class DatePaths {
   // A dot in a path matches a level of nesting, or a dot in a name.
   [[nodiscard]] DatePaths below(std::string_view name) const;
   [[nodiscard]] bool is_date() const { return is_date_; }
+  [[nodiscard]] bool has_paths() const { return !paths_.empty(); }
 
  private:
   std::vector<std::string_view> paths_;
@@ -76,8 +77,8 @@ template <typename T>
 
 // {_id: value} for one key field, {_id: {name: value, …}} for several.
 [[nodiscard]] Document id_of(std::span<const JsonValue> key);
-// Appends top-level fields to a document that has only its `_id`.
-[[nodiscard]] Document with_fields(Document id, std::span<const JsonValue> fields, const DatePaths& dates);
+// Throws RecordError unless the object's members can be the top-level fields of the document with this `_id`.
+void check_fields(const Document& id, JsonValue object);
 // A filter that never reads the `_id` as an operator.
 [[nodiscard]] Document same_id(const Document& document);
 

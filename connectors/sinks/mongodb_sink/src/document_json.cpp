@@ -5,9 +5,13 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <cmath>
 #include <memory>
+
+#include <sluice/values/bytes.hpp>
+#include <sluice/values/times.hpp>
+
+#include "native_types.hpp"
 
 namespace sluice::mongodb_sink {
 namespace {
@@ -25,32 +29,48 @@ std::string date_json(std::int64_t unix_ms, TypeKind type) {
   constexpr std::int64_t kYear0 = -62'167'219'200'000;
   constexpr std::int64_t kYear10000 = 253'402'300'800'000;
   if (unix_ms < kYear0 || unix_ms >= kYear10000) return std::to_string(unix_ms);
-  const std::chrono::sys_time<std::chrono::milliseconds> time{std::chrono::milliseconds(unix_ms)};
-  const auto midnight = std::chrono::floor<std::chrono::days>(time);
-  const std::chrono::year_month_day day(midnight);
-  const std::string date =
-      fmt::format("{:04}-{:02}-{:02}", static_cast<int>(day.year()), static_cast<unsigned>(day.month()), static_cast<unsigned>(day.day()));
-  if (type == TypeKind::kDate && time == midnight) return '"' + date + '"';
-  const std::chrono::hh_mm_ss clock(time - midnight);
-  return fmt::format(R"("{}T{:02}:{:02}:{:02}.{:03}{}")", date, clock.hours().count(), clock.minutes().count(), clock.seconds().count(),
-                     clock.subseconds().count(), type == TypeKind::kTimestamp ? "" : "Z");
+  constexpr std::int64_t kDay = values::kDaySeconds * 1000;
+  std::string json = "\"";
+  if (type == TypeKind::kDate && unix_ms % kDay == 0) {
+    values::append_date(unix_ms / kDay, json);
+  } else {
+    values::append_timestamp(unix_ms, 3, /*zoned=*/type != TypeKind::kTimestamp, json);
+  }
+  return json + '"';
 }
 
 void append_double(double value, std::string& out) {
   const std::string text = fmt::format("{}", value);
-  if (!std::isfinite(value)) return append_json_string(text, out);
+  if (std::isnan(value)) return append_json_string("NaN", out);
+  if (std::isinf(value)) return append_json_string(value < 0 ? "-Infinity" : "Infinity", out);
   out += text;
   if (text.find_first_of(".e") == std::string::npos) out += ".0";
 }
 
-void append_decimal(const bson_iter_t& value, std::string& out) {
+void append_decimal(const bson_iter_t& value, TypeKind type, std::string& out) {
   bson_decimal128_t decimal{};
   bson_iter_decimal128(&value, &decimal);
   std::array<char, BSON_DECIMAL128_STRING> buffer{};
   bson_decimal128_to_string(&decimal, buffer.data());
   const std::string_view text(buffer.data());
-  if (text.find_first_of("IN") != std::string_view::npos) return append_json_string(text, out);
+  const auto number = values::split_number(text);
+  if (!number) return append_json_string(text, out);
+  // A database writes these without an exponent.
+  if (type == TypeKind::kDecimal || type == TypeKind::kJson)
+    return values::append_rounded(*number, std::max<std::int64_t>(number->written_scale, 0), out);
   out += text;
+}
+
+void append_binary(const bson_iter_t& value, TypeKind type, std::string& out) {
+  constexpr std::uint32_t kUuidBytes = 16;
+  std::uint32_t size = 0;
+  const std::uint8_t* data = nullptr;
+  bson_iter_binary(&value, nullptr, &size, &data);
+  std::string digits;
+  values::append_hex({reinterpret_cast<const char*>(data), size}, digits);
+  if (type != TypeKind::kUuid || size != kUuidBytes) return append_json_string("\\x" + digits, out);
+  for (const std::size_t hyphen : {8U, 13U, 18U, 23U}) digits.insert(hyphen, 1, '-');
+  append_json_string(digits, out);
 }
 
 // The sink never stores these types.
@@ -63,7 +83,7 @@ void append_foreign_value(const bson_iter_t& value, std::string& out) {
 
 void append_bson_value(const bson_iter_t& value, const DatePaths& dates, TypeKind type, std::string& out);
 
-void append_members(const bson_iter_t& parent, const DatePaths& dates, std::string& out) {
+void append_members(const bson_iter_t& parent, const DatePaths& dates, TypeKind type, std::string& out) {
   const bool is_array = bson_iter_type(&parent) == BSON_TYPE_ARRAY;
   out += is_array ? '[' : '{';
   const std::size_t start = out.size();
@@ -71,7 +91,7 @@ void append_members(const bson_iter_t& parent, const DatePaths& dates, std::stri
   for (bson_iter_recurse(&parent, &member); bson_iter_next(&member);) {
     if (out.size() > start) out += ',';
     if (!is_array) out.append(cdc::json_quote(bson_iter_key(&member))).push_back(':');
-    append_bson_value(member, is_array ? dates : dates.below(bson_iter_key(&member)), TypeKind::kUnknown, out);
+    append_bson_value(member, is_array ? dates : dates.below(bson_iter_key(&member)), type, out);
   }
   out += is_array ? ']' : '}';
 }
@@ -83,10 +103,10 @@ void append_bson_value(const bson_iter_t& value, const DatePaths& dates, TypeKin
     case BSON_TYPE_DOUBLE:
       return append_double(bson_iter_double(&value), out);
     case BSON_TYPE_DECIMAL128:
-      return append_decimal(value, out);
+      return append_decimal(value, type, out);
     case BSON_TYPE_DOCUMENT:
     case BSON_TYPE_ARRAY:
-      return append_members(value, dates, out);
+      return append_members(value, dates, type == TypeKind::kJson ? type : TypeKind::kUnknown, out);
     case BSON_TYPE_INT32:
     case BSON_TYPE_INT64:
       out += std::to_string(bson_iter_as_int64(&value));
@@ -107,18 +127,77 @@ void append_bson_value(const bson_iter_t& value, const DatePaths& dates, TypeKin
   }
 }
 
+// The inverse of add_native.
+void append_native_value(const bson_iter_t& value, const values::Storage& storage, std::string& out) {
+  const bson_type_t stored = bson_iter_type(&value);
+  if (storage.kind == TypeKind::kList && stored == BSON_TYPE_ARRAY) {
+    const values::Storage& element = storage.children.at(0);
+    out += '[';
+    bson_iter_t item;
+    for (bson_iter_recurse(&value, &item); bson_iter_next(&item);) {
+      if (out.back() != '[') out += ',';
+      const bool is_dimension = bson_iter_type(&item) == BSON_TYPE_ARRAY && element.kind != TypeKind::kJson;
+      append_native_value(item, is_dimension ? storage : element, out);
+    }
+    out += ']';
+  } else if (storage.kind == TypeKind::kJson && stored != BSON_TYPE_NULL) {
+    std::string text;
+    append_bson_value(value, {}, storage.kind, text);
+    append_json_string(text, out);
+  } else if (stored == BSON_TYPE_BINARY) {
+    append_binary(value, storage.kind, out);
+  } else if (stored == BSON_TYPE_DATE_TIME) {
+    out += date_json(bson_iter_date_time(&value), storage.kind);
+  } else {
+    append_bson_value(value, {}, storage.kind, out);
+  }
+}
+
 }  // namespace
 
-std::string row_json(const Document& document, const mirror::Table& table, const DatePaths& dates) {
+RowReader::RowReader(const mirror::Table& table, const DatePaths& dates) : dates_(dates) {
+  for (const TableColumn& column : table.columns) {
+    columns_.emplace(column.name,
+                     Column{.kind = column.type.kind,
+                            .is_key = column.key,
+                            .storage = table.native_types ? native_storage(column, dates, /*has_database_text=*/true) : std::nullopt});
+  }
+}
+
+// Only the spelling in the `_id` finds the document again. Returns false if the field has another value, which is a difference.
+bool RowReader::append_from_id(const Document& document, const bson_iter_t& field, const values::Storage& storage, std::string& out) {
+  const char* const name = bson_iter_key(&field);
+  const std::optional<Document> parts = document.child("_id");
+  bson_iter_t part;
+  if (!bson_iter_init_find(&part, (parts ? *parts : document).get(), parts ? name : "_id")) return false;
+  std::string json;
+  append_bson_value(part, {}, TypeKind::kUnknown, json);
+  static_cast<void>(decoder_.decode(key_.parse(json), storage, /*has_database_text=*/true, value_));
+  Document expected;
+  add_native(expected, name, value_);
+  const Document stored;
+  bson_append_iter(stored.get(), nullptr, 0, &field);
+  if (!bson_equal(expected.get(), stored.get())) return false;
+  out += json;
+  return true;
+}
+
+std::string RowReader::json(const Document& document) {
   std::string out = "{";
   bson_iter_t field;
   for (bson_iter_init(&field, document.get()); bson_iter_next(&field);) {
     const std::string_view name = bson_iter_key(&field);
-    const auto column = std::ranges::find(table.columns, name, &TableColumn::name);
-    if (name == "_id" && column == table.columns.end()) continue;
+    const auto found = columns_.find(name);
+    const Column* const column = found == columns_.end() ? nullptr : &found->second;
+    if (name == "_id" && column == nullptr) continue;
     if (out.size() > 1) out += ',';
     append_json_string(name, out);
-    append_bson_value(field, dates.below(name), column == table.columns.end() ? TypeKind::kUnknown : column->type.kind, out += ':');
+    out += ':';
+    if (column == nullptr || !column->storage) {
+      append_bson_value(field, dates_.below(name), column == nullptr ? TypeKind::kUnknown : column->kind, out);
+    } else if (!column->is_key || !append_from_id(document, field, *column->storage, out)) {
+      append_native_value(field, *column->storage, out);
+    }
   }
   return out + '}';
 }

@@ -17,7 +17,8 @@ void MongodbSink::open() {
                                       .follow_migrations = settings_.follow_migrations,
                                       .rename_tables = settings_.follow_migrations,
                                       .merges_untracked = settings_.collection_template().is_constant(),
-                                      .applies_late_retries = true};
+                                      .applies_late_retries = true,
+                                      .native_types = settings_.native_types};
   mirror_.emplace(target_, options, context_);
 }
 
@@ -82,23 +83,36 @@ Document MongodbSink::document_id(const Batch& batch, const Record& record, Json
   return single("_id", dedup_key(batch, record));
 }
 
+Document MongodbSink::document_of(const Batch& batch, const Record& record, const Collection& collection) {
+  const JsonValue object = payload_.parse(record.payload_or_empty());
+  if (object.kind() != JsonKind::kObject) reject_record("the payload is not a JSON object");
+  Document document = document_id(batch, record, object["_id"]);
+  check_fields(document, object);
+  const TableSchema* const table = settings_.native_types ? schemas_.read(record) : nullptr;
+  if (table != nullptr && !is_envelope(object, *table) && collections_.has_native_types(*client_, collection.name)) {
+    rows_.add_fields(document, object, *table, collection);
+    return document;
+  }
+  const DatePaths dates(collection.date_fields);
+  for (const JsonValue field : object) {
+    if (field.key() != "_id") document.add(field.key(), field, dates.below(field.key()));
+  }
+  return document;
+}
+
 void MongodbSink::add_record(const Batch& batch, const Record& record, BulkWriter& writer) {
   const std::string_view topic = batch.origin_of(record).topic;
   if (settings_.collection.empty() && !settings_.is_target_name(topic)) {
     throw ConfigError("/collection", "topic " + std::string(topic) + " cannot be a collection name", "Set `collection`.");
   }
-  const Collection& collection = collections_.find(*client_, collections_.name_for(batch, record, topic));
+  const Collection& collection = collections_.find(*client_, collections_.name_for(*client_, batch, record, topic));
   if (settings_.mode == Mode::kBson) return add_bson_record(settings_.bson, batch, record, collection, writer);
   const Action action = settings_.mode == Mode::kInsert ? Action::kInsert : Action::kReplace;
   if (record.is_tombstone()) {
     if (settings_.mode == Mode::kInsert) reject_record("a tombstone cannot be inserted");
     writer.add(collection, Action::kDelete, document_id(batch, record, {}));
   } else if (settings_.payload_field.empty()) {
-    const JsonValue object = payload_.parse(record.payload_or_empty());
-    if (object.kind() != JsonKind::kObject) reject_record("the payload is not a JSON object");
-    fields_.clear();
-    for (const JsonValue field : object) fields_.push_back(field);
-    writer.add(collection, action, with_fields(document_id(batch, record, object["_id"]), fields_, DatePaths(collection.date_fields)));
+    writer.add(collection, action, document_of(batch, record, collection));
   } else {
     Document document = document_id(batch, record, {});
     document.add(settings_.payload_field, record.payload_or_empty());

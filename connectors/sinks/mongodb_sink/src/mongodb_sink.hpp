@@ -2,7 +2,6 @@
 #pragma once
 
 #include <optional>
-#include <vector>
 
 #include <sluice/change/table_schema.hpp>
 #include <sluice/mirror/mirror.hpp>
@@ -10,6 +9,7 @@
 #include <sluice/plugin.hpp>
 
 #include "collection_target.hpp"
+#include "described_rows.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -36,6 +36,7 @@ class MongodbSink final : public Sink {
  private:
   void write_records(const Batch& batch, BulkWriter& writer);
   void add_record(const Batch& batch, const Record& record, BulkWriter& writer);
+  [[nodiscard]] Document document_of(const Batch& batch, const Record& record, const Collection& collection);
   [[nodiscard]] Document document_id(const Batch& batch, const Record& record, JsonValue own_id);
 
   const Settings settings_;
@@ -44,7 +45,7 @@ class MongodbSink final : public Sink {
   JsonDocument payload_;
   JsonDocument key_;
   TableSchemaReader schemas_;
-  std::vector<JsonValue> fields_;
+  DescribedRows rows_{context_};
   bool after_rejection_ = false;
   std::optional<Client> client_;
   CollectionTarget target_{settings_, context_};

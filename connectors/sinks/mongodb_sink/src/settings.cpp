@@ -50,11 +50,13 @@ void Settings::bind(Binding<Settings>& b) {
              "Store the payload in this field, as a string or binary data, instead of parsing it.");
   b.optional("date_fields", &Settings::date_fields, {}, {.min = 0, .max = 256},
              "Paths of the fields that are stored as dates, from ISO 8601 text or Unix milliseconds.");
+  b.optional("native_types", &Settings::native_types, false,
+             "Store described columns as their BSON types, in collections that are new or empty.");
   b.optional("apply_truncates", &Settings::apply_truncates, true, "In `cdc` mode, truncate events and snapshots remove documents.");
   b.optional("follow_migrations", &Settings::follow_migrations, false,
              "In `cdc` mode, rename and drop fields, and rename collections, when the source does.");
   b.optional("checkpoint_collection", &Settings::checkpoint_collection, "sluice_checkpoints", {.min = 1, .max = 120},
-             "Collection for the mirror's state in `cdc` mode.");
+             "Collection for the mirror's state, and for the list of collections with native types.");
   bind_gaps(b);
   b.optional("timeout", &Settings::timeout, std::chrono::minutes(1), {Duration{10}, std::chrono::hours(1)},
              "Longest wait for one response. `socketTimeoutMS` in `url` overrides it.");

@@ -73,6 +73,7 @@ struct Settings : GapSettings {
   std::string payload_field;
   std::vector<std::string> date_fields;
   Duration timeout{};
+  bool native_types = false;
   bool apply_truncates = true;
   bool follow_migrations = false;
   std::string checkpoint_collection;

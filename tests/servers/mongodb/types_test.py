@@ -1,0 +1,161 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The native types and the collection names of mongodb_sink's default jobs. Usage: BUILD, with sdk/python in PYTHONPATH."""
+import json
+import os
+import random
+import unittest
+from datetime import datetime
+from decimal import ROUND_HALF_UP, Context
+
+from bson import Decimal128
+
+from tests.servers.matrix import destinations, origins
+from tests.support.command_line import BUILD, main
+from tests.support.daemon import Daemon
+from tests.support.waiting import wait_for
+
+AT, ROUNDED = "2024-05-01 01:02:03.123", datetime(2024, 5, 1, 1, 2, 3, 123000)
+TOKEN = "123e4567-e89b-12d3-a456-426614174000"
+
+
+class NativeTypes(unittest.TestCase):
+    maxDiff = None
+
+    def create_job(self, origin, source="", sink=""):
+        self.daemon = self.enterContext(Daemon(BUILD))
+        self.origin, destination = origin(self.daemon, self.addCleanup), destinations.Mongodb(self.daemon, self.addCleanup)
+        self.name = self.origin.name if origin.routes else "data"
+        self.keys = [f"{self.name}_source", f"{self.name}_sink"]
+        self.job = self.origin.section("source") + source + destination.section("sink")
+        self.daemon.deploy(self.name, self.job + sink)
+        self.db = destination.client.database
+
+    def drain(self, script=""):
+        if script:
+            self.origin.sql(script)
+        self.assertEqual(self.daemon.spawn("--until-drained", "--idle-seconds", "2").wait(480), 0, self.daemon.log_tail())
+
+    def verify(self, *tables, code=0):
+        self.daemon.start()
+        wait_for(lambda: self.daemon.serving(self.keys), "the job to run")
+        self.daemon.cli("mirror", "verify", *self.keys, *tables, code=code)
+        self.daemon.stop()
+
+    def rows(self, name):
+        return list(self.db[name].find({}, {"_id": False}).sort("_id"))
+
+    def kinds(self):
+        return {found["name"]: found["type"] for found in self.db.list_collections() if not found["name"].startswith(("system.", "sluice_", "data"))}
+
+    def test_rows_that_round_to_the_same_values_stay_apart(self):
+        self.create_job(origins.PostgresChanges)
+        self.drain(f"""CREATE TABLE keyed (at timestamptz, token uuid, price numeric(50, 2), raw bytea, PRIMARY KEY (at, token, price, raw));
+            INSERT INTO keyed SELECT ('{AT}' || n)::timestamptz, '{TOKEN}', 1.5, 'a' FROM generate_series(0, 3) n;
+            CREATE TABLE wide (id numeric(50) PRIMARY KEY); INSERT INTO wide VALUES (1), (1e45 + 1), (1e45 + 2), (1e45 + 3);
+            CREATE TABLE keyless AS SELECT *, '{{"a": [1.50]}}'::jsonb doc, '{{a,NULL}}'::text[] tags, 'NaN'::float8 ratio FROM keyed;
+            ALTER TABLE keyless REPLICA IDENTITY FULL""")
+        self.drain("DELETE FROM wide WHERE id = 1e45 + 2;" + "".join(
+            f"DELETE FROM {name} WHERE at = '{AT}2'; UPDATE {name} SET at = '{AT}', price = 2 WHERE at = '{AT}3';" for name in ("keyed", "keyless")))
+        for name in ("keyed", "keyless"):
+            self.assertCountEqual([(row["at"], str(row["price"]), "_sluice_original_at" in row) for row in self.rows(name)],
+                                  [(ROUNDED, "1.50", False), (ROUNDED, "1.50", True), (ROUNDED, "2.00", False)])
+        self.verify()
+        self.db.wide.update_one({"_id": "1"}, {"$set": {"id": Decimal128("2")}})
+        self.verify("wide", code=1)
+
+    def test_json_and_arrays_survive_updates_and_key_changes(self):
+        self.create_job(origins.PostgresChanges)
+        documents = ['{"$ref": "#/a", "a.b": {"$id": 1, "": "$x"}}', '{"$date": "soon"}', '{"a": 1, "a": 2}', r'{"a\u0000": 1}', '"text"', "null",
+                     "[" * 120 + "]" * 120, "[" * 200 + "]" * 200, '{"long": "' + "x" * 9000 + '", "n": 0.' + "7" * 40 + "}"]
+        self.drain("""CREATE TABLE t (id int PRIMARY KEY, doc json, "$a.b" timestamp DEFAULT 'infinity', grid int[] DEFAULT '{{1,2},{3,NULL}}',
+                                      shifted date[] DEFAULT '[0:0]={2024-05-01}', docs jsonb[] DEFAULT '{"[1]","{}",1}',
+                                      raws bytea[] DEFAULT ARRAY[repeat('a', 9000)::bytea]);
+                      ALTER TABLE t ALTER doc SET STORAGE EXTERNAL, ALTER raws SET STORAGE EXTERNAL;"""
+                   + "".join(f"INSERT INTO t VALUES ({n}, '{text}');" for n, text in enumerate(documents)))
+        self.drain(f"""UPDATE t SET id = id + 100; UPDATE t SET "$a.b" = '{AT}'; UPDATE t SET raws = NULL WHERE id = 100""")
+        rows = self.rows("t")
+        self.assertEqual(self.db.t.count_documents({"$expr": {"$eq": ["$doc", {"$literal": json.loads(documents[0])}]}}), 1)
+        self.assertEqual([row["doc"] for row in rows[1:6]], [{"$date": "soon"}, {"a": 2}, {"a␀": 1}, "text", None])
+        self.assertEqual([row.get("_sluice_original_doc") for row in rows], [None, None, *documents[2:4], None, *documents[5:]])
+        self.assertEqual(rows[4], {"id": 104, "doc": "text", "$a.b": ROUNDED, "grid": [[1, 2], [3, None]], "shifted": [datetime(2024, 5, 1)],
+                                   "_sluice_original_shifted": "[0:0]={2024-05-01}", "docs": [[1], {}, 1], "raws": [b"a" * 9000]})
+        self.verify()
+        self.drain("""ALTER TABLE t DROP "$a.b"; UPDATE t SET id = 0 WHERE id = 100""")
+        self.assertEqual(self.rows("t")[0]["doc"], rows[0]["doc"])
+
+    def test_decimals_equal_those_of_pythons_decimal128(self):
+        seed = os.environ.get("SLUICE_TEST_SEED") or str(random.getrandbits(32))
+        print(f"SLUICE_TEST_SEED={seed}")
+        rng = random.Random(seed)
+        texts = ["0", "0.000", "9" * 35, "1e6000", "1e-6000", "123456.70", str(2**64 - 1), str(2**64 - 2), str(2**256 - 1),
+                 *(f"{rng.choice('+-')}{rng.getrandbits(rng.randrange(1, 140))}e{rng.randrange(-60, 60)}" for _ in range(300))]
+        self.create_job(origins.PostgresChanges)
+        self.drain("CREATE TABLE t (id serial PRIMARY KEY, n numeric); INSERT INTO t (n) VALUES " + ", ".join(f"('{text}')" for text in texts))
+        self.assertEqual([row["n"].to_decimal() for row in self.rows("t")], list(map(Context(34, ROUND_HALF_UP).create_decimal, texts)))
+        self.verify()
+
+    def test_migrations_keep_types_and_originals(self):
+        self.create_job(origins.PostgresChanges)
+        self.drain(f"""CREATE TABLE t (id int PRIMARY KEY, a timestamp, b timestamp, token uuid, n text);
+                       INSERT INTO t VALUES (1, '{AT}4', '{AT}5', '{TOKEN}', '1.5')""")
+        self.drain("ALTER TABLE t RENAME a TO c; ALTER TABLE t DROP b, ADD day date DEFAULT '2024-05-01'; INSERT INTO t VALUES (2)")
+        kept = {"id": 1, "c": ROUNDED, "_sluice_original_c": "2024-05-01T01:02:03.1234", "day": datetime(2024, 5, 1)}
+        self.assertEqual({name: value for name, value in self.rows("t")[0].items() if name not in ("token", "n")}, kept)
+        self.drain("ALTER TABLE t ALTER token TYPE text, ALTER n TYPE numeric USING n::numeric; INSERT INTO t VALUES (3)")
+        self.verify()
+        self.assertEqual(self.rows("t")[0], kept | {"token": TOKEN, "n": Decimal128("1.5")})
+
+    def test_cascades_find_typed_keys(self):
+        self.create_job(origins.MysqlChanges)
+        columns = "at datetime(6), price decimal(8, 2), big bigint unsigned, raw varbinary(4), PRIMARY KEY (at, price, big, raw)"
+        self.drain(f"""CREATE TABLE parent ({columns});
+            CREATE TABLE child ({columns}, FOREIGN KEY (at, price) REFERENCES parent (at, price) ON DELETE CASCADE ON UPDATE CASCADE);
+            INSERT INTO parent VALUES ('{AT}', 1.5, 1, 'a'), ('{AT}1', 1.5, {2**64 - 1}, 'a'), ('{AT}2', 1.5, 3, 'a');
+            INSERT INTO child SELECT * FROM parent""")
+        self.drain("DELETE FROM parent WHERE big = 1; UPDATE parent SET price = 7 WHERE big > 3")
+        self.assertEqual([(row["price"], row["big"]) for row in self.rows("child")],
+                         [(Decimal128("7.00"), Decimal128(str(2**64 - 1))), (Decimal128("1.50"), Decimal128("3"))])
+        self.verify()
+
+    def test_a_mirror_keeps_the_names_and_types_of_older_collections(self):
+        self.create_job(origins.PostgresChanges, 'tables = ["*.*"]\n', 'native_types = false\ncollection = ""\n')
+        create = "CREATE TABLE {0} (id int PRIMARY KEY, price numeric DEFAULT 1.5); INSERT INTO {0} VALUES (1);".format
+        self.drain("CREATE SCHEMA sales;" + create("sales.old"))
+        self.daemon.deploy(self.name, self.job)
+        self.drain(create("sales.film") + create("film") + "INSERT INTO sales.old VALUES (2)")
+        self.assertEqual(self.kinds(), {"sales.old": "collection", "film": "collection", "sales_film": "collection", "sales.film": "view"})
+        self.assertEqual([row["price"] for row in self.rows("sales.old") + self.rows("sales.film")], ["1.5", "1.5", Decimal128("1.5")])
+        self.drain("ALTER TABLE sales.film RENAME TO movie; INSERT INTO sales.movie VALUES (2)")
+        self.verify()
+        self.assertEqual(self.kinds(), {"sales.old": "collection", "film": "collection", "sales_movie": "collection", "sales.movie": "view"})
+
+    def test_a_load_keeps_the_types_of_an_older_collection(self):
+        def load(key):
+            self.daemon.write(f"input/{key}.csv", f"\ufeff_id,day\r\n{key},2024-05-01\r\n")
+            self.drain()
+            return [row["day"] for row in self.rows(self.name)]
+
+        self.create_job(origins.Csv)
+        self.db[self.name].insert_one({"_id": 0, "day": "2024-05-01"})
+        self.assertEqual(load(1), ["2024-05-01"] * 2)
+        self.db[self.name].drop()
+        load(2)
+        self.assertEqual(load(3), [datetime(2024, 5, 1)] * 2)
+
+    def test_a_polled_table_is_upserted_with_its_types(self):
+        self.create_job(origins.PostgresPolling)
+        self.drain(f"""ALTER TABLE data ADD doc jsonb, ADD tags text[], ADD raw bytea, ADD at timestamp;
+                       INSERT INTO data VALUES (1, 'a', '{AT}', '{{"a": 1}}', '{{a}}', 'a', '{AT}4')""")
+        self.assertIn("_sluice_original_at", self.rows(self.name)[0])
+        self.drain(f"UPDATE data SET at = '{AT}', updated_at = '2024-06-01'")
+        self.assertEqual(self.rows(self.name),
+                         [{"id": 1, "text": "a", "updated_at": datetime(2024, 6, 1), "doc": {"a": 1}, "tags": ["a"], "raw": b"a", "at": ROUNDED}])
+
+    def test_a_stored_event_does_not_get_the_types_of_its_columns(self):
+        self.create_job(origins.PostgresChanges, sink='mode = "insert"\n')
+        self.drain("CREATE TABLE t (op int PRIMARY KEY, source date); INSERT INTO t VALUES (1, '2024-05-01')")
+        self.assertEqual([(event["op"], event["source"]["table"]) for event in self.rows("public.t") if event.get("after")], [("r", "t")])
+
+
+if __name__ == "__main__":
+    main()
