@@ -105,6 +105,13 @@ class NativeTypes(unittest.TestCase):
         self.verify()
         self.assertEqual(self.rows("t")[0], kept | {"token": TOKEN, "n": Decimal128("1.5")})
 
+    def test_moving_a_large_row_does_not_multiply_the_documents_of_the_state(self):
+        self.create_job(origins.PostgresChanges)
+        self.drain("INSERT INTO data VALUES (1, repeat('a', 2000000))")
+        self.drain("UPDATE data SET id = 2")
+        self.assertEqual([(row["id"], len(row["text"])) for row in self.rows("data")], [(2, 2000000)])
+        self.assertLess(self.db.sluice_checkpoints.count_documents({}), 20)
+
     def test_cascades_find_typed_keys(self):
         self.create_job(origins.MysqlChanges)
         columns = "at datetime(6), price decimal(8, 2), big bigint unsigned, raw varbinary(4), PRIMARY KEY (at, price, big, raw)"

@@ -160,7 +160,8 @@ std::string State::bucket_key(std::size_t index, std::size_t buckets) const {
 // The stored head has the same values, so a crash between two buckets changes nothing. A larger number of buckets has other keys.
 void State::spill() {
   std::size_t bytes = 0;
-  for (const auto& [key, value] : entries_) bytes += key.size() + value.size();
+  // More buckets cannot divide one large entry, and their number never shrinks.
+  for (const auto& [key, value] : entries_) bytes += std::min(key.size() + value.size(), kBucketBytes);
   const std::size_t count = std::max(buckets_, std::bit_ceil((bytes / kBucketBytes) + 1));
   std::map<std::size_t, std::string> changed;
   for (const std::string& key : recent_) changed[bucket_of(key, count)];
