@@ -142,6 +142,11 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.daemon.produce([{"payload": "{}"}])
         self.wait(lambda: len(self.read()) == 2, "the second document")
 
+    def test_a_kill_would_leave_no_shared_memory(self):
+        self.connect(self.create())
+        self.deliver_rows({"n": 1})
+        self.assertNotRegex(run("cat", f"/proc/{self.daemon.process.pid}/maps"), r"/mongoc-\d+\n")
+
     def test_dates(self):
         self.connect(self.create() | {"date_fields": ["at", "items.shipped"]})
         at = datetime(2025, 3, 1, 10, 0, 0, 117000)

@@ -1,7 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "mongodb_sink.hpp"
 
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <sluice/mirror/codes.hpp>
+
+namespace {
+
+// The driver creates this segment for its counters when it is loaded, and removes it only in exit(). A leftover one wastes memory, and
+// makes the driver print a warning in the next process with that id.
+[[gnu::constructor]] void unlink_driver_counters() {
+  shm_unlink(("/mongoc-" + std::to_string(getpid())).c_str());
+}
+
+}  // namespace
 
 constexpr sluice::Code kMongodbSinkCodes[] = {
     {"mongodb.connection", sluice::CodeKind::kRetry, "MongoDB is unreachable, or the TLS handshake or the login failed. No offset moves."},
