@@ -142,6 +142,11 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.daemon.produce([{"payload": "{}"}])
         self.wait(lambda: len(self.read()) == 2, "the second document")
 
+    def test_a_kill_would_leave_no_shared_memory(self):
+        self.connect(self.create())
+        self.deliver_rows({"n": 1})
+        self.assertNotRegex(run("cat", f"/proc/{self.daemon.process.pid}/maps"), r"/mongoc-\d+\n")
+
     def test_dates(self):
         self.connect(self.create() | {"date_fields": ["at", "items.shipped"]})
         at = datetime(2025, 3, 1, 10, 0, 0, 117000)
@@ -151,10 +156,11 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.assertEqual(list(self.db.t.find({}, {"_id": False})),
                          [{"at": at, "any": [at], "items": [{"shipped": at}, {"shipped": None}]}] * len(spellings))
         self.db.t.delete_many({})
-        bad = [{"at": "soon"}, {"at": "2025-02-30"}, {"at": 1.5}, {"at": True}, {"at": {}}, {"other": {"$date": "soon"}}]
-        self.deliver_rows(*bad, {"at": ["0001-01-01", "1969-12-31T23:59:59.999Z", "9999-12-31"], "text": "2025-03-01"})
+        bad = [{"at": "soon"}, {"at": "infinity"}, {"at": "2025-02-30"}, {"at": 1.5}, {"at": True}, {"at": {}}, {"other": {"$date": "soon"}}]
+        self.deliver_rows(*bad, {"at": ["0001-01-01", "1969-12-31T23:59:59.999Z", "9999-12-31", "2016-12-31T23:59:60Z"], "text": "2025-03-01"})
         self.assertEqual(list(self.db.t.find({}, {"_id": False})),
-                         [{"at": [datetime(1, 1, 1), datetime(1969, 12, 31, 23, 59, 59, 999000), datetime(9999, 12, 31)], "text": "2025-03-01"}])
+                         [{"at": [datetime(1, 1, 1), datetime(1969, 12, 31, 23, 59, 59, 999000), datetime(9999, 12, 31), datetime(2017, 1, 1)],
+                           "text": "2025-03-01"}])
         self.assertEqual(self.dead_lettered(), len(bad))
 
     def test_a_time_series_gets_dates_and_no_repeats(self):
