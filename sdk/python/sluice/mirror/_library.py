@@ -35,17 +35,22 @@ _CALLBACK = ctypes.CFUNCTYPE(None, _TEXT, _TEXT, _TEXT)
 
 
 @functools.cache
-def _entry() -> Callable[..., None]:
+def load_library() -> ctypes.CDLL:
     """The daemon starts PREFIX/share/sluice/python/launcher.py. A test of a plugin finds the installation through PATH."""
     launcher, program = Path(sys.argv[0]), shutil.which("sluice")
     prefixes = [launcher.parents[3]] if launcher.match("*/share/sluice/python/launcher.py") else [Path(program).resolve().parents[1]] if program else []
     if not prefixes:
         raise FatalError("plugin.missing_library", f"cannot find {_LIBRARY}, because PATH has no `sluice`")
     try:
-        entry = ctypes.CDLL(str(prefixes[0] / _LIBRARY)).sluice_mirror_call
+        return ctypes.CDLL(str(prefixes[0] / _LIBRARY))
     except OSError as error:
         raise FatalError("plugin.missing_library", f"cannot load the mirror engine: {error}",
                          hint="Reinstall Sluice. In a build tree, build the target sluice_mirror.") from None
+
+
+@functools.cache
+def _entry() -> Callable[..., None]:
+    entry = load_library().sluice_mirror_call
     entry.argtypes, entry.restype = (ctypes.POINTER(ctypes.c_void_p), _CALLBACK, _TEXT, _TEXT), None
     return entry
 
