@@ -7,6 +7,7 @@
 #include <sluice/mirror/verify.hpp>
 
 #include "../mirror/engine/record_pack.hpp"
+#include "plain_calls.hpp"
 #include "remote_host.hpp"
 #include "remote_target.hpp"
 
@@ -21,7 +22,8 @@ MirrorOptions decode_options(JsonValue options) {
           .follow_migrations = flag("follow_migrations"),
           .rename_tables = flag("rename_tables"),
           .exclusive_targets = flag("exclusive_targets"),
-          .applies_late_retries = flag("applies_late_retries")};
+          .applies_late_retries = flag("applies_late_retries"),
+          .native_types = flag("native_types")};
 }
 
 // Makes a sluice_assignment, sluice_batch or sluice_origin that points into `partition`.
@@ -42,7 +44,7 @@ class LibraryInstance {
  public:
   LibraryInstance(sluice_mirror_callback callback, JsonValue message)
       : host_(callback, text_member(message, "connector_key")),
-        target_(callback, static_cast<Atomicity>(unsigned_value(message["atomicity"]))),
+        target_(callback, static_cast<Atomicity>(unsigned_value(message["atomicity"])), message["decodes"].as_bool().value_or(false)),
         mirror_(target_, decode_options(message["options"]), context_) {}
 
   // Returns the result as JSON.
@@ -112,6 +114,7 @@ std::string serve_library_call(void*& instance, sluice_mirror_callback callback,
   } else if (call == "close") {
     std::default_delete<LibraryInstance>()(static_cast<LibraryInstance*>(std::exchange(instance, nullptr)));
   } else if (instance == nullptr) {
+    if (auto result = serve_plain_call(callback, message, data)) return *std::move(result);
     throw FatalError("plugin.contract", "the mirror is closed");
   } else {
     return static_cast<LibraryInstance*>(instance)->serve(call, message, data);

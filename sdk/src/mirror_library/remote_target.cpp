@@ -12,14 +12,24 @@ namespace {
 constexpr std::size_t kBufferedBytesMax = 1U << 20U;
 
 std::string encode_table_column(const TableColumn& column) {
-  return Members().text("name", column.name).text("type", format_type(column.type)).flag("key", column.key).object();
+  return Members()
+      .text("name", column.name)
+      .text("type", format_type(column.type))
+      .flag("key", column.key)
+      .flag("not_null", column.not_null)
+      .number("key_position", column.key_position)
+      .object();
 }
 
 Members table_argument(const Table& table) {
   std::string columns;
   for (const TableColumn& column : table.columns) columns.append(columns.empty() ? "" : ",").append(encode_table_column(column));
-  return Members().json(
-      "table", Members().text("name", table.name).json("columns", '[' + columns + ']').text("staging_for", table.staging_for).object());
+  return Members().json("table", Members()
+                                     .text("name", table.name)
+                                     .json("columns", '[' + columns + ']')
+                                     .text("staging_for", table.staging_for)
+                                     .flag("native_types", table.native_types)
+                                     .object());
 }
 
 std::optional<std::vector<std::string>> optional_texts(JsonValue array) {
@@ -29,15 +39,12 @@ std::optional<std::vector<std::string>> optional_texts(JsonValue array) {
   return texts;
 }
 
-// [kind, offset, must_exist, key_is_whole_row, is_partial, key, values, row_id, position]. Returns the text of the values.
-std::string_view append_operation(const RowOperation& operation, std::string& out) {
+// [kind, offset, must_exist, key_is_whole_row, is_partial, key, values, row_id, position]
+void append_operation(const RowOperation& operation, std::string_view key, std::string_view values, std::string& out) {
   const RowChange* const change = operation.change;
   fmt::format_to(std::back_inserter(out), "[{},{},{},{},{},", static_cast<int>(operation.kind), operation.offset, operation.must_exist,
                  operation.key_is_whole_row, change != nullptr && change->is_partial);
-  append_json_object(operation.key, out);
-  const std::size_t values_at = out.size() + 1;
-  append_json_object(operation.values, out += ',');
-  const std::size_t values_size = out.size() - values_at;
+  out.append(key).append(",").append(values);
   append_json_string(operation.row_id, out += ',');
   if (change != nullptr && change->position) {
     append_json_string(change->position->generation, out += ",[");
@@ -45,7 +52,6 @@ std::string_view append_operation(const RowOperation& operation, std::string& ou
   } else {
     out += ",null]";
   }
-  return std::string_view(out).substr(values_at, values_size);
 }
 
 // Identifies the key columns if the operation puts a whole row that includes its key.
@@ -132,7 +138,41 @@ void RemoteTarget::drop(const Table& staging) {
   channel_.call("drop", table_argument(staging));
 }
 
+// The caller reads buffered operations with the columns that it listed last, so it is not asked while there are any.
+std::vector<StoredColumn> RemoteTarget::stored_columns(const Table& table) {
+  if (!decodes_) return {};
+  if (!buffered_.contains(table.name)) {
+    const JsonValue columns = channel_.call("stored_columns", table_argument(table));
+    decoders_.erase(table.name);
+    decoders_.try_emplace(table.name, columns);
+  }
+  return decoders_.at(table.name).engine_columns();
+}
+
+void RemoteTarget::append_fields(const Table& table, std::span<const Field> fields, std::string& out) {
+  const auto decoder = decoders_.find(table.name);
+  if (decoder == decoders_.end()) return append_json_object(fields, out);
+  out += '{';
+  for (const Field& field : fields) {
+    if (&field != fields.data()) out += ',';
+    append_json_string(field.name, out);
+    out += ':';
+    const ColumnDecoder::Column* const column = decoder->second.find(field.name);
+    if (column == nullptr) {
+      field.value.append_json(out);
+    } else if (decoder->second.append(*column, field, out) != values::Fit::kExact) {
+      std::string value;
+      field.value.append_json(value);
+      // The response is always an error.
+      channel_.call("reject", table_argument(table).text("column", field.name), value);
+    }
+  }
+  out += '}';
+}
+
 void RemoteTarget::write(const Table& table, const RowOperation& operation) {
+  append_fields(table, operation.key, key_.erase());
+  append_fields(table, operation.values, values_.erase());
   const auto [entry, is_new] = buffered_.try_emplace(table.name);
   Buffered& buffered = entry->second;
   if (is_new) {
@@ -140,11 +180,11 @@ void RemoteTarget::write(const Table& table, const RowOperation& operation) {
     buffered.message = table_argument(table).text("stream", at.stream).text("topic", at.topic).number("partition", at.partition);
   }
   const std::size_t operation_at = buffered.operations.size() + 1;
-  const std::string_view values = append_operation(operation, buffered.operations += is_new ? '[' : ',');
+  append_operation(operation, key_, values_, buffered.operations += is_new ? '[' : ',');
   const std::optional<std::string> key_names = is_new || buffered.puts ? key_names_of_put(operation) : std::nullopt;
   if (is_new && key_names) buffered.puts = Puts{.key_names = *key_names, .lines = {}, .first_end = buffered.operations.size()};
   if (buffered.puts && key_names == buffered.puts->key_names) {
-    buffered.puts->lines.append(values) += '\n';
+    buffered.puts->lines.append(values_) += '\n';
     buffered.puts->last_at = operation_at;
     ++buffered.puts->count;
   } else {
@@ -185,7 +225,7 @@ void RemoteTarget::take_remote_reports(JsonValue reports) {
 
 RowPage RemoteTarget::read(const Table& table, const RowQuery& query) {
   std::string matches = "[";
-  for (const std::vector<Field>& match : query.matches) append_json_object(match, matches.append(matches.size() > 1 ? "," : ""));
+  for (const std::vector<Field>& match : query.matches) append_fields(table, match, matches.append(matches.size() > 1 ? "," : ""));
   const JsonValue found = channel_.call(
       "read", table_argument(table).flag("matches_key", query.matches_key).text("cursor", query.cursor).number("limit", query.limit),
       matches += ']');

@@ -8,13 +8,16 @@
 #include <sluice/mirror/table_target.hpp>
 
 #include "channel.hpp"
+#include "column_decoder.hpp"
 
 namespace sluice::mirror {
 
 // Forwards each call to the library's caller. Row operations go in bulk, one message per table.
 class RemoteTarget final : public TableTarget {
  public:
-  RemoteTarget(sluice_mirror_callback callback, Atomicity atomicity) : channel_(callback), atomicity_(atomicity) {}
+  // Without `decodes`, the caller has no stored columns.
+  RemoteTarget(sluice_mirror_callback callback, Atomicity atomicity, bool decodes)
+      : channel_(callback), atomicity_(atomicity), decodes_(decodes) {}
 
   [[nodiscard]] Atomicity atomicity() const override { return atomicity_; }
   [[nodiscard]] std::string name_of(const SourceName& source) override;
@@ -27,6 +30,7 @@ class RemoteTarget final : public TableTarget {
   void publish(const Table& staging, bool redefines) override;
   void drop(const Table& staging) override;
 
+  [[nodiscard]] std::vector<StoredColumn> stored_columns(const Table& table) override;
   void write(const Table& table, const RowOperation& operation) override;
   void flush() override;
   [[nodiscard]] RowPage read(const Table& table, const RowQuery& query) override;
@@ -57,11 +61,16 @@ class RemoteTarget final : public TableTarget {
     std::optional<Puts> puts;
   };
 
+  void append_fields(const Table& table, std::span<const Field> fields, std::string& out);
   void send_buffered();
   void take_remote_reports(JsonValue reports);
 
   Channel channel_;
   Atomicity atomicity_;
+  bool decodes_;
+  std::map<std::string, ColumnDecoder> decoders_;  // by table, as the caller last listed its columns
+  std::string key_;
+  std::string values_;
   std::map<std::string, Buffered> buffered_;  // by table; the operations of a transaction come from one partition
 };
 

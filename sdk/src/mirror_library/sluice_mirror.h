@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // libsluice_mirror.so: the mirror engine for the Python SDK's sluice.mirror, which ships with it. This is not a stable interface.
 //
-// A message is a JSON object with the member "call", and bytes that go with it. library.cpp lists the caller's messages.
+// A message is a JSON object with the member "call", and bytes that go with it. library.cpp and plain_calls.cpp list the caller's.
 // remote_target.cpp and remote_host.cpp list those of the library. A response is {"result": VALUE} or {"error": OUTCOME}.
 #ifndef SLUICE_MIRROR_LIBRARY_H
 #define SLUICE_MIRROR_LIBRARY_H

@@ -62,6 +62,13 @@ def insert(offset, column="price"):
     return sluice.SinkRecord(offset, b'{"id": %d}' % offset, payload.encode(), [(name, value.encode()) for name, value in headers.items()])
 
 
+class Typed(Memory):
+    decodes_values = True
+
+    def stored_columns(self, table):
+        return [mirror.StoredColumn("price", mirror.Storage("decimal", 5, 0), has_originals="_sluice_original_price" in self.columns.get(table.name, ()))]
+
+
 class Binding(unittest.TestCase):
     def setUp(self):
         self.target, self.context = Memory(), sluice.Context()
@@ -80,6 +87,14 @@ class Binding(unittest.TestCase):
         self.assertEqual(self.target.columns, {"items": {"id": Type("int32"), "price": Type("decimal", 9, 2)}})
         self.assertEqual([str(row["price"]) for row in self.target.rows.values()], ["1.10", "1.10"])
         self.assertEqual((self.context.conditions, self.context.lasting_conditions), ({}, {}))
+
+    def test_a_target_that_lists_its_columns_gets_decoded_values_and_originals(self):
+        self.target = Typed()
+        self.mirror = mirror.Mirror(self.target, self.context)
+        self.addCleanup(self.mirror.close)
+        self.write(insert(0))
+        self.assertEqual(self.target.rows, {0: {"id": 0, "price": Decimal(1), "_sluice_original_price": "1.10"}})
+        self.assertEqual(list(self.context.lasting_conditions), [("value.rounded", "items.price")])
 
     def test_a_held_table_catches_up_without_further_records(self):
         self.target.error = sluice.RecordError("memory.full", "no space")

@@ -3,8 +3,10 @@
 from .engine import VERIFY_ACTIONS, Mirror, MirrorOptions, verify_action
 from .target import (VALUES_LOST, Atomicity, Column, ColumnChange, Position, Predecessor, Problem, Puts, RowOperation, RowPage, RowQuery, SourceName,
                      StoredRow, Table, TableFacts, TableTarget, TracedTable)
+from .values import Storage, StoredColumn
 
 __all__ = [
     "VALUES_LOST", "VERIFY_ACTIONS", "Atomicity", "Column", "ColumnChange", "Mirror", "MirrorOptions", "Position", "Predecessor", "Problem", "Puts",
-    "RowOperation", "RowPage", "RowQuery", "SourceName", "StoredRow", "Table", "TableFacts", "TableTarget", "TracedTable", "verify_action",
+    "RowOperation", "RowPage", "RowQuery", "SourceName", "Storage", "StoredColumn", "StoredRow", "Table", "TableFacts", "TableTarget", "TracedTable",
+    "verify_action",
 ]

@@ -36,6 +36,7 @@ class MirrorOptions:
     rename_tables: bool = True
     exclusive_targets: bool = False  # refuse two source tables for one target, even if `apply_truncates` is off
     applies_late_retries: bool = False  # apply a retried dead letter, with a warning, although its row may have changed since
+    native_types: bool = False  # sets Table.native_types for new tables
 
 
 def _partition(partition: Partition, **more: int) -> dict[str, object]:
@@ -69,7 +70,7 @@ def _pack(batch: Batch) -> bytes:
 
 def _open(requests: Requests, target: TableTarget, context: Context, options: MirrorOptions) -> Library:
     library = Library(requests.answer)
-    library.call("open", connector_key=context.connector_key, atomicity=int(target.atomicity), options=options)
+    library.call("open", connector_key=context.connector_key, atomicity=int(target.atomicity), decodes=target.decodes_values, options=options)
     return library
 
 

@@ -5,12 +5,14 @@ import abc
 import contextlib
 import enum
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, ClassVar, Literal, NamedTuple
 
+from ..errors import RecordError
 from ..exact_json import from_json
 from ..records import Assignment, Partition
 from ..table_schema import Type
+from .values import StoredColumn
 
 VALUES_LOST = "mirror.values_lost"  # the code of an error that only a new table and a snapshot can cure
 
@@ -39,6 +41,8 @@ class Column:
     name: str
     type: Type
     key: bool = False
+    not_null: bool = field(default=False, compare=False)  # the source forbade nulls when it described the table; a later row may have one
+    key_position: int = field(default=0, compare=False)  # in the key, from 1; 0 if the key has the order of the columns
 
 
 @dataclass(frozen=True)
@@ -46,6 +50,8 @@ class Table:
     name: str
     columns: tuple[Column, ...] = ()  # empty if the events do not describe them
     staging_for: str = ""  # the table that this one will replace; empty for an ordinary table
+    native_types: bool = False  # the table was new or empty when a sink with MirrorOptions.native_types first saw it
+    decoded: frozenset[str] = frozenset()  # in `write`, `write_puts` and `read`: the columns that `stored_columns` has listed
 
 
 @dataclass(frozen=True)
@@ -94,7 +100,7 @@ class Puts:
     first: RowOperation
     last: RowOperation
     length: int
-    lines: bytes  # the values of each row as a JSON object, and a newline
+    lines: bytes  # the values of each row as a JSON object, and a newline; decoded columns are typed JSON
 
 
 @dataclass(frozen=True)
@@ -153,6 +159,7 @@ class TableTarget(abc.ABC):
     """
 
     atomicity: ClassVar[Atomicity] = Atomicity.NONE
+    decodes_values: ClassVar[bool] = False  # the engine calls `stored_columns`
 
     def __init__(self) -> None:
         self.reports: list[tuple[str, str]] = []  # for the engine
@@ -188,6 +195,14 @@ class TableTarget(abc.ABC):
     @abc.abstractmethod
     def drop(self, staging: Table) -> None:
         """Called only for a staging table, which may be missing."""
+
+    def stored_columns(self, table: Table) -> Sequence[StoredColumn]:
+        """The columns whose values are decoded in operations and matches. It is called for each batch, also for a table that is missing."""
+        return ()
+
+    def misfit_error(self, table: Table, column: str, value: Any) -> Exception:
+        """The error for a value that a strict column rejects."""
+        return RecordError("record.invalid_payload", f"a value does not fit column {table.name}.{column}")
 
     @abc.abstractmethod
     def write(self, table: Table, operations: Sequence[RowOperation], partition: Partition | None) -> None:
