@@ -2,6 +2,8 @@
 #include "strict_values.hpp"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 
 #include <sluice/values/array_text.hpp>
 #include <sluice/values/scalars.hpp>
@@ -27,11 +29,27 @@ bool is_rfc3339_moment(std::string_view text, TypeKind kind) {
   return kind == TypeKind::kTimestampTz ? offset.has_value() : offset.value_or(0) == 0;
 }
 
+// Java prints a tie away from zero, and the decoder expects the even digit.
+bool rounds_to(double real, std::string_view text) {
+  constexpr int kDigitsMax = 100;
+  const values::Number number = values::split_number(text).value_or(values::Number());
+  if (real == 0 || number.count > kDigitsMax) return false;
+  std::array<char, 128> buffer{};
+  char* const end = std::to_chars(buffer.data(), buffer.data() + buffer.size(), real, std::chars_format::scientific, kDigitsMax).ptr;
+  const bool has_exponent = text.find_first_of("eE") != std::string_view::npos;
+  std::string rounded;
+  values::append_rounded(values::split_number({buffer.data(), end}).value_or(values::Number()),
+                         has_exponent ? number.scale() : number.written_scale, rounded);
+  return number.has_same_magnitude(values::split_number(rounded).value_or(values::Number()));
+}
+
 bool decodes_exactly(std::string_view text, const Storage& storage) {
   values::Value value;
   const Fit fit = values::decode_scalar(text, storage, value);
-  // JavaScript writes a large double as its shortest digits, followed by zeros.
-  if (fit == Fit::kRounded && storage.kind == TypeKind::kDouble) return values::parse_double(std::string(text) + "e0").has_value();
+  if (fit == Fit::kRounded && (storage.kind == TypeKind::kFloat || storage.kind == TypeKind::kDouble)) {
+    // JavaScript writes a large double as its shortest digits, followed by zeros.
+    return rounds_to(value.real, text) || (storage.kind == TypeKind::kDouble && values::parse_double(std::string(text) + "e0"));
+  }
   if (storage.kind == TypeKind::kBinary && storage.precision > 0 && std::ssize(value.text) != storage.precision) return false;
   return fit == Fit::kExact && (storage.adjust == nullptr || storage.adjust(value) == Fit::kExact);
 }

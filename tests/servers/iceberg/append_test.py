@@ -39,6 +39,8 @@ class Values(SinkCase):
                 ("d", "5e-324", 5e-324), ("m", "9" * 36 + ".990", "9" * 36 + ".99"), ("m", '"-0.5"', "-0.50"), ("day", '"0001-01-01"', "0001-01-01"),
                 ("t", '"23:59:59.999999000"', "23:59:59.999999"), ("ts", '"1969-12-31 23:59:59.5"', "1969-12-31T23:59:59.500"),
                 ("tz", '"2024-03-01T00:30:01-0530"', "2024-03-01T06:00:01Z"), ("b", '"AP8="', "\\x00ff"), ("s", "1.50", "1.50"),
+                ("d", "596046447.7539063", 596046447.75390625), ("d", "12345678901234567000", 1.2345678901234567e19),
+                ("u", '"F0000000000040008000000000000001"', "f0000000-0000-4000-8000-000000000001"),
                 ("u", '"f0000000-0000-4000-8000-000000000001"', "f0000000-0000-4000-8000-000000000001")]
         bad = [("i", "2147483648"), ("i", "1.5"), ("i", "true"), ("i", "1e999999999"), ("i", "9" * 5000), ("f", "16777217"), ("f", "1e39"),
                ("d", "9007199254740993"), ("d", "90071992547409.93"), ("i", '"01234"'), ("i", '"1e3"'),
@@ -56,7 +58,7 @@ class Values(SinkCase):
     def test_mutated_records_are_converted_or_rejected(self):
         seed = str(choose_seed())
         done = subprocess.run([PYTHON, "-m", "tests.servers.iceberg.random_inputs", seed], capture_output=True, text=True, cwd=SOURCE,
-                              env={"PYTHONPATH": f"{SOURCE}/sdk/python:{SOURCE}/connectors/sinks/iceberg_sink"})
+                              env={"PATH": f"{BUILD}/bin", "PYTHONPATH": f"{SOURCE}/sdk/python:{SOURCE}/connectors/sinks/iceberg_sink"})
         self.assertEqual(done.returncode, 0, f"seed {seed}\n{done.stderr}")
         self.assertGreater(int(done.stdout), 1000)
 
@@ -449,7 +451,17 @@ class Upserts(SinkCase):
         self.write({"id": 4, "part": "a"})
         self.assertIn("from decimal(20, 1) to string", self.conditions()["iceberg.stale_rows"]["text"])
 
-    def test_partitions_without_an_order_and_a_second_topic_are_reported(self):
+    def test_a_retried_dead_letter_replaces_only_an_older_row(self):
+        options = f'{QUICK}\ntransforms = [{{ type = "add_fields", fields = {{ "$headers.sluice.schema" = "key(id) struct<id: auto>" }} }}]'
+        self.start(options, mode="upsert", columns__n="int")
+        self.write({"id": 1, "n": 1}, {"id": 2, "n": 2}, {"id": 1, "n": 1 << 40}, {"id": 1, "n": 3})
+        self.write({"id": 2, "n": 1 << 41})
+        self.start(options, mode="upsert", columns__n="long")
+        self.wait(lambda: self.daemon.run("dlq", "retry", "lake")[0] == 0, "the retry to start")
+        self.wait(lambda: 1 << 41 in self.table.values("n"), "the retried records")
+        self.assertEqual((self.table.values("n"), self.conditions()), ([3, 1 << 41], {}))
+
+    def test_partitions_are_ordered_by_time_and_a_second_topic_is_reported(self):
         settings = shared_catalog().settings(self.namespace) | {"mode": "upsert"}
         options = f'{QUICK}\ntransforms = [{{ type = "add_fields", fields = {{ "$headers.sluice.schema" = "key(id) struct<id: auto>" }} }}]'
         topics = 'topic = "events"\n[[streams]]\nstream = "other"\ntopic = "events"'
@@ -457,9 +469,12 @@ class Upserts(SinkCase):
         self.daemon.start()
         for topic in ("db/events", "other/events"):
             self.daemon.http_post("/api/v1/topics", json.dumps({"name": topic, "partitions": 2}))
-        for partition in (0, 1):
-            self.daemon.command("produce", "--lines", "--partition", str(partition), "db/events", stdin=f'{{"id": {partition}, "n": 0}}\n')
-        self.wait(lambda: len(self.table.rows()) == 2 and list(self.conditions()) == ["iceberg.key_order"], "the rows and the warning")
+        self.daemon.command("connector", "pause", "lake")
+        for n, key in (1, 0), (1, 1), (0, 0), (0, 1):
+            self.daemon.command("produce", "--lines", "--partition", str((n + key) % 2), "db/events", stdin=f'{{"id": {key}, "n": {n}}}\n')
+        self.daemon.command("connector", "resume", "lake")
+        self.wait(lambda: sum(partition["committed_next"] for partition in self.status()["partitions"]) == 4, "the sink to commit")
+        self.assertEqual((self.table.values("n"), self.conditions()), ([0, 0], {}))
         self.daemon.command("produce", "--lines", "other/events", stdin='{"id": 0, "n": 1}\n')
         self.stops_with("iceberg.shared_table")
         self.assertEqual(self.table.values("n"), [0, 0])

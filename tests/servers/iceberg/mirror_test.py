@@ -10,7 +10,7 @@ from tests.servers.iceberg.servers import PYTHON, LakeTable, shared_catalog
 from tests.servers.mysql_cdc.job import CaptureJob
 from tests.servers.postgres.database import TOASTED
 from tests.servers.postgres.mirror_case import shared_server
-from tests.support.command_line import SOURCE, main
+from tests.support.command_line import BUILD, SOURCE, main
 from tests.support.connector_files import connector_file
 
 ITEMS = "CREATE TABLE items (id int PRIMARY KEY, v text); INSERT INTO items VALUES (1, 'a'), (2, 'b'), (3, 'c');"
@@ -28,7 +28,7 @@ def table_headers(table):
 class Bulk(unittest.TestCase):
     def test_arrow_converts_values_as_the_sink_does(self):
         done = subprocess.run([PYTHON, "-m", "tests.servers.iceberg.bulk_inputs"], capture_output=True, text=True, cwd=SOURCE, check=False,
-                              env={"PYTHONPATH": f"{SOURCE}/sdk/python:{SOURCE}/connectors/sinks/iceberg_sink"})
+                              env={"PATH": f"{BUILD}/bin", "PYTHONPATH": f"{SOURCE}/sdk/python:{SOURCE}/connectors/sinks/iceberg_sink"})
         self.assertEqual(done.returncode, 0, done.stderr)
 
 

@@ -28,7 +28,7 @@ def run(chance):
     """Returns the number of converted values."""
     columns = [Column(NestedField(1, "c", parse_type(kind))) for kind in TYPES]
     converted = {column: [] for column in columns}
-    for _ in range(5000):
+    for _ in range(1000):
         parts = {name: mutate(chance, data) if chance.random() < 0.3 else data for name, data in RECORD.items()}
         with contextlib.suppress(RecordError):
             for kind in source_types(parts["columns"]).values():

@@ -26,12 +26,22 @@ def to_table(columns: dict[int, pa.Array], length: int, schema: Schema) -> pa.Ta
                      for field, kind in zip(schema.fields, arrow.types, strict=True)], schema=arrow)
 
 
+def _storage_type(kind: pa.DataType) -> pa.DataType:
+    if pa.types.is_map(kind):
+        return pa.map_(_storage_type(kind.key_type), _storage_type(kind.item_type))
+    if pa.types.is_struct(kind):
+        return pa.struct([field.with_type(_storage_type(field.type)) for field in kind])
+    if pa.types.is_nested(kind):
+        return pa.large_list(_storage_type(kind.value_type))
+    if pa.types.is_temporal(kind):
+        return pa.int32() if kind.bit_width == 32 else pa.int64()
+    return getattr(kind, "storage_type", kind)
+
+
 def storage_of(column: pa.ChunkedArray | pa.Array) -> pa.Array:
     """The column in the representation of values.py."""
     array = column.combine_chunks() if isinstance(column, pa.ChunkedArray) else column
-    if isinstance(array, pa.ExtensionArray):
-        return array.storage
-    return array.view(pa.int32() if array.type.bit_width == 32 else pa.int64()) if pa.types.is_temporal(array.type) else array
+    return array.storage if isinstance(array, pa.ExtensionArray) else array.cast(_storage_type(array.type))
 
 
 def to_tuples(piece: pa.Table) -> Iterator[tuple[Any, ...]]:

@@ -1,65 +1,61 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Converts many rows at once with Arrow. It gives the result of values.py, or gives up and leaves the rows to that module."""
-from collections.abc import Collection, Mapping
+"""Turns lines of the decoder's typed JSON into Arrow's arrays."""
+import json
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 import pyarrow as pa
-import pyarrow.compute as pc
 import pyarrow.json
-from pyiceberg import types
 from pyiceberg.schema import Schema
-from sluice import RecordError
+from pyiceberg.types import NestedField
+from sluice.mirror.values import loader
+from sluice.table_schema import Type
 
 from .arrays import arrow_schema
-from .values import Column
+from .values import storage_for
 
-_NATIVE = {"boolean": pa.bool_(), "int": pa.int32(), "long": pa.int64(), "float": pa.float64(), "double": pa.float64()}  # the others are strings
-_DAY = r"[1-9]\d{3}-\d\d-\d\d"
-_MOMENT = rf"{_DAY}T\d\d:\d\d:[0-5]\d(\.\d{{1,6}})?"
-_CASTABLE = {"date": _DAY, "timestamp": _MOMENT, "timestamptz": f"{_MOMENT}Z"}
+_PARSED = {"boolean": pa.bool_(), "int32": pa.int32(), "date": pa.int32(), "float": pa.float64(), "double": pa.float64(),
+           **dict.fromkeys(("int64", "time", "timestamp", "timestamptz"), pa.int64())}  # the others are strings
 
 
-def _castable(kind: types.IcebergType) -> str | None:
-    """The pattern of the texts that Arrow's cast converts exactly, or rejects."""
-    if not isinstance(kind, types.DecimalType):
-        return _CASTABLE.get(str(kind))
-    whole = rf"(0|[1-9]\d{{0,{kind.precision - kind.scale - 1}}})" if kind.precision > kind.scale else "0"
-    return f"-?{whole}" + (rf"(\.\d{{1,{kind.scale}}})?" if kind.scale else "")
+def _parsed_type(storage: Type) -> pa.DataType:
+    children = list(map(_parsed_type, storage.children))
+    if storage.kind == "struct":
+        return pa.struct(zip(storage.names, children, strict=True))
+    return pa.list_(children[0]) if storage.kind == "list" else _PARSED.get(storage.kind, pa.string())
 
 
-def _convert(column: Column, parsed: pa.Array, wanted: pa.DataType) -> pa.Array:
-    kind = column.field.field_type
-    if column.field.required and parsed.null_count:
-        raise ValueError("a required value is missing")
-    if str(kind) in (*_NATIVE, "string"):
-        converted = parsed.cast(wanted)
-        if pa.types.is_floating(wanted) and not pc.all(pc.is_finite(converted), min_count=0).as_py():
-            raise ValueError("a number is too large")
-        return converted
-    if (pattern := _castable(kind)) and pc.all(pc.match_substring_regex(parsed, f"^{pattern}$"), min_count=0).as_py():
-        return parsed.cast(wanted)
-    return pa.array(map(column.convert, parsed.to_pylist()), wanted)
+def _can_cast(storage: Type) -> bool:
+    return storage.kind not in ("binary", "uuid", "map", "auto") and all(map(_can_cast, storage.children))
+
+
+def _loaded(values: Sequence[Any], storage: Type, wanted: pa.DataType) -> pa.Array:
+    load = loader(storage)
+    return pa.array([None if value is None else load(value) for value in values], wanted)
 
 
 class BulkReader:
-    """`columns` are by their names in the rows. Arrow rounds numbers, so a float column must be in `exact`: its source has the same type."""
+    """`fields` are by their names in the rows, and the results by field id."""
 
-    def __init__(self, columns: Mapping[str, Column], exact: Collection[str]) -> None:
-        kinds = {name: str(column.field.field_type) for name, column in columns.items()}
-        self._is_usable = bool(kinds) and all(name in exact for name, kind in kinds.items() if kind in ("float", "double"))
-        self._columns = columns
-        self._wanted = arrow_schema(Schema(*(column.field for column in columns.values()))).types
-        self._options = pyarrow.json.ParseOptions(pa.schema({name: _NATIVE.get(kind, pa.string()) for name, kind in kinds.items()}),
+    def __init__(self, fields: Mapping[str, NestedField]) -> None:
+        self._columns = [(name, field, storage_for(field.field_type), wanted)
+                         for (name, field), wanted in zip(fields.items(), arrow_schema(Schema(*fields.values())).types, strict=True)]
+        self._options = pyarrow.json.ParseOptions(pa.schema({name: _parsed_type(storage) for name, _, storage, _ in self._columns}),
                                                   unexpected_field_behavior="error")
 
     def read(self, lines: bytes, count: int) -> dict[int, pa.Array] | None:
-        """Returns the columns by field id."""
-        if not self._is_usable:
-            return None
+        """Uses Arrow's parser. Gives up at a map, a float that is not finite, an unknown field, and a missing value that is required."""
         try:
             rows = pyarrow.json.read_json(pa.BufferReader(lines), pyarrow.json.ReadOptions(use_threads=False, block_size=len(lines) + 1), self._options)
-            rows.validate(full=True)  # finds half a surrogate pair
-            columns = {column.id: _convert(column, rows[name].combine_chunks(), wanted)
-                       for (name, column), wanted in zip(self._columns.items(), self._wanted, strict=True)}
-        except (ValueError, RecordError):
+            if len(rows) != count or any(field.required and rows[name].null_count for name, field, *_ in self._columns):
+                return None
+            return {field.field_id: rows[name].combine_chunks().cast(wanted) if _can_cast(storage) else _loaded(rows[name].to_pylist(), storage, wanted)
+                    for name, field, storage, wanted in self._columns}
+        except pa.ArrowException:
             return None
-        return columns if len(rows) == count else None
+
+    def read_any(self, lines: Sequence[bytes]) -> dict[int, pa.Array]:
+        if columns := self.read(b"\n".join(lines), len(lines)):
+            return columns
+        rows = json.loads(b"[%s]" % b",".join(lines))
+        return {field.field_id: _loaded([row.get(name) for row in rows], storage, wanted) for name, field, storage, wanted in self._columns}

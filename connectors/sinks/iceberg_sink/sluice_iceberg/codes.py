@@ -10,7 +10,7 @@ CODES = [
     Code("iceberg.event", CodeKind.INVALID_INPUT, "The record is not a change event that iceberg_sink can apply."),
     Code("iceberg.fenced", CodeKind.CONFLICT, "A newer instance of a connector with the same key has taken over the table."),
     Code("iceberg.history_expired", CodeKind.CONFLICT, "Another writer's snapshots of a table expired before the sink could check them."),
-    Code("iceberg.key_order", CodeKind.CONFLICT, "In `upsert` mode, one key can arrive in several partitions, so an older row can replace a newer one."),
+    Code("iceberg.key_order", CodeKind.CONFLICT, "In `upsert` mode, a retried dead letter or a record from another partition may have replaced a newer row."),
     Code("iceberg.late_start", CodeKind.CONFLICT, "The connector started in the middle of a topic, and its namespace lacks the earlier records."),
     Code("iceberg.maintenance", CodeKind.RETRY, "The compaction or snapshot expiry of a table keeps failing. Its rows are not affected."),
     Code("iceberg.migration", CodeKind.CONFLICT, "The table cannot follow a change of its source's columns. The hint says how to alter it."),

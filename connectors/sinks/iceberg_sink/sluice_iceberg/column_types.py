@@ -2,12 +2,13 @@
 """Chooses the Iceberg type of a new column. A `kind` is the name of a primitive type, or Iceberg's JSON for a nested one."""
 import functools
 import itertools
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
 from pyiceberg import types
 from sluice import RecordError, table_schema
 from sluice.headers import COLUMNS_HEADER
+from sluice.mirror import Storage
 
 from .json_value import Number
 
@@ -16,9 +17,16 @@ CHOSEN = "Type chosen by Sluice"  # the comment of a column that a later descrip
 _DECIMAL_DIGITS_MAX = 38
 _SECOND_DIGITS_MAX = 6
 _UNUSED_ID = 1 << 30  # the ids inside a kind start here; new_field and the catalog replace them
-# Every other type is stored as its text.
-_PRIMITIVES = {"boolean": "boolean", "int16": "int", "int32": "int", "int64": "long", "float": "float", "double": "double", "binary": "binary",
-               "date": "date", "time": "time", "timestamp": "timestamp", "timestamptz": "timestamptz"}
+_OPEN_SCALE = 18  # of a decimal without a precision
+_DAY_US = 86_400_000_000
+_FIRST_DAY, _LAST_DAY = -719_162, 2_932_896  # of the years 1 and 9999, which every query engine reads
+# Iceberg's types, and what they hold.
+PRIMITIVES = {
+    "int": Storage("int32"), "long": Storage("int64"), **{name: Storage(name) for name in ("boolean", "float", "double", "string", "binary", "uuid")},
+    "date": Storage("date", min=_FIRST_DAY, max=_LAST_DAY), "time": Storage("time", scale=_SECOND_DIGITS_MAX, min=0, max=_DAY_US - 1),
+    **{name: Storage(name, scale=_SECOND_DIGITS_MAX, min=_FIRST_DAY * _DAY_US, max=(_LAST_DAY + 1) * _DAY_US - 1) for name in ("timestamp", "timestamptz")}}
+# Every other type is stored as its text. So is a UUID, which several query engines lack.
+_BY_SOURCE_KIND = {storage.kind: name for name, storage in PRIMITIVES.items()} | {"int16": "int", "uuid": "string"}
 
 
 @functools.lru_cache(maxsize=256)
@@ -28,8 +36,8 @@ def parse_type(name: str) -> types.IcebergType:
     return types.NestedField(1, "column", name).field_type
 
 
-def _from_source(source: table_schema.Type, has_database_text: bool, ids: Iterator[int]) -> types.IcebergType:
-    children = [_from_source(child, has_database_text, ids) for child in source.children]
+def _from_source(source: table_schema.Type, has_database_text: bool, is_native: bool, ids: Iterator[int]) -> types.IcebergType:
+    children = [_from_source(child, has_database_text, is_native, ids) for child in source.children]
     if source.kind == "list":
         return types.ListType(next(ids), children[0], element_required=False)
     if source.kind == "map" and source.children[0].kind == "string":
@@ -40,22 +48,24 @@ def _from_source(source: table_schema.Type, has_database_text: bool, ids: Iterat
         return types.DecimalType(source.precision, source.scale)
     if source.kind == "decimal" and not source.precision and not has_database_text:
         return types.DoubleType()  # any JSON number
-    return parse_type(_PRIMITIVES.get(source.kind, "string") if source.scale <= _SECOND_DIGITS_MAX else "string")
+    if source.kind == "decimal" and is_native:
+        whole = source.precision - source.scale
+        return types.DecimalType(_DECIMAL_DIGITS_MAX, min(source.scale, max(_OPEN_SCALE, _DECIMAL_DIGITS_MAX - whole)) if source.precision else _OPEN_SCALE)
+    return parse_type(_BY_SOURCE_KIND.get(source.kind, "string") if is_native or source.scale <= _SECOND_DIGITS_MAX else "string")
 
 
 @functools.lru_cache(maxsize=1024)
-def kind_of(source: table_schema.Type, has_database_text: bool) -> str:
-    chosen = _from_source(source, has_database_text, itertools.count(_UNUSED_ID))
+def kind_of(source: table_schema.Type, has_database_text: bool, is_native: bool = False, is_key: bool = False) -> str:
+    """With `is_native`, a number or time is never text, unless it is a key and declares more digits than Iceberg has."""
+    is_native = is_native and (not is_key or source == table_schema.Type("decimal"))
+    chosen = _from_source(source, has_database_text, is_native, itertools.count(_UNUSED_ID))
     return str(chosen if chosen.is_primitive else chosen.model_dump_json())
 
 
-def iceberg_type(text: str) -> str:
-    """The kind for a database column whose type is in Sluice's text form, such as "list<int32>"."""
-    return kind_of(table_schema.parse_type(text), True)
-
-
-def described_types(table: table_schema.TableSchema | None) -> dict[str, str]:
-    return {name: kind_of(source, table.has_database_text) for name, source in table.columns.items() if source.kind != "auto"} if table else {}
+def described_types(table: table_schema.TableSchema | None, is_native: bool = False, key: Collection[str] = ()) -> dict[str, str]:
+    if not table:
+        return {}
+    return {name: kind_of(source, table.has_database_text, is_native, name in key) for name, source in table.columns.items() if source.kind != "auto"}
 
 
 @functools.lru_cache(maxsize=256)

@@ -3,12 +3,21 @@
 
 JOB = """
 [start]
-plugin_config = { url = "http://127.0.0.1:8181", namespace = "shop", s3.region = "us-east-1" }
+plugin_config = { url = "http://127.0.0.1:8181", namespace = "shop" }
 
 [[defaults]]
 edition = 2
 when = { mode = "cdc" }
 plugin_config.follow_migrations = true
+
+[[defaults]]
+edition = 2
+plugin_config.native_types = true
+
+[[defaults]]
+edition = 2
+jobs_only = true
+plugin_config.table = "{plain_name}"
 
 [accepts.objects]
 wants = ["columns"]

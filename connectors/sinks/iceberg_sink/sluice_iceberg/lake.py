@@ -2,6 +2,7 @@
 """The namespace in the REST catalog."""
 import contextlib
 import functools
+import os
 from collections.abc import Callable, Iterator, Sequence
 from http import HTTPStatus
 from typing import Any, cast
@@ -18,13 +19,19 @@ from pyiceberg.typedef import EMPTY_DICT
 from pyiceberg.types import NestedField
 from sluice import ConfigError, ConnectorError, TransientError
 
+from .aws import ambient_region
 from .column_types import CHOSEN, parse_type
 from .partition_spec import new_spec, resolve
-from .policy import new_table_properties
-from .settings import Settings, TableSettings
+from .policy import NATIVE_TYPES, new_table_properties
+from .settings import OTHER_STORAGE, Settings, TableSettings
 
 _TABLE_PROPERTIES = {"write.metadata.delete-after-commit.enabled": "true", "write.metadata.previous-versions-max": "100"}
+_REFUSALS = (HTTPStatus.BAD_REQUEST, HTTPStatus.METHOD_NOT_ALLOWED, HTTPStatus.NOT_ACCEPTABLE, HTTPStatus.NOT_IMPLEMENTED)
 _CREDENTIALS = (".access-key-id", ".secret-access-key", ".session-token", ".role-arn", ".profile-name", ".anonymous")
+
+
+class _LocationError(OSError):
+    pass
 
 
 class _S3FileIO(PyArrowFileIO):
@@ -32,7 +39,12 @@ class _S3FileIO(PyArrowFileIO):
 
     def _initialize_fs(self, scheme: str, netloc: str | None = None) -> Any:
         if scheme not in ("s3", "s3a", "s3n"):
-            raise OSError(f"the table has a {scheme}: location, and the sink supports only S3")
+            service = f" in {OTHER_STORAGE[scheme]}" if scheme in OTHER_STORAGE else ""
+            raise _LocationError(f"the table has a {scheme}: location{service}, and the sink supports only S3")
+        # pyiceberg would ask AWS for the region of a bucket that is somewhere else.
+        endpoint = self.properties.get("s3.endpoint")
+        if endpoint and ".amazonaws." not in endpoint and not self.properties.get("client.region"):
+            self.properties.setdefault("s3.region", ambient_region() or "us-east-1")
         return super()._initialize_fs(scheme, netloc)
 
 
@@ -94,17 +106,21 @@ class _Catalog(RestCatalog):
         """Without a region or credentials, pyiceberg would fail inside its first request."""
         from botocore.exceptions import BotoCoreError
 
+        # boto3 reads AWS_DEFAULT_REGION and the profile, but not AWS_REGION.
+        if not self.properties.get("client.region") and not os.environ.get("AWS_DEFAULT_REGION") and (region := os.environ.get("AWS_REGION")):
+            self.properties.setdefault("rest.signing-region", region)
         try:
             super()._init_sigv4(session)
             aws = session.get_adapter(self.uri)._boto_session  # type: ignore[attr-defined]  # the class is local to _init_sigv4
             if not self.properties.get("rest.signing-region") and not aws.region_name:
-                raise ConfigError("/properties", "SigV4 needs the catalog's region", hint='Add "rest.signing-region" to `properties`.')
+                raise ConfigError("/properties", "SigV4 needs the catalog's region", hint='Set AWS_REGION, or add "rest.signing-region" to `properties`.')
             problem = "" if aws.get_credentials() else "none were found"
         except BotoCoreError as error:
             problem = str(error)
         if problem:
             raise ConnectorError("iceberg.denied", f"SigV4 needs AWS credentials: {problem}",
-                                 hint='Give the daemon a role or AWS_ACCESS_KEY_ID, or add "client.access-key-id" and "client.secret-access-key" to `properties`.')
+                                 hint='Give the daemon a role, AWS_PROFILE or AWS_ACCESS_KEY_ID, or add "client.access-key-id" and '
+                                      '"client.secret-access-key" to `properties`.')
 
 
 @contextlib.contextmanager
@@ -119,12 +135,14 @@ def retried_errors() -> Iterator[None]:
         raise ConnectorError("iceberg.catalog", f"a request to the catalog failed: {error}", hint="Check `url` and the catalog's log.") from error
     except OSError as error:
         _file_io.cache_clear()  # the client may have guessed its region during an outage
-        raise ConnectorError("iceberg.storage", f"cannot access a table's files: {error}", hint="Check the [s3] settings and the bucket.") from error
+        hint = "Use a warehouse with s3:// locations." if isinstance(error, _LocationError) else "Check the [s3] settings and the bucket."
+        raise ConnectorError("iceberg.storage", f"cannot access a table's files: {error}", hint=hint) from error
 
 
 class Lake:
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
+        self.is_s3_tables = settings.is_s3_tables
         self.created: set[str] = set()  # the tables that this instance has created
         self._namespace = tuple(settings.namespace.split("."))
         try:
@@ -147,14 +165,16 @@ class Lake:
         doc = None if self._settings.mirrors or not is_data else CHOSEN
         schema = Schema(*(NestedField(number, column, parse_type(kind), doc=None if column in settings.columns else doc)
                           for number, (column, kind) in enumerate(columns.items(), 1)))
-        defaults = new_table_properties(self._settings.mode != "append") if is_data else {}
+        defaults = new_table_properties(self._settings.mode != "append", self.is_s3_tables) if is_data else {}
+        if is_data and self._settings.native_types and not self._settings.mirrors:
+            defaults[NATIVE_TYPES] = "true"
         spec = new_spec(schema, resolve(schema, settings.partitions())[0])  # table_settings.py reports the fields that are left out
-        properties = _TABLE_PROPERTIES | defaults | settings.table_properties | {"format-version": "2"}
+        properties = ({} if self.is_s3_tables else _TABLE_PROPERTIES) | defaults | settings.table_properties | {"format-version": "2"}
         for depth in range(1, len(self._namespace) + 1):
             if not self._catalog.namespace_exists(self._namespace[:depth]):
                 self._catalog.create_namespace_if_not_exists(self._namespace[:depth])
         try:
-            table = self._checked(self._catalog.create_table((*self._namespace, name), schema, partition_spec=spec, properties=properties))
+            table = self._create(name, schema, partition_spec=spec, properties=properties)
         except exceptions.BadRequestError as error:
             if not is_data or not self._settings.mirrors:
                 raise
@@ -163,8 +183,27 @@ class Lake:
         self.created.add(name)
         return table
 
+    def _create(self, name: str, schema: Schema, **options: Any) -> Table:
+        """Most catalogs choose the location, and some refuse a client's. AWS Glue demands one."""
+        try:
+            return self._checked(self._catalog.create_table((*self._namespace, name), schema, **options))
+        except exceptions.BadRequestError as error:
+            if "location" not in str(error).lower():
+                raise
+            if not (parent := self._catalog.load_namespace_properties(self._namespace).get("location")):
+                raise exceptions.BadRequestError(f"{error}. Namespace {self._settings.namespace} has no property `location` to derive the table's "
+                                                 "from; in AWS Glue, set the database's location") from error
+        return self._checked(self._catalog.create_table((*self._namespace, name), schema, f"{parent.rstrip('/')}/{name}", **options))
+
     def rename(self, old: str, new: str) -> None:
-        self._catalog.rename_table((*self._namespace, old), (*self._namespace, new))
+        try:
+            self._catalog.rename_table((*self._namespace, old), (*self._namespace, new))
+        except (NotImplementedError, exceptions.RESTError) as error:
+            status = getattr(getattr(error.__cause__, "response", None), "status_code", None)
+            if isinstance(error, exceptions.RESTError) and status not in _REFUSALS:
+                raise
+            raise TransientError("iceberg.catalog", f"the catalog refused to rename table {self.label(old)}: {error}",  # holds only this table
+                                 hint="If it cannot rename tables, like AWS Glue, set `follow_migrations = false`.") from error
 
     def _checked(self, table: Table) -> Table:
         table.metadata.properties.pop("write.py-location-provider.impl", None)  # pyiceberg would import that class

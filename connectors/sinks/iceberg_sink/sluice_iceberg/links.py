@@ -32,6 +32,7 @@ class Wanted:
     kind: str
     is_declared: bool  # in the setting `columns`
     is_described: bool = True  # by the source
+    is_native: bool = False
 
 
 def pinned_fields(metadata: TableMetadata) -> set[int]:
@@ -119,7 +120,7 @@ class Links:
         field, kind = self.fields[link.field_id], parse_type(wanted.kind)
         # Version 0.2 stored arrays, times and some decimals as text.
         was_text = not kind.is_primitive or wanted.kind == "time" or (isinstance(kind, DecimalType) and isinstance(link.origin, int))
-        stays_text = was_text and not wanted.is_declared and (link.kind == "string" or field.field_type == StringType())
+        stays_text = was_text and not wanted.is_declared and not wanted.is_native and (link.kind == "string" or field.field_type == StringType())
         wider = widened(field.field_type, kind, [], self._new_ids)
         if stays_text or can_widen(kind, field.field_type):
             pass

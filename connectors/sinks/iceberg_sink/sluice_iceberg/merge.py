@@ -31,9 +31,11 @@ _INTEGERS = ("int", "long", "date", "time", "timestamp", "timestamptz")
 _KEY_PIECE_ROWS = 65536
 
 
-def _comparable(key: Key) -> Key:
-    """Tuples compare their items by identity first, so one NaN object equals itself."""
-    return tuple(math.nan if isinstance(item, float) and math.isnan(item) else item for item in key)
+def _comparable(value: Any) -> Any:
+    """Tuples can be hashed, and compare their items by identity first, so one NaN object equals itself."""
+    if isinstance(value, tuple | list | dict):
+        return tuple(map(_comparable, value.values() if isinstance(value, dict) else value))
+    return math.nan if isinstance(value, float) and math.isnan(value) else value
 
 
 class Matcher:
@@ -48,7 +50,7 @@ class Matcher:
         self._keys = keys
         self._first = fields[key_ids[0]]
         self._kind = str(self._first.field_type)
-        self._has_floats = any(str(field.field_type) in ("float", "double") for field in self.schema.fields)
+        self._converts = any(str(field.field_type) in ("float", "double") or not field.field_type.is_primitive for field in self.schema.fields)
         firsts = dict.fromkeys(map(operator.itemgetter(0), keys))  # keeps their order, which is often sorted
         self._can_filter = None not in firsts and (self._kind in (*_INTEGERS, "string", "binary", "uuid") or self._kind.startswith("decimal"))
         self._firsts = sorted(firsts) if self._can_filter else []
@@ -78,7 +80,7 @@ class Matcher:
                 self._first_array = pa.array(self._firsts, first.type)
             candidates = pc.indices_nonzero(pc.is_in(first, self._first_array))
             numbers, piece = candidates.to_pylist(), piece.take(candidates)
-        keys = map(_comparable, to_tuples(piece)) if self._has_floats else to_tuples(piece)
+        keys = map(_comparable, to_tuples(piece)) if self._converts else to_tuples(piece)
         return ((number, key) for number, key in zip(numbers, keys, strict=True) if key in self._keys)
 
 
@@ -134,7 +136,7 @@ class ChangeBuffer:
         return bool(self._rows or self._loaded.numbers or self._counts)
 
     def key_of(self, row: Row) -> Key:
-        return tuple(map(row.get, self.key_ids))
+        return tuple(_comparable(value) if type(value) in (list, dict) else value for value in map(row.get, self.key_ids))
 
     def truncate(self) -> None:
         self.clear()
@@ -164,7 +166,7 @@ class ChangeBuffer:
         """The columns hold whole rows, and no NaN."""
         keys = list(zip(*(storage_of(columns[field_id]).to_pylist() for field_id in self.key_ids), strict=True))
         if not self.has_key:
-            self._counts.update(keys)
+            self._counts.update(map(_comparable, keys) if any(pa.types.is_nested(column.type) for column in columns.values()) else keys)
             return
         for key in self._rows.keys() & keys if self._rows else ():
             del self._rows[key]

@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """A record and its place in the log."""
 import dataclasses
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any
 
-from sluice import Partition
+from sluice import Partition, SinkRecord
+from sluice.mirror.plain import Misfit
 
 _EPOCH_COUNTER_BITS = 24  # the higher bits change when the connector moves to another node
 
@@ -32,8 +35,14 @@ class Log:
 class Message:
     log: Log
     offset: int
-    stream: str  # of the original, if this is a retried dead letter
-    topic: str
-    key: bytes | None
+    origin: Partition  # of the original, if this is a retried dead letter
+    record: SinkRecord
     payload: bytes | None
     headers: dict[str, bytes]
+    table: str = ""  # these two are set once it is routed
+    fields: dict[str, Any] = dataclasses.field(default_factory=dict)
+    decoded: tuple[object, bytes, Sequence[Misfit]] = (None, b"", ())  # a RowFormat, and its result
+
+
+# Yields the table's records among this many that follow in the batch. None asks for as many as are worth decoding in advance.
+Later = Callable[[int | None], Iterable[Message]]

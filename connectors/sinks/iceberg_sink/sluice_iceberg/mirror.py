@@ -19,6 +19,7 @@ from .settings import Settings
 from .state_store import StateStore
 from .stored_rows import RowReader
 from .table_copy import Copy
+from .values import misfit_error
 from .watcher import Watcher
 from .writer import Writer
 
@@ -29,6 +30,7 @@ _INVALID = "?"
 
 class LakeTarget(engine.TableTarget):
     atomicity = engine.Atomicity.PER_TABLE
+    decodes_values = True
 
     def __init__(self, settings: Settings, context: Context) -> None:
         super().__init__()
@@ -136,6 +138,12 @@ class LakeTarget(engine.TableTarget):
         self._reload(staging.staging_for).drop()
         del self._reloads[staging.staging_for]
 
+    def stored_columns(self, table: Table) -> Sequence[engine.StoredColumn]:
+        return self._copy(table.name).stored_columns(table)
+
+    def misfit_error(self, table: Table, column: str, value: Any) -> Exception:
+        return misfit_error(self._copy(table.name).decoded[column], value)
+
     def write(self, table: Table, operations: Sequence[RowOperation], partition: Partition | None) -> None:
         assert partition
         copy = self._copy(table.name)
@@ -170,7 +178,8 @@ class LakeTarget(engine.TableTarget):
         if not self._reader:
             copy = self._copy(table.name)
             fields = copy.links().by_source_name()
-            self._reader = RowReader(copy.table, {column.name: fields[column.name] for column in table.columns if column.name in fields} or fields)
+            self._reader = RowReader(copy.table, {column.name: fields[column.name] for column in table.columns if column.name in fields} or fields,
+                                     table.decoded)
         return self._reader.read(query)
 
     def read_state(self, key: str) -> str | None:
@@ -193,7 +202,7 @@ class MirrorWriter:
         self._target.tables.inspect_known()
         self._mirror = engine.Mirror(self._target, context, engine.MirrorOptions(
             record_error="iceberg.event", create_tables=settings.create_tables, follow_migrations=settings.create_tables,
-            rename_tables=settings.follow_migrations, exclusive_targets=True))
+            rename_tables=settings.follow_migrations, exclusive_targets=True, native_types=settings.native_types))
         self.lock = self._mirror.lock
         self._watcher = Watcher(self._target.tables.targets, self.lock)
 

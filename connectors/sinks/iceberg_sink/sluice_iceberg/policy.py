@@ -13,10 +13,13 @@ DEFAULT_MAX_AGE_MS = 5 * 86_400_000  # Iceberg's
 _DELETE_FILES = "sluice.delete-files.enabled"
 _EXPIRY = "sluice.expiry.enabled"
 _COMPACTION = "sluice.compaction.enabled"
+NATIVE_TYPES = "sluice.native-types.enabled"  # outside `cdc` mode, where the engine keeps track of that
 
 
-def new_table_properties(has_updates: bool) -> dict[str, str]:
-    properties = {_COMPACTION: "true", _EXPIRY: "true", MAX_AGE: "60000", MIN_SNAPSHOTS: "100", "write.metadata.previous-versions-max": "10"}
+def new_table_properties(has_updates: bool, is_maintained: bool) -> dict[str, str]:
+    """`is_maintained`: the catalog compacts and expires. S3 Tables stops expiring a table that has a retention property."""
+    own = {_COMPACTION: "true", _EXPIRY: "true", MAX_AGE: "60000", MIN_SNAPSHOTS: "100", "write.metadata.previous-versions-max": "10"}
+    properties = {} if is_maintained else own
     return properties | ({_DELETE_FILES: "true"} if has_updates else {})
 
 
@@ -26,6 +29,10 @@ def _is_on(properties: Mapping[str, str], name: str, default: str = "false") -> 
 
 def writes_deletes(properties: Mapping[str, str]) -> bool:
     return _is_on(properties, _DELETE_FILES) and properties.get("write.delete.mode", "").lower() != "copy-on-write"
+
+
+def has_native_types(properties: Mapping[str, str]) -> bool:
+    return _is_on(properties, NATIVE_TYPES)
 
 
 def compacts(properties: Mapping[str, str]) -> bool:

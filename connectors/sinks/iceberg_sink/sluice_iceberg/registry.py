@@ -149,7 +149,8 @@ class Registry:
             self._unsaved, self._obsolete = {}, []
 
     def create_table(self) -> Table:
-        return self._lake.create(REGISTRY_TABLE, {"unused": "string"}, is_data=False)
+        """The columns serve state_store.py."""
+        return self._lake.create(REGISTRY_TABLE, {"key": "string", "value": "string"} if self._lake.is_s3_tables else {"unused": "string"}, is_data=False)
 
     def stored_epoch(self, table: Table, key: str) -> int:
         text = table.properties.get(f"{self._prefix}epoch:{key}", "")

@@ -34,7 +34,7 @@ def obstacle(table: Table, field: NestedField, kind: IcebergType) -> str:
 def converted(values: pa.ChunkedArray, old: NestedField, new: NestedField) -> pa.Array:
     """Each value is converted as if a record had brought it. Raises RecordError if one would change."""
     column = Column(new)
-    rows = [{column.id: column.convert(spell(old.field_type, value))} for value in storage_of(values).to_pylist()]
+    rows = [{column.id: value} for value in column.convert_all(spell(old.field_type, stored) for stored in storage_of(values).to_pylist())]
     return to_columns(rows, Schema(new))[column.id]
 
 

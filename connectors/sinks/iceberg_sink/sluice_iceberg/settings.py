@@ -14,6 +14,7 @@ from .names import TableTemplate
 
 _TYPE = re.compile(r"boolean|int|long|float|double|date|time|timestamp|timestamptz|string|uuid|binary|decimal\(([1-9][0-9]?), ?([0-9]{1,2})\)")
 _PARTITION = re.compile(r"(?P<unit>year|month|day|hour)\((?P<time>.+)\)|(?P<sized>bucket|truncate)\((?P<size>[1-9][0-9]{0,8}), ?(?P<value>.+)\)|[^()]+")
+OTHER_STORAGE = dict.fromkeys(("gs", "gcs"), "Google Cloud Storage") | dict.fromkeys(("abfs", "abfss", "wasb", "wasbs"), "Azure Storage")
 
 
 def _refuse_classes(pointer: str, names: Iterable[str]) -> None:
@@ -24,7 +25,7 @@ def _refuse_classes(pointer: str, names: Iterable[str]) -> None:
 
 class S3Settings(sluice.Settings):
     endpoint: str = setting("URL of the storage. Empty uses the catalog's, or AWS.", default="")
-    region: str = setting("Region of the bucket. Empty uses the catalog's, or asks AWS.", default="")
+    region: str = setting("Region of the bucket. Empty uses the catalog's, or else asks AWS or uses that of the environment.", default="")
     access_key_id: str = setting("Access key ID. Empty uses the credentials that the catalog vends, or those of the environment.", default="")
     secret_access_key: Secret = setting("Secret access key.", default=Secret())
 
@@ -80,6 +81,8 @@ class Settings(sluice.Settings):
     mode: Literal["append", "upsert", "cdc"] = setting("Append each record as a row, replace the row with its key, or apply it as a change event.", default="append")
     create_tables: bool = setting("Create tables and alter their columns.", default=True)
     follow_migrations: bool = setting("In `cdc` mode, rename a table when the source renames it. Otherwise the old copy stays beside a new one.", default=False)
+    native_types: bool = setting("In new tables, never store a described number or time as text, and keep a value that does not fit beside its column.",
+                                 default=False)
     columns: dict[str, str] = setting("Iceberg types of columns, such as `timestamptz` or `decimal(12, 2)`.", default={})
     partition_by: list[str] = setting("Partitioning of the tables: `COLUMN`, `day(COLUMN)` and likewise `year`, `month` and `hour`, "
                                       "`bucket(N, COLUMN)` or `truncate(N, COLUMN)`.", default=[])
@@ -106,6 +109,8 @@ class Settings(sluice.Settings):
             raise ConfigError("/url", "`url` must start with http:// or https:// and a host, without a user name")
         if not all(re.fullmatch(r"[\w-]+", level) for level in self.namespace.split(".")):
             raise ConfigError("/namespace", f"{self.namespace!r} is not a valid namespace", hint="Use letters, digits, _ and -, and dots between levels.")
+        if "://" in self.warehouse and (service := OTHER_STORAGE.get(self.warehouse.partition("://")[0])):
+            raise ConfigError("/warehouse", f"the warehouse is in {service}, and the sink supports only S3", hint="Use a warehouse with s3:// locations.")
         for name in self.tables:
             if not re.fullmatch(r"[\w-]+", name):
                 raise ConfigError("/tables", f"{name!r} is not the name of a table", hint="Use the name that `table` gives, without the namespace.")
@@ -126,6 +131,11 @@ class Settings(sluice.Settings):
     @property
     def signs_requests(self) -> bool:
         return self.properties.get("rest.sigv4-enabled", Secret()).reveal().lower() in ("y", "yes", "t", "true", "on", "1")
+
+    @property
+    def is_s3_tables(self) -> bool:
+        """The warehouse is a table bucket's ARN, or its catalog in Glue."""
+        return bool(re.match(r"arn:[\w-]+:s3tables:|(\d+:)?s3tablescatalog[/:]", self.warehouse))
 
     def _check_acknowledgement(self) -> None:
         """The daemon applies the setting."""

@@ -7,7 +7,7 @@ import math
 import re
 import struct
 import uuid
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 import pyarrow as pa
@@ -43,12 +43,10 @@ def _float_text(value: float, is_single: bool) -> str:
     return f"{number.scaleb(-number.adjusted()):f}e{number.adjusted():+03d}"
 
 
-def _time_text(kind: str, value: Any, is_item: bool) -> str:
-    """An item of a list arrives as an object, and has PostgreSQL's format instead of RFC 3339."""
-    if isinstance(value, int):
-        moment = _EPOCH + (datetime.timedelta(days=value) if kind == "date" else datetime.timedelta(microseconds=value))
-        value = moment.date() if kind == "date" else moment.time() if kind == "time" else moment
-    text: str = value.replace(tzinfo=None).isoformat(" " if is_item else "T") if kind.startswith("timestamp") else value.isoformat()
+def _time_text(kind: str, count: int, is_item: bool) -> str:
+    """An item of a list has PostgreSQL's format instead of RFC 3339."""
+    moment = _EPOCH + (datetime.timedelta(days=count) if kind == "date" else datetime.timedelta(microseconds=count))
+    text = moment.date().isoformat() if kind == "date" else moment.time().isoformat() if kind == "time" else moment.isoformat(" " if is_item else "T")
     return (text.rstrip("0") if "." in text else text) + ("" if kind != "timestamptz" else "+00" if is_item else "Z")
 
 
@@ -85,8 +83,8 @@ def spell(kind: types.IcebergType, value: Any, is_item: bool = False) -> Any:
 class RowReader:
     """A cursor names a snapshot, a file and a row. `fields` are the table's, by their names at the source."""
 
-    def __init__(self, table: Table, fields: Mapping[str, types.NestedField]) -> None:
-        self._table, self._fields = table, fields
+    def __init__(self, table: Table, fields: Mapping[str, types.NestedField], decoded: Collection[str]) -> None:
+        self._table, self._fields, self._decoded = table, fields, decoded
         self._schema = Schema(*fields.values())
         self._open: tuple[str, Iterator[tuple[str, tuple[Any, ...]]]] = ("", iter(()))  # the last page's cursor, and the rows from there
 
@@ -104,7 +102,8 @@ class RowReader:
         if not self._fields.keys() >= query.matches[0].keys():
             raise RecordError("iceberg.column", "the table lacks a column of the key")
         columns = {name: Column(self._fields[name]) for name in query.matches[0]}
-        keys = {tuple(column.convert(match[name]) for name, column in columns.items()) for match in query.matches}
+        keys = {tuple(match[name] if name in self._decoded else column.convert(match[name]) for name, column in columns.items())
+                for match in query.matches}
         return Matcher(self._table, tuple(column.id for column in columns.values()), keys)
 
     def _rows(self, query: RowQuery) -> Iterator[tuple[str, tuple[Any, ...]]]:

@@ -1,23 +1,26 @@
 # SPDX-License-Identifier: Apache-2.0
 """The copy of one source table. It converts the engine's row operations, and buffers those that it does not have yet."""
+import dataclasses
 import functools
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from typing import Any
 
 from pyiceberg.schema import Schema
+from pyiceberg.types import NestedField
 from sluice import ConfigError, ConnectorError, RecordError, SluiceError, TransientError, mirror
-from sluice.mirror import RowOperation
+from sluice.mirror import RowOperation, StoredColumn
+from sluice.mirror.plain import original_column
 
 from .bulk import BulkReader
 from .checkpoint import Checkpoint
-from .column_types import check_new_names, infer_type, kind_of, parse_type
+from .column_types import can_widen, check_new_names, infer_type, kind_of, parse_type
 from .links import Links, Wanted
 from .merge import ChangeBuffer
 from .message import Log
 from .snapshot import FileChanges
 from .target import Session, Target
-from .values import Column, Row
+from .values import Column, Row, stored_column
 
 _VALUE_OVERHEAD = 100  # of a Python object in a dict
 _KEY_OVERHEAD = 200  # of a tuple in a dict
@@ -28,13 +31,26 @@ _TRACKED = "tracked:"  # precedes the UUID in the registry if the engine notices
 Action = Callable[[], None]
 
 
+def _size_of(values: Collection[Any]) -> int:
+    size = _VALUE_OVERHEAD * len(values)
+    for value in values:
+        if isinstance(value, (str, bytes)):
+            size += len(value)
+        elif isinstance(value, (list, tuple, dict)):
+            size += _size_of(value.values() if isinstance(value, dict) else value)
+    return size
+
+
 class Copy(Target):
     def __init__(self, session: Session, name: str) -> None:
         super().__init__(session, name)
         self.unsaved_loss = ""  # why the table differs from its source, until the engine has stored that
         self._buffer = ChangeBuffer(self._note_loss)
         self._columns: dict[str, Column] = {}  # by their names at the source
-        self._bulk = BulkReader({}, ())
+        self._bulk = BulkReader({})
+        self._listed: tuple[object, list[StoredColumn]] = (None, [])  # with what they were derived from
+        self.decoded: dict[str, NestedField] = {}  # the fields of those columns, whose values the engine decodes
+        self._key_positions: dict[str, int] = {}
         self._own_required = ""  # a required column that only the target has
         self._bound: tuple[object, ...] = ()  # what _columns was derived from
         self._fresh_until = 0.0
@@ -117,10 +133,34 @@ class Copy(Target):
         return Links(self.table.metadata, self.state.layout, self.session.settings.create_tables)
 
     def wanted(self, column: mirror.Column, table: mirror.Table) -> Wanted:
-        """An array stays text if it identifies rows."""
-        declared, kind = self.settings.columns.get(column.name), kind_of(column.type, True)
-        identifies = column.key or not any(other.key for other in table.columns)
-        return Wanted(column.name, declared or ("string" if identifies and not parse_type(kind).is_primitive else kind), bool(declared))
+        """An array stays text in a key. Without native types, it does so in a table without a key too."""
+        declared, kind = self.settings.columns.get(column.name), kind_of(column.type, True, table.native_types, column.key)
+        identifies = column.key or not (table.native_types or any(other.key for other in table.columns))
+        return Wanted(column.name, declared or ("string" if identifies and not parse_type(kind).is_primitive else kind), bool(declared),
+                      is_native=table.native_types)
+
+    def stored_columns(self, table: mirror.Table) -> list[StoredColumn]:
+        basis = (self._basis(table), table.native_types) if self.exists() else None
+        if basis != self._listed[0]:
+            self.decoded = {}
+            self._listed = basis, self._list_columns(table) if basis else []
+        return self._listed[1]
+
+    def _list_columns(self, table: mirror.Table) -> list[StoredColumn]:
+        """Leaves out a column that the next row will retype. One whose type is a guess is strict."""
+        links, may_alter = self.links(), self.session.settings.create_tables
+        fields, described = links.by_source_name(), {column.name: column for column in table.columns}
+        kinds = self.settings.columns | {name: self.wanted(column, table).kind for name, column in described.items()}
+        retyped = {name for name, link in links.links.items() if may_alter and kinds.get(name, link.kind) != link.kind}
+        self.decoded = {name: field for name, field in fields.items() if name not in retyped}
+        columns = []
+        for name, field in self.decoded.items():
+            if table.native_types and name in described and (may_alter or original_column(name) in fields):
+                columns.append(dataclasses.replace(stored_column(name, field, keeps_originals=True), has_originals=original_column(name) in fields,
+                                                   must_fit=described[name].key))
+            else:
+                columns.append(stored_column(name, field, keeps_originals=False))
+        return columns
 
     def ensure(self, columns: Sequence[Wanted]) -> None:
         """Claims the table, and creates it with these columns if it is missing."""
@@ -169,8 +209,13 @@ class Copy(Target):
         self.edit(lambda links: self.follow(links, columns))
         links = self.links()
         self._columns = {name: Column(links.fields[link.field_id]) for name, link in links.links.items()}
-        self._bulk = BulkReader(self._columns, {column.name for column in table.columns
-                                                if column.name in self._columns and column.type.kind == str(self._columns[column.name].field.field_type)})
+        self._bulk = BulkReader({name: column.field for name, column in self._columns.items()})
+        self._key_positions = {column.name: column.key_position for column in table.columns}
+        for name, column in self._columns.items():
+            old, new = self.decoded.get(name, column.field).field_type, column.field.field_type
+            if old != new and not can_widen(old, new):
+                self._bound = ()
+                raise ConnectorError("iceberg.conflict", f"another writer has just changed the type of column {name} in table {self.label}")
         self._own_required = next((name for name, field in links.unlinked().items() if field.required), "")
         self._bound = self._basis(table)
 
@@ -222,7 +267,7 @@ class Copy(Target):
             if operation.kind != "clear":
                 self._pending.append(self._prepare(operation))
                 self._pending_rows = True
-                size += sum(len(value) for value in fields.values() if isinstance(value, str)) + _VALUE_OVERHEAD * (len(fields) + 4)
+                size += _size_of(fields.values()) + _VALUE_OVERHEAD * 4
             last = operation
         if last:
             self._pending_logs.add(log.id)
@@ -232,12 +277,12 @@ class Copy(Target):
         """Takes only rows that need no change of the table, and leaves every error to `write`."""
         if puts.length < _BULK_ROWS_MIN or not self._is_claimed or self._attempts or self._bound != self._basis(table) or self._has(puts.first, log):
             return False
-        if not (columns := self._bulk.read(puts.lines, puts.length)):
+        if not self._columns.keys() <= self.decoded.keys() or not (columns := self._bulk.read(puts.lines, puts.length)):
             return False
         self._prepare(puts.first)  # checks the key, which all rows share
         size = sum(column.nbytes for column in columns.values())
         if puts.first.key_is_whole_row or not puts.first.key:
-            ids = self._key_ids(list(self._columns.values()))
+            ids = self._all_ids()
             self._pending.append(lambda: self._buffer.use_key(ids, has_key=False))
             size += puts.length * _VALUE_OVERHEAD * (len(ids) + 4)
         else:
@@ -268,7 +313,8 @@ class Copy(Target):
         self.state.emptied_us = max(self.session.registry.now_us(self.name), self.state.emptied_us + 1)
 
     def _convert(self, values: dict[str, Any]) -> Row:
-        return {column.id: column.convert(value) for name, value in values.items() if (column := self._columns.get(name))}
+        return {column.id: value if value is not None and name in self.decoded else column.convert(value)
+                for name, value in values.items() if (column := self._columns.get(name))}
 
     def _prepare(self, operation: RowOperation) -> Action:
         row = self._convert(operation.values)
@@ -281,18 +327,24 @@ class Copy(Target):
             return self._prepare_keyless(operation, row)
         return self._prepare_keyed(operation, row)
 
-    def _key_ids(self, columns: Sequence[Column]) -> tuple[int, ...]:
-        if not columns or not all(column.field.field_type.is_primitive for column in columns):
-            raise RecordError("iceberg.column", f"the rows of table {self.label} cannot be identified by nested or missing columns")
-        return tuple(column.id for column in columns)
+    def _all_ids(self) -> tuple[int, ...]:
+        if not self._columns:
+            raise RecordError("iceberg.column", f"the rows of table {self.label} cannot be identified by missing columns")
+        return tuple(column.id for column in self._columns.values())
+
+    def _key_ids(self, names: Collection[str]) -> tuple[int, ...]:
+        """They have the order of the source's key, whose first column best rules out files."""
+        if not all(self._columns[name].field.field_type.is_primitive for name in names):
+            raise RecordError("iceberg.column", f"the rows of table {self.label} cannot be identified by nested columns")
+        return tuple(field_id for _, field_id in sorted((self._key_positions.get(name, 0), self._columns[name].id) for name in names))
 
     def _prepare_keyed(self, operation: RowOperation, row: Row) -> Action:
         old, buffer = self._convert(operation.key), self._buffer
         if len(old) != len(operation.key):
             raise RecordError("iceberg.event", "the key has a field that is not a column of its table")
-        ids = tuple(sorted(old))
-        if ids != self._pending_key:
-            self._key_ids([self._columns[name] for name in operation.key])
+        ids = self._pending_key
+        if old.keys() != set(ids):
+            ids = self._key_ids(operation.key)
             if self._pending_rows:
                 raise RecordError("iceberg.event", "the key has other fields than that of the event before")
             if (ids, True) != (buffer.key_ids, buffer.has_key) and buffer.has_rows():
@@ -317,7 +369,7 @@ class Copy(Target):
         return replace
 
     def _prepare_keyless(self, operation: RowOperation, row: Row) -> Action:
-        buffer, ids = self._buffer, self._key_ids(list(self._columns.values()))
+        buffer, ids = self._buffer, self._all_ids()
         if self._pending_key:
             raise RecordError("iceberg.event", "the event has no key, unlike the event before")
         if buffer.has_key and buffer.has_rows():

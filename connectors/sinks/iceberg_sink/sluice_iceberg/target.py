@@ -107,6 +107,10 @@ class Target:
         """The columns that lack the type in the settings, each with the reason."""
         return {}
 
+    def changed_properties(self) -> dict[str, str]:
+        """They are stored with the next checkpoint."""
+        return {}
+
     def cure(self) -> str:
         """How to get back rows that the table has lost."""
         return ("To write them again, pause the connector, set `table` to a new name, run `sluice reload` and "
@@ -285,4 +289,5 @@ class Target:
 
     def _send(self, state: Checkpoint, updates: list[rest.TableUpdate]) -> None:
         self.session.registry.save()
-        self.session.lake.commit(self.table, self.requirements(), [*updates, rest.SetPropertiesUpdate(updates={self.property_name: state.encode()})])
+        properties = {self.property_name: state.encode()} | self.changed_properties()
+        self.session.lake.commit(self.table, self.requirements(), [*updates, rest.SetPropertiesUpdate(updates=properties)])

@@ -4,18 +4,22 @@ import contextlib
 import functools
 import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any, Generic, TypeVar
+from typing import Generic, TypeVar
 
-from sluice import Assignment, Batch, Context, RecordError, WriteResult
+from sluice import Assignment, Batch, Context, RecordError, SluiceError, WriteResult
 from sluice.headers import GENERATION_HEADER, MARKER_HEADER
 
-from .appender import Appender, Upserter, is_envelope
+from .appender import Appender, is_envelope, note_absent
 from .json_value import parse_object
+from .lake import retried_errors
 from .message import Log, Message
 from .settings import Settings
 from .table_settings import SettingsFollower
 from .target import Session, Target
+from .upserter import Upserter
 from .watcher import Watcher
+
+_DECODED_ROWS_MAX = 500
 
 Action = Callable[[], None]
 T = TypeVar("T", bound=Target)
@@ -101,8 +105,7 @@ class AppendWriter(Writer[Appender]):
     def write(self, batch: Batch, result: WriteResult) -> None:
         """Takes all outputs of an offset or none. A RecordError belongs to the first record that was not accepted."""
         log = Log.of(batch.partition, batch.epoch)
-        messages = [Message(log, record.offset, origin.stream, origin.topic, record.key, record.payload, dict(record.headers))
-                    for record in batch for origin in [batch.origin_of(record)]]
+        messages = [Message(log, record.offset, batch.origin_of(record), record, record.payload, dict(record.headers)) for record in batch]
         self._limit_memory()
         start = 0
         try:
@@ -113,6 +116,8 @@ class AppendWriter(Writer[Appender]):
                 for action in self._prepare_group(messages, start, end):
                     action()
                 self._accepted[messages[start].log.id] = messages[start].offset + 1
+                for message in messages[start:end]:  # frees their memory
+                    message.fields.clear()
                 start = end
         finally:
             result.accept_until(start)
@@ -120,11 +125,16 @@ class AppendWriter(Writer[Appender]):
     def flush(self) -> None:
         self.follow_settings()
         for target in self.targets.values():
-            target.commit()
+            target.flush()
         self.session.registry.save()
 
     def close(self) -> None:
         self._watcher.close()
+        # No flush follows a record that was rejected last. If this fails, a retry of that record gives a warning.
+        with self.lock, contextlib.suppress(SluiceError), retried_errors():
+            for target in self.targets.values():
+                if not target.buffered_logs:
+                    target.flush()
 
     def _limit_memory(self) -> None:
         while sum(target.buffered_bytes() for target in self.targets.values()) >= self.session.settings.buffer_size:
@@ -141,21 +151,27 @@ class AppendWriter(Writer[Appender]):
             return True
         return any(target.has_envelopes() and tombstone.log.id in target.state.offsets for target in self.targets.values())
 
-    def _route(self, message: Message) -> tuple[str, dict[str, Any]]:
+    def _route(self, message: Message) -> str:
+        if message.table:
+            return message.table
         if message.payload is None:
             if GENERATION_HEADER in message.headers:
                 raise RecordError("record.invalid_payload", "a delete arrived as a tombstone, which cannot be appended",
                                   hint='Set deletes = "rewrite" in unwrap_envelope, or set mode = "cdc".')
             raise RecordError("record.invalid_payload", "a tombstone cannot be appended", hint='Filter it, or set mode = "cdc".')
-        fields = parse_object(message.payload, "the payload")
-        return self.template.expand(message.stream, message.topic, fields), fields
+        message.fields = parse_object(message.payload, "the payload")
+        note_absent(message)
+        message.table = self.template.expand(message.origin.stream, message.origin.topic, message.fields)
+        return message.table
 
-    def _rows_for(self, table: str, messages: Sequence[Message], start: int) -> Iterator[dict[str, Any]]:
-        for message in messages[start:start + 1000]:
-            with contextlib.suppress(RecordError):
-                name, fields = self._route(message)
-                if name == table:
-                    yield fields
+    def _later(self, messages: Sequence[Message], at: int, count: int | None) -> Iterator[Message]:
+        """A rejected record ends the call and wastes what was decoded in advance, so that amount starts small."""
+        for message in messages[at + 1:at + 1 + (count or min(4 * at, _DECODED_ROWS_MAX))]:
+            try:
+                if self._route(message) == messages[at].table:
+                    yield message
+            except RecordError:
+                continue
 
     def _prepare_group(self, messages: Sequence[Message], start: int, end: int) -> list[Action]:
         actions = []
@@ -163,12 +179,12 @@ class AppendWriter(Writer[Appender]):
         for at in range(start, end):
             if messages[at].payload is None and self._adds_nothing(messages[at]):
                 continue
-            name, fields = self._route(messages[at])
-            if is_envelope(fields):
+            name = self._route(messages[at])
+            if is_envelope(messages[at].fields):
                 self._envelope_logs.add(messages[at].log.id)
             target = self.target(name)
-            if action := target.prepare(messages[at], fields, functools.partial(self._rows_for, name, messages, at + 1)):
+            if action := target.prepare(messages[at], functools.partial(self._later, messages, at)):
                 actions.append(action)
-                if rewrites.setdefault(name, target.rewrites) != target.rewrites:  # the earlier rows have a column that is gone
+                if rewrites.setdefault(name, target.evolution.rewrites) != target.evolution.rewrites:  # the earlier rows have a column that is gone
                     return self._prepare_group(messages, start, end)
         return actions

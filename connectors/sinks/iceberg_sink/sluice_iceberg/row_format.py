@@ -1,0 +1,63 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Decodes the records of `append` and `upsert` mode for one schema, many at a time."""
+from collections.abc import Sequence
+
+from pyiceberg.schema import Schema
+from sluice import RecordError
+from sluice.mirror.plain import Misfit, RowDecoder, original_column
+
+from .bulk import BulkReader
+from .json_value import to_text
+from .message import Later, Message
+from .values import Column, misfit_error, stored_column
+
+_HINT = "Convert the field with a transform, or give the column another type in `columns` and run `sluice dlq retry`."
+
+
+class RowFormat:
+    """The columns in `lenient` keep the original of a value that does not fit."""
+
+    def __init__(self, schema: Schema, lenient: frozenset[str]) -> None:
+        self.schema, self.lenient = schema, lenient
+        self.fields = {field.name: field for field in schema.fields}
+        self.reader = BulkReader(self.fields)
+        stored = [stored_column(name, field, name in lenient and self._can_keep_originals(name)) for name, field in self.fields.items()]
+        self.strict = {column.name for column in stored if column.is_strict}
+        self._decoder = RowDecoder(stored)
+        self._required = [field for field in schema.fields if field.required]
+
+    def _can_keep_originals(self, name: str) -> bool:
+        originals = self.fields.get(original_column(name))
+        return originals is None or str(originals.field_type) == "string"
+
+    def decode(self, message: Message, later: Later) -> tuple[bytes, Sequence[Misfit]]:
+        """Returns the row as typed JSON. It also decodes some later records, which keep their results."""
+        if message.decoded[0] is not self:
+            self._decode_all([message, *later(None)])
+        if not message.decoded[1]:  # it is nested too deeply, or has half a surrogate pair
+            members = (b"%s:%s" % (to_text(name).encode(), Column(self.fields[name]).encode(value))
+                       for name, value in message.fields.items() if name in self.fields)
+            [line], misfits = self._decoder.decode([b"{%s}" % b",".join(members)])
+            if not line:
+                raise RecordError("iceberg.value", "a value is nested too deeply for its column", hint=_HINT)
+            return line, misfits.get(0, ())
+        return message.decoded[1:]
+
+    def _decode_all(self, messages: Sequence[Message]) -> None:
+        lines, misfits = self._decoder.decode([message.payload or b"" for message in messages])
+        for number, message in enumerate(messages):
+            message.decoded = self, lines[number], misfits.get(number, ())
+
+    def check(self, message: Message, misfits: Sequence[Misfit]) -> None:
+        for misfit in misfits:
+            if misfit.column in self.strict:
+                raise misfit_error(self.fields[misfit.column], message.fields[misfit.column], _HINT)
+        for field in self._required:
+            if field.name not in message.fields:
+                raise misfit_error(field, None)
+
+
+def with_originals(line: bytes, message: Message, misfits: Sequence[Misfit]) -> bytes:
+    """An original that the source has sent is closer to the truth."""
+    originals = {name: misfit.original for misfit in misfits if message.fields.get(name := original_column(misfit.column)) is None}
+    return line[:-1] + b"," + to_text(originals).encode()[1:] if originals else line

@@ -1,0 +1,91 @@
+# SPDX-License-Identifier: Apache-2.0
+"""iceberg_sink with `native_types`: its types, and values that do not fit them."""
+import json
+import unittest
+
+from tests.servers.iceberg.job import LakeJob, SinkCase
+from tests.servers.postgres.database import TOASTED
+from tests.servers.postgres.mirror_case import shared_server
+from tests.support.command_line import main
+
+ORIGINAL = "_sluice_original_"
+
+
+def rows_of(table):
+    return {row.pop("id"): {name.replace(ORIGINAL, "was "): value for name, value in row.items() if value is not None} for row in table.rows()}
+
+
+class Mirror(unittest.TestCase):
+    def mirror(self, script, **sink):
+        job = self.enterContext(LakeJob(shared_server()))
+        job.source(script)
+        job.capture["tables"] = ["*.*"]
+        job.sink |= {"native_types": True, "table": "{plain_name}"} | sink
+        job.start().settle()
+        return job
+
+    def verify(self, job, script="SELECT 1"):
+        job.source(script)
+        job.settle()
+        job.daemon.command("mirror", "verify", job.source_key, job.sink_key)
+
+    # github.com/apache/paimon/pull/8610 and github.com/Snowflake-Labs/pg_lake/pull/248
+    def test_odd_values_keep_their_originals_through_changes_and_a_reload(self):
+        columns = "id int, n numeric, wide numeric(50, 2), tiny numeric(10, 20), due date, t time, days date[], rates numeric(5, 2)[], body text"
+        rows = f"""(1, 9.5, 1, 0, '2024-01-02', '01:02:03', '{{2024-01-02}}', '{{1.5}}', NULL), (2, 1 / 3.0, NULL, NULL, NULL, NULL, NULL, NULL, {TOASTED}),
+                   (3, 'NaN', NULL, NULL, 'infinity', '24:00', '{{"0044-03-15 BC"}}', '{{{{1}},{{NaN}}}}', NULL)"""
+        job = self.mirror(f"""CREATE SCHEMA sales; CREATE TABLE film ({columns}, PRIMARY KEY (id)); CREATE TABLE sales.film ({columns});
+                              ALTER TABLE sales.film REPLICA IDENTITY FULL; INSERT INTO film VALUES {rows}; INSERT INTO sales.film VALUES {rows}""")
+        tables = job.table("film"), job.table("sales_film")
+        for table in tables:
+            self.assertEqual([table.columns()[name] for name in ("n", "wide", "tiny")], ["decimal(38, 18)", "decimal(38, 2)", "decimal(20, 20)"])
+            self.assertEqual(rows_of(table)[3], {"was n": "NaN", "due": "9999-12-31", "was due": "infinity", "t": "23:59:59.999999", "was t": "24:00:00",
+                                                 "days": ["0001-01-01"], "was days": '{"0044-03-15 BC"}', "was rates": "{{1.00},{NaN}}"})
+        self.verify(job, "".join(f"""INSERT INTO {name} (id, n, days) SELECT i, i / 7.0 / 1000, '{{2024-01-02,NULL}}' FROM generate_series(10, 200) i;
+                                     UPDATE {name} SET n = 2 WHERE id IN (2, 3, 50); ALTER TABLE {name} RENAME due TO ends; ALTER TABLE {name} DROP t;
+                                     DELETE FROM {name} WHERE id IN (1, 60);""" for name in ("film", "sales.film")))
+        self.assertEqual(rows_of(tables[0]), rows_of(tables[1]))
+        self.assertEqual(set(rows_of(tables[0])[3]), {"n", "ends", "was ends", "days", "was days", "was rates"})
+        job.source("UPDATE film SET rates = NULL; ALTER TABLE film ADD seen timestamptz DEFAULT '-infinity'")
+        job.wait(lambda: rows_of(tables[0])[3].get("was seen") == "-infinity", "the reload")
+        self.verify(job)
+        self.assertEqual({found["code"] for found in job.daemon.status(job.sink_key)["conditions"]}, {"value.rounded", "value.replaced"})
+
+    def test_an_existing_table_keeps_its_types_and_a_key_must_fit(self):
+        job = self.mirror("CREATE TABLE old (id int PRIMARY KEY, n numeric); INSERT INTO old VALUES (1, 1.5)", native_types=False)
+        job.sink["native_types"] = True
+        job.reload()
+        self.verify(job, "INSERT INTO old VALUES (2, 'NaN'); CREATE TABLE new (n numeric, wide numeric(50), PRIMARY KEY (wide, n)); INSERT INTO new VALUES (1.5, 1e49)")
+        job.wait(lambda: job.table("new").rows(), "the new table")
+        self.assertEqual((job.table("old").values("n"), job.table("new").columns()), (["1.5", "NaN"], {"n": "decimal(38, 18)", "wide": "string"}))
+        job.source("INSERT INTO new VALUES (1 / 3.0, 1)")
+        job.complains("held.*key column new.n")
+
+
+class Plain(SinkCase):
+    def send(self, description, *rows):
+        lines = (json.dumps({"payload": json.dumps(row), "headers": [{"name": "sluice.schema", "value": description}]}) + "\n" for row in rows)
+        self.daemon.command("produce", "db/events", stdin="".join(lines))
+        self.settle()
+
+    def test_a_value_never_turns_a_described_column_into_text(self):
+        self.start(native_types=True, mode="upsert")
+        self.send("key(id) struct<id: int64, n: int64, at: timestamp(ns), day: date>", {"id": 1, "n": 9, "day": "soon", "guess": 1},
+                  {"id": 2, "at": "2024-01-02T03:04:05.000001001"}, {"id": 2.5}, {"id": 3, "guess": "x"}, {"id": 4, "day": "x", f"{ORIGINAL}day": "own"})
+        self.send("key(id) struct<id: int64, n: decimal(18,2), day: string>", {"id": 5, "n": 0.25, "day": "never"}, {"id": 1, "n": 9, "day": "2024-01-02"})
+        self.assertEqual(rows_of(self.table), {
+            1: {"n": "9.00", "day": "2024-01-02"}, 2: {"at": "2024-01-02T03:04:05.000001", "was at": "2024-01-02T03:04:05.000001001"},
+            4: {"was day": "own"}, 5: {"n": "0.25", "was day": "never"}})
+        self.assertEqual((self.dead_letters(), {code: found["subject"] for code, found in self.conditions().items()}),
+                         (2, {"value.rounded": "events.at", "value.replaced": "events.day"}))
+
+    def test_an_existing_table_keeps_its_types(self):
+        self.start()
+        self.write({"id": 1, "deep": json.loads("[" * 150 + "]" * 150)})
+        self.start(native_types=True)
+        self.send("struct<id: int64, at: timestamp(ns)>", {"id": 2, "at": "2024-01-02T03:04:05"}, {"id": "x"})
+        self.assertEqual((self.table.columns(), self.table.values("id")), ({"id": "long", "deep": "string", "at": "string"}, [1, 2]))
+
+
+if __name__ == "__main__":
+    main()
