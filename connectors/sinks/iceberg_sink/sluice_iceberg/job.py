@@ -3,7 +3,7 @@
 
 JOB = """
 [start]
-plugin_config = { url = "http://127.0.0.1:8181", namespace = "shop", table = "" }
+plugin_config = { url = "http://127.0.0.1:8181", namespace = "shop" }
 
 [[defaults]]
 edition = 2
