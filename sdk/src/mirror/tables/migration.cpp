@@ -14,8 +14,11 @@ std::string column_list(const std::set<std::string>& names) {
   return names.empty() ? "none" : fmt::format("({})", fmt::join(names, ", "));
 }
 
-std::string temporary_name(const TrackedColumn& column) {
-  return fmt::format("sluice_renaming_{}", column.id);
+void take_type(TrackedColumn& column, const TrackedColumn& wanted) {
+  column.type = wanted.type;
+  column.modifier = wanted.modifier;
+  column.base_type = wanted.base_type;
+  column.base_modifier = wanted.base_modifier;
 }
 
 }  // namespace
@@ -31,17 +34,37 @@ Migration::Migration(Workspace& work, const Wanted& wanted, TableFacts facts)
 
 void Migration::run() {
   match_columns();
-  check_key();
-  if (is_traced_) {
-    drop_columns();
-    work_.options.follow_migrations ? rename_columns() : note_renames();
+  const auto describe = [&](const std::vector<TrackedColumn>& columns) {
+    std::vector<PlanColumn> described;
+    for (const TrackedColumn& column : columns) {
+      const TrackedColumn* const source = source_of(column);
+      const std::int64_t position = source == nullptr ? 0 : source - wanted_.columns.data() + 1;
+      described.push_back({.name = column.name, .type = column.exact_type(), .key = column.key, .id = is_traced_ ? column.id : position});
+    }
+    return described;
+  };
+  const std::vector<PlanColumn> before = describe(layout_.columns);
+  const std::vector<PlanColumn> after = describe(wanted_.columns);
+  const FoundTable found = found_table();
+  const bool creates = work_.options.create_tables;
+  const bool migrates = work_.options.follow_migrations && is_traced_;
+  const ColumnPlan planned = plan(
+      before, after, found, {.may_add = creates, .may_retype = creates, .follows = true, .may_drop = migrates, .may_rename = migrates});
+  for (const ColumnStep& step : planned.steps) {
+    if (step.kind == ColumnStep::Kind::kAddKey) refuse_key();
+    if (step.kind != ColumnStep::Kind::kRename || !step.is_refused || !facts_.columns) continue;
+    throw TransientError("mirror.held", fmt::format("the source has renamed column {} to {}", step.old_name, step.name),
+                         {.hint = fmt::format("Rename it in table {}, or set `follow_migrations`.", name_)});
   }
-  for (const TrackedColumn& wanted : wanted_.columns) {
-    if (!may_have(wanted.name) || std::ranges::count(layout_.columns, wanted.name, &TrackedColumn::name) == 0) add_column(wanted);
-    retype_column(*std::ranges::find(layout_.columns, wanted.name, &TrackedColumn::name), wanted);
+  for (const ColumnStep& step : planned.steps) {
+    using enum ColumnStep::Kind;
+    if (step.kind == kDrop || (step.kind == kAbandon && is_traced_)) drop(step);
+    if (step.kind == kRename || step.kind == kAdopt || step.kind == kAdd) step.old_name.empty() ? add(step) : rename(step);
+    if (step.kind == kRetype) retype(step);
   }
   for (TrackedColumn& column : layout_.columns) {
     const TrackedColumn* const source = source_of(column);
+    if (source != nullptr) take_type(column, *source);
     if (!wanted_.columns.empty()) column.key = source != nullptr && source->key;
   }
   layout_.is_known = true;
@@ -72,133 +95,100 @@ const TrackedColumn* Migration::source_of(const TrackedColumn& column) const {
   return found == wanted_.columns.end() ? nullptr : &*found;
 }
 
-bool Migration::may_have(const std::string& column) const {
-  return !facts_.columns || std::ranges::count(*facts_.columns, column) > 0;
+const TrackedColumn& Migration::wanted_by(const ColumnStep& step) const {
+  return *std::ranges::find(wanted_.columns, step.wanted->name, &TrackedColumn::name);
 }
 
-void Migration::check_key() {
-  if (wanted_.columns.empty()) return;
+// A target without a schema has the columns that were written to it.
+FoundTable Migration::found_table() const {
+  FoundTable found;
+  if (facts_.columns) {
+    for (const std::string& name : *facts_.columns) found.columns.push_back({.name = name});
+  } else {
+    for (const TrackedColumn& column : layout_.columns) found.columns.push_back({.name = column.name});
+  }
+  if (facts_.key) found.keys.push_back({.columns = {facts_.key->begin(), facts_.key->end()}, .is_primary = true});
+  return found;
+}
+
+void Migration::refuse_key() {
   std::set<std::string> wanted;
   for (const TrackedColumn& column : wanted_.columns) {
     if (column.key) wanted.insert(column.name);
   }
-  std::set<std::string> known;  // under their new names
-  std::set<std::string> fixed;
-  for (const TrackedColumn& column : layout_.columns) {
-    const TrackedColumn* const source = source_of(column);
-    const std::string name = source == nullptr ? column.name + " (dropped)" : source->name;
-    if (column.key) known.insert(name);
-    // A crash may have come between a rename and the saving of the layout.
-    const auto is_column = [&](const std::string& key) {
-      if (may_have(column.name)) return key == column.name;
-      return key == temporary_name(column) || (key == name && std::ranges::count(layout_.columns, key, &TrackedColumn::name) == 0);
-    };
-    if (facts_.key && std::ranges::any_of(*facts_.key, is_column)) fixed.insert(name);
-  }
   if (facts_.key) {
     const std::set<std::string> actual(facts_.key->begin(), facts_.key->end());
-    const bool is_renamed = fixed == wanted && fixed.size() == actual.size();
-    if (is_renamed || (actual == wanted && (known == wanted || is_first_))) return;
     // The operator has created the table again.
-    if (actual == wanted && !work_.options.follow_migrations && work_.is_empty(work_.layouts.live(name_))) return;
+    if (actual == wanted && (is_first_ || (!work_.options.follow_migrations && work_.is_empty(work_.layouts.live(name_))))) return;
     throw TransientError(std::string(kValuesLost),
                          fmt::format("the key of table {} is {}, but the source's is {}", name_, column_list(actual), column_list(wanted)));
   }
-  if (is_first_ || layout_.columns.empty() || known == wanted) return;
+  if (is_first_) return;
+  std::set<std::string> known;  // under their new names
+  for (const TrackedColumn& column : layout_.columns) {
+    const TrackedColumn* const source = source_of(column);
+    if (column.key) known.insert(source == nullptr ? column.name + " (dropped)" : source->name);
+  }
   const std::string reason = fmt::format("its key has changed from {} to {}", column_list(known), column_list(wanted));
   if (wanted_.can_reload) throw TransientError(std::string(kValuesLost), reason);
   mark(kIncompleteCode, reason);
 }
 
-void Migration::drop_columns() {
-  for (std::size_t i = 0; i < layout_.columns.size();) {
-    const TrackedColumn column = layout_.columns[i];
-    if (source_of(column) != nullptr) {
-      ++i;
-      continue;
-    }
-    if (may_have(column.name) && work_.options.follow_migrations) {
-      alter({.kind = ChangeKind::kDrop, .before = table_column(column)});
-    } else if (may_have(column.name)) {
-      mark(kColumnsChangedCode, fmt::format("the source has dropped column {}, and `follow_migrations` is off", column.name));
-    }
-    layout_.columns.erase(layout_.columns.begin() + static_cast<std::ptrdiff_t>(i));
-    save();
+void Migration::drop(const ColumnStep& step) {
+  const auto column = std::ranges::find(layout_.columns, step.name, &TrackedColumn::name);
+  if (step.kind == ColumnStep::Kind::kDrop) {
+    alter({.kind = ChangeKind::kDrop, .before = table_column(*column)});
+  } else if (step.found != nullptr) {
+    mark(kColumnsChangedCode, fmt::format("the source has dropped column {}, and `follow_migrations` is off", step.name));
   }
-}
-
-// Columns that exchange their names pass through a free one.
-void Migration::rename_columns() {
-  const auto is_renamed = [&](const TrackedColumn& column) { return source_of(column)->name != column.name; };
-  const auto can_move = [&](const TrackedColumn& column) {
-    return is_renamed(column) && std::ranges::count(layout_.columns, source_of(column)->name, &TrackedColumn::name) == 0;
-  };
-  while (std::ranges::any_of(layout_.columns, is_renamed)) {
-    if (const auto free = std::ranges::find_if(layout_.columns, can_move); free != layout_.columns.end()) {
-      rename(*free, source_of(*free)->name);
-    } else {
-      TrackedColumn& column = *std::ranges::find_if(layout_.columns, is_renamed);
-      rename(column, temporary_name(column));
-    }
-  }
-}
-
-void Migration::rename(TrackedColumn& column, const std::string& name) {
-  TrackedColumn renamed = column;
-  renamed.name = name;
-  if (surely_has(column.name) && surely_has(name)) {
-    mark(kIncompleteCode, fmt::format("column {} was renamed to {}, which the target already had", column.name, name));
-  } else if (may_have(column.name)) {
-    alter({.kind = ChangeKind::kRename, .before = table_column(column), .after = table_column(renamed)});
-  }
-  column = std::move(renamed);
+  layout_.columns.erase(column);
   save();
 }
 
-// The operator renames the columns.
-void Migration::note_renames() {
-  for (const TrackedColumn& column : layout_.columns) {
-    const std::string& name = source_of(column)->name;
-    if (name == column.name || may_have(name)) continue;
-    throw TransientError("mirror.held", fmt::format("the source has renamed column {} to {}", column.name, name),
-                         {.hint = fmt::format("Rename it in table {}, or set `follow_migrations`.", name_)});
+void Migration::rename(const ColumnStep& step) {
+  TrackedColumn& column = *std::ranges::find(layout_.columns, step.before->id, &TrackedColumn::id);
+  TrackedColumn renamed = column;
+  renamed.name = step.name;
+  const bool migrates = work_.options.follow_migrations;
+  if (!migrates && (step.loses_values || step.is_refused)) {
+    mark(kColumnsChangedCode,
+         fmt::format("the source has renamed column {} to {}, and `follow_migrations` is off", column.name, step.name));
+  } else if (step.loses_values) {
+    mark(kIncompleteCode, fmt::format("column {} was renamed to {}, which the target already had", column.name, step.name));
+  } else if (step.kind == ColumnStep::Kind::kRename) {
+    alter({.kind = ChangeKind::kRename, .before = table_column(column), .after = table_column(renamed)});
   }
-  for (TrackedColumn& column : layout_.columns) {
-    const std::string& name = source_of(column)->name;
-    if (name != column.name && may_have(column.name)) {
-      mark(kColumnsChangedCode, fmt::format("the source has renamed column {} to {}, and `follow_migrations` is off", column.name, name));
-    }
-    column.name = name;
-  }
+  column = std::move(renamed);
+  // Otherwise two columns may share a name until all have their new ones.
+  if (migrates) save();
 }
 
-void Migration::add_column(const TrackedColumn& wanted) {
-  const bool was_known = std::ranges::count(layout_.columns, wanted.name, &TrackedColumn::name) > 0;
-  const bool is_missing = !may_have(wanted.name);
-  if (is_missing && !work_.options.create_tables) {
+void Migration::add(const ColumnStep& step) {
+  const TrackedColumn& wanted = wanted_by(step);
+  const bool is_missing = step.kind == ColumnStep::Kind::kAdd && facts_.columns;
+  if (is_missing && step.is_refused) {
     throw TransientError("mirror.held", fmt::format("table {} has no column {}", name_, wanted.name),
                          {.hint = "Add it, or set `create_tables`."});
   }
-  if (is_missing && (was_known || (is_first_ && is_traced_ && !wanted_.was_loaded))) {
+  if (is_missing && (step.before != nullptr || (is_first_ && is_traced_ && !wanted_.was_loaded))) {
     mark(kIncompleteCode, fmt::format("its rows were written without column {}", wanted.name));
   }
   const bool adds = is_missing || (!facts_.columns && !is_first_ && work_.options.create_tables);
   if (adds) alter({.kind = ChangeKind::kAdd, .after = table_column(wanted)});
-  if (!was_known) {
+  if (step.before == nullptr) {
     layout_.columns.push_back(wanted);
     if (!is_traced_) layout_.columns.back().id = 0;
+  } else if (adds && step.before->type != step.type) {
+    retype(step);  // a staging table may still have the column
   }
   if (adds) save();
 }
 
-void Migration::retype_column(TrackedColumn& column, const TrackedColumn& wanted) {
-  const bool alters = column.exact_type() != wanted.exact_type() && work_.options.create_tables;
-  if (alters) alter({.kind = ChangeKind::kRetype, .before = table_column(column), .after = table_column(wanted)});
-  column.type = wanted.type;
-  column.modifier = wanted.modifier;
-  column.base_type = wanted.base_type;
-  column.base_modifier = wanted.base_modifier;
-  if (alters) save();
+void Migration::retype(const ColumnStep& step) {
+  TrackedColumn& column = *std::ranges::find(layout_.columns, step.name, &TrackedColumn::name);
+  alter({.kind = ChangeKind::kRetype, .before = table_column(column), .after = table_column(wanted_by(step))});
+  take_type(column, wanted_by(step));
+  save();
 }
 
 void Migration::alter(const ColumnChange& change) {
@@ -207,9 +197,6 @@ void Migration::alter(const ColumnChange& change) {
   if (!layout_.is_outdated) work_.target.alter(work_.layouts.live(name_), change);
   // A new snapshot replaces the staging table.
   if (layout_.has_staging && !wanted_.refills) work_.target.alter(work_.layouts.staging(name_), change);
-  if (!facts_.columns) return;
-  std::erase(*facts_.columns, change.before.name);
-  if (change.kind != ChangeKind::kDrop) facts_.columns->push_back(change.after.name);
 }
 
 // Tables that share a target take turns as its last writer, which needs no barrier.
