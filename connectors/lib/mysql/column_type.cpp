@@ -4,7 +4,34 @@
 #include <charconv>
 #include <map>
 
+#include <sluice/values/times.hpp>
+
 namespace sluice::mysql {
+namespace {
+
+constexpr int kMariadbJsonDepth = 31;
+constexpr int kMysqlJsonDepth = 99;
+
+bool nests_beyond(std::string_view json, int limit) {
+  int depth = 0;
+  bool in_string = false;
+  for (std::size_t at = 0; at < json.size() && depth <= limit; ++at) {
+    const char c = json[at];
+    if (c == '\\') ++at;
+    if (c == '"') in_string = !in_string;
+    if (!in_string) depth += static_cast<int>(c == '[' || c == '{') - static_cast<int>(c == ']' || c == '}');
+  }
+  return depth > limit;
+}
+
+template <int kLimit>
+values::Fit limit_nesting(values::Value& json) {
+  if (!nests_beyond(json.text, kLimit)) return values::Fit::kExact;
+  json.reset();
+  return values::Fit::kReplaced;
+}
+
+}  // namespace
 
 ColumnType ColumnType::parse(std::string_view text) {
   static const std::map<std::string_view, std::int64_t> kBytes = {{"tinytext", 0xFF}, {"text", 0xFFFF}, {"mediumtext", 0xFFFFFF},
@@ -30,6 +57,40 @@ unsigned ColumnType::integer_bits() const {
       {"tinyint", 8}, {"smallint", 16}, {"mediumint", 24}, {"int", 32}, {"bigint", 64}};
   const auto bits = kBits.find(base);
   return bits == kBits.end() ? 0 : bits->second;
+}
+
+TypeKind ColumnType::kind() const {
+  using enum TypeKind;
+  static const std::map<std::string_view, TypeKind> kKinds = {
+      {"tinyint", kInt16},      {"smallint", kInt16},      {"mediumint", kInt32}, {"int", kInt32}, {"bigint", kInt64},
+      {"float", kFloat},        {"double", kDouble},       {"decimal", kDecimal}, {"date", kDate}, {"time", kTime},
+      {"datetime", kTimestamp}, {"timestamp", kTimestamp}, {"json", kJson}};
+  if (const auto found = kKinds.find(base); found != kKinds.end()) return found->second;
+  if (base.ends_with("char") || base.ends_with("text")) return kString;
+  return base.ends_with("binary") || base.ends_with("blob") || is_geometry(base) || base == "vector" ? kBinary : kOther;
+}
+
+values::Storage ColumnType::storage() const {
+  if (name == "json")
+    return {.kind = TypeKind::kJson, .adjust = base == "json" ? limit_nesting<kMysqlJsonDepth> : limit_nesting<kMariadbJsonDepth>};
+  values::Storage held{.kind = name == "tinyint(1)" ? TypeKind::kBool : kind(), .has_non_finite = false};
+  if (held.kind == TypeKind::kDecimal) {
+    held.precision = static_cast<int>(length);
+    held.scale = static_cast<int>(scale);
+  }
+  if (held.kind == TypeKind::kTime || held.kind == TypeKind::kTimestamp) held.scale = static_cast<int>(length);
+  if (held.kind == TypeKind::kDate || held.kind == TypeKind::kTimestamp) {
+    constexpr std::int64_t kYear1 = -719'162;  // in days since 1970
+    constexpr std::int64_t kYear10000 = 2'932'897;
+    const std::int64_t day = held.kind == TypeKind::kDate ? 1 : values::kDaySeconds * values::counts_per_second(held.scale);
+    held.min = kYear1 * day;
+    held.max = (kYear10000 * day) - 1;
+  }
+  return held;
+}
+
+bool ColumnType::is_too_deep(std::string_view json) const {
+  return nests_beyond(json, base == "json" ? kMysqlJsonDepth : kMariadbJsonDepth);
 }
 
 bool is_geometry(std::string_view base) {

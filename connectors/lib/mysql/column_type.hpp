@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include <sluice/values/storage.hpp>
+
 namespace sluice::mysql {
 
 // The type of a target column.
@@ -19,6 +21,12 @@ struct ColumnType {
   [[nodiscard]] static ColumnType parse(std::string_view text);
   // 0 for other types.
   [[nodiscard]] unsigned integer_bits() const;
+  // MariaDB's JSON is a string.
+  [[nodiscard]] TypeKind kind() const;
+  // What a column holds that mysql_sink has created with this type.
+  [[nodiscard]] values::Storage storage() const;
+  // Whether a JSON column would reject the document for its nesting.
+  [[nodiscard]] bool is_too_deep(std::string_view json) const;
 };
 
 // `base` is a ColumnType::base.

@@ -14,6 +14,10 @@
 
 #include <sluice/change/table_info.hpp>
 #include <sluice/compare/arguments.hpp>
+#include <sluice/values/scalars.hpp>
+#include <sluice/values/widening.hpp>
+
+#include "connectors/lib/sql/row_fitter.hpp"
 
 namespace sluice::mysql {
 namespace {
@@ -27,8 +31,8 @@ Form own_form(const Table::Definition& column) {
       {"enum", Form::kText},      {"set", Form::kText},      {"uuid", Form::kText},   {"inet4", Form::kText},  {"inet6", Form::kText}};
   if (column.type.name == "json") return Form::kJson;
   if (column.type.integer_bits() != 0) return Form::kNumber;
-  if (column.column.kind == ColumnKind::kText) return Form::kText;
-  if (column.column.kind == ColumnKind::kBinary) return Form::kBytes;
+  if (column.column.kind == TypeKind::kString && column.type.base != "char") return Form::kText;
+  if (column.column.kind == TypeKind::kBinary) return Form::kBytes;
   const auto found = kForms.find(column.type.base);
   return found == kForms.end() ? Form::kNone : found->second;
 }
@@ -44,6 +48,22 @@ bool is_number_literal(std::string_view text) {
   double value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   return error == std::errc() && end == text.data() + text.size() && std::isfinite(value);
+}
+
+// An original stands for the stored value only while that is the one which the sink has derived from it.
+bool is_derived_from(std::string_view original, std::optional<std::string_view> stored, const Table::Definition& column) {
+  if (column.type.name == "json") return !stored && column.type.is_too_deep(original);
+  values::Value value;
+  if (values::decode_scalar(original, column.column.storage, value) == values::Fit::kExact) return false;
+  if (value.is_null() || !stored) return value.is_null() && !stored;
+  const auto canonical = [&](std::string_view text) {
+    std::string out;
+    compare::append_canonical(own_form(column), text, out);
+    return out;
+  };
+  std::string derived;
+  sql::append_stored_text(value, sql::ValueSyntax::kMysql, derived);
+  return canonical(derived) == canonical(*stored);
 }
 
 // MySQL caches AUTO_INCREMENT in information_schema. MariaDB skips the comment.
@@ -126,7 +146,7 @@ std::string ComparedTable::value_of(const compare::Column& column) const {
     // The server prints only six digits of a FLOAT.
     return name + (target.type.base == "float" || target.type.base == "double" ? " + 0e0" : target.type.base == "bit" ? " + 0" : "");
   }
-  std::string text = target.column.kind == ColumnKind::kBinary ? name : fmt::format("CONVERT({} USING utf8mb4)", name);
+  std::string text = target.column.kind == TypeKind::kBinary ? name : fmt::format("CONVERT({} USING utf8mb4)", name);
   if (target.type.base == "bit") text = fmt::format("LPAD(BIN({}), {}, '0')", name, target.type.length);
   if (column.replaces_nul) text = fmt::format("REPLACE({}, _utf8mb4 X'00', _utf8mb4 X'E29080')", text);
   if (column.form == Form::kPadded) text = fmt::format("RTRIM({})", text);
@@ -139,6 +159,16 @@ void ComparedTable::select(const std::vector<compare::Column>& columns, const co
     sql::append_item(select_list_, value_of(columns[i]));
     if (table_.definition(columns[i].name)->type.base == "float") float_positions_.push_back(i);
   }
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    const Definition* const target = table_.definition(columns[i].name);
+    const Column* const originals = target->column.originals;
+    // A source's own column of originals is ordinary data.
+    if (originals == nullptr || (hides_ && hides_(originals->name)) ||
+        std::ranges::count(columns, originals->name, &compare::Column::name) > 0)
+      continue;
+    sql::append_item(select_list_, originals->quoted);
+    replaceable_.push_back({.position = i, .target = target});
+  }
   const std::vector<std::string> key = compare::key_names(columns);
   for (const std::string& name : index.columns) {
     key_parts_.push_back({.position = static_cast<std::size_t>(std::ranges::find(key, name) - key.begin()),
@@ -150,7 +180,7 @@ void ComparedTable::select(const std::vector<compare::Column>& columns, const co
 std::optional<std::string> ComparedTable::literal_of(const KeyPart& part, const compare::Key& key) const {
   const std::string& value = key.at(part.position);
   // The server compares a number with a string as doubles.
-  if (part.target->column.kind == ColumnKind::kNumber) return is_number_literal(value) ? std::optional(value) : std::nullopt;
+  if (values::is_number_kind(part.target->column.kind)) return is_number_literal(value) ? std::optional(value) : std::nullopt;
   if (part.form == Form::kTime && value == "-infinity") return sql_.literal(sql::kZeroDate);
   if (part.form != Form::kBytes) return sql_.literal(value);
   const bool is_hex =
@@ -177,13 +207,18 @@ std::string ComparedTable::bound_condition(const compare::Key& bound, std::strin
 void ComparedTable::read(const std::string& clauses, const compare::RowVisitor& visit) {
   std::vector<std::string> floats(float_positions_.size());
   sql_.stream(fmt::format("SELECT {} FROM {} {}", select_list_, table_.quoted(), clauses), [&](Connection::Values row) {
-    const Connection::Values values = row.subspan(1);
+    const Connection::Values values = row.subspan(1, row.size() - 1 - replaceable_.size());
     for (std::size_t i = 0; i < floats.size(); ++i) {
       std::optional<std::string_view>& value = values[float_positions_[i]];
       if (!value) continue;
       floats[i].clear();
       compare::append_canonical(Form::kFloat, *value, floats[i]);
       value = floats[i];
+    }
+    for (std::size_t i = 0; i < replaceable_.size(); ++i) {
+      const auto& [position, target] = replaceable_[i];
+      const std::optional<std::string_view> original = row[1 + values.size() + i];
+      if (original && is_derived_from(*original, values[position], *target)) values[position] = original;
     }
     visit({.values = values});
   });

@@ -39,6 +39,10 @@ class ComparedTable final : public compare::Table {
 
  private:
   using Definition = mysql::Table::Definition;
+  struct Replaceable {
+    std::size_t position;
+    const Definition* target;
+  };
   struct KeyPart {
     std::size_t position;  // in a compare::Key
     const Definition* target;
@@ -58,6 +62,7 @@ class ComparedTable final : public compare::Table {
   mysql::Table table_;
   std::string select_list_;
   std::vector<std::size_t> float_positions_;
+  std::vector<Replaceable> replaceable_;  // their originals follow the compared values
   std::vector<KeyPart> key_parts_;
 };
 

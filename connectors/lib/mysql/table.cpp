@@ -7,33 +7,36 @@
 
 #include <algorithm>
 
+#include "connectors/lib/sql/column_widening.hpp"
+
 namespace sluice::mysql {
 namespace {
 
-ColumnKind kind_of(std::string_view type) {
-  type = type.substr(0, type.find_first_of("( "));
-  if ((type.ends_with("int") && !type.ends_with("point")) || type == "decimal" || type == "double") return ColumnKind::kNumber;
-  if (type == "float") return ColumnKind::kFloat;
-  if (type == "bit") return ColumnKind::kBit;
-  if (type == "char") return ColumnKind::kChar;
-  if (type == "varchar" || type.ends_with("text")) return ColumnKind::kText;
-  if (type.ends_with("binary") || type.ends_with("blob") || is_geometry(type) || type == "vector") return ColumnKind::kBinary;
-  return type == "datetime" || type == "timestamp" ? ColumnKind::kDateTime : ColumnKind::kOther;
+void describe_values(Column& column, const ColumnType& type, std::string_view comment) {
+  column.kind = type.kind();
+  column.base_type = type.base;
+  column.storage = type.storage();
+  column.chosen = sql::type_in_comment(comment);
+  if (!column.chosen) return;
+  if (column.chosen->accepts_count) column.storage.count_digits = column.chosen->scale;
+  if (column.chosen->kind != TypeKind::kList || type.name != "json") return;
+  column.storage = values::Storage::of(*column.chosen);
+  column.storage.nests = true;
 }
 
 }  // namespace
 
-Table::Table(Connection& sql, std::string_view name, Use use) : quoted_(quote_name(name)) {
+Table::Table(Connection& sql, std::string_view name, Use use) : name_(name), quoted_(quote_name(name)) {
   try {
     create_ = sql.query("SHOW CREATE TABLE " + quoted_).at(0).at(1);
   } catch (const ServerError& error) {
     // Grants on columns suffice for reading, but not for this statement.
     if (use == Use::kWrite || error.number() != ER_TABLEACCESS_DENIED_ERROR) throw;
   }
-  // Field, Type, Collation, Null, Key, Default, Extra
+  // Field, Type, Collation, Null, Key, Default, Extra, Privileges, Comment
   for (const auto& row : sql.query("SHOW FULL COLUMNS FROM " + quoted_)) {
     const bool generated = row.at(6).find(" GENERATED") != std::string::npos;
-    Definition column{.column = {.name = row[0], .quoted = quote_name(row[0]), .kind = kind_of(row[1]), .generated = generated},
+    Definition column{.column = {.name = row[0], .quoted = quote_name(row[0]), .generated = generated, .is_key = row[4] == "PRI"},
                       .type = ColumnType::parse(row[1]),
                       .collation = row[2],
                       .position = std::ssize(columns_) + 1,
@@ -42,9 +45,11 @@ Table::Table(Connection& sql, std::string_view name, Use use) : quoted_(quote_na
     // MariaDB's JSON is LONGTEXT with a check.
     if (row[1] == "longtext" && create_.find(fmt::format("json_valid({})", column.column.quoted)) != std::string::npos)
       column.type.name = "json";
+    describe_values(column.column, column.type, row.at(8));
     columns_[lower_case(row[0])] = std::move(column);
     if (row.at(2).ends_with("_ci") && (row.at(4) == "PRI" || row.at(4) == "UNI")) case_insensitive_key_ = true;
   }
+  for (auto& [lower_name, each] : columns_) each.column.originals = find(values::original_column(each.column.name));
   // Table, Non_unique, Key_name, Seq_in_index, Column_name, Collation, Cardinality, Sub_part. An index on a prefix matches no key.
   for (const auto& row : sql.query("SHOW INDEX FROM " + quoted_ + " WHERE Non_unique = 0")) {
     unique_indexes_[row.at(2)].insert(row.at(7).empty() ? find(row.at(4)) : nullptr);
@@ -87,8 +92,7 @@ bool Table::has_unique(const Key& key) const {
 }
 
 bool Table::equates_texts(const Column& column, std::string_view exact_collation) const {
-  const bool is_text = column.kind == ColumnKind::kText || column.kind == ColumnKind::kChar;
-  return is_text && definition(column.name)->collation != exact_collation;
+  return column.kind == TypeKind::kString && definition(column.name)->collation != exact_collation;
 }
 
 void Table::require_unique(const Key& key) const {

@@ -12,7 +12,7 @@
 
 namespace sluice::mysql {
 
-using sql::Column, sql::ColumnKind;
+using sql::Column;
 
 // The definition of a table, as the server reports it.
 class Table {
@@ -35,6 +35,7 @@ class Table {
   Table(const Table&) = delete;
   Table& operator=(const Table&) = delete;
 
+  [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] const std::string& quoted() const { return quoted_; }
   // The result of SHOW CREATE TABLE.
   [[nodiscard]] const std::string& create_statement() const { return create_; }
@@ -54,6 +55,7 @@ class Table {
   [[nodiscard]] bool has_case_insensitive_key() const { return case_insensitive_key_; }
 
  private:
+  std::string name_;
   std::string quoted_;
   std::string create_;
   Definitions columns_;

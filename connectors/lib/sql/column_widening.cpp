@@ -4,46 +4,22 @@
 #include <algorithm>
 #include <stdexcept>
 
+#include <sluice/values/widening.hpp>
+
 namespace sluice::sql {
 namespace {
 
 constexpr std::string_view kTypeCommentStart = "Type chosen by Sluice: ";
 
-bool is_integer_kind(TypeKind kind) {
-  return kind >= TypeKind::kInt16 && kind <= TypeKind::kInt64;
-}
-
-bool is_number_kind(TypeKind kind) {
-  return kind >= TypeKind::kInt16 && kind <= TypeKind::kDecimal;
-}
-
-bool is_time_kind(TypeKind kind) {
-  return kind >= TypeKind::kDate && kind <= TypeKind::kTimestampTz;
-}
-
-Type as_decimal(const Type& number) {
-  if (number.kind == TypeKind::kDecimal) return number;
-  if (!is_integer_kind(number.kind)) return {.kind = TypeKind::kDecimal};
-  return {.kind = TypeKind::kDecimal, .precision = number.kind == TypeKind::kInt16 ? 5 : number.kind == TypeKind::kInt32 ? 10 : 19};
-}
-
-Type common_number(const Type& present, const Type& needed) {
-  const auto [low, high] = std::minmax(present.kind, needed.kind);
-  if (is_integer_kind(high) || (high != TypeKind::kDecimal && !is_integer_kind(low))) return {.kind = high};
-  if (high == TypeKind::kDouble && low < TypeKind::kInt64) return {.kind = high};
-  Type a = as_decimal(present);
-  const Type b = as_decimal(needed);
-  if (a.precision != 0 && b.precision != 0 && a.scale >= b.scale && a.precision - a.scale >= b.precision - b.scale) return a;
-  if (a.precision == 0 || b.precision == 0 || std::max(a.precision, b.precision) > kOpenPrecision) return {.kind = TypeKind::kDecimal};
-  return {.kind = TypeKind::kDecimal, .precision = kOpenPrecision, .scale = std::max(a.scale, b.scale)};
-}
-
 }  // namespace
 
+bool has_type_comment(TypeKind kind, bool native_types) {
+  return kind == TypeKind::kBool || kind == TypeKind::kUuid || values::is_number_kind(kind) || values::is_time_kind(kind) ||
+         (native_types && kind == TypeKind::kBinary);
+}
+
 std::string type_comment(const Type& type) {
-  const bool can_widen =
-      type.kind == TypeKind::kBool || type.kind == TypeKind::kUuid || is_number_kind(type.kind) || is_time_kind(type.kind);
-  return can_widen ? std::string(kTypeCommentStart) + format_type(type) : "";
+  return std::string(kTypeCommentStart) + format_type(type);
 }
 
 std::optional<Type> type_in_comment(std::string_view comment) {
@@ -55,15 +31,32 @@ std::optional<Type> type_in_comment(std::string_view comment) {
   }
 }
 
-std::optional<Type> wider_type(const Type& present, const Type& needed) {
-  if (needed.kind == TypeKind::kUnknown) return std::nullopt;
-  Type common{.kind = TypeKind::kString};
-  if (is_number_kind(present.kind) && is_number_kind(needed.kind)) {
-    common = common_number(present, needed);
-  } else if (present.kind == needed.kind) {
-    common = is_time_kind(present.kind) && needed.scale > present.scale ? needed : present;
+mirror::PlanPolicy load_policy(const SinkSettings& settings, const TableSchema* described) {
+  // A file's description comes from its values, but a database declares its types. A key has no other way to keep the row.
+  const auto widen = [described](const mirror::PlanColumn& found, const mirror::PlanColumn& wanted) {
+    std::optional<Type> type = values::common_type(found.type, wanted.type);
+    const TableColumn* const declared = type || described == nullptr ? nullptr : described->find(wanted.name);
+    if (declared != nullptr && declared->type == wanted.type && (described->has_database_text || found.key))
+      type = Type{.kind = TypeKind::kString};
+    return type;
+  };
+  return {.may_add = settings.may_add_column(), .widens_to_text = !settings.native_types, .widen = widen};
+}
+
+std::vector<std::string> described_key(const SinkSettings& settings, const TableSchema& described) {
+  if (settings.native_types) return sluice::key_names(described.columns);
+  std::vector<std::string> key;
+  for (const TableColumn& column : described.columns) {
+    if (column.key) key.push_back(column.name);
   }
-  return common == present ? std::nullopt : std::optional(common);
+  return key;
+}
+
+Type with_microseconds(Type type) {
+  constexpr int kMicrosecondDigits = 6;
+  if (values::is_time_kind(type.kind)) type.scale = std::min(type.scale, kMicrosecondDigits);
+  for (Type& child : type.children) child = with_microseconds(child);
+  return type;
 }
 
 }  // namespace sluice::sql

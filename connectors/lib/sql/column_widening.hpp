@@ -6,18 +6,23 @@
 #include <string>
 #include <string_view>
 
-#include <sluice/change/type.hpp>
+#include <sluice/change/table.hpp>
+#include <sluice/mirror/column_plan.hpp>
+
+#include "connectors/lib/sql/sink_settings.hpp"
 
 namespace sluice::sql {
 
-// A description with this many digits gives only the scale.
-inline constexpr int kOpenPrecision = 38;
-
-// The comment for a new column. Empty for the types that are never widened.
+// True for the scalar types whose new columns get a comment.
+[[nodiscard]] bool has_type_comment(TypeKind kind, bool native_types);
 [[nodiscard]] std::string type_comment(const Type& type);
 // Nothing for any other comment.
 [[nodiscard]] std::optional<Type> type_in_comment(std::string_view comment);
-// The narrowest type that holds the values of both, which is a string if they have nothing else in common. Nothing if `present` does.
-[[nodiscard]] std::optional<Type> wider_type(const Type& present, const Type& needed);
+// `described` may be null, and must outlive the result.
+[[nodiscard]] mirror::PlanPolicy load_policy(const SinkSettings& settings, const TableSchema* described);
+// The key of a new table. Without `native_types`, it has the order of the columns.
+[[nodiscard]] std::vector<std::string> described_key(const SinkSettings& settings, const TableSchema& described);
+// The type with at most microseconds, which is all that both databases store.
+[[nodiscard]] Type with_microseconds(Type type);
 
 }  // namespace sluice::sql

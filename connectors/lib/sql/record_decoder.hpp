@@ -8,26 +8,24 @@
 
 #include <sluice/change/table_schema.hpp>
 #include <sluice/mirror/row_change.hpp>
+#include <sluice/values/storage.hpp>
 
 #include "connectors/lib/sql/session.hpp"
 #include "connectors/lib/sql/sink_settings.hpp"
-
-namespace sluice::sql {
-
-// Selects how a value is converted. Each dialect uses the kinds that it must tell apart.
-enum class ColumnKind : std::uint8_t { kText, kChar, kNumber, kFloat, kBit, kBinary, kDateTime, kJson, kArray, kOther };
-
-}  // namespace sluice::sql
 
 // A column of a target table.
 struct sluice::mirror::TargetColumn {
   std::string name;
   std::string quoted;
-  std::string type = {};  // as the server formats it; only for dialects that cast values
-  sql::ColumnKind kind = sql::ColumnKind::kOther;
+  std::string type = {};             // as the server formats it; only for dialects that cast values
+  TypeKind kind = TypeKind::kOther;  // only as exact as the dialect needs it to write a value
   bool generated = false;
   bool identity_always = false;
-  std::string base_type = {};  // like `type`, but that of a domain's values
+  std::string base_type = {};               // like `type`, but that of a domain's values; in MySQL, the type without its arguments
+  bool is_key = false;                      // in the primary key
+  std::optional<Type> chosen = {};          // the type in its comment; see column_widening.hpp
+  values::Storage storage = {};             // valid if it has one
+  const TargetColumn* originals = nullptr;  // the column for its values that do not fit
 };
 
 namespace sluice::sql {

@@ -32,6 +32,7 @@ struct SinkSettings {
   bool ignore_unknown_fields = false;
   bool apply_truncates = true;
   bool create_tables = false;
+  bool native_types = false;
   bool drop_columns = true;
   bool keep_existing_rows = false;
 
@@ -42,6 +43,8 @@ struct SinkSettings {
 
   template <typename C>
   static void bind_description(Binding<C>& b) {
+    b.template optional<bool>("native_types", &C::native_types, false,
+                              "With `create_tables`, prefer native types to text, and keep a value that does not fit beside its column.");
     b.template optional<bool>("follow_description", &C::follow_description, false,
                               "Take each record's table and key from its header `sluice.schema`. A tombstone then deletes in every mode.");
     b.template optional<Creation>("create_scope", &C::create_scope, Creation::kAll,
@@ -49,6 +52,7 @@ struct SinkSettings {
   }
   [[nodiscard]] bool may_create_table() const { return create_tables && create_scope != Creation::kColumns; }
   [[nodiscard]] bool may_add_column() const { return create_tables && create_scope != Creation::kTables; }
+  [[nodiscard]] bool fits_values() const { return native_types && create_tables; }
   // Sets table_is_template.
   void find_placeholders();
   // The configured table, or else `fallback`, which is the rendered name if `table` is a template.

@@ -64,6 +64,33 @@ class RowTables:
         self.run_job()
         self.assertEqual(self.select("a, b, n", "t ORDER BY n LIMIT 1"), [["yes", "0", "007"]])
 
+    def test_native_types_keep_values_that_do_not_fit(self):
+        self.deploy_sink(mode="upsert", native_types=True)
+        description = 'key("k", "id") struct<id: int64, k: int32, n: int32, raw: binary, at: timestamptz(ns), days: list<date>, doc: json>'
+        good = {"k": 1, "n": 9, "raw": "JgEFhsOAHkDEQHVaw4/Cbw==", "at": "2025-07-08T09:24:12.861+00:00", "days": ["2024-01-01", None], "doc": "a"}
+        odd = {"k": 1, "n": "it's", "raw": "?", "at": "2024-01-01T01:00:00.999999999+01:00", "days": ["-0043-03-15"]}
+        self.deploy_stream("a", "t", description, {"id": 1} | odd, {"id": 2} | odd, {"id": 1} | good)
+        self.deploy_stream("b", "bad_key", description, {"id": 1} | good, {"id": 1.5} | good)
+        self.assertIn("1 dead letter", self.run_job(code=1))
+        self.assertEqual(self.select("n, _sluice_original_n, length(raw), _sluice_original_raw, _sluice_original_at, doc", "t ORDER BY id"),
+                         [["9", None, "16", None, None, '"a"'], [None, "it's", None, "?", odd["at"], None]])
+        self.assertEqual(self.select("id", "t WHERE at IN ('2024-01-01 00:00:00.999999', '2025-07-08 09:24:12.861') ORDER BY at"), [["2"], ["1"]])
+        self.assertRegex(self.select("days", "t WHERE id = 2")[0][0], "0044-03-15 BC|-0043-03-15")
+        self.assertEqual(self.select("column_name", f"information_schema.key_column_usage WHERE table_schema IN ('public', '{self.name}') "
+                                     "AND table_name = 't' ORDER BY ordinal_position"), [["k"], ["id"]])
+
+    def test_native_types_never_become_text(self):
+        self.deploy_sink(native_types=True)
+        self.deploy_source("csv", "c", format="csv", **{"csv.infer_types": True})
+        self.daemon.write("csv-1", "id,n\n1,9\n")
+        self.run_job()
+        self.daemon.write("csv-2", "id,n\n2,10\n2.5,n/a\n")
+        self.daemon.write("rows-1", '{"id": 1, "b": true, "n": 1}\n{"id": 2.5, "b": "yes", "n": "007"}\n')
+        self.deploy_source("rows", "t")
+        self.assertIn("do not fit column c.n", self.run_job(code=1))
+        self.assertEqual(self.select("max(n), max(_sluice_original_n), max(id)", "c"), [["10", "n/a", "2.5"]])
+        self.assertEqual(self.select("b, _sluice_original_b, n, _sluice_original_n", "t WHERE id = 2.5"), [[None, "yes", "7", "007"]])
+
     def test_an_existing_column_rounds_nothing(self):
         self.sql(f"CREATE TABLE t (x decimal(5,1), n int, at {self.seconds})")
         self.deploy_sink()

@@ -16,8 +16,33 @@ std::string MysqlBulkDialect::literal(std::size_t level, const cdc::ColumnValue&
   const bool is_assigned = level == 0 && std::ranges::count(operation_.change.values, value) > 0;
   if (is_assigned) writer_.prepare(target, change);
   std::string text;
-  append_value(sql_, target, change, change.values.at(0), text);
+  append_value(sql_, change, change.values.at(0), text);
   return text;
+}
+
+bool MysqlBulkDialect::selects_by_misfits() {
+  const cdc::BulkChange& change = operation_.change;
+  bool found = false;
+  const auto check = [&](std::size_t level, const std::string& name) { found = found || live(level).require(name).originals != nullptr; };
+  for (std::size_t level = 0; level < change.path.size(); ++level) {
+    for (const std::string& name : change.path[level].columns) check(level, name);
+    for (const std::string& name : change.path[level].referenced) check(level + 1, name);
+  }
+  for (const cdc::BulkChange::Term& term : change.terms) check(change.path.size(), term.column);
+  return found;
+}
+
+std::vector<cdc::ColumnValue> MysqlBulkDialect::values_with_originals() {
+  std::vector<cdc::ColumnValue> all = operation_.change.values;
+  JsonDocument document;
+  for (const cdc::ColumnValue& value : operation_.change.values) {
+    RowChange change{.values = {{.name = value.column, .value = document.parse(value.value)}}, .source_columns = operation_.source_columns};
+    writer_.prepare(live(0), change);
+    const Field& last = change.values.back();
+    if (std::ranges::count(all, last.name, &cdc::ColumnValue::column) == 0)
+      all.push_back({.column = std::string(last.name), .value = last.value.is_null() ? "null" : cdc::json_quote(last.bytes)});
+  }
+  return all;
 }
 
 // The first test can use an index.
@@ -31,7 +56,7 @@ std::vector<std::string> MysqlBulkDialect::self_updating_columns() {
   std::vector<std::string> names;
   for (const mirror::TrackedColumn& tracked : operation_.tables.at(0)->columns) {
     const Column* const column = live(0).find(tracked.target_name());
-    if (column != nullptr && column->kind == ColumnKind::kDateTime && !column->generated) names.push_back(tracked.target_name());
+    if (column != nullptr && column->kind == TypeKind::kTimestamp && !column->generated) names.push_back(tracked.target_name());
   }
   return names;
 }

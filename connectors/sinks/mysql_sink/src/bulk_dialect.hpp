@@ -23,6 +23,11 @@ class MysqlBulkDialect final : public sql::BulkDialect {
   [[nodiscard]] std::string equal(std::size_t level, const std::string& name, const std::string& left, const std::string& right) override;
   [[nodiscard]] std::vector<std::string> self_updating_columns() override;
 
+  // Whether rows are selected by a column that may have other values than the source's.
+  [[nodiscard]] bool selects_by_misfits();
+  // The assigned values, followed by those for their columns of originals.
+  [[nodiscard]] std::vector<cdc::ColumnValue> values_with_originals();
+
  private:
   [[nodiscard]] const Table& live(std::size_t level) { return writer_.table(operation_.tables.at(level)->target.table); }
 

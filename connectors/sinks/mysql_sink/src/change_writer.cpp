@@ -1,12 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "change_writer.hpp"
 
+#include <mysqld_error.h>
+
 #include <algorithm>
 
 #include <fmt/format.h>
 
 #include <sluice/change/fingerprint.hpp>
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
+#include "table_state.hpp"
 
 namespace sluice::mysql_sink {
 namespace {
@@ -68,14 +71,38 @@ void ChangeWriter::prepare(const Table& table, RowChange& change) {
   if (fit == fits.end()) {
     // A MySQL source usually has the same collation, and a collision holds the table.
     if (change.source_columns.find(cdc::kMysqlTypePrefix) == std::string_view::npos) warn_about_collation(table);
-    fit = fits.try_emplace(std::string(change.source_columns), table, change.source_columns, exact_collation_).first;
+    const bool fits_values = settings_.fits_values() && (change.is_debezium || DdlNote::is_on(table));
+    fit = fits.try_emplace(std::string(change.source_columns), table, change.source_columns, exact_collation_, fitter_, fits_values).first;
   }
-  fit->second.apply(change);
+  add_originals(table, fit->second.apply(change));
+}
+
+// The earlier records of the transaction still fit the table when they are repeated.
+void ChangeWriter::add_originals(const Table& table, const std::vector<std::string>& names) {
+  if (names.empty()) return;
+  std::string columns;
+  for (const std::string& added : names)
+    sql::append_item(columns, quote_name(added) + ' ' + define_type(kLongText, /*key=*/false, exact_collation_));
+  const std::string statement = fmt::format("ALTER TABLE {} ADD COLUMN ({})", table.quoted(), columns);
+  const std::string name = table.name();  // NOLINT(performance-unnecessary-copy-initialization): forget destroys the table
+  discard();
+  forget();
+  sql_.query("ROLLBACK");
+  try {
+    sql_.query(statement);
+  } catch (const mysql::ServerError& error) {
+    // Another worker may have added it.
+    const auto exists = [&](const std::string& added) { return Table(sql_, name).find(added) != nullptr; };
+    if (error.number() != ER_DUP_FIELDNAME || std::ranges::none_of(names, exists)) throw;
+  }
+  throw sql::RepeatTransaction("mysql.setup", fmt::format("table {} was altered, so the batch is written again", quote_name(name)));
 }
 
 void ChangeWriter::write(const Table& table, RowChange& change) {
+  if (settings_.mode != Mode::kCdc)
+    add_originals(table, fitter_.fit_row(change, change.has_postgres_text || !change.source_columns.empty()));
   for (const Field& field : change.values) {
-    if (field.column->kind == ColumnKind::kBinary && !change.has_postgres_text && change.source_columns.empty())
+    if (field.column->kind == TypeKind::kBinary && !change.has_postgres_text && change.source_columns.empty())
       base64_.check(table.quoted(), field);
   }
   // Records whose fields differ only in order can then share a statement.

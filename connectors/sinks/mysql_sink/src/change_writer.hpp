@@ -28,6 +28,7 @@ class ChangeWriter {
   [[nodiscard]] std::string_view exact_collation() const { return exact_collation_; }
 
   // Looks up the column of each field, drops the fields that are not written, and converts the values of a PostgreSQL event.
+  // Both functions throw sql::RepeatTransaction after they have rolled back to add a column of originals.
   void prepare(const Table& table, RowChange& change);
   void write(const Table& table, RowChange& change);
   void flush() { rows_.flush(); }
@@ -37,12 +38,14 @@ class ChangeWriter {
 
  private:
   void find_columns(const Table& table, std::vector<Field>& fields) const;
+  void add_originals(const Table& table, const std::vector<std::string>& names);
   void warn_about_collation(const Table& table) const;
 
   Connection& sql_;
   const Settings& settings_;
   const Context& context_;
   sql::Base64Warning base64_{context_, "mysql.base64"};
+  sql::RowFitter fitter_{settings_, context_, sql::ValueSyntax::kMysql};
   RowWriter rows_{sql_};
   std::string_view exact_collation_;
   bool folds_names_ = false;  // lower_case_table_names

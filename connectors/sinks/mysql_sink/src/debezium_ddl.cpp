@@ -45,7 +45,7 @@ void DebeziumDdl::adapt(const std::string& table, const RowChange& change) {
   }
   if (missing.empty()) return;
   const std::string_view collation = writer_.exact_collation();
-  const std::string columns = column_list(columns_of_fields(missing, change), collation);
+  const std::string columns = column_list(columns_of_fields(missing, change), collation, {.native_types = settings_.native_types});
   std::string key;
   for (const Field& field : change.match) sql::append_item(key, quote_name(field.name));
   const std::string statement = present != nullptr ? fmt::format("ALTER TABLE {} ADD COLUMN ({})", quote_name(table), columns)

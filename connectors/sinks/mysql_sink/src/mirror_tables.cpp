@@ -95,6 +95,7 @@ std::size_t MirrorTables::bytes_max() const {
 }
 
 bool MirrorTables::is_table_fault(const OutcomeError& error) const {
+  if (dynamic_cast<const sql::RepeatTransaction*>(&error) != nullptr) return false;
   const auto* const response = dynamic_cast<const mysql::ServerError*>(&error);
   if (response == nullptr) {
     const Outcome& outcome = error.outcome();
@@ -240,6 +241,8 @@ bool MirrorTables::write_bulk(const mirror::BulkOperation& operation, WriteOptio
   });
   if (written.change.values.empty() && !operation.change.values.empty()) return true;
   MysqlBulkDialect dialect(sql_, writer_, written, quote_name(options.staging ? sql::staging_table(target) : target.table));
+  if (dialect.selects_by_misfits()) return false;
+  written.change.values = dialect.values_with_originals();
   const auto statement = sql::bulk_statement(written, dialect);
   if (statement) sql_.query(*statement);
   return statement.has_value();

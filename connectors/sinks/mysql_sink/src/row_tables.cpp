@@ -7,18 +7,16 @@
 
 #include <sluice/change/fingerprint.hpp>
 #include <sluice/change/postgres_oids.hpp>
+#include <sluice/values/numbers.hpp>
+#include <sluice/values/widening.hpp>
 
 #include "connectors/lib/sql/column_widening.hpp"
-#include "connectors/lib/sql/decimal.hpp"
 #include "schema_plan.hpp"
 #include "table_state.hpp"
 #include "type_map.hpp"
 
 namespace sluice::mysql_sink {
 namespace {
-
-constexpr int kWidestDigits = 65;
-constexpr int kWidestScale = 30;
 
 bool is_possible_name(std::string_view name) {
   constexpr std::ptrdiff_t kCharactersMax = 64;
@@ -28,21 +26,22 @@ bool is_possible_name(std::string_view name) {
          std::ranges::count_if(name, starts_character) <= kCharactersMax;
 }
 
-bool exceeds_decimal(const sql::Decimal& number, int scale) {
-  return number.scale() > scale || number.whole > kWidestDigits - scale;
+bool exceeds_decimal(const values::Number& number, int scale) {
+  return number.scale() > scale || number.whole_digits() > kDecimalDigitsMax - scale;
 }
 
-Type type_of_number(std::string_view text) {
-  const std::optional<sql::Decimal> number = sql::parse_decimal(text);
-  return {.kind = number && !exceeds_decimal(*number, kWidestScale) ? TypeKind::kDecimal : TypeKind::kString};
+Type type_of_number(std::string_view text, bool native_types) {
+  const auto number = values::split_number(text, values::NumberSyntax::kSql);
+  if (number && !exceeds_decimal(*number, kDecimalScaleMax)) return {.kind = TypeKind::kDecimal};
+  return {.kind = native_types ? TypeKind::kDouble : TypeKind::kString};
 }
 
-Type type_of_value(JsonValue value) {
+Type type_of_value(JsonValue value, bool native_types) {
   switch (value.kind()) {
     case JsonKind::kBool:
       return {.kind = TypeKind::kBool};
     case JsonKind::kNumber:
-      return value.as_int64() ? Type{.kind = TypeKind::kInt64} : type_of_number(value.text());
+      return value.as_int64() ? Type{.kind = TypeKind::kInt64} : type_of_number(value.text(), native_types);
     case JsonKind::kString:
       return {.kind = TypeKind::kString};
     case JsonKind::kArray:
@@ -62,37 +61,40 @@ const Type* described_type(const TableSchema* described, std::string_view name, 
 }
 
 // The server would round a number or drop a time of day without an error, so the value counts as well as its description.
-std::optional<Type> widened_for(const Type& present, const Type* described, JsonValue value) {
+// Nothing if the column certainly needs no change.
+std::optional<Type> needed_type(const Type& present, const Type* described, JsonValue value, bool native_types) {
   const std::string_view text = value.text();
   if (described != nullptr) {
-    if (std::optional<Type> wider = sql::wider_type(present, *described)) return wider;
+    if (*described != present && values::common_type(present, *described) != present) return *described;
+    if (native_types && !described->is_guess && described->precision != values::kOpenPrecision) return std::nullopt;
   } else if (present.kind < TypeKind::kUuid && (value.kind() != JsonKind::kNumber || present.kind == TypeKind::kBool)) {
-    return sql::wider_type(present, type_of_value(value));
+    Type type = type_of_value(value, native_types);
+    return value.is_null() || type == present ? std::nullopt : std::optional(std::move(type));
   }
   if (present.kind == TypeKind::kDate && text.find(':') != std::string_view::npos) return Type{.kind = TypeKind::kString};
-  const bool is_integer = present.kind >= TypeKind::kInt16 && present.kind <= TypeKind::kInt64;
+  const bool is_integer = values::is_integer_kind(present.kind);
   if ((!is_integer && present.kind != TypeKind::kDecimal) || value.as_int64()) return std::nullopt;
-  const std::optional<sql::Decimal> number = sql::parse_decimal(text);
+  const auto number = values::split_number(text, values::NumberSyntax::kSql);
   if (!number) return std::nullopt;
-  const int scale = is_integer || present.precision > 0 ? present.scale : kWidestScale;
-  const bool overflows_integer = is_integer && value.kind() == JsonKind::kNumber && number->whole > 18;
-  return exceeds_decimal(*number, scale) || overflows_integer ? sql::wider_type(present, type_of_number(text)) : std::nullopt;
+  const int scale = is_integer || present.precision > 0 ? present.scale : kDecimalScaleMax;
+  const bool overflows_integer = is_integer && value.kind() == JsonKind::kNumber && number->whole_digits() > 18;
+  return exceeds_decimal(*number, scale) || overflows_integer ? std::optional(type_of_number(text, native_types)) : std::nullopt;
 }
 
 // The server rounds without an error, also in strict mode.
-void check_exact(const Table& table, const Field& field) {
+void check_exact(const Table& table, const Field& field, bool native_types) {
   const Table::Definition* const column = table.definition(field.name);
   const std::string_view text = field.value.text();
-  if (column == nullptr || field.value.as_int64()) return;
+  if (column == nullptr || (native_types && column->column.chosen) || field.value.as_int64()) return;
   const mysql::ColumnType& type = column->type;
   bool is_rounded = false;
   if (type.base == "decimal" || type.integer_bits() != 0) {
-    const std::optional<sql::Decimal> number = sql::parse_decimal(text);
+    const auto number = values::split_number(text, values::NumberSyntax::kSql);
     is_rounded = number && number->scale() > type.scale;
   } else if (type.base == "date") {
     is_rounded =
         text.find(':') != std::string_view::npos && text.find_first_of("123456789", text.find_first_of("T ")) != std::string_view::npos;
-  } else if (column->column.kind == ColumnKind::kDateTime || type.base == "time") {
+  } else if (column->column.kind == TypeKind::kTimestamp || type.base == "time") {
     is_rounded = sql::fraction_digits(text) > type.length;
   }
   if (!is_rounded) return;
@@ -100,111 +102,112 @@ void check_exact(const Table& table, const Field& field) {
                     {.hint = "Widen the column. Without `create_tables`, the server rounds."});
 }
 
-sql::TrackedColumn as_source_column(const TableColumn& column, bool has_database_text) {
-  oid::Modified type = oid::of(column.type);
+sql::TrackedColumn as_source_column(const TableColumn& column, bool has_database_text, bool is_native) {
+  oid::Modified type = oid::of(is_native ? sql::with_microseconds(column.type) : column.type);
   // Outside a database's text, bytes are base64.
-  if (type.type == oid::kBytea && !has_database_text) type = {};
+  if (type.type == oid::kBytea && !has_database_text && !is_native) type = {};
   // A database writes an array as its own text, which is no JSON.
-  if (oid::is_array(type.type) && has_database_text) type = {};
-  if (column.type.kind == TypeKind::kDecimal && column.type.precision == sql::kOpenPrecision)
-    type.modifier = oid::numeric_modifier(kWidestDigits, column.type.scale);
+  if (oid::is_array(type.type) && has_database_text && !is_native) type = {};
+  if (column.type.kind == TypeKind::kDecimal && column.type.precision == values::kOpenPrecision)
+    type.modifier = oid::numeric_modifier(kDecimalDigitsMax, column.type.scale);
   return {.name = column.name, .type = std::to_string(type.type), .modifier = std::to_string(type.modifier), .key = column.key};
 }
 
-// The definition of each column. The key's columns must all be among them, because they share a limit on their length.
-std::vector<std::string> define_columns(const std::vector<TableColumn>& columns, const TableSchema* described, const Connection& sql,
-                                        std::string_view collation) {
-  std::vector<sql::TrackedColumn> sources;
-  sources.reserve(columns.size());
-  for (const TableColumn& column : columns)
-    sources.push_back(as_source_column(column, described != nullptr && described->has_database_text));
-  std::vector<std::string> definitions = map_types(sources, /*narrow_rows=*/true);
-  for (std::size_t i = 0; i < columns.size(); ++i) {
-    const bool is_text = definitions[i] == kLongText || definitions[i].starts_with("varchar");
-    const std::string comment = is_text ? "" : sql::type_comment(columns[i].type);
-    definitions[i] = quote_name(columns[i].name) + ' ' + define_type(definitions[i], columns[i].key, collation);
-    if (!comment.empty()) definitions[i] += " COMMENT " + sql.literal(comment);
-  }
-  return definitions;
+// Empty for a column that takes values as they are.
+std::string comment_for(const Type& type, std::string_view definition, bool has_database_text, bool is_native) {
+  if (definition == kLongText || definition.starts_with("varchar")) return "";
+  if (definition != "json") return sql::has_type_comment(type.kind, is_native) ? sql::type_comment(type) : "";
+  const bool is_array_text = has_database_text && type.kind == TypeKind::kList && type.children.at(0).kind < TypeKind::kList;
+  return is_native ? sql::type_comment(is_array_text ? type : Type{.kind = TypeKind::kJson}) : "";
 }
 
-TableColumn new_column(const Field& field, const TableSchema* described) {
+TableColumn new_column(const Field& field, const TableSchema* described, bool native_types) {
   const Type* const type = described_type(described, field.name, 0);
-  return {.name = std::string(field.name), .type = type != nullptr ? *type : type_of_value(field.value)};
+  return {.name = std::string(field.name), .type = type != nullptr ? *type : type_of_value(field.value, native_types)};
 }
 
 }  // namespace
 
-const RowTables::ChosenTypes* RowTables::read(std::string_view table) {
-  if (const auto found = tables_.find(table); found != tables_.end()) return &found->second;
+std::vector<std::string> RowTables::define_columns(const std::vector<TableColumn>& columns, const TableSchema* described) const {
+  const bool has_database_text = described != nullptr && described->has_database_text;
+  const auto is_native = [&](const TableColumn& column) { return settings_.native_types && !column.key; };
+  std::vector<sql::TrackedColumn> sources;
+  sources.reserve(columns.size());
+  for (const TableColumn& column : columns) sources.push_back(as_source_column(column, has_database_text, is_native(column)));
+  std::vector<std::string> definitions = map_types(sources, {.narrow_rows = true, .native_types = settings_.native_types});
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    const std::string comment = comment_for(columns[i].type, definitions[i], has_database_text, is_native(columns[i]));
+    definitions[i] = quote_name(columns[i].name) + ' ' + define_type(definitions[i], columns[i].key, writer_.exact_collation());
+    if (!comment.empty()) definitions[i] += " COMMENT " + sql_.literal(comment);
+  }
+  return definitions;
+}
+
+bool RowTables::exists(std::string_view table) {
+  if (tables_.contains(table)) return true;
   writer_.check_name(table);
-  if (!TableState::read(sql_, table)) return nullptr;
-  ChosenTypes types;
-  // Field, Type, Collation, Null, Key, Default, Extra, Privileges, Comment
-  for (const auto& row : sql_.query("SHOW FULL COLUMNS FROM " + quote_name(table)))
-    types[sql::lower_case(row.at(0))] = sql::type_in_comment(row.at(8));
-  return &tables_.emplace(table, std::move(types)).first->second;
+  return TableState::read(sql_, table) && tables_.emplace(table).second;
 }
 
 std::string RowTables::create_statement(const RowChange& change, const TableSchema* described) const {
   std::vector<std::string> key = settings_.key_columns;
   if ((settings_.mode == Mode::kUpsert || settings_.follow_description) && key.empty()) {
     if (described == nullptr) throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
-    for (const TableColumn& column : described->columns) {
-      if (column.key) key.push_back(column.name);
-    }
+    key = sql::described_key(settings_, *described);
   }
   std::vector<TableColumn> columns;
   for (const Field& field : change.values) {
     if (std::ranges::any_of(columns, [&](const TableColumn& column) { return sql::same_ignoring_case(column.name, field.name); }))
       reject_record(fmt::format("column {} is given twice", quote_name(field.name)));
-    columns.push_back(new_column(field, described));
+    columns.push_back(new_column(field, described, settings_.native_types));
   }
   std::string key_list;
   for (const std::string& name : key) {
     auto column = std::ranges::find_if(columns, [&](const TableColumn& other) { return sql::same_ignoring_case(other.name, name); });
-    if (column == columns.end()) column = columns.insert(columns.begin(), new_column({.name = name}, described));
+    if (column == columns.end()) column = columns.insert(columns.begin(), new_column({.name = name}, described, settings_.native_types));
     column->key = true;
     sql::append_item(key_list, quote_name(name));
   }
   if (columns.empty()) reject_record(fmt::format("the record has no field for table {}", quote_name(change.table)));
   std::string list;
-  for (const std::string& definition : define_columns(columns, described, sql_, writer_.exact_collation()))
-    sql::append_item(list, definition);
+  for (const std::string& definition : define_columns(columns, described)) sql::append_item(list, definition);
   return fmt::format("CREATE TABLE IF NOT EXISTS {} {} COLLATE={}", quote_name(change.table), table_definition(list, key_list),
                      writer_.exact_collation());
 }
 
-std::string RowTables::alter_statement(const RowChange& change, const TableSchema* described, const ChosenTypes& present) {
+// This runs for each row, so the planner gets only the columns that may need a step.
+std::string RowTables::alter_statement(const RowChange& change, const TableSchema* described) {
+  const Table& table = writer_.table(change.table);
+  std::vector<mirror::PlanColumn> wanted;
+  mirror::FoundTable found;
   for (std::size_t i = 0; i < change.values.size(); ++i) {
     const Field& field = change.values[i];
-    auto found = present.find(field.name);
-    if (found == present.end()) found = present.find(sql::lower_case(field.name));
-    std::vector<TableColumn> columns;
-    if (found == present.end()) {
-      if (settings_.ignore_unknown_fields || !settings_.may_add_column()) continue;
-      columns.push_back(new_column(field, described));
-    } else {
-      const std::optional<Type>& chosen = found->second;
-      std::optional<Type> wider = chosen ? widened_for(*chosen, described_type(described, field.name, i), field.value) : std::nullopt;
-      if (!wider) continue;
-      const Table& table = writer_.table(change.table);
-      const Column& column = table.require(field.name);
-      const auto key = table.unique_indexes().find("PRIMARY");
-      const bool in_key = key != table.unique_indexes().end() && key->second.contains(&column);
-      // The other columns of the key count as text.
-      columns.assign(in_key ? key->second.size() : 1, {.name = column.name, .key = in_key});
-      columns.front().type = std::move(*wider);
-    }
-    return fmt::format("ALTER TABLE {} {} COLUMN {}", quote_name(change.table), found == present.end() ? "ADD" : "MODIFY",
-                       define_columns(columns, described, sql_, writer_.exact_collation()).front());
+    const Column* const column = table.find(field.name);
+    if (column == nullptr && !settings_.ignore_unknown_fields)
+      wanted.push_back({.name = std::string(field.name), .type = new_column(field, described, settings_.native_types).type});
+    if (column == nullptr || !column->chosen) continue;
+    std::optional<Type> type = needed_type(*column->chosen, described_type(described, field.name, i), field.value, settings_.native_types);
+    if (!type) continue;
+    wanted.push_back({.name = std::string(field.name), .type = std::move(*type)});
+    found.columns.push_back({.name = column->name, .type = *column->chosen, .key = column->is_key});
   }
-  return "";
+  if (wanted.empty()) return "";
+  mirror::PlanPolicy policy = sql::load_policy(settings_, described);
+  policy.ignores_case = policy.skips_missing = true;
+  std::string clauses;
+  for (const mirror::ColumnStep& step : mirror::plan({}, wanted, found, policy).steps) {
+    const auto key = table.unique_indexes().find("PRIMARY");
+    const bool in_key = step.found != nullptr && step.found->key && key != table.unique_indexes().end();
+    // The other columns of the key count as text.
+    std::vector<TableColumn> columns(in_key ? key->second.size() : 1, TableColumn{.name = step.name, .key = in_key});
+    columns.front().type = step.type;
+    sql::append_item(clauses, (step.found == nullptr ? "ADD COLUMN " : "MODIFY COLUMN ") + define_columns(columns, described).front());
+  }
+  return clauses.empty() ? "" : fmt::format("ALTER TABLE {} {}", table.quoted(), clauses);
 }
 
 std::string RowTables::statement(const RowChange& change, const TableSchema* described) {
-  const ChosenTypes* const present = read(change.table);
-  if (present != nullptr) return alter_statement(change, described, *present);
+  if (exists(change.table)) return alter_statement(change, described);
   return settings_.may_create_table() ? create_statement(change, described) : "";
 }
 
@@ -241,10 +244,10 @@ const Table* RowTables::adapt(const Record& record, RowChange& change) {
   const TableSchema* described = is_envelope || !settings_.payload_column.empty() ? nullptr : schemas_.read(record);
   described = names_.rename(change, described, {.is_possible = is_possible_name});
   if (change.operation == ChangeOperation::kDelete)
-    return settings_.may_create_table() && read(change.table) == nullptr ? nullptr : &writer_.table(change.table);
+    return settings_.may_create_table() && !exists(change.table) ? nullptr : &writer_.table(change.table);
   if (!statement(change, described).empty()) run_ddl(change, described);
   const Table& table = writer_.table(change.table);
-  for (const Field& field : change.values) check_exact(table, field);
+  for (const Field& field : change.values) check_exact(table, field, settings_.native_types);
   const bool has_no_key = described != nullptr && std::ranges::none_of(described->columns, &TableColumn::key);
   if (has_no_key && settings_.key_columns.empty() && !table.unique_indexes().contains("PRIMARY"))
     change.operation = ChangeOperation::kInsert;

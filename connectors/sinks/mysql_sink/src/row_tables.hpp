@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <map>
-#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -26,14 +25,12 @@ class RowTables {
   void forget() { tables_.clear(); }
 
  private:
-  // The columns of a table by lower-case name, with the type if the sink has chosen it.
-  using ChosenTypes = std::map<std::string, std::optional<Type>, std::less<>>;
-
-  // Null if the table does not exist.
-  [[nodiscard]] const ChosenTypes* read(std::string_view table);
+  [[nodiscard]] bool exists(std::string_view table);
+  // The definition of each column. The key's columns must all be among them, because they share a limit on their length.
+  [[nodiscard]] std::vector<std::string> define_columns(const std::vector<TableColumn>& columns, const TableSchema* described) const;
   [[nodiscard]] std::string create_statement(const RowChange& change, const TableSchema* described) const;
   // Empty if the table fits the change.
-  [[nodiscard]] std::string alter_statement(const RowChange& change, const TableSchema* described, const ChosenTypes& present);
+  [[nodiscard]] std::string alter_statement(const RowChange& change, const TableSchema* described);
   [[nodiscard]] std::string statement(const RowChange& change, const TableSchema* described);
   [[noreturn]] void run_ddl(const RowChange& change, const TableSchema* described);
 
@@ -42,7 +39,7 @@ class RowTables {
   ChangeWriter& writer_;
   TableSchemaReader schemas_;
   sql::StoredNames names_;
-  std::map<std::string, ChosenTypes, std::less<>> tables_;
+  std::set<std::string, std::less<>> tables_;  // that exist
 };
 
 }  // namespace sluice::mysql_sink

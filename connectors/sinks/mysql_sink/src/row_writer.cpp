@@ -51,7 +51,7 @@ void RowWriter::write(const Table& table, const RowChange& change, std::string_v
   std::string statement = (update ? "UPDATE " : "DELETE FROM ") + table.quoted();
   for (const Field& cell : change.values) {
     statement.append(&cell == change.values.data() ? " SET " : ", ").append(cell.column->quoted).append(" = ");
-    append_value(sql_, table, change, cell, statement);
+    append_value(sql_, change, cell, statement);
   }
   if (change.operation != ChangeOperation::kTruncate) append_where(table, change, statement);
   sql_.query(statement);
@@ -63,15 +63,15 @@ void RowWriter::write(const Table& table, const RowChange& change, std::string_v
 void RowWriter::append_where(const Table& table, const RowChange& change, std::string& statement) const {
   if (change.match.empty()) reject_record("the event has no column that identifies the old row");
   for (const Field& cell : change.match) {
-    const ColumnKind kind = cell.column->kind;
+    const TypeKind kind = cell.column->kind;
     std::string value;
-    append_value(sql_, table, change, cell, value);
-    if (kind == ColumnKind::kFloat) value = fmt::format("CAST({} AS FLOAT)", value);
+    append_value(sql_, change, cell, value);
+    if (kind == TypeKind::kFloat) value = fmt::format("CAST({} AS FLOAT)", value);
     if (table.definition(cell.column->name)->type.base == "json") value = fmt::format("CAST({} AS JSON)", value);
-    if (kind == ColumnKind::kChar) value = fmt::format("RTRIM({})", value);
+    if (cell.column->base_type == "char") value = fmt::format("RTRIM({})", value);
     statement += fmt::format(" {} {} <=> {}", &cell == change.match.data() ? "WHERE" : "AND", cell.column->quoted, value);
     // The column's collation may equate different rows.
-    if (change.match_whole_row ? kind == ColumnKind::kText || kind == ColumnKind::kChar : compares_bytes(table, *cell.column)) {
+    if (change.match_whole_row ? kind == TypeKind::kString : compares_bytes(table, *cell.column)) {
       statement += fmt::format(" AND CAST(CONVERT({} USING utf8mb4) AS BINARY) <=> {}", cell.column->quoted, value);
     }
   }
@@ -82,7 +82,7 @@ void RowWriter::insert(const Table& table, const RowChange& change) {
   row_ = '(';
   for (const Field& cell : change.values) {
     if (row_.size() > 1) row_ += ',';
-    append_value(sql_, table, change, cell, row_);
+    append_value(sql_, change, cell, row_);
   }
   row_ += ')';
   const bool fits = statement_.size() + row_.size() + suffix_.size() < std::min(kStatementBytes, sql_.max_statement_bytes());

@@ -46,6 +46,8 @@ SchemaFollower::SchemaFollower(Connection& sql, DdlConnection& ddl, const Settin
     const auto column = std::ranges::find(change.after, initial.column, &sql::TrackedColumn::name);
     const TypeKind kind = column == change.after.end() ? TypeKind::kUnknown : column->exact_type().kind;
     if (!settings.create_tables || value.is_null()) continue;
+    // The server would round such a default.
+    if (kind == TypeKind::kDecimal && sql::fraction_digits(value.text()) > kDecimalScaleMax) continue;
     if (const auto flag = value.as_bool()) {
       options_.initial_values[initial.column] = *flag ? "1" : "0";
     } else if (value.kind() == JsonKind::kNumber || kind == TypeKind::kDecimal || kind == TypeKind::kString) {
@@ -68,7 +70,8 @@ std::string SchemaFollower::run() {
 }
 
 bool SchemaFollower::create() {
-  const std::string columns = column_list(change_.after, options_.collation, options_.narrow_rows);
+  const std::string columns =
+      column_list(change_.after, options_.collation, {.narrow_rows = options_.narrow_rows, .native_types = settings_.native_types});
   const std::string statement = fmt::format("CREATE TABLE {} {}", table_, table_definition(columns, key_list(change_.after)));
   if (!change_.revision.empty()) lost_ = kDropped;
   if (settings_.create_tables) return execute(fmt::format("{} COLLATE={}", statement, options_.collation), "");

@@ -5,20 +5,20 @@
 
 #include <fmt/format.h>
 
-#include "type_map.hpp"
+#include <sluice/values/storage.hpp>
+
+#include "connectors/lib/sql/key_order.hpp"
 
 namespace sluice::mysql_sink {
 
 std::string key_list(const std::vector<sql::TrackedColumn>& columns) {
   std::string list;
-  for (const sql::TrackedColumn& column : columns) {
-    if (column.key) sql::append_item(list, quote_name(column.name));
-  }
+  for (const sql::TrackedColumn& column : sql::ordered_key(columns)) sql::append_item(list, quote_name(column.name));
   return list;
 }
 
-std::string column_list(const std::vector<sql::TrackedColumn>& columns, std::string_view collation, bool narrow_rows) {
-  const std::vector<std::string> types = map_types(columns, narrow_rows);
+std::string column_list(const std::vector<sql::TrackedColumn>& columns, std::string_view collation, TypeOptions options) {
+  const std::vector<std::string> types = map_types(columns, options);
   std::string list;
   for (std::size_t i = 0; i < columns.size(); ++i)
     sql::append_item(list, quote_name(columns[i].name) + ' ' + define_type(types[i], columns[i].key, collation));
@@ -41,26 +41,32 @@ std::string table_definition(std::string columns, std::string_view key) {
 SchemaPlan::SchemaPlan(const Table& table, const Settings& settings, const sql::SchemaChange& change, const std::vector<Tracked>& before,
                        Options options)
     : table_(table), settings_(settings), change_(change), before_(before), options_(std::move(options)) {
-  match_columns();
-  drop_columns();
-  const std::vector<std::string> types = map_types(change.after, options_.narrow_rows);
-  for (std::size_t i = 0; i < types.size(); ++i) {
-    if (const auto target = targets_.find(&change.after[i]); target != targets_.end()) {
-      change_column(change.after[i], *target->second, types[i]);
-    } else {
-      add_column(change.after[i], types[i]);
-    }
+  describe_source();
+  describe_originals();
+  const mirror::FoundTable found = describe_target();
+  const bool owns = settings.create_tables && !change.shared;
+  const mirror::ColumnPlan plan =
+      mirror::plan(known_, wanted_, found,
+                   {.may_add = settings.create_tables,
+                    .skips_missing = settings.ignore_unknown_fields,
+                    .ignores_case = true,
+                    .follows = true,
+                    .identity = mirror::ColumnIdentity::kPosition,
+                    .may_drop = owns && settings.drop_columns,
+                    .may_rename = owns,
+                    .may_add_key = owns,
+                    .refills = change.refills,
+                    .retypes = [&](const Step& step, bool follows) { return owns && follows_type(step, follows); }});
+  for (std::size_t i = 0; i < wanted_.size(); ++i) {
+    const auto old = std::ranges::find(known_, wanted_[i].id, &mirror::PlanColumn::id);
+    if (old != known_.end() && old->number == 0 && plan.holders[i] != nullptr)
+      lost_ = fmt::format("column {} was added to the target without its values", quote_name(plan.holders[i]->name));
   }
-  follow_key();
+  for (const Step& step : plan.steps) write_step(step, plan);
   if (refusal_.empty()) return;
   throw ConnectorError(std::string(refusal_loses_values_ ? sql::kValuesLost : "mysql.setup"), refusal_,
                        {.hint = fmt::format("Run ALTER TABLE {} {} on the target{}.", table.quoted(), clauses_,
                                             settings.create_tables ? "" : ", or set `create_tables = true`")});
-}
-
-const SchemaPlan::Tracked* SchemaPlan::previous(const Tracked& column) const {
-  const auto found = std::ranges::find(before_, column.id, &Tracked::id);
-  return found == before_.end() ? nullptr : &*found;
 }
 
 void SchemaPlan::add_clause(const std::string& clause, bool allowed, const std::string& reason) {
@@ -68,59 +74,102 @@ void SchemaPlan::add_clause(const std::string& clause, bool allowed, const std::
   if (!allowed && refusal_.empty()) refusal_ = reason;
 }
 
-const SchemaPlan::Definition* SchemaPlan::locate(const Tracked& old, const Tracked& column) {
-  const Definition* const by_old_name = table_.definition(old.name);
-  const Definition* const by_new_name = table_.definition(column.name);
-  if (by_old_name == by_new_name || by_new_name == nullptr) return by_old_name;
-  const bool may_rename = settings_.create_tables && !change_.shared;
-  if (change_.refills && !may_rename) return by_new_name;
-  if (by_old_name != nullptr && by_old_name->position == old.number) return by_old_name;
-  // Someone has renamed the column, or has replaced it. An added column is the last, and dropping others only lowers a position.
-  if (by_old_name == nullptr ? old.number != 0 && by_new_name->position > old.number : by_new_name->position != old.number) {
-    lost_ = fmt::format("column {} may not have the values of the former column {}", quote_name(column.name), quote_name(old.name));
+void SchemaPlan::describe_source() {
+  const auto describe = [](const std::vector<Tracked>& columns, TypeOptions options) {
+    std::vector<mirror::PlanColumn> described;
+    for (std::string& type : map_types(columns, options)) {
+      const Tracked& c = columns[described.size()];
+      described.push_back(
+          {.name = c.name, .type = SourceType::of(c).type, .key = c.key, .id = c.id, .number = c.number, .native = std::move(type)});
+    }
+    return described;
+  };
+  known_ = describe(before_, {.native_types = settings_.native_types});
+  wanted_ = describe(change_.after, {.narrow_rows = options_.narrow_rows, .native_types = settings_.native_types});
+  // A column that was created as text without `native_types` stays so until the source changes its type.
+  const std::vector<std::string> plain_types = map_types(before_, {});
+  for (std::size_t i = 0; i < known_.size(); ++i) {
+    const Definition* const target = table_.definition(known_[i].name);
+    const auto now = std::ranges::find(wanted_, known_[i].id, &mirror::PlanColumn::id);
+    if (target != nullptr && target->type.name == plain_types[i] && now != wanted_.end() && now->type != known_[i].type)
+      known_[i].native = plain_types[i];
   }
-  doubts_.push_back({.column = by_new_name->column.quoted, .has_values = true});
-  return by_new_name;
-}
-
-void SchemaPlan::match_columns() {
   std::set<std::string> names;
   for (const Tracked& column : change_.after) {
-    if (!names.insert(lower_case(column.name)).second) {
-      throw ConnectorError("mysql.setup",
-                           fmt::format("two columns of the source are called {} if case is ignored", quote_name(column.name)),
-                           {.hint = "Rename or exclude one of them at the source."});
-    }
-    const Tracked* const old = previous(column);
-    const Definition* const target = old == nullptr ? nullptr : locate(*old, column);
-    if (target == nullptr || !claimed_.insert(target).second) continue;
-    targets_[&column] = target;
-    if (old->number == 0) lost_ = fmt::format("column {} was added to the target without its values", target->column.quoted);
+    if (names.insert(lower_case(column.name)).second) continue;
+    throw ConnectorError("mysql.setup", fmt::format("two columns of the source are called {} if case is ignored", quote_name(column.name)),
+                         {.hint = "Rename or exclude one of them at the source."});
   }
 }
 
-void SchemaPlan::drop_columns() {
+// A column of originals is renamed and dropped with its column. It gets the negative of that column's id.
+void SchemaPlan::describe_originals() {
   for (const Tracked& old : before_) {
-    const Definition* const target = table_.definition(old.name);
-    if (!may_drop() || target == nullptr || claimed_.contains(target) || std::ranges::count(change_.after, old.id, &Tracked::id) > 0)
+    const std::string name = values::original_column(old.name);
+    const Definition* const originals = table_.definition(name);
+    if (originals == nullptr ||
+        std::ranges::count(before_, name, &Tracked::name) + std::ranges::count(change_.after, name, &Tracked::name) > 0)
       continue;
-    if (dropped_.insert(target).second) add_clause("DROP COLUMN " + target->column.quoted);
+    known_.push_back({.name = name, .id = -old.id, .number = originals->position});
+    const auto now = std::ranges::find(change_.after, old.id, &Tracked::id);
+    if (now != change_.after.end()) wanted_.push_back({.name = values::original_column(now->name), .id = -old.id});
   }
 }
 
-void SchemaPlan::add_column(const Tracked& column, const std::string& type) {
-  const Tracked* const old = previous(column);
-  const std::string name = quote_name(column.name);
-  const Definition* const present = table_.definition(column.name);
-  if (present != nullptr && !dropped_.contains(present) && claimed_.insert(present).second) {
-    targets_[&column] = present;
-    if (!before_.empty() && !change_.shared && !present->column.generated) doubts_.push_back({.column = name, .has_values = false});
-    return;
+mirror::FoundTable SchemaPlan::describe_target() const {
+  mirror::FoundTable found;
+  for (const auto& [name, at] : table_.definitions())
+    found.columns.push_back({.name = at.column.name, .is_fixed = at.column.generated, .number = at.position, .native = at.type.name});
+  for (const auto& [name, parts] : table_.unique_indexes()) {
+    found.keys.push_back({.is_primary = name == "PRIMARY", .is_partial = parts.contains(nullptr)});
+    for (const Column* const part : parts) {
+      if (part != nullptr) found.keys.back().columns.insert(part->name);
+    }
   }
-  if (!settings_.create_tables && settings_.ignore_unknown_fields && !column.key) return;
-  // The source reads a table again if a new column has values in existing rows.
-  if (old != nullptr || before_.empty()) lost_ = fmt::format("column {} was added to the target without its values", name);
-  refusal_loses_values_ = refusal_loses_values_ || old != nullptr;
+  return found;
+}
+
+void SchemaPlan::write_step(const Step& step, const mirror::ColumnPlan& plan) {
+  using enum Step::Kind;
+  const auto renamed = [&] { return fmt::format("the source renamed column {} to {}", quote_name(step.old_name), quote_name(step.name)); };
+  const auto retypes_it = [&](const Step& other) { return other.kind == kRetype && other.wanted == step.wanted; };
+  switch (step.kind) {
+    case kDrop:
+      return add_clause("DROP COLUMN " + quote_name(step.name), !step.is_refused,
+                        fmt::format("{}, and table {} has another column of that name", renamed(), table_.quoted()));
+    case kRename:
+      if (std::ranges::any_of(plan.steps, retypes_it)) return;
+      return add_clause(fmt::format("RENAME COLUMN {} TO {}", quote_name(step.old_name), quote_name(step.name)), !step.is_refused,
+                        renamed());
+    case kAdopt:
+      return note_adoption(step);
+    case kAdd:
+      return add_column(step);
+    case kRetype:
+      return change_column(step);
+    case kDropKey:
+    case kAddKey:
+    case kAddUnique:
+      return change_key(step);
+    default:
+      return;
+  }
+}
+
+void SchemaPlan::note_adoption(const Step& step) {
+  const bool was_renamed = !step.old_name.empty();
+  if (step.loses_values)
+    lost_ = fmt::format("column {} may not have the values of the former column {}", quote_name(step.name), quote_name(step.old_name));
+  if (was_renamed || (!before_.empty() && !change_.shared && !step.found->is_fixed && !step.name.starts_with(values::kOriginalPrefix)))
+    doubts_.push_back({.column = quote_name(step.name), .has_values = was_renamed});
+}
+
+void SchemaPlan::add_column(const Step& step) {
+  const mirror::PlanColumn& column = *step.wanted;
+  const std::string& type = column.native;
+  const std::string name = quote_name(column.name);
+  if (step.loses_values) lost_ = fmt::format("column {} was added to the target without its values", name);
+  refusal_loses_values_ = refusal_loses_values_ || step.before != nullptr;
   std::string definition = define_type(type, column.key, options_.collation);
   // The server may convert the default of another type, or copy the table for it.
   const ColumnType parsed = ColumnType::parse(type);
@@ -129,42 +178,29 @@ void SchemaPlan::add_column(const Tracked& column, const std::string& type) {
     definition += " DEFAULT " + options_.initial_values.at(column.name);
     filled_.push_back(column.name);
   }
-  add_clause(fmt::format("ADD COLUMN {} {}", name, definition), settings_.create_tables,
+  add_clause(fmt::format("ADD COLUMN {} {}", name, definition), !step.is_refused,
              fmt::format("table {} has no column {}", table_.quoted(), name));
 }
 
 // A type that the target's owner chose is kept. ValueFit rejects the values that it cannot store.
-bool SchemaPlan::follows_type(const Tracked& column, const Definition& target, const std::string& type) const {
-  const Tracked* const old = previous(column);
-  if (!settings_.create_tables || change_.shared || target.column.generated) return false;
-  const bool is_large = target.type.base.ends_with("text") || target.type.base.ends_with("blob") || target.type.name == "json";
-  if (column.key && is_large && change_.refills) return true;
-  if (old == nullptr) return false;
-  const std::string old_type = map_types(before_).at(static_cast<std::size_t>(old - before_.data()));
-  if (target.type.name != old_type) return false;
-  if (change_.refills) return type != old_type || old->key != column.key;
+bool SchemaPlan::follows_type(const Step& step, bool follows) const {
+  if (step.before == nullptr) return false;
+  const ColumnType& target = table_.definition(step.found->name)->type;
+  const bool is_large = target.base.ends_with("text") || target.base.ends_with("blob") || target.name == "json";
+  const bool changes_key = step.before->key != step.wanted->key;
+  if (change_.refills) return follows || (step.wanted->key && is_large) || (changes_key && target.name == step.before->native);
   // No snapshot follows when a numeric loses its limits, and DECIMAL could round the numbers that were stored as text.
-  const bool may_round = SourceType::of(*old).family == SourceType::Family::kNumeric && target.type.base != "decimal";
-  return type != old_type && !may_round && old->key == column.key;
+  const bool may_round = step.before->type.kind == TypeKind::kDecimal && target.base != "decimal";
+  return follows && !may_round && !changes_key;
 }
 
-void SchemaPlan::change_column(const Tracked& column, const Definition& target, const std::string& type) {
+void SchemaPlan::change_column(const Step& step) {
+  const mirror::PlanColumn& column = *step.wanted;
+  const Definition& target = *table_.definition(step.found->name);
   const std::string name = quote_name(column.name);
-  const Definition* const occupant = table_.definition(column.name);
-  const bool renames = occupant != &target;
-  const bool may_rename = settings_.create_tables && !change_.shared;
-  const std::string reason = fmt::format("the source renamed column {} to {}", target.column.quoted, name);
-  if (renames && occupant != nullptr && !claimed_.contains(occupant) && dropped_.insert(occupant).second) {
-    add_clause("DROP COLUMN " + name, /*allowed=*/false,
-               fmt::format("{}, and table {} has another column of that name", reason, table_.quoted()));
-  }
-  if (!follows_type(column, target, type)) {
-    if (renames) add_clause(fmt::format("RENAME COLUMN {} TO {}", target.column.quoted, name), may_rename, reason);
-    return;
-  }
   const ColumnAttributes::Change change{.name = name,
-                                        .type = mysql::ColumnType::parse(type),
-                                        .leaves_key = !column.key && previous(column)->key,
+                                        .type = mysql::ColumnType::parse(column.native),
+                                        .leaves_key = !column.key && step.before->key,
                                         .drops_default = options_.invalid_defaults.contains(column.name)};
   retypes_ = true;
   const std::string definition = redefine_type(table_, target, change, column.key, options_.collation);
@@ -175,33 +211,13 @@ void SchemaPlan::change_column(const Tracked& column, const Definition& target, 
   }
 }
 
-void SchemaPlan::follow_key() {
-  Table::Key key;
-  Table::Key old_key;
-  const auto column_of = [](const Definition* target) { return target == nullptr ? nullptr : &target->column; };
-  const auto target_of = [&](const Tracked& column) { return targets_.contains(&column) ? targets_.at(&column) : nullptr; };
-  for (const Tracked& column : change_.after) {
-    if (column.key) key.insert(column_of(target_of(column)));
-  }
-  for (const Tracked& old : before_) {
-    const auto now = std::ranges::find(change_.after, old.id, &Tracked::id);
-    if (old.key) old_key.insert(column_of(now == change_.after.end() ? table_.definition(old.name) : target_of(*now)));
-  }
-  const auto& indexes = table_.unique_indexes();
-  const auto primary = indexes.find("PRIMARY");
-  const bool has_key = key.empty() || (!key.contains(nullptr) && table_.has_unique(key));
-  const bool is_obsolete =
-      primary != indexes.end() && (primary->second.contains(nullptr) ? !has_key : primary->second == old_key && key != old_key);
-  const bool may_alter = settings_.create_tables && !change_.shared && (change_.refills || before_.empty());
-  const std::string reason = key.empty() ? std::string("the source table no longer has a key")
-                                         : fmt::format("the source's key is ({}), but table {} has no unique index on the whole of it",
-                                                       key_list(change_.after), table_.quoted());
-  // Accepting the new key before its snapshot would forget that the old index must go.
-  const bool drops = is_obsolete && ((settings_.create_tables && !change_.shared) || !has_key);
-  if (drops) add_clause("DROP PRIMARY KEY", may_alter, reason);
-  if (has_key) return;
-  const bool has_primary = primary != indexes.end() && !drops;
-  add_clause(fmt::format("ADD {} ({})", has_primary ? "UNIQUE" : "PRIMARY KEY", key_list(change_.after)), may_alter, reason);
+void SchemaPlan::change_key(const Step& step) {
+  const std::string key = key_list(change_.after);
+  const std::string reason =
+      key.empty() ? std::string("the source table no longer has a key")
+                  : fmt::format("the source's key is ({}), but table {} has no unique index on the whole of it", key, table_.quoted());
+  const std::string added = fmt::format("ADD {} ({})", step.kind == Step::Kind::kAddKey ? "PRIMARY KEY" : "UNIQUE", key);
+  add_clause(step.kind == Step::Kind::kDropKey ? "DROP PRIMARY KEY" : added, !step.is_refused, reason);
 }
 
 }  // namespace sluice::mysql_sink

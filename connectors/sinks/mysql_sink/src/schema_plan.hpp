@@ -6,15 +6,17 @@
 #include <string>
 #include <vector>
 
+#include <sluice/mirror/column_plan.hpp>
+
 #include "column_attributes.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "settings.hpp"
+#include "type_map.hpp"
 #include "value.hpp"
 
 namespace sluice::mysql_sink {
 
-// Compares an existing table with the source's columns, and lists the clauses of the one ALTER TABLE that makes it follow them.
-// Columns have no identifiers in MySQL, so they are found by name and position. The constructor runs no statement.
+// Writes the column plan for an existing table as the clauses of one ALTER TABLE. The constructor runs no statement.
 class SchemaPlan {
  public:
   struct Options {
@@ -47,17 +49,17 @@ class SchemaPlan {
  private:
   using Tracked = sql::TrackedColumn;
   using Definition = Table::Definition;
+  using Step = mirror::ColumnStep;
 
-  [[nodiscard]] const Tracked* previous(const Tracked& column) const;
-  [[nodiscard]] bool may_drop() const { return settings_.create_tables && settings_.drop_columns && !change_.shared; }
-  // The target column that has the values of `old`, which the source now calls `column`.
-  [[nodiscard]] const Definition* locate(const Tracked& old, const Tracked& column);
-  void match_columns();
-  void drop_columns();
-  void add_column(const Tracked& column, const std::string& type);
-  void change_column(const Tracked& column, const Definition& target, const std::string& type);
-  [[nodiscard]] bool follows_type(const Tracked& column, const Definition& target, const std::string& type) const;
-  void follow_key();
+  void describe_source();
+  void describe_originals();
+  [[nodiscard]] mirror::FoundTable describe_target() const;
+  [[nodiscard]] bool follows_type(const Step& step, bool follows) const;
+  void write_step(const Step& step, const mirror::ColumnPlan& plan);
+  void note_adoption(const Step& step);
+  void add_column(const Step& step);
+  void change_column(const Step& step);
+  void change_key(const Step& step);
   // `reason` is the error if the sink may not make the change.
   void add_clause(const std::string& clause, bool allowed = true, const std::string& reason = {});
 
@@ -66,9 +68,8 @@ class SchemaPlan {
   const sql::SchemaChange& change_;
   const std::vector<Tracked>& before_;
   const Options options_;
-  std::map<const Tracked*, const Definition*> targets_;  // of the columns of change_.after that have one
-  std::set<const Definition*> claimed_;
-  std::set<const Definition*> dropped_;
+  std::vector<mirror::PlanColumn> known_;
+  std::vector<mirror::PlanColumn> wanted_;
   std::string clauses_;
   std::string refusal_;
   bool refusal_loses_values_ = false;
@@ -81,7 +82,7 @@ class SchemaPlan {
 // The quoted names of the key columns, separated by commas.
 [[nodiscard]] std::string key_list(const std::vector<sql::TrackedColumn>& columns);
 // The columns with their mapped types, separated by commas.
-[[nodiscard]] std::string column_list(const std::vector<sql::TrackedColumn>& columns, std::string_view collation, bool narrow_rows = false);
+[[nodiscard]] std::string column_list(const std::vector<sql::TrackedColumn>& columns, std::string_view collation, TypeOptions options);
 // Like define_type, but keeps the attributes of the existing column `target`. `collation` is for a column that has none yet.
 [[nodiscard]] std::string redefine_type(const Table& table, const Table::Definition& target, const ColumnAttributes::Change& change,
                                         bool key, std::string_view collation);

@@ -36,7 +36,11 @@ void Staging::begin(const sql::TrackedTable& tracked) {
   std::string columns;
   for (const sql::TrackedColumn& column : tracked.columns) {
     const Table::Definition* const target = live.definition(column.name);
-    if (target != nullptr && !target->column.generated) sql::append_item(columns, define_like(*target));
+    if (target == nullptr || target->column.generated) continue;
+    sql::append_item(columns, define_like(*target));
+    const Column* const originals = target->column.originals;
+    if (originals != nullptr && std::ranges::count(tracked.columns, originals->name, &sql::TrackedColumn::name) == 0)
+      sql::append_item(columns, define_like(*live.definition(originals->name)));
   }
   if (const std::string key = key_list(tracked.columns); !key.empty())
     sql::append_item(columns, fmt::format("UNIQUE sluice_key ({})", key));
@@ -64,6 +68,8 @@ void Staging::alter_like(const Table& live, const sql::TargetName& target) {
   for (const auto& [lower_name, column] : staged.definitions()) {
     const Table::Definition* const wanted = live.definition(lower_name);
     if (wanted != nullptr && define_like(*wanted) != define_like(column)) sql::append_item(clauses, "MODIFY " + define_like(*wanted));
+    if (wanted != nullptr && wanted->column.originals != nullptr && column.column.originals == nullptr)
+      sql::append_item(clauses, "ADD COLUMN " + define_like(*live.definition(wanted->column.originals->name)));
   }
   if (!clauses.empty()) {
     writer_.flush();

@@ -27,6 +27,10 @@ std::string DdlNote::encode() const {
   return fmt::format("{}{} {} {:d}]", kNoteStart, from, to, lost);
 }
 
+bool DdlNote::is_on(const Table& table) {
+  return table.create_statement().find(kNoteStart) != std::string::npos;
+}
+
 std::optional<TableState> TableState::read(Connection& sql, std::string_view table) {
   const auto rows =
       sql.query("SELECT create_time, table_comment FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = " +

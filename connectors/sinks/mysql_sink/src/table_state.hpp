@@ -16,6 +16,7 @@ struct DdlNote {
   bool lost = false;      // the DDL left rows without their values
 
   [[nodiscard]] std::string encode() const;
+  [[nodiscard]] static bool is_on(const Table& table);
 };
 
 // What is cheap enough to read about a table in every transaction. The server has no lasting identifier for a table.

@@ -2,7 +2,6 @@
 #include "type_map.hpp"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <map>
 
@@ -15,37 +14,20 @@
 namespace sluice::mysql_sink {
 namespace {
 
-using enum SourceType::Family;
+using enum TypeKind;
 
-constexpr int kModifierHeader = 4;  // the length word that atttypmod includes
 constexpr int kVarcharMax = 255;
 constexpr int kUuidLength = 36;
-constexpr int kDecimalDigitsMax = 65;
-constexpr int kDecimalScaleMax = 30;
 constexpr int kKeyBytesMax = 3072;
 constexpr int kFixedKeyBytesMax = 32;
 constexpr int kCharacterBytes = 4;
 
-ArrayElement array_element(std::uint32_t element) {
-  const TypeKind kind = type_of_postgres(element, -1).kind;
-  if (kind == TypeKind::kJson) return ArrayElement::kJson;
-  if (kind == TypeKind::kBool) return ArrayElement::kBool;
-  if (kind >= TypeKind::kInt16 && kind <= TypeKind::kDecimal) return ArrayElement::kNumber;
-  if (kind == TypeKind::kTimestamp || kind == TypeKind::kTimestampTz) return ArrayElement::kTimestamp;
-  return element == oid::kBox ? ArrayElement::kBox : ArrayElement::kString;
-}
-
-SourceType built_in_type(std::uint32_t id) {
-  // MySQL treats these differently from the others of their TypeKind.
-  static const std::map<std::uint32_t, SourceType::Family> kSpecial = {
-      {oid::kName, kText}, {oid::kOid, kBigint}, {oid::kMoney, kMoney}, {oid::kBpchar, kPadded}};
-  // In the order of TypeKind.
-  constexpr auto kFamilies = std::to_array({kOther, kOther, kBool, kSmallint, kInteger, kBigint, kReal, kDouble, kNumeric, kText, kBytes,
-                                            kJson, kUuid, kDate, kTime, kTimestamp, kTimestamp});
-  static_assert(kFamilies.size() == static_cast<std::size_t>(TypeKind::kList));
-  if (oid::is_array(id)) return {.family = kArray, .element = array_element(oid::element_of(id))};
-  if (const auto found = kSpecial.find(id); found != kSpecial.end()) return {.family = found->second};
-  return {.family = kFamilies.at(static_cast<std::size_t>(type_of_postgres(id, -1).kind))};
+Type built_in_type(std::uint32_t id, int modifier) {
+  constexpr int kMoneyDigits = 19;
+  if (oid::is_array(id)) return {.kind = kList, .children = {type_of_postgres(oid::element_of(id), modifier)}};
+  if (id == oid::kName) return {.kind = kString};
+  if (id == oid::kOid) return {.kind = kInt64};
+  return id == oid::kMoney ? Type{.kind = kDecimal, .precision = kMoneyDigits, .scale = 2} : type_of_postgres(id, modifier);
 }
 
 int number_or(std::string_view text, int fallback) {
@@ -53,12 +35,12 @@ int number_or(std::string_view text, int fallback) {
   return fallback;
 }
 
-// Empty if DECIMAL is too small.
-std::string decimal_type(int modifier) {
-  if (modifier < kModifierHeader) return fmt::format("decimal({},{})", kDecimalDigitsMax, kDecimalScaleMax);
-  const Type type = type_of_postgres(oid::kNumeric, modifier);
-  return type.precision > kDecimalDigitsMax || type.scale > kDecimalScaleMax ? ""
-                                                                             : fmt::format("decimal({},{})", type.precision, type.scale);
+// Empty if DECIMAL is too small, unless the column may have misfits.
+std::string decimal_type(const Type& type, bool allows_misfits) {
+  if (type.precision == 0) return fmt::format("decimal({},{})", kDecimalDigitsMax, kDecimalScaleMax);
+  const int scale = std::min(type.scale, kDecimalScaleMax);
+  const int precision = std::min(type.precision - type.scale + scale, kDecimalDigitsMax);
+  return precision == type.precision || allows_misfits ? fmt::format("decimal({},{})", precision, scale) : "";
 }
 
 // The name is rebuilt from its parts, because it comes from a record.
@@ -73,19 +55,19 @@ std::string same_mysql_type(std::string_view name, bool key) {
 }
 
 // Empty for the types that are stored as strings.
-std::string fixed_type(const SourceType& type) {
-  static const std::map<SourceType::Family, std::string_view> kTypes = {
-      {kBool, "tinyint(1)"}, {kSmallint, "smallint"},   {kInteger, "int"}, {kBigint, "bigint"},         {kReal, "float"},
-      {kDouble, "double"},   {kMoney, "decimal(19,2)"}, {kDate, "date"},   {kTimestamp, "datetime(6)"}, {kTime, "time(6)"}};
-  if (!type.own_type.empty()) return type.own_type;
-  if (const auto found = kTypes.find(type.family); found != kTypes.end()) return std::string(found->second);
-  return type.family == kNumeric ? decimal_type(type.modifier) : "";
+std::string fixed_type(const SourceType& source, bool allows_misfits = false) {
+  static const std::map<TypeKind, std::string_view> kTypes = {
+      {kBool, "tinyint(1)"}, {kInt16, "smallint"}, {kInt32, "int"},    {kInt64, "bigint"},          {kFloat, "float"},
+      {kDouble, "double"},   {kDate, "date"},      {kTime, "time(6)"}, {kTimestamp, "datetime(6)"}, {kTimestampTz, "datetime(6)"}};
+  if (!source.own_type.empty()) return source.own_type;
+  if (const auto found = kTypes.find(source.type.kind); found != kTypes.end()) return std::string(found->second);
+  return source.type.kind == kDecimal ? decimal_type(source.type, allows_misfits) : "";
 }
 
 // 0 if the length is not limited.
-int characters_max(const SourceType& type) {
-  if (type.family == kUuid) return kUuidLength;
-  return (type.family == kText || type.family == kPadded) && type.modifier > kModifierHeader ? type.modifier - kModifierHeader : 0;
+int characters_max(const SourceType& source) {
+  if (source.type.kind == kUuid) return kUuidLength;
+  return source.type.kind == kString ? source.type.precision : 0;
 }
 
 // The characters that each of the key's long strings may have.
@@ -112,14 +94,14 @@ int key_share(const std::vector<sql::TrackedColumn>& columns) {
 }
 
 std::string string_type(const SourceType& type, bool narrow_rows) {
-  if (type.family == kBytes) return "longblob";
-  if (type.family == kJson || type.family == kArray) return "json";
+  if (type.type.kind == kBinary) return "longblob";
+  if (type.type.kind == kJson || oid::is_array(type.oid)) return "json";
   const int length = characters_max(type);
   return length == 0 || length > kVarcharMax || narrow_rows ? std::string(kLongText) : fmt::format("varchar({})", length);
 }
 
 std::string key_string_type(const SourceType& type, int share) {
-  if (type.family == kBytes) return fmt::format("varbinary({})", share * kCharacterBytes);
+  if (type.type.kind == kBinary) return fmt::format("varbinary({})", share * kCharacterBytes);
   return fmt::format("varchar({})", characters_max(type) == 0 ? share : std::min(share, characters_max(type)));
 }
 
@@ -127,21 +109,21 @@ std::string key_string_type(const SourceType& type, int share) {
 
 SourceType SourceType::of(const sql::TrackedColumn& column) {
   const bool is_domain = !column.base_type.empty();
-  if (!is_domain && column.type.find("._") != std::string::npos) return {.family = kUserArray};
-  SourceType type = built_in_type(static_cast<std::uint32_t>(number_or(is_domain ? column.base_type : column.type, 0)));
-  type.modifier = number_or(is_domain ? column.base_modifier : column.modifier, -1);
+  if (!is_domain && column.type.find("._") != std::string::npos) return {.type = {.kind = kList, .children = {Type{.kind = kOther}}}};
+  const auto id = static_cast<std::uint32_t>(number_or(is_domain ? column.base_type : column.type, 0));
+  SourceType type{.type = built_in_type(id, number_or(is_domain ? column.base_modifier : column.modifier, -1)), .oid = id};
   if (column.type.starts_with(cdc::kMysqlTypePrefix))
     type.own_type = same_mysql_type(column.type.substr(cdc::kMysqlTypePrefix.size()), column.key);
   return type;
 }
 
-std::vector<std::string> map_types(const std::vector<sql::TrackedColumn>& columns, bool narrow_rows) {
+std::vector<std::string> map_types(const std::vector<sql::TrackedColumn>& columns, TypeOptions options) {
   const int share = key_share(columns);
   std::vector<std::string> types;
   for (const sql::TrackedColumn& column : columns) {
     const SourceType type = SourceType::of(column);
-    std::string& name = types.emplace_back(fixed_type(type));
-    if (name.empty()) name = column.key ? key_string_type(type, share) : string_type(type, narrow_rows);
+    std::string& name = types.emplace_back(fixed_type(type, options.native_types && !column.key));
+    if (name.empty()) name = column.key ? key_string_type(type, share) : string_type(type, options.narrow_rows);
   }
   return types;
 }

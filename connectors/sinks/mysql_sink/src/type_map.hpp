@@ -7,46 +7,30 @@
 #include <string_view>
 #include <vector>
 
-#include "array_json.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 
 namespace sluice::mysql_sink {
 
 // A PostgreSQL type, with a domain replaced by its base type.
 struct SourceType {
-  enum class Family : std::uint8_t {
-    kOther,  // known only by its text
-    kBool,
-    kSmallint,
-    kInteger,
-    kBigint,
-    kReal,
-    kDouble,
-    kNumeric,
-    kMoney,
-    kText,
-    kPadded,
-    kBytes,
-    kDate,
-    kTimestamp,
-    kTime,
-    kUuid,
-    kJson,
-    kArray,
-    kUserArray,  // probably an array, because its name starts with an underscore
-  };
-  Family family = Family::kOther;
-  int modifier = -1;
-  ArrayElement element = ArrayElement::kString;
+  Type type = {.kind = TypeKind::kOther};
+  std::uint32_t oid = 0;      // 0 for a user's type, which is taken for an array if its name starts with an underscore
   std::string own_type = {};  // for a column of a MySQL source, if the target can have the same type
 
   [[nodiscard]] static SourceType of(const sql::TrackedColumn& column);
 };
 
 inline constexpr std::string_view kLongText = "longtext";
+inline constexpr int kDecimalDigitsMax = 65;
+inline constexpr int kDecimalScaleMax = 30;
 
-// The target type of each column, spelled like ColumnType::name. `narrow_rows` keeps text outside the key out of the row.
-[[nodiscard]] std::vector<std::string> map_types(const std::vector<sql::TrackedColumn>& columns, bool narrow_rows = false);
+struct TypeOptions {
+  bool narrow_rows = false;  // keep text outside the key out of the row
+  bool native_types = false;
+};
+
+// The target type of each column, spelled like ColumnType::name.
+[[nodiscard]] std::vector<std::string> map_types(const std::vector<sql::TrackedColumn>& columns, TypeOptions options);
 // A mapped type as it is written in CREATE TABLE and ALTER TABLE.
 [[nodiscard]] std::string define_type(std::string_view type, bool key, std::string_view collation);
 

@@ -8,6 +8,7 @@
 
 #include <sluice/time/time_parser.hpp>
 #include <sluice/utf8.hpp>
+#include <sluice/values/widening.hpp>
 
 #include "connectors/lib/sql/binary_values.hpp"
 #include "json_literal.hpp"
@@ -38,7 +39,7 @@ std::string to_utc(std::string text) {
 void append_number(const Field& cell, std::string_view text, std::string& sql) {
   if (const auto flag = cell.value.as_bool()) {
     sql += *flag ? '1' : '0';
-  } else if (cell.column->kind == ColumnKind::kBit && cell.value.kind() == JsonKind::kString && text.find_first_not_of("01") == text.npos) {
+  } else if (cell.column->base_type == "bit" && cell.value.kind() == JsonKind::kString && text.find_first_not_of("01") == text.npos) {
     sql.append("b'").append(text).push_back('\'');
   } else if (is_finite_number(text)) {
     sql += text;
@@ -65,9 +66,9 @@ void append_json_literal(const Connection& connection, std::string_view text, st
 
 }  // namespace
 
-void append_value(const Connection& connection, const Table& table, const RowChange& change, const Field& cell, std::string& sql) {
+void append_value(const Connection& connection, const RowChange& change, const Field& cell, std::string& sql) {
   const JsonKind json = cell.value.kind();
-  const ColumnKind kind = cell.column->kind;
+  const TypeKind kind = cell.column->kind;
   std::string_view text = json == JsonKind::kMissing ? cell.bytes : cell.value.text();
   std::string nested;
   if (json == JsonKind::kArray || json == JsonKind::kObject) {
@@ -76,15 +77,15 @@ void append_value(const Connection& connection, const Table& table, const RowCha
   }
   if (json == JsonKind::kNull) {
     sql += "NULL";
-  } else if (kind == ColumnKind::kNumber || kind == ColumnKind::kFloat || kind == ColumnKind::kBit) {
+  } else if (values::is_number_kind(kind) || cell.column->base_type == "bit") {
     append_number(cell, text, sql);
-  } else if (kind == ColumnKind::kBinary) {
+  } else if (kind == TypeKind::kBinary) {
     append_binary((change.has_postgres_text || !change.source_columns.empty()) && !cell.is_payload, text, sql);
   } else if (json == JsonKind::kMissing && !is_utf8(text)) {
     reject_record(fmt::format("the value for column {} is not UTF-8; use a BLOB column for binary data", cell.column->quoted));
-  } else if (kind == ColumnKind::kOther && table.definition(cell.column->name)->type.name == "json") {
+  } else if (kind == TypeKind::kJson) {
     append_json_literal(connection, text, sql);
-  } else if (kind != ColumnKind::kDateTime) {
+  } else if (kind != TypeKind::kTimestamp) {
     connection.append_literal(text, sql);
   } else if (json == JsonKind::kNumber) {
     reject_record(fmt::format("the value for column {} is a number, not a time such as 2026-03-01T12:00:00Z", cell.column->quoted));

@@ -7,14 +7,15 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/sql/decimal.hpp"
+#include <sluice/change/postgres_oids.hpp>
+#include <sluice/values/numbers.hpp>
+#include <sluice/values/widening.hpp>
+
+#include "array_json.hpp"
 #include "schema_plan.hpp"
 
 namespace sluice::mysql_sink {
 namespace {
-
-using Family = SourceType::Family;
-using sql::Decimal, sql::parse_decimal;
 
 constexpr std::string_view kDigits = "0123456789";
 constexpr std::size_t kDateLength = 10;
@@ -37,115 +38,131 @@ std::optional<std::string> money_to_decimal(std::string_view text) {
 }
 
 template <typename Float>
-bool survives_as(std::string_view text, const Decimal& number) {
+bool survives_as(std::string_view text, const values::Number& number) {
   const auto value = parse<Float>(text);
-  return value && parse_decimal(fmt::format("{}", *value)) == number;
+  const std::string shortest = value ? fmt::format("{}", *value) : "";
+  const auto stored = values::split_number(shortest);
+  return stored && stored->has_same_magnitude(number);
 }
 
-bool fits_integer(const ColumnType& type, std::string_view text, const Decimal& number) {
-  if (number.scale() > 0) return false;
-  if (number.digits.empty()) return true;
-  const auto magnitude = parse<std::uint64_t>(number.digits + std::string(static_cast<std::size_t>(-number.scale()), '0'));
-  const bool negative = text.starts_with('-');
+bool fits_integer(const ColumnType& type, values::Number number) {
+  constexpr int kUint64Digits = 20;
+  if (number.scale() > 0 || number.whole_digits() > kUint64Digits) return false;
+  if (number.count == 0) return true;
+  const bool negative = std::exchange(number.negative, false);
+  std::string digits;
+  values::append_rounded(number, 0, digits);
+  const auto magnitude = parse<std::uint64_t>(digits);
   const unsigned bits = type.integer_bits() - (type.is_unsigned ? 0 : 1);
   return magnitude && !(negative && type.is_unsigned) && (bits == 64 || (*magnitude - (negative ? 1 : 0)) >> bits == 0);
 }
 
 // The server drops trailing spaces that do not fit, even in strict mode.
-bool fits_text(const ColumnType& type, Family family, std::string_view text) {
-  if (type.base == "char" && family != Family::kPadded && text.ends_with(' ')) return false;
+bool fits_text(const ColumnType& type, bool is_padded, std::string_view text) {
+  if (type.base == "char" && !is_padded && text.ends_with(' ')) return false;
   if (type.length == 0 || std::ssize(text) <= type.length) return true;
   if (type.base.ends_with("text")) return false;
-  if (family == Family::kPadded) text = text.substr(0, text.find_last_not_of(' ') + 1);
+  if (is_padded) text = text.substr(0, text.find_last_not_of(' ') + 1);
   return std::ranges::count_if(text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0U) != 0x80U; }) <= type.length;
 }
 
-bool fits_bytes(const ColumnType& type, Family family, std::string_view text) {
-  const std::int64_t size = family == Family::kBytes ? (std::ssize(text) / 2) - 1 : std::ssize(text);
+bool fits_bytes(const ColumnType& type, TypeKind source, std::string_view text) {
+  const std::int64_t size = source == TypeKind::kBinary ? (std::ssize(text) / 2) - 1 : std::ssize(text);
   return type.base == "binary" ? size == type.length : type.length == 0 || size <= type.length;
 }
 
 }  // namespace
 
-ValueFit::ValueFit(const Table& table, std::string_view source_columns, std::string_view collation) : table_(table), collation_(collation) {
-  std::vector<sql::TrackedColumn> columns;
-  for (const ColumnDescription& column : describe_columns(source_columns)) {
-    columns.push_back({.name = column.name,
-                       .type = column.native_type,
-                       .modifier = column.native_modifier,
-                       .key = column.key,
-                       .base_type = column.base_type,
-                       .base_modifier = column.base_modifier});
-  }
-  const std::vector<std::string> types = map_types(columns);
+ValueFit::ValueFit(const Table& table, std::string_view source_columns, std::string_view collation, sql::RowFitter& fitter,
+                   bool fits_values)
+    : table_(table), collation_(collation), fitter_(fitter) {
+  const std::vector<sql::TrackedColumn> columns = mirror::track_columns(source_columns);
+  const std::vector<std::string> types = map_types(columns, {.native_types = fits_values});
   for (std::size_t i = 0; i < columns.size(); ++i) {
     const Table::Definition* const target = table.definition(columns[i].name);
     if (target == nullptr) continue;
-    pairs_[columns[i].name] = {.target = target, .source = SourceType::of(columns[i]), .key = columns[i].key, .mapped = types[i]};
+    Pair& pair =
+        pairs_[columns[i].name] = {.target = target, .source = SourceType::of(columns[i]), .key = columns[i].key, .mapped = types[i]};
+    // An amount in another locale's format would fail in every row.
+    pair.allows_misfits =
+        fits_values && !pair.key && target->nullable && target->type.name == pair.mapped && pair.source.oid != oid::kMoney;
   }
   if (!columns.empty()) return;
   for (const auto& [name, target] : table.definitions()) {
-    const ColumnKind kind = target.column.kind;
-    const bool can_round = kind == ColumnKind::kNumber || kind == ColumnKind::kFloat || kind == ColumnKind::kDateTime;
-    if (can_round || target.type.base == "date" || target.type.base == "time") pairs_[target.column.name] = {.target = &target};
+    if (values::is_number_kind(target.column.kind) || values::is_time_kind(target.column.kind))
+      pairs_[target.column.name] = {.target = &target};
   }
 }
 
-void ValueFit::apply(RowChange& change) {
+std::vector<std::string> ValueFit::apply(RowChange& change) {
   converted_.clear();
-  for (Field& field : change.values) apply(field);
-  for (Field& field : change.match) apply(field);
+  fitter_.start_row(table_.name());
+  for (Field& field : change.values) apply(field, /*is_key=*/false);
+  std::vector<std::string> missing = fitter_.add_originals(change.values);
+  for (Field& field : change.match) apply(field, !change.match_whole_row);
+  return missing.empty() && change.match_whole_row ? fitter_.add_originals(change.match) : missing;
 }
 
-void ValueFit::apply(Field& field) {
+void ValueFit::apply(Field& field, bool is_key) {
   if (field.value.kind() != JsonKind::kString && field.value.kind() != JsonKind::kNumber) return;
   auto pair = pairs_.find(field.name);
   if (pair == pairs_.end()) pair = pairs_.find(field.column->name);
-  if (pair != pairs_.end() && !convert(pair->second, field)) reject(pair->second);
+  if (pair == pairs_.end() || convert(pair->second, field)) return;
+  if (is_key || !pair->second.allows_misfits ||
+      fitter_.fit(field, field.column->storage, /*has_database_text=*/true) == values::Fit::kExact)
+    reject(pair->second);
+}
+
+bool ValueFit::convert_array(const Pair& pair, Field& field) {
+  std::string_view text = field.value.text();
+  const bool drops_bounds = pair.allows_misfits && text.starts_with('[');
+  if (drops_bounds) text.remove_prefix(text.find('=') + 1);
+  auto json = array_to_json(text, pair.source.type.children.at(0).kind, oid::element_of(pair.source.oid) == oid::kBox ? ';' : ',');
+  if (!json) return false;
+  if (drops_bounds) fitter_.note_misfit(field, values::Fit::kRounded);
+  replace(field, std::move(*json));
+  return true;
 }
 
 bool ValueFit::convert(const Pair& pair, Field& field) {
   const ColumnType& type = pair.target->type;
-  const ColumnKind kind = pair.target->column.kind;
-  const Family family = pair.source.family;
+  const TypeKind kind = pair.target->column.kind;
+  const TypeKind source = pair.source.type.kind;
   const std::string_view text = field.value.text();
-  if (type.name == "json" && (family == Family::kArray || family == Family::kUserArray)) {
-    auto json = array_to_json(text, pair.source.element);
-    if (json) replace(field, std::move(*json));
-    return json.has_value();
-  }
-  if (kind == ColumnKind::kText || kind == ColumnKind::kChar) return fits_text(type, family, text);
-  if (kind == ColumnKind::kBinary) return fits_bytes(type, family, text);
-  if (kind == ColumnKind::kNumber || kind == ColumnKind::kFloat) return convert_number(pair, field);
-  if (kind == ColumnKind::kDateTime || type.base == "date" || type.base == "time") return convert_time(pair, field);
-  if (family == Family::kBool) replace(field, text == "t" ? "1" : "0");
+  if (type.name == "json" && source == TypeKind::kList) return convert_array(pair, field);
+  if (type.name == "json" && pair.allows_misfits) return !type.is_too_deep(text);
+  if (kind == TypeKind::kString) return fits_text(type, pair.source.oid == oid::kBpchar, text);
+  if (kind == TypeKind::kBinary) return fits_bytes(type, source, text);
+  if (values::is_number_kind(kind)) return convert_number(pair, field);
+  if (values::is_time_kind(kind)) return convert_time(pair, field);
+  if (source == TypeKind::kBool) replace(field, text == "t" ? "1" : "0");
   if (type.base == "year" && text == "0") replace(field, "0000");  // '0' means 2000
   // The server also accepts another case, and the number of a label.
   if (type.base == "enum") return type.name.find(sql::quote(text, '\'')) != std::string::npos;
-  return !pair.key || family != Family::kText;
+  return !pair.key || source != TypeKind::kString || pair.source.oid == oid::kBpchar;
 }
 
 bool ValueFit::convert_number(const Pair& pair, Field& field) {
   const ColumnType& type = pair.target->type;
-  const Family family = pair.source.family;
-  if (family == Family::kBool) {
+  const TypeKind source = pair.source.type.kind;
+  if (source == TypeKind::kBool) {
     replace(field, field.value.text() == "t" ? "1" : "0");
-  } else if (family == Family::kMoney) {
+  } else if (pair.source.oid == oid::kMoney) {
     replace(field, money_to_decimal(field.value.text()).value_or(""));
   }
   const std::string_view text = field.value.exists() ? field.value.text() : field.bytes;
-  if (pair.key && (family == Family::kText || family == Family::kPadded)) {
+  if (pair.key && source == TypeKind::kString) {
     // "7" and "07" are different keys.
     if (const auto integer = parse<std::int64_t>(text); !integer || std::to_string(*integer) != text) return false;
   }
-  const auto number = parse_decimal(text);
+  const auto number = values::split_number(text, values::NumberSyntax::kSql);
   if (!number) return false;
-  if (type.integer_bits() != 0) return fits_integer(type, text, *number);
-  if (type.length != 0 && (number->scale() > type.scale || number->whole > type.length - type.scale)) return false;
+  if (type.integer_bits() != 0) return fits_integer(type, *number);
+  if (type.length != 0 && (number->scale() > type.scale || number->whole_digits() > type.length - type.scale)) return false;
   if (type.base == "decimal") return true;
-  if (type.base == "double") return family == Family::kDouble || survives_as<double>(text, *number);
+  if (type.base == "double") return source == TypeKind::kDouble || survives_as<double>(text, *number);
   const auto value = parse<float>(text);
-  if (!value || (family != Family::kReal && !survives_as<float>(text, *number))) return false;
+  if (!value || (source != TypeKind::kFloat && !survives_as<float>(text, *number))) return false;
   // The server reads a double, and the shortest text of the largest float is above its range.
   replace(field, fmt::format("{:.17e}", static_cast<double>(*value)));
   return true;
@@ -153,13 +170,14 @@ bool ValueFit::convert_number(const Pair& pair, Field& field) {
 
 bool ValueFit::convert_time(const Pair& pair, Field& field) {
   const ColumnType& type = pair.target->type;
-  const Family family = pair.source.family;
+  const TypeKind source = pair.source.type.kind;
   const std::string_view text = field.value.text();
-  if (sql::fraction_digits(text) > type.length || (pair.key && family == Family::kText)) return false;
+  if (sql::fraction_digits(text) > type.length || (pair.key && source == TypeKind::kString && pair.source.oid != oid::kBpchar))
+    return false;
   if (pair.mapped.empty() && type.base == "date") return text.find_first_of("123456789", kDateLength) == std::string_view::npos;
-  if (family != Family::kDate && family != Family::kTimestamp) return true;
+  if (!values::is_time_kind(source) || source == TypeKind::kTime) return true;
   if (type.base == "time" || text.size() < kDateLength || text[4] != '-' || text.ends_with("BC")) return false;
-  if (type.base != "date" || family == Family::kDate) return true;
+  if (type.base != "date" || source == TypeKind::kDate) return true;
   replace(field, std::string(text.substr(0, kDateLength)));
   return text.find("00:00:00") == kDateLength + 1;
 }

@@ -7,19 +7,22 @@
 #include <string_view>
 #include <vector>
 
+#include "connectors/lib/sql/row_fitter.hpp"
 #include "type_map.hpp"
 #include "value.hpp"
 
 namespace sluice::mysql_sink {
 
-// Converts the values of one PostgreSQL table for the columns of its target, and rejects each value that the server would change.
+// Converts the values of one PostgreSQL table for the columns of its target. A value that the server would change is
+// rejected, or goes to the RowFitter if the sink has chosen its column's type.
 class ValueFit {
  public:
   // `table` outlives this object. `collation` is named in hints. Without `source_columns`, only numbers and times are checked.
-  ValueFit(const Table& table, std::string_view source_columns, std::string_view collation);
+  ValueFit(const Table& table, std::string_view source_columns, std::string_view collation, sql::RowFitter& fitter, bool fits_values);
 
   // Converted fields point into this object until the next call. Throws RecordError with the migration as its hint.
-  void apply(RowChange& change);
+  // Returns the columns of originals that the table must gain first.
+  [[nodiscard]] std::vector<std::string> apply(RowChange& change);
 
  private:
   struct Pair {
@@ -27,11 +30,13 @@ class ValueFit {
     SourceType source = {};
     bool key = false;
     std::string mapped = {};  // the type that create_tables would choose; empty if the source type is unknown
+    bool allows_misfits = false;
   };
 
-  void apply(Field& field);
+  void apply(Field& field, bool is_key);
   // Returns false if the value does not fit.
   [[nodiscard]] bool convert(const Pair& pair, Field& field);
+  [[nodiscard]] bool convert_array(const Pair& pair, Field& field);
   [[nodiscard]] bool convert_number(const Pair& pair, Field& field);
   [[nodiscard]] bool convert_time(const Pair& pair, Field& field);
   void replace(Field& field, std::string text);
@@ -39,6 +44,7 @@ class ValueFit {
 
   const Table& table_;
   const std::string collation_;
+  sql::RowFitter& fitter_;
   std::map<std::string, Pair, std::less<>> pairs_;
   std::deque<std::string> converted_;
 };

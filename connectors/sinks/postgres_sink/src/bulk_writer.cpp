@@ -26,7 +26,7 @@ constexpr const char* kLacksIndex = R"(
 // Whether the column sorts integers or dates by their value.
 bool sorts_by_value(const Column& column) {
   const std::string& type = column.base_type;
-  return column.kind == ColumnKind::kDateTime || type == "smallint" || type == "integer" || type == "bigint" || type.starts_with("numeric");
+  return column.kind == TypeKind::kTimestamp || type == "smallint" || type == "integer" || type == "bigint" || type.starts_with("numeric");
 }
 
 }  // namespace

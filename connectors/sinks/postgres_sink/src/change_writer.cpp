@@ -6,7 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/sql/decimal.hpp"
+#include <sluice/values/numbers.hpp>
+
 #include "debezium_fit.hpp"
 
 namespace sluice::postgres {
@@ -54,9 +55,8 @@ void check_dates(const TargetTable& table, const Statement& statement, const Row
 void check_scales(const TargetTable& table, const Statement& statement, const RowChange& change) {
   for (const auto& [position, scale] : statement.scaled_values()) {
     const Field& field = change.values[position];
-    const std::optional<sql::Decimal> number = sql::parse_decimal(field.value.text());
-    if (number ? number->digits.empty() || number->scale() <= scale : sql::fraction_digits(field.value.text()) <= std::max(scale, 0))
-      continue;
+    const auto number = values::split_number(field.value.text(), values::NumberSyntax::kSql);
+    if (number ? number->count == 0 || number->scale() <= scale : sql::fraction_digits(field.value.text()) <= std::max(scale, 0)) continue;
     throw RecordError("postgres.record",
                       fmt::format("the value for column {} would be rounded to fit {}", quote(field.name), table.column(field.name)->type),
                       {.hint = "Widen the column, or set `allow_rounding = true`."});
@@ -84,6 +84,7 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     return;
   }
   const Cached* cached = &statement(change, options, "");
+  if (config_.mode != Mode::kCdc && fit_values(*cached->table, change)) cached = &statement(change, options, "");
   const bool finds_row = change.operation == ChangeOperation::kUpdate || change.operation == ChangeOperation::kDelete;
   RowLocators::Locator* locator = nullptr;
   if (options.locates && change.match_whole_row && finds_row) {
@@ -110,6 +111,16 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
   }
   sets_.send();
   writer_.write(chosen, row_, is_new, needs_row, locator == nullptr ? nullptr : &locator->scans);
+}
+
+bool ChangeWriter::fit_values(const TargetTable& target, RowChange& change) {
+  if (!target.needs_fitting()) return false;
+  for (Field& field : change.values) field.column = target.column(field.name);
+  for (Field& field : change.match) field.column = target.column(field.name);
+  const std::size_t count = change.values.size();
+  // The new statement adds the missing columns.
+  static_cast<void>(fitter_.fit_row(change, change.has_postgres_text || !change.source_columns.empty()));
+  return change.values.size() != count;
 }
 
 void ChangeWriter::finish() {

@@ -7,6 +7,7 @@
 #include <unordered_map>
 
 #include "connectors/lib/sql/binary_values.hpp"
+#include "connectors/lib/sql/row_fitter.hpp"
 #include "row_locator.hpp"
 #include "set_writer.hpp"
 
@@ -26,7 +27,11 @@ class ChangeWriter {
   };
 
   ChangeWriter(Connection& sql, const SinkConfig& config, const Context& context)
-      : sql_(sql), config_(config), base64_(context, "postgres.base64"), locators_(sql, writer_, context) {}
+      : sql_(sql),
+        config_(config),
+        base64_(context, "postgres.base64"),
+        fitter_(config, context, sql::ValueSyntax::kPostgres),
+        locators_(sql, writer_, context) {}
 
   // Errors surface in a later write or in finish.
   void write(RowChange& change, const Options& options);
@@ -48,11 +53,14 @@ class ChangeWriter {
     Statement statement;
   };
 
+  // Returns true if the change has gained fields.
+  [[nodiscard]] bool fit_values(const TargetTable& target, RowChange& change);
   [[nodiscard]] const Cached& statement(const RowChange& change, const Options& options, std::string_view locator);
 
   Connection& sql_;
   const SinkConfig& config_;
   sql::Base64Warning base64_;
+  sql::RowFitter fitter_;
   RowWriter writer_{sql_};
   SetWriter sets_{writer_};
   RowLocators locators_;

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/sql/decimal.hpp"
+#include <sluice/values/numbers.hpp>
 
 namespace sluice::postgres {
 namespace {
@@ -19,19 +19,21 @@ int number_after(std::string_view text, std::string_view marks, int fallback) {
 
 // Java can print more digits of a float than it needs, so the number may be any spelling of the stored value.
 template <typename Float>
-bool rounds_to(std::string_view text, const sql::Decimal& number) {
+bool rounds_to(std::string_view text, const values::Number& number) {
   Float value = 0;
   if (std::from_chars(text.data(), text.data() + text.size(), value).ec != std::errc()) return false;  // the server rejects it
-  return sql::parse_decimal(fmt::format("{}", value)) != number &&
-         sql::parse_decimal(fmt::format("{:.{}e}", static_cast<double>(value), number.digits.size() - 1)) != number;
+  const auto differs = [&](const std::string& stored) {
+    return !values::split_number(stored).value_or(values::Number()).has_same_magnitude(number);
+  };
+  return differs(fmt::format("{}", value)) && differs(fmt::format("{:.{}e}", static_cast<double>(value), number.count - 1));
 }
 
 bool rounds_number(std::string_view type, std::string_view text) {
   constexpr int kMoneyDigits = 2;
   const bool is_numeric = type.starts_with("numeric(");
   if (!is_numeric && type != "real" && type != "double precision" && type != "money") return false;
-  const auto number = sql::parse_decimal(text);
-  if (!number || number->digits.empty()) return false;
+  const auto number = values::split_number(text, values::NumberSyntax::kSql);
+  if (!number || number->count == 0) return false;
   if (is_numeric) return number->scale() > number_after(type, ",", 0);
   if (type == "money") return number->scale() > kMoneyDigits;
   return type == "real" ? rounds_to<float>(text, *number) : rounds_to<double>(text, *number);

@@ -3,11 +3,11 @@
 
 #include <algorithm>
 #include <charconv>
-#include <set>
 
 #include <fmt/format.h>
 
 #include "connectors/lib/postgres/stored_text.hpp"
+#include "connectors/lib/sql/key_order.hpp"
 #include "dependent_views.hpp"
 #include "statement.hpp"
 #include "type_fit.hpp"
@@ -15,15 +15,9 @@
 namespace sluice::postgres {
 namespace {
 
-std::string type_of(Connection& sql, const sql::TrackedColumn& column) {
-  return resolve_type(sql, column.type, column.modifier, column.base_type, column.base_modifier);
-}
-
 std::string key_list(const std::vector<sql::TrackedColumn>& columns) {
   std::string list;
-  for (const sql::TrackedColumn& column : columns) {
-    if (column.key) append_item(list, checked_name(column.target_name()));
-  }
+  for (const sql::TrackedColumn& column : sql::ordered_key(columns)) append_item(list, checked_name(column.target_name()));
   return list;
 }
 
@@ -66,22 +60,88 @@ std::string SchemaFollower::run() {
   for (Tracked& column : before_) {
     if (renumber && attributes_.contains(column.target_name())) column.number = attributes_[column.target_name()].number;
   }
-  drop_columns();
-  rename_columns();
-  for (Tracked& column : change_.after) match_other_case(column);
-  add_columns();
+  known_ = describe(before_);
+  wanted_ = describe(change_.after);
+  place_columns();
   for (Tracked& column : change_.after) {
     const auto found = attributes_.find(column.target_name());
     column.number = found == attributes_.end() ? 0 : found->second.number;
+    if (column.number == 0 && column.key && is_table_)
+      demand(fmt::format("table {} has no column {}", table_, quote(column.name)), "ADD COLUMN");
     if (column.number != 0 && found->second.generated) follow_expression(column);
     if (column.number == 0 || attributes_[column.target_name()].generated) continue;
     if (const Tracked* const old = previous(column); old != nullptr && old->number != column.number && !(renumber && old->number == 0)) {
       lost_ = fmt::format("column {} was added to the target without its values", quote(column.name));
     }
-    retype_column(column);
+    if (!config_.allow_rounding && rounds(column, attributes_[column.target_name()])) rounded_.insert(column.id);
   }
-  if (is_table_) follow_key();  // a view has no index of its own
+  // The server may have dropped indexes with the columns, so the rest is planned only now.
+  load_keys();
+  for (const Step& step : plan().steps) {
+    if (step.kind == Step::Kind::kRetype) retype_column(step);
+    if (is_table_) follow_key(step);  // a view has no index of its own
+  }
   return lost_;
+}
+
+const std::string& SchemaFollower::type_of(const Tracked& column) {
+  std::string& type = types_[{column.type, column.modifier, column.base_type, column.base_modifier}];
+  if (type.empty()) type = resolve_type(sql_, column.type, column.modifier, column.base_type, column.base_modifier);
+  return type;
+}
+
+bool SchemaFollower::rounds(const Tracked& column, const Attribute& target) {
+  if (type_of(column) == target.type) return false;
+  const Rows source =
+      sql_.query("SELECT CASE WHEN typoutput = 'array_out'::regproc THEN typelem ELSE oid END FROM pg_type WHERE oid = to_regtype($1)",
+                 {type_of(column)});
+  int modifier = -1;
+  const std::string& digits = column.base_type.empty() ? column.modifier : column.base_modifier;
+  std::from_chars(digits.data(), digits.data() + digits.size(), modifier);
+  return rounds_silently({.type = static_cast<Oid>(source.number(0, 0)), .modifier = modifier},
+                         {.type = target.base_type, .modifier = target.modifier});
+}
+
+std::vector<mirror::PlanColumn> SchemaFollower::describe(const std::vector<Tracked>& columns) {
+  std::vector<mirror::PlanColumn> described;
+  described.reserve(columns.size());
+  for (const Tracked& c : columns)
+    described.push_back({.name = std::string(stored_name(c.name)), .key = c.key, .id = c.id, .number = c.number, .native = type_of(c)});
+  return described;
+}
+
+mirror::ColumnPlan SchemaFollower::plan() {
+  found_.columns.clear();
+  for (const auto& [name, at] : attributes_)
+    found_.columns.push_back({.name = name, .not_null = !at.identity, .is_fixed = at.generated, .number = at.number, .native = at.type});
+  // A type that the target's owner chose is kept as long as it stores the values exactly.
+  const auto retypes = [&](const Step& step, bool follows) { return (follows && !change_.shared) || rounded_.contains(step.wanted->id); };
+  const bool owns = config_.create_tables && !change_.shared;
+  return mirror::plan(known_, wanted_, found_,
+                      {.may_add = config_.create_tables,
+                       .may_retype = config_.create_tables,
+                       .follows = true,
+                       .identity = mirror::ColumnIdentity::kNumber,
+                       .may_drop = owns && config_.drop_columns,
+                       .may_rename = owns,
+                       .may_add_key = config_.create_tables,
+                       .refills = change_.refills,
+                       .retypes = retypes});
+}
+
+void SchemaFollower::load_keys() {
+  const Rows parts = sql_.query(R"(
+      SELECT indexrelid, attname, conname
+      FROM pg_index LEFT JOIN pg_constraint ON conindid = indexrelid AND contype = 'p'
+        CROSS JOIN unnest((indkey::int2[])[0:indnkeyatts - 1]) n LEFT JOIN pg_attribute ON attrelid = indrelid AND attnum = n
+      WHERE indrelid = $1::regclass AND indisunique AND indisvalid AND indpred IS NULL ORDER BY 1)",
+                                {table_});
+  for (int i = 0; i < parts.size(); ++i) {
+    if (i == 0 || parts.view(i, 0) != parts.view(i - 1, 0)) found_.keys.push_back({.is_primary = !parts.is_null(i, 2)});
+    found_.keys.back().columns.insert(parts.text(i, 1));
+    if (parts.is_null(i, 1)) found_.keys.back().is_partial = true;
+    if (!parts.is_null(i, 2)) primary_key_ = parts.text(i, 2);
+  }
 }
 
 bool SchemaFollower::load() {
@@ -121,7 +181,7 @@ void SchemaFollower::create() {
   }
   std::string columns;
   for (const Tracked& column : change_.after) {
-    append_item(columns, checked_name(column.target_name()) + ' ' + type_of(sql_, column));
+    append_item(columns, checked_name(column.target_name()) + ' ' + type_of(column));
   }
   if (const std::string key = key_list(change_.after); !key.empty()) append_item(columns, fmt::format("PRIMARY KEY ({})", key));
   // Workers that race to create a schema would get a unique violation.
@@ -135,11 +195,6 @@ void SchemaFollower::create() {
 const SchemaFollower::Tracked* SchemaFollower::previous(const Tracked& column) const {
   const auto found = std::ranges::find(before_, column.id, &Tracked::id);
   return found == before_.end() ? nullptr : &*found;
-}
-
-std::string SchemaFollower::name_at_target(const Tracked& previous) const {
-  const auto found = std::ranges::find(attributes_, previous.number, [](const auto& entry) { return entry.second.number; });
-  return found == attributes_.end() ? "" : found->first;
 }
 
 void SchemaFollower::alter(const std::string& action) {
@@ -167,67 +222,44 @@ void SchemaFollower::demand(const std::string& reason, const std::string& action
                                             config_.create_tables ? "" : ", or set `create_tables = true`")});
 }
 
-void SchemaFollower::drop_columns() {
-  for (const Tracked& old : before_) {
-    const std::string name = name_at_target(old);
-    if (!config_.create_tables || name.empty() || std::ranges::count(change_.after, old.id, &Tracked::id) > 0) continue;
-    if (config_.drop_columns && !change_.shared) {
-      if (const auto views = DependentViews::of(sql_, table_, name); !views.names.empty()) {
-        throw ConnectorError(
-            "postgres.setup", fmt::format("the source dropped column {}, on which these views depend: {}", quote(name), views.names),
-            {.hint =
-                 fmt::format("Change the views, or set `drop_columns = false` to keep the column, or run {}on the target.", views.drop)});
-      }
-      alter("DROP COLUMN " + quote(name));
-    } else if (!old.key && !attributes_[name].identity) {
-      alter(fmt::format("ALTER {} DROP NOT NULL", quote(name)));
-    }
+void SchemaFollower::place_columns() {
+  const mirror::ColumnPlan planned = plan();
+  const auto place = [](Tracked& column, const std::string& name) { column.alias = name == column.name ? "" : name; };
+  for (std::size_t i = 0; i < wanted_.size(); ++i) {
+    if (planned.holders[i] != nullptr) place(change_.after[i], planned.holders[i]->name);
   }
-}
-
-void SchemaFollower::rename_columns() {
-  std::vector<std::pair<std::string, std::string>> renames;
-  for (Tracked& column : change_.after) {
-    const Tracked* const old = previous(column);
-    const std::string name = old == nullptr ? "" : name_at_target(*old);
-    const std::string wanted(stored_name(column.name));
-    if (name.empty() || name == wanted) continue;
-    // The target's migration can be ahead of the events.
-    if (old->name == column.name || (name != stored_name(old->name) && !config_.create_tables)) {
-      column.alias = name;
-      continue;
-    }
-    if (!config_.create_tables || change_.shared) {
-      if (change_.refills && attributes_.contains(wanted)) continue;
-      demand(fmt::format("the source renamed column {} to {}", quote(old->name), quote(column.name)),
-             fmt::format("RENAME {} TO {}", quote(name), quote(wanted)));
-    }
-    renames.emplace_back(name, wanted);
-  }
-  // Temporary names let columns exchange theirs.
-  for (std::size_t i = 0; i < renames.size(); ++i) alter(fmt::format("RENAME {} TO sluice_renamed_{}", quote(renames[i].first), i));
-  for (std::size_t i = 0; i < renames.size(); ++i) alter(fmt::format("RENAME sluice_renamed_{} TO {}", i, checked_name(renames[i].second)));
-}
-
-// DDL without quotes, such as pgloader's, turns firstName into firstname.
-void SchemaFollower::match_other_case(Tracked& column) {
-  if (attributes_.contains(column.target_name())) return;
-  bool is_matched = false;
-  for (const auto& [name, attribute] : attributes_) {
-    if (!sql::same_ignoring_case(name, stored_name(column.name)) || std::ranges::count(change_.after, name, &Tracked::target_name) > 0 ||
-        std::ranges::count(before_, attribute.number, &Tracked::number) > 0)
-      continue;
-    const auto competes = [&](const Tracked& other) {
-      return &other != &column && sql::same_ignoring_case(other.name, column.name) && !attributes_.contains(other.target_name());
-    };
-    if (std::exchange(is_matched, true) || std::ranges::any_of(change_.after, competes)) {
+  for (const Step& step : planned.steps) {
+    if (step.kind == Step::Kind::kDrop || step.kind == Step::Kind::kAbandon) {
+      drop_column(step);
+    } else if (step.kind == Step::Kind::kAdd) {
+      add_column(step);
+    } else if (step.kind == Step::Kind::kRename) {
+      const std::string action = fmt::format("RENAME {} TO {}", quote(step.old_name), checked_name(step.name));
+      if (step.is_refused) demand(fmt::format("the source renamed column {} to {}", quote(step.before->name), quote(step.name)), action);
+      alter(action);
+      place(wanted_by(step), step.name);
+    } else if (step.kind == Step::Kind::kAdopt && step.is_refused) {
       throw ConnectorError(
           "postgres.setup",
-          fmt::format("column {} has no unique match in table {}: several names differ only by case", quote(column.name), table_),
+          fmt::format("column {} has no unique match in table {}: several names differ only by case", quote(step.wanted->name), table_),
           {.hint = "Give the target's columns the exact names of the source's."});
     }
-    column.alias = name;
   }
+}
+
+// A column that is in the way of a rename stays, and the rename fails.
+void SchemaFollower::drop_column(const Step& step) {
+  if (!config_.create_tables || step.found == nullptr || step.is_refused) return;
+  if (step.kind == Step::Kind::kAbandon) {
+    if (!step.before->key && step.found->not_null) alter(fmt::format("ALTER {} DROP NOT NULL", quote(step.name)));
+    return;
+  }
+  if (const auto views = DependentViews::of(sql_, table_, step.name); !views.names.empty()) {
+    throw ConnectorError(
+        "postgres.setup", fmt::format("the source dropped column {}, on which these views depend: {}", quote(step.name), views.names),
+        {.hint = fmt::format("Change the views, or set `drop_columns = false` to keep the column, or run {}on the target.", views.drop)});
+  }
+  alter("DROP COLUMN " + quote(step.name));
 }
 
 void SchemaFollower::shorten_names() {
@@ -244,22 +276,16 @@ void SchemaFollower::shorten_names() {
   }
 }
 
-void SchemaFollower::add_columns() {
-  for (const Tracked& column : change_.after) {
-    if (attributes_.contains(column.target_name())) continue;
-    const std::string type = type_of(sql_, column);
-    const std::string action = fmt::format("ADD {} {}", checked_name(column.target_name()), type);
-    if (config_.create_tables) {
-      add_column(column, type);
-    } else if (!before_.empty() && previous(column) == nullptr && !config_.ignore_unknown_fields) {
-      demand(fmt::format("table {} has no column {}", table_, quote(column.name)), action);
-    }
-  }
-}
-
 // The server stores the default of a new column once, for all existing rows.
-void SchemaFollower::add_column(const Tracked& column, const std::string& type) {
-  const std::string name = checked_name(column.target_name());
+void SchemaFollower::add_column(const Step& step) {
+  const Tracked& column = wanted_by(step);
+  const std::string& type = step.wanted->native;
+  const std::string name = checked_name(step.name);
+  if (step.is_refused) {
+    // The first row that has a value for it holds the table.
+    if (step.loses_values || config_.ignore_unknown_fields) return;
+    demand(fmt::format("table {} has no column {}", table_, quote(column.name)), fmt::format("ADD {} {}", name, type));
+  }
   std::vector<cdc::ColumnValue> none;
   std::vector<cdc::ColumnValue>& values = change_.initial_values != nullptr ? *change_.initial_values : none;
   const auto initial = std::ranges::find(values, column.name, &cdc::ColumnValue::column);
@@ -285,25 +311,14 @@ void SchemaFollower::follow_expression(const Tracked& column) {
   alter(action);
 }
 
-void SchemaFollower::retype_column(const Tracked& column) {
+void SchemaFollower::retype_column(const Step& step) {
+  const Tracked& column = wanted_by(step);
   const Attribute target = attributes_[column.target_name()];
-  const std::string wanted = type_of(sql_, column);
-  if (wanted == target.type) return;
-  const Tracked* const old = previous(column);
-  // A type that the target's owner chose is kept as long as it stores the values exactly.
-  const bool followed = old != nullptr && !change_.shared && (old->type != column.type || old->modifier != column.modifier) &&
-                        type_of(sql_, *old) == target.type;
-  const Rows source = sql_.query(
-      "SELECT CASE WHEN typoutput = 'array_out'::regproc THEN typelem ELSE oid END, typcollation <> 0 FROM pg_type WHERE oid = "
-      "to_regtype($1)",
-      {wanted});
-  int modifier = -1;
-  const std::string& digits = column.base_type.empty() ? column.modifier : column.base_modifier;
-  std::from_chars(digits.data(), digits.data() + digits.size(), modifier);
-  const bool rounds = rounds_silently({.type = static_cast<Oid>(source.number(0, 0)), .modifier = modifier},
-                                      {.type = target.base_type, .modifier = target.modifier});
-  if (!followed && (!rounds || config_.allow_rounding)) return;
-  const std::string collate = source.flag(0, 1) && !target.collation.empty() ? " COLLATE " + target.collation : "";
+  const std::string& wanted = step.wanted->native;
+  const bool followed = !step.loses_values && !change_.shared;
+  const bool collates =
+      !target.collation.empty() && sql_.query("SELECT typcollation <> 0 FROM pg_type WHERE oid = to_regtype($1)", {wanted}).flag(0, 0);
+  const std::string collate = collates ? " COLLATE " + target.collation : "";
   const std::string action = fmt::format("ALTER {} TYPE {}{}", quote(column.target_name()), wanted, collate);
   if (!followed)
     lost_ = fmt::format("column {} was {} at the target, which rounds the source's values", quote(column.target_name()), target.type);
@@ -342,47 +357,17 @@ void SchemaFollower::change_type(const std::string& name, const std::string& typ
   }
 }
 
-void SchemaFollower::follow_key() {
-  std::set<std::int64_t> key;
-  std::set<std::int64_t> old_key;
-  for (const Tracked& column : change_.after) {
-    if (column.key && column.number == 0) demand(fmt::format("table {} has no column {}", table_, quote(column.name)), "ADD COLUMN");
-    if (column.key) key.insert(column.number);
+void SchemaFollower::follow_key(const Step& step) {
+  if (step.kind == Step::Kind::kRelax) return alter(fmt::format("ALTER {} DROP NOT NULL", quote(step.name)));
+  if (step.kind == Step::Kind::kDropKey) {
+    if (!step.is_refused) return alter("DROP CONSTRAINT " + quote(primary_key_));
+    throw ConnectorError("postgres.setup", fmt::format("the source no longer has the primary key of table {}", table_),
+                         {.hint = "The table's next snapshot changes the key."});
   }
-  for (const Tracked& column : before_) {
-    if (column.key) old_key.insert(column.number);
-  }
-  const Rows indexes = sql_.query(R"(
-      SELECT (SELECT string_agg(n::text, ',' ORDER BY n) FROM unnest((indkey::int2[])[0:indnkeyatts - 1]) n), conname
-      FROM pg_index LEFT JOIN pg_constraint ON conindid = indexrelid AND contype = 'p'
-      WHERE indrelid = $1::regclass AND indisunique AND indisvalid AND indpred IS NULL)",
-                                  {table_});
-  bool has_key = key.empty();
-  bool has_primary_key = false;
-  const bool may_alter = config_.create_tables && change_.refills && !change_.shared;
-  for (int i = 0; i < indexes.size(); ++i) {
-    const auto covers = [&](const std::set<std::int64_t>& numbers) {
-      return indexes.view(i, 0) == fmt::to_string(fmt::join(numbers, ","));
-    };
-    has_key = has_key || covers(key);
-    if (indexes.is_null(i, 1)) continue;
-    const bool obsolete = config_.create_tables && !change_.shared && key != old_key && covers(old_key);
-    if (obsolete && !change_.refills) {
-      throw ConnectorError("postgres.setup", fmt::format("the source no longer has the primary key of table {}", table_),
-                           {.hint = "The table's next snapshot changes the key."});
-    }
-    has_primary_key = !obsolete;
-    if (!has_primary_key) alter("DROP CONSTRAINT " + quote(indexes.view(i, 1)));
-  }
-  // The old key made its columns NOT NULL.
-  for (const Tracked& column : before_) {
-    const std::string name = name_at_target(column);
-    if (!may_alter || has_primary_key || !column.key || name.empty() || key.contains(column.number) || attributes_[name].identity) continue;
-    alter(fmt::format("ALTER {} DROP NOT NULL", quote(name)));
-  }
-  if (has_key) return;
-  const std::string action = fmt::format("ADD {} ({})", has_primary_key ? "UNIQUE" : "PRIMARY KEY", key_list(change_.after));
-  if (!config_.create_tables || (!change_.refills && !before_.empty())) {
+  if (step.kind != Step::Kind::kAddKey && step.kind != Step::Kind::kAddUnique) return;
+  const std::string action =
+      fmt::format("ADD {} ({})", step.kind == Step::Kind::kAddKey ? "PRIMARY KEY" : "UNIQUE", key_list(change_.after));
+  if (step.is_refused) {
     throw ConnectorError("postgres.setup",
                          fmt::format("the source's key is ({}), but table {} has no unique index on it", key_list(change_.after), table_),
                          {.hint = fmt::format("Run ALTER TABLE {} {} on the target.", table_, action)});

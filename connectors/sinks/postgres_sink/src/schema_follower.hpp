@@ -2,7 +2,10 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
+
+#include <sluice/mirror/column_plan.hpp>
 
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "target_table.hpp"
@@ -19,6 +22,7 @@ class SchemaFollower {
 
  private:
   using Tracked = sql::TrackedColumn;
+  using Step = mirror::ColumnStep;
   struct Attribute {
     std::int64_t number = 0;
     std::string type;
@@ -31,20 +35,25 @@ class SchemaFollower {
 
   [[nodiscard]] bool load();
   void create();
-  void drop_columns();
-  void rename_columns();
-  void match_other_case(Tracked& column);
   void shorten_names();
-  void add_columns();
-  void add_column(const Tracked& column, const std::string& type);
+  [[nodiscard]] const std::string& type_of(const Tracked& column);
+  [[nodiscard]] bool rounds(const Tracked& column, const Attribute& target);
+  [[nodiscard]] std::vector<mirror::PlanColumn> describe(const std::vector<Tracked>& columns);
+  void load_keys();
+  // The result is valid until the next call.
+  [[nodiscard]] mirror::ColumnPlan plan();
+  [[nodiscard]] Tracked& wanted_by(const Step& step) const {
+    return change_.after.at(static_cast<std::size_t>(step.wanted - wanted_.data()));
+  }
+  void place_columns();
+  void drop_column(const Step& step);
+  void add_column(const Step& step);
   void follow_expression(const Tracked& column);
-  void retype_column(const Tracked& column);
+  void retype_column(const Step& step);
   // Changes the type, and keeps the column's attributes and views. `reason` explains a hold.
   void change_type(const std::string& name, const std::string& type, const std::string& action, const std::string& reason);
-  void follow_key();
+  void follow_key(const Step& step);
   [[nodiscard]] const Tracked* previous(const Tracked& column) const;
-  // The present name of the target column that held this source column. Empty if there is none.
-  [[nodiscard]] std::string name_at_target(const Tracked& previous) const;
   void alter(const std::string& action);
   // Tries `action` on the rows. If they do not fit and a snapshot follows, deletes them and runs `action_when_empty`.
   void alter_or_empty(const std::string& action, const std::string& action_when_empty);
@@ -56,6 +65,12 @@ class SchemaFollower {
   const std::string table_;
   std::vector<Tracked> before_;
   std::map<std::string, Attribute> attributes_;
+  std::map<std::vector<std::string>, std::string> types_;
+  std::set<std::int64_t> rounded_;  // the ids of the source's columns whose values the target would round
+  std::vector<mirror::PlanColumn> known_;
+  std::vector<mirror::PlanColumn> wanted_;
+  mirror::FoundTable found_;
+  std::string primary_key_;  // the name of its constraint
   std::string own_rows_;
   bool is_table_ = true;
   std::string lost_;

@@ -156,7 +156,8 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   key_ = key_names(record, *change, described);  // a copy, because reloading the table's definition would invalidate the names
   for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1);
   if (described != nullptr && !header.empty() && !record.is_tombstone()) widen_columns(*change, *described, header);
-  if (described == nullptr && config_.create_tables && config_.mode != Mode::kCdc && change->source_columns.empty())
+  if (described == nullptr && config_.create_tables && !config_.native_types && config_.mode != Mode::kCdc &&
+      change->source_columns.empty())
     widen_for_values(*change);
   if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) writer_.write(*removal, {});
   writer_.write(*change, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader), .described = described});

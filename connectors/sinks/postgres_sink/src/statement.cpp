@@ -36,23 +36,23 @@ void append_array_literal(JsonValue array, std::string& out) {
   out += '}';
 }
 
-std::string_view bytes_as_text(std::string_view bytes, ColumnKind kind, std::string& scratch) {
+std::string_view bytes_as_text(std::string_view bytes, TypeKind kind, std::string& scratch) {
   constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-  if (kind == ColumnKind::kJson && bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
-  if (kind != ColumnKind::kBinary) return bytes;
+  if (kind == TypeKind::kJson && bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
+  if (kind != TypeKind::kBinary) return bytes;
   scratch = "\\x";
   sql::append_hex(bytes, scratch);
   return scratch;
 }
 
-std::string_view field_as_text(const Field& field, ColumnKind target, bool is_text, std::string& scratch) {
+std::string_view field_as_text(const Field& field, TypeKind target, bool is_text, std::string& scratch) {
   const JsonKind kind = field.value.kind();
   // A key that is one converted value is bytea text already.
   if (kind == JsonKind::kMissing && is_text && !field.is_payload && sql::is_bytea_text(field.bytes)) return field.bytes;
   if (kind == JsonKind::kMissing) return bytes_as_text(field.bytes, target, scratch);
-  if (kind != JsonKind::kArray && kind != JsonKind::kObject && (is_text || target != ColumnKind::kJson)) return field.value.text();
+  if (kind != JsonKind::kArray && kind != JsonKind::kObject && (is_text || target != TypeKind::kJson)) return field.value.text();
   scratch.clear();
-  if (kind == JsonKind::kArray && target == ColumnKind::kArray) {
+  if (kind == JsonKind::kArray && target == TypeKind::kList) {
     append_array_literal(field.value, scratch);
   } else {
     field.value.append_json(scratch);
@@ -114,7 +114,7 @@ std::string value_literal(std::string_view json, const Column& column, const Sin
   const Field field{.name = column.name, .value = document.parse(json)};
   if (field.value.is_null()) return "NULL";
   // Only MySQL has zero dates.
-  if (column.kind == ColumnKind::kDateTime && sql::is_zero_date(field.value.text())) return "'-infinity'";
+  if (column.kind == TypeKind::kTimestamp && sql::is_zero_date(field.value.text())) return "'-infinity'";
   std::string scratch;
   const std::string_view text = field_as_text(field, column.kind, /*is_text=*/true, scratch);
   return string_literal(without_nul(text, column.name, column.base_type == "jsonb", config.replace_nul, scratch));
@@ -161,7 +161,7 @@ std::string Statement::parameter(bool from_match, std::size_t field, const Colum
   const std::string& type = column.base_type;
   const bool may_have_scale = type.starts_with("numeric(") || type.starts_with("timestamp(") || type.starts_with("time(");
   if (!from_match && may_have_scale) scaled_values_.emplace_back(field, std::stoi(type.substr(type.find_last_of("(,") + 1)));
-  if (!from_match && column.kind == ColumnKind::kBinary) binary_values_.push_back(field);
+  if (!from_match && column.kind == TypeKind::kBinary) binary_values_.push_back(field);
   return fmt::format("${}", parameters_.size());
 }
 
@@ -277,7 +277,7 @@ void Statement::bind(const RowChange& change, Tuple& row, std::vector<std::strin
       continue;
     }
     std::string_view text = field_as_text(field, source.kind, fields_are_text_, scratch[i]);
-    if (source.kind == ColumnKind::kDateTime && is_mysql_zero_date(change, field)) text = "-infinity";
+    if (source.kind == TypeKind::kTimestamp && is_mysql_zero_date(change, field)) text = "-infinity";
     row[i].kind = Cell::Kind::kText;
     row[i].text = without_nul(text, field.name, source.is_jsonb, replace_nul_, scratch[i]);
   }

@@ -20,7 +20,7 @@ class Statement {
   struct Parameter {
     bool from_match;
     std::size_t field;
-    ColumnKind kind;
+    TypeKind kind;
     bool is_jsonb;
     std::string column;
   };

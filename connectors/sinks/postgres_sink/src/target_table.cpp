@@ -6,11 +6,12 @@
 #include <utility>
 
 #include <fmt/format.h>
-#include <sluice/change/postgres_oids.hpp>
+#include <sluice/values/numbers.hpp>
 
+#include "column_types.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/column_widening.hpp"
-#include "connectors/lib/sql/decimal.hpp"
+#include "connectors/lib/sql/key_order.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 
 namespace sluice::postgres {
@@ -28,19 +29,6 @@ std::string_view inferred_type(JsonValue value) {
     default:
       return "text";
   }
-}
-
-// Outside a database's text, bytes are base64, which a bytea column would store undecoded.
-oid::Modified column_type_for(const Type& type, bool has_database_text) {
-  oid::Modified chosen = oid::of(type);
-  // Such as `timestamp` for `timestamp(6)`.
-  if (type_of_postgres(chosen.type, -1) == type_of_postgres(chosen.type, chosen.modifier)) chosen.modifier = -1;
-  if (has_database_text) return chosen;
-  // A tap gives only a scale, which its values may exceed. The server would round them.
-  const Type& element = type.kind == TypeKind::kList && !type.children.empty() ? type.children[0] : type;
-  if (element.kind == TypeKind::kDecimal && element.precision == sql::kOpenPrecision) chosen.modifier = -1;
-  if (chosen.type == oid::kBytea) return {.type = oid::kText};
-  return chosen.type == oid::array_of(oid::kBytea) ? oid::Modified{.type = oid::array_of(oid::kText)} : chosen;
 }
 
 // The server would drop the time.
@@ -61,7 +49,9 @@ bool would_be_converted(TypeKind column, JsonValue value) {
     return text != "true" && text != "false" &&
            std::ranges::any_of(kWords, [&](std::string_view whole) { return whole.starts_with(word); });
   }
-  if (column != TypeKind::kDecimal || !sql::parse_decimal(std::string_view(word).substr(word.starts_with('+') ? 1 : 0))) return false;
+  if (column != TypeKind::kDecimal ||
+      !values::split_number(std::string_view(word).substr(word.starts_with('+') ? 1 : 0), values::NumberSyntax::kSql))
+    return false;
   const std::string_view digits = text.substr(text.starts_with('-') ? 1 : 0);
   const bool has_leading_zero = digits.size() > 1 && digits[0] == '0' && digits[1] != '.';
   return has_leading_zero || digits.starts_with('.') || digits.ends_with('.') ||
@@ -69,25 +59,19 @@ bool would_be_converted(TypeKind column, JsonValue value) {
 }
 
 // The described key, or else the one that the source's table has.
-std::vector<std::string> source_key(const std::vector<ColumnDescription>& source_columns, const TableSchema& described) {
-  std::vector<std::string> key;
-  for (const TableColumn& column : described.columns) {
-    if (column.key) key.push_back(column.name);
-  }
+std::vector<std::string> source_key(const std::vector<ColumnDescription>& source_columns, std::vector<std::string> key) {
   if (!key.empty()) return key;
-  for (const ColumnDescription& column : source_columns) {
-    if (column.key) key.push_back(column.name);
-  }
+  for (const ColumnDescription& column : sql::ordered_key(source_columns)) key.push_back(column.name);
   return key;
 }
 
 }  // namespace
 
-ColumnKind kind_of(std::string_view output_function) {
-  if (output_function == "json_out" || output_function == "jsonb_out") return ColumnKind::kJson;
-  if (output_function == "date_out" || output_function.starts_with("timestamp")) return ColumnKind::kDateTime;
-  if (output_function == "byteaout") return ColumnKind::kBinary;
-  return output_function == "array_out" ? ColumnKind::kArray : ColumnKind::kOther;
+TypeKind kind_of(std::string_view output_function) {
+  if (output_function == "json_out" || output_function == "jsonb_out") return TypeKind::kJson;
+  if (output_function == "date_out" || output_function.starts_with("timestamp")) return TypeKind::kTimestamp;
+  if (output_function == "byteaout") return TypeKind::kBinary;
+  return output_function == "array_out" ? TypeKind::kList : TypeKind::kOther;
 }
 
 // Two seconds outlast `deadlock_timeout`, after which the server cancels an autovacuum that is in the way.
@@ -138,6 +122,7 @@ void TargetTable::load() {
       "  EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indimmediate) FROM pg_class c WHERE oid = to_regclass($1)",
       {sql_name_});
   exists_ = !table.empty();
+  primary_key_.clear();
   if (!exists_) return;
   own_rows_ = (table.flag(0, 2) ? "ONLY " : "") + sql_name_;
   supports_copy_ = table.flag(0, 1);
@@ -155,22 +140,39 @@ void TargetTable::load() {
                                {table.text(0, 0)});
   columns_.clear();
   loose_columns_.clear();
-  chosen_types_.clear();
   fitted_description_.clear();
   for (int i = 0; i < rows.size(); ++i) {
     if (rows.flag(i, 6)) loose_columns_.insert(rows.text(i, 0));
     // The comment outlasts an ALTER TYPE by the table's owner, whose choice stays.
-    const std::optional<Type> chosen = sql::type_in_comment(rows.view(i, 7));
+    std::optional<Type> chosen = sql::type_in_comment(rows.view(i, 7));
     const oid::Modified actual{.type = static_cast<Oid>(rows.number(i, 8)), .modifier = std::stoll(rows.text(i, 9))};
-    if (chosen && column_type_for(*chosen, /*has_database_text=*/false) == actual) chosen_types_[rows.text(i, 0)] = *chosen;
+    if (chosen && column_type_for(*chosen, /*has_database_text=*/false, config_.native_types) != actual) chosen.reset();
     columns_[rows.text(i, 0)] = {.name = rows.text(i, 0),
                                  .quoted = quote(rows.view(i, 0)),
                                  .type = rows.text(i, 1),
                                  .kind = kind_of(rows.view(i, 2)),
                                  .generated = rows.flag(i, 3),
                                  .identity_always = rows.flag(i, 4),
-                                 .base_type = rows.text(i, 5)};
+                                 .base_type = rows.text(i, 5),
+                                 .is_key = std::ranges::count(primary_key_, rows.view(i, 0)) > 0,
+                                 .chosen = chosen,
+                                 .storage = chosen ? storage_for(*chosen) : values::Storage()};
   }
+  for (auto& [name, each] : columns_) {
+    each.originals = column(values::original_column(name));
+    needs_fitting_ = needs_fitting_ || each.originals != nullptr || (each.chosen && config_.fits_values());
+  }
+}
+
+bool TargetTable::is_native(std::string_view name) const {
+  return config_.native_types && std::ranges::count(primary_key_, name) == 0;
+}
+
+mirror::FoundTable TargetTable::found() const {
+  mirror::FoundTable table;
+  for (const auto& [name, each] : columns_)
+    table.columns.push_back({.name = name, .type = each.chosen.value_or(Type()), .key = each.is_key, .is_fixed = !each.chosen});
+  return table;
 }
 
 const Column* TargetTable::column(std::string_view name) const {
@@ -192,9 +194,11 @@ void TargetTable::require_exists() const {
 }
 
 std::string TargetTable::choose_type(std::string_view name, const Type& type, bool has_database_text) {
-  const auto [id, modifier] = column_type_for(type, has_database_text);
-  const std::string comment = has_database_text || id == oid::kText ? "" : sql::type_comment(type);
-  if (!comment.empty() || chosen_types_.contains(name))
+  const auto [id, modifier] = column_type_for(type, has_database_text, is_native(name));
+  const Type& element = is_native(name) && type.kind == TypeKind::kList ? type.children.at(0) : type;
+  const bool has_comment = !has_database_text && id != oid::kText && sql::has_type_comment(element.kind, is_native(name));
+  const std::string comment = has_comment ? sql::type_comment(type) : "";
+  if (has_comment || column(name) != nullptr)
     comments_ += fmt::format("; COMMENT ON COLUMN {}.{} IS {}", sql_name_, checked_name(name), string_literal(comment));
   return resolve_type(sql_, std::to_string(id), std::to_string(modifier));
 }
@@ -205,13 +209,15 @@ void TargetTable::apply_definitions(const std::string& statement) {
 }
 
 std::vector<TableColumn> TargetTable::wider_columns(const TableSchema& described) const {
+  std::vector<mirror::PlanColumn> wanted;
+  wanted.reserve(described.columns.size());
+  for (const TableColumn& each : described.columns) wanted.push_back({.name = each.name, .type = each.type});
+  const mirror::FoundTable table = found();
   std::vector<TableColumn> wider;
-  for (const TableColumn& column : described.columns) {
-    const auto chosen = chosen_types_.find(column.name);
-    if (chosen == chosen_types_.end()) continue;
-    const std::optional<Type> type = sql::wider_type(chosen->second, column.type);
-    if (type && column_type_for(*type, /*has_database_text=*/false) != column_type_for(chosen->second, /*has_database_text=*/false))
-      wider.push_back({.name = column.name, .type = *type});
+  for (const mirror::ColumnStep& step : mirror::plan({}, wanted, table, sql::load_policy(config_, &described)).steps) {
+    const auto stored = [&](const Type& type) { return column_type_for(type, /*has_database_text=*/false, is_native(step.name)); };
+    if (step.kind == mirror::ColumnStep::Kind::kRetype && stored(step.type) != stored(step.found->type))
+      wider.push_back({.name = step.name, .type = step.type});
   }
   return wider;
 }
@@ -219,8 +225,8 @@ std::vector<TableColumn> TargetTable::wider_columns(const TableSchema& described
 TableSchema TargetTable::converted_fields(const RowChange& change) const {
   TableSchema table;
   for (const Field& field : change.values) {
-    const auto chosen = chosen_types_.find(field.name);
-    if (chosen != chosen_types_.end() && would_be_converted(chosen->second.kind, field.value))
+    const Column* const target = column(field.name);
+    if (target != nullptr && target->chosen && would_be_converted(target->chosen->kind, field.value))
       table.columns.push_back({.name = std::string(field.name), .type = {.kind = TypeKind::kString}});
   }
   return table;
@@ -243,7 +249,8 @@ std::string TargetTable::define(const Field& field, const std::vector<ColumnDesc
   const TableColumn* const column = described != nullptr ? described->find(field.name) : nullptr;
   if (source != source_columns.end() && (described == nullptr || (column != nullptr && column->type == type_of(*source)))) {
     type = resolve_type(sql_, source->native_type, source->native_modifier, source->base_type, source->base_modifier);
-  } else if (column != nullptr && column->type.kind != TypeKind::kUnknown && !is_date_with_time(column->type, field.value)) {
+  } else if (column != nullptr && column->type.kind != TypeKind::kUnknown &&
+             ((is_native(field.name) && !described->has_database_text) || !is_date_with_time(column->type, field.value))) {
     type = choose_type(field.name, column->type, described->has_database_text);
   } else if (described == nullptr && config_.mode != Mode::kCdc && source_columns.empty() && (type == "boolean" || type == "numeric")) {
     type = choose_type(field.name, {.kind = type == "boolean" ? TypeKind::kBool : TypeKind::kDecimal}, /*has_database_text=*/false);
@@ -259,7 +266,8 @@ void TargetTable::create(const RowChange& change, const std::vector<ColumnDescri
   const bool derive_key = key.empty() && (config_.mode != Mode::kInsert || config_.follow_description);
   if (described != nullptr) {
     std::vector<std::string> names = config_.key_columns;
-    if (derive_key) names = source_key(source_columns, *described);
+    if (derive_key) names = source_key(source_columns, sql::described_key(config_, *described));
+    primary_key_ = names;
     for (const std::string& name : names) {
       if (derive_key) append_item(key, checked_name(name));
       if (std::ranges::count(change.values, name, &Field::name) > 0) continue;
@@ -268,9 +276,9 @@ void TargetTable::create(const RowChange& change, const std::vector<ColumnDescri
     }
     for (const Field& field : change.values) append_item(columns, define(field, source_columns, described));
   } else if (!change.source_columns.empty() && !change.is_debezium) {
-    for (const ColumnDescription& source : source_columns) {
-      append_item(columns, define({.name = source.name}, source_columns));
-      if (derive_key && source.key) append_item(key, quote(source.name));
+    for (const ColumnDescription& source : source_columns) append_item(columns, define({.name = source.name}, source_columns));
+    for (const ColumnDescription& source : sql::ordered_key(source_columns)) {
+      if (derive_key) append_item(key, quote(source.name));
     }
   } else {
     // The columns of a Debezium event are those from before the transforms, so they give only the types.
@@ -299,21 +307,32 @@ void TargetTable::adapt(const RowChange& change, const TableSchema* described, b
   load();
   if (!exists_ && config_.may_create_table()) create(change, source_columns, described, may_lack_key);
   require_exists();
+  std::vector<mirror::PlanColumn> wanted;
+  std::vector<const Field*> sources;
   for (const auto* fields : {&change.values, &change.match}) {
     for (const Field& field : *fields) {
       const bool essential = (fields == &change.match && !change.match_whole_row) || !field.value.exists();
-      if (!missing(field) || (config_.ignore_unknown_fields && !essential)) continue;
-      if (!config_.may_add_column()) {
-        const std::string text = fmt::format("table {} has no column {}", sql_name_, checked_name(field.name));
-        const ErrorDetail detail{.hint = config_.create_tables ? "Add the column, or remove `create_scope`."
-                                                               : "Add the column, or set `create_tables` or `ignore_unknown_fields`."};
-        // After a schema change at the source, every following record would fail too.
-        if (essential || !change.source_columns.empty() || config_.mode == Mode::kCdc) throw ConnectorError("postgres.setup", text, detail);
-        throw RecordError("postgres.record", text, detail);
-      }
-      apply_definitions(fmt::format("ALTER TABLE {} ADD COLUMN IF NOT EXISTS {}", sql_name_, define(field, source_columns, described)));
+      if (config_.ignore_unknown_fields && !essential) continue;
+      wanted.push_back({.name = std::string(field.name), .key = essential});
+      sources.push_back(&field);
     }
   }
+  const mirror::FoundTable table = found();
+  std::string actions;
+  for (const mirror::ColumnStep& step : mirror::plan({}, wanted, table, {.may_add = config_.may_add_column(), .may_retype = false}).steps) {
+    if (step.is_refused) {
+      const std::string text = fmt::format("table {} has no column {}", sql_name_, checked_name(step.name));
+      const ErrorDetail detail{.hint = config_.create_tables ? "Add the column, or remove `create_scope`."
+                                                             : "Add the column, or set `create_tables` or `ignore_unknown_fields`."};
+      // After a schema change at the source, every following record would fail too.
+      if (step.wanted->key || !change.source_columns.empty() || config_.mode == Mode::kCdc)
+        throw ConnectorError("postgres.setup", text, detail);
+      throw RecordError("postgres.record", text, detail);
+    }
+    const Field& field = *sources.at(static_cast<std::size_t>(step.wanted - wanted.data()));
+    append_item(actions, "ADD COLUMN IF NOT EXISTS " + define(field, source_columns, described));
+  }
+  if (!actions.empty()) apply_definitions(fmt::format("ALTER TABLE {} {}", sql_name_, actions));
 }
 
 void TargetTable::adapt_like(const TargetTable& model, const RowChange& change) {
@@ -352,8 +371,7 @@ void TargetTable::add_source_key(const RowChange& change) {
   const auto source_columns = describe_columns(change.source_columns);
   std::string actions;
   std::string key;
-  for (const ColumnDescription& source : source_columns) {
-    if (!source.key) continue;
+  for (const ColumnDescription& source : sql::ordered_key(source_columns)) {
     const Column* const present = column_in_any_case(stored_name(source.name));
     if (present != nullptr && std::ranges::count(source_columns, present->name, &ColumnDescription::name) == 0) {
       append_item(key, present->quoted);

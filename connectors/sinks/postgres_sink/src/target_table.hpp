@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <sluice/change/table_schema.hpp>
+#include <sluice/mirror/column_plan.hpp>
 
 #include "connectors/lib/postgres/row_format.hpp"
 #include "connectors/lib/sql/record_decoder.hpp"
@@ -14,7 +15,7 @@
 
 namespace sluice::postgres {
 
-using sql::Column, sql::ColumnKind, sql::Field, sql::RowChange;
+using sql::Column, sql::Field, sql::RowChange;
 
 [[noreturn]] inline void reject_record(std::string reason) {
   throw RecordError("postgres.record", std::move(reason));
@@ -26,7 +27,7 @@ using sql::Column, sql::ColumnKind, sql::Field, sql::RowChange;
 [[nodiscard]] std::string resolve_type(Connection& sql, const std::string& native_type, const std::string& native_modifier,
                                        const std::string& base_type = {}, const std::string& base_modifier = {});
 [[noreturn]] void refuse_source_table(std::string_view sql_name);
-[[nodiscard]] ColumnKind kind_of(std::string_view output_function);
+[[nodiscard]] TypeKind kind_of(std::string_view output_function);
 
 inline constexpr std::string_view kMirrorLockTimeout = "10s";
 // Runs a statement that needs a strong lock. A mirror waits only briefly, because the table's readers and all other tables wait meanwhile.
@@ -73,8 +74,13 @@ class TargetTable {
   [[nodiscard]] bool compares_loosely(const Column& column) const { return loose_columns_.contains(column.name); }
   [[nodiscard]] bool has_deferrable_key() const { return has_deferrable_key_; }
   [[nodiscard]] bool supports_copy() const { return supports_copy_; }
+  // Whether a sql::RowFitter could change a row.
+  [[nodiscard]] bool needs_fitting() const { return needs_fitting_; }
 
  private:
+  // A key must hold every value exactly, and may come from the record's key.
+  [[nodiscard]] bool is_native(std::string_view name) const;
+  [[nodiscard]] mirror::FoundTable found() const;
   void load();
   void add_source_key(const RowChange& change);
   void create(const RowChange& change, const std::vector<ColumnDescription>& source_columns, const TableSchema* described,
@@ -92,11 +98,11 @@ class TargetTable {
   std::string sql_name_;
   std::string own_rows_;
   bool exists_ = false;
+  bool needs_fitting_ = false;
   bool supports_copy_ = false;
   bool has_deferrable_key_ = false;
   std::map<std::string, Column, std::less<>> columns_;
   std::vector<std::string> primary_key_;
-  std::map<std::string, Type, std::less<>> chosen_types_;
   std::string comments_;  // statements that follow the next DDL
   std::string fitted_description_;
   std::set<std::string> lookups_;

@@ -1,0 +1,148 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/row_fitter.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include <sluice/values/bytes.hpp>
+#include <sluice/values/times.hpp>
+#include <sluice/values/widening.hpp>
+
+namespace sluice::sql {
+namespace {
+
+using values::Fit;
+
+void append_stored_moment(const values::Value& value, bool has_zone, std::string& out) {
+  const std::size_t start = out.size();
+  value.kind == TypeKind::kDate ? values::append_date(value.integer, out)
+                                : values::append_timestamp(value.integer, value.scale, has_zone, out);
+  if (out[start] == '+') out.erase(start, 1);
+  if (out.ends_with("infinity") || (out[start] != '-' && out.compare(start, 4, "0000") != 0)) return;
+  // ISO 8601 calls 1 BC the year 0.
+  const std::size_t size = out.find('-', start + 1) - start;
+  out.replace(start, size, fmt::format("{:04}", 1 - std::stoll(out.substr(start, size)))).append(" BC");
+}
+
+void append_stored_array(const values::Value& list, std::string& out) {
+  std::string text;
+  out += '{';
+  for (const values::Value& item : list.items()) {
+    if (&item != list.items().data()) out += ',';
+    text.clear();
+    if (item.is_null()) {
+      out += "NULL";
+      continue;
+    }
+    item.kind == TypeKind::kBinary ? values::append_hex(item.text, text += "\\x") : append_stored_text(item, ValueSyntax::kPostgres, text);
+    values::append_array_item(text, out);
+  }
+  out += '}';
+}
+
+// "007" is more than the number 7, and 1 is not true.
+bool loses_spelling(JsonValue value, TypeKind kind) {
+  const std::string_view text = value.text();
+  if (kind == TypeKind::kBool) return text != "true" && text != "false";
+  return values::is_number_kind(kind) && value.kind() == JsonKind::kString && !values::is_non_finite(text) &&
+         !values::split_number(text, values::NumberSyntax::kJson);
+}
+
+}  // namespace
+
+void append_stored_text(const values::Value& value, ValueSyntax syntax, std::string& out) {
+  using enum TypeKind;
+  if (value.kind == kBool || values::is_integer_kind(value.kind)) {
+    out += std::to_string(value.integer);
+  } else if (value.kind == kFloat || value.kind == kDouble) {
+    fmt::format_to(std::back_inserter(out), "{}", value.real);
+  } else if (value.kind == kTime) {
+    values::append_time(value.integer, value.scale, out);
+  } else if (values::is_time_kind(value.kind)) {
+    append_stored_moment(value, value.kind == kTimestampTz && syntax == ValueSyntax::kPostgres, out);
+  } else if (value.kind == kList) {
+    syntax == ValueSyntax::kPostgres ? append_stored_array(value, out) : values::append_json(value, values::JsonStyle::kNative, out);
+  } else {
+    out += value.text;
+  }
+}
+
+std::vector<std::string> RowFitter::fit_row(RowChange& change, bool has_database_text) {
+  start_row(change.table);
+  for (std::vector<Field>* const fields : {&change.match, &change.values}) {
+    for (Field& field : *fields) {
+      const Column* const column = field.column;
+      if (column == nullptr || !column->chosen || !settings_.fits_values() || fit(field, column->storage, has_database_text) == Fit::kExact)
+        continue;
+      if (column->is_key || fields == &change.match) throw values::key_misfit(table_, column->name);
+    }
+  }
+  return add_originals(change.values);
+}
+
+void RowFitter::start_row(std::string_view table) {
+  table_ = table;
+  misfits_.clear();
+  used_texts_ = 0;
+}
+
+std::string& RowFitter::next_text() {
+  if (used_texts_ == texts_.size()) texts_.emplace_back();
+  std::string& text = texts_[used_texts_++];
+  text.clear();
+  return text;
+}
+
+Fit RowFitter::fit(Field& field, const values::Storage& storage, bool has_database_text) {
+  const TypeKind kind = storage.kind;
+  if (!field.value.exists() || field.value.is_null() || (kind == TypeKind::kBinary && has_database_text)) return Fit::kExact;
+  if (kind == TypeKind::kInt64 && field.value.as_int64()) return Fit::kExact;
+  Fit result = decoder_.decode(field.value, storage, has_database_text, value_);
+  // MySQL stores its own zero dates, and times beyond a day.
+  if (value_.is_null() && has_database_text && values::is_time_kind(kind) && syntax_ == ValueSyntax::kMysql) return Fit::kExact;
+  if (result == Fit::kExact && !has_database_text && loses_spelling(field.value, kind)) result = Fit::kRounded;
+  if (result == Fit::kExact && (kind == TypeKind::kDecimal || kind == TypeKind::kDouble)) return result;
+  if (result != Fit::kExact) note_misfit(field, result);
+  field.value = value_.is_null() ? null_ : JsonValue();
+  std::string& text = next_text();
+  if (!value_.is_null()) append_stored_text(value_, syntax_, text);
+  field.bytes = text;
+  return result;
+}
+
+Field& RowFitter::original_field(const Column& column, std::vector<Field>& fields) {
+  const Column* const originals = column.originals;
+  const std::string& name =
+      *(originals != nullptr ? names_.insert(originals->name) : names_.insert(values::original_column(column.name))).first;
+  const auto sent = std::ranges::find(fields, name, &Field::name);
+  return sent != fields.end() ? *sent : fields.emplace_back(Field{.name = name, .value = null_, .column = originals});
+}
+
+std::vector<std::string> RowFitter::add_originals(std::vector<Field>& fields) {
+  for (std::size_t i = 0, count = fields.size(); i < count; ++i) {
+    const Column* const column = fields[i].column;
+    if (column != nullptr && column->originals != nullptr) static_cast<void>(original_field(*column, fields));
+  }
+  std::vector<std::string> missing;
+  for (const Misfit& misfit : misfits_) {
+    Field& original = original_field(*misfit.column, fields);
+    if (original.column == nullptr) missing.emplace_back(original.name);
+    if (original.column == nullptr && !settings_.may_add_column()) {
+      throw RecordError(syntax_ == ValueSyntax::kMysql ? "mysql.record" : "postgres.record",
+                        fmt::format("a value does not fit column {}.{}", table_, misfit.column->name),
+                        {.hint = fmt::format("Add the text column {} to keep such values, or remove `create_scope`.", original.name)});
+    }
+    report_.add(table_, misfit.column->name, misfit.fit);
+    // An original that the source has sent takes precedence.
+    if (!original.value.is_null()) continue;
+    std::string& text = next_text();
+    values::append_original(misfit.value, text);
+    original.value = {};
+    original.bytes = text;
+  }
+  misfits_.clear();
+  return missing;
+}
+
+}  // namespace sluice::sql
