@@ -3,6 +3,7 @@
 
 #include <sluice/line_decoder.hpp>
 
+#include "connectors/lib/aws/credential_process.hpp"
 #include "connectors/lib/aws/endpoints.hpp"
 #include "connectors/lib/aws/files.hpp"
 #include "connectors/lib/aws/responses.hpp"
@@ -33,6 +34,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   may_reject<sluice::TextError>([&] { (void)sluice::aws::parse_profile(text, "a"); });
   may_reject([&] { (void)sluice::aws::parse_sts_credentials(text, "a"); });
   may_reject([&] { (void)sluice::aws::parse_json_credentials(text, "a"); });
+  may_reject([&] { (void)sluice::aws::parse_process_credentials(text, "a"); });
+  (void)sluice::aws::split_command(text);
   if (sluice::aws::describe_error(text, {"t0ken"}).contains("t0ken")) std::abort();
   (void)sluice::aws::is_safe_container_url(std::string(text));
   (void)s3::parse_http_date(std::string(text));

@@ -6,6 +6,7 @@
 #include <mutex>
 #include <optional>
 
+#include "connectors/lib/aws/files.hpp"
 #include "connectors/lib/aws/services.hpp"
 
 namespace sluice::aws {
@@ -40,10 +41,16 @@ class CredentialProvider {
   [[nodiscard]] Fetched discover() const;
   [[nodiscard]] Fetched from_web_identity() const;
   [[nodiscard]] Fetched from_container() const;
-  [[nodiscard]] Fetched from_profile() const;
+  [[nodiscard]] Fetched from_environment() const;
+  // `depth` counts the profiles that have led to this one.
+  [[nodiscard]] Fetched from_profile(const std::string& name, int depth) const;
+  [[nodiscard]] Fetched from_program_or_keys(const std::string& name, const Profile& profile) const;
+  [[nodiscard]] Fetched role_source(const std::string& name, const Profile& profile, int depth) const;
 
   Settings settings_;
   Ambient ambient_;
+  ProfileFiles files_{settings_, ambient_.environment};
+  std::stop_token stop_;
   CredentialServices services_;
   std::mutex mutex_;
   std::optional<Credentials> cached_;

@@ -7,7 +7,7 @@
 
 #include <sluice/http/url.hpp>
 
-#include "connectors/lib/aws/credentials.hpp"
+#include "connectors/lib/aws/files.hpp"
 
 namespace sluice::aws {
 namespace {
@@ -27,7 +27,18 @@ std::string process_environment(const char* name) {
 }
 
 std::string resolve_region(const Settings& settings, const Environment& environment) {
-  return first_configured({settings.region, environment("AWS_REGION"), environment("AWS_DEFAULT_REGION")});
+  std::string region = first_configured({settings.region, environment("AWS_REGION"), environment("AWS_DEFAULT_REGION")});
+  try {
+    if (const ProfileFiles files(settings, environment); region.empty()) region = files.read(files.selected()).get("region");
+  } catch (const CredentialError&) {
+    return "";  // the credentials may not need these files
+  }
+  // It becomes part of a host name.
+  if (url_encode(region) != region) {
+    throw ConfigError("/aws/region", '"' + region + "\" is not a region name such as eu-west-1",
+                      "correct AWS_REGION, AWS_DEFAULT_REGION or the profile, or set aws.region");
+  }
+  return region;
 }
 
 std::string regional_url(std::string_view service, std::string_view region) {

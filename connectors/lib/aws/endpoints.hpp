@@ -15,7 +15,7 @@ using Environment = std::function<std::string(const char* name)>;
 
 [[nodiscard]] std::string process_environment(const char* name);
 
-// Returns `region`, AWS_REGION, AWS_DEFAULT_REGION or "".
+// Returns `region`, AWS_REGION, AWS_DEFAULT_REGION, the profile's region or "". Throws ConfigError if that is not a region's name.
 [[nodiscard]] std::string resolve_region(const Settings& settings, const Environment& environment = process_environment);
 // For example https://sts.eu-west-1.amazonaws.com.
 [[nodiscard]] std::string regional_url(std::string_view service, std::string_view region);

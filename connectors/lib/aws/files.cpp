@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/aws/files.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
 #include <cctype>
 #include <filesystem>
@@ -41,44 +44,89 @@ std::string read_small_file(const std::string& path, const char* hint) {
   return bytes.str();
 }
 
+constexpr const char* kProfileHint =
+    "set aws.access_key_id and aws.secret_access_key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or fix the profile file; "
+    "for an EC2 instance's role, set aws.provider = \"instance\"";
+
+Profile read_profile(const std::string& path, const std::string& name) {
+  try {
+    return parse_profile(read_small_file(path, kProfileHint), name);
+  } catch (const TextError& failure) {
+    throw CredentialError(path + ": " + failure.what(), kProfileHint);
+  }
+}
+
 }  // namespace
 
-Credentials parse_profile(std::string_view bytes, const std::string& profile) {
+std::string Profile::get(const std::string& name) const {
+  const auto found = values.find(name);
+  return found == values.end() ? "" : found->second;
+}
+
+Credentials Profile::keys() const {
+  return {get("aws_access_key_id"), Secret(get("aws_secret_access_key")), Secret(get("aws_session_token"))};
+}
+
+Profile parse_profile(std::string_view bytes, const std::string& profile) {
   std::string text = decode_text(bytes);
   std::ranges::replace(text, '\r', '\n');
   LineDecoder lines;
   lines.feed(text);
   lines.finish();
-  Credentials found;
+  Profile found;
+  std::size_t block_indent = std::string::npos;  // of a line such as "s3 =", whose indented lines concern one service
   bool selected = false;
   while (const auto decoded = lines.next()) {
     const std::string line = trimmed(decoded->text);
     if (line.starts_with('[')) {
       const std::string section = trimmed(line.substr(1, line.find(']') - 1));
-      selected = section == profile || section == "profile " + profile;
-    } else if (const std::size_t equals = line.find('='); selected && equals != std::string::npos) {
+      selected = section == profile || (section.starts_with("profile ") && profile_value(section.substr(section.find(' '))) == profile);
+      block_indent = std::string::npos;
+    } else if (const std::size_t equals = line.find('='); selected && line.find_first_of("#;") != 0 && equals != std::string::npos) {
       std::string name = trimmed(line.substr(0, equals));
       std::ranges::transform(name, name.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-      const std::string value = profile_value(line.substr(equals + 1));
-      if (name == "aws_access_key_id") found.access_key_id = value;
-      if (name == "aws_secret_access_key") found.secret_access_key = Secret(value);
-      if (name == "aws_session_token") found.session_token = Secret(value);
+      const std::size_t indent = decoded->text.find_first_not_of(" \t");
+      if (indent > block_indent && !name.starts_with("aws_")) continue;
+      const std::string value = trimmed(line.substr(equals + 1));
+      block_indent = value.empty() ? indent : std::string::npos;
+      found.values[name] = name == "credential_process" ? value : profile_value(line.substr(equals + 1));
     }
   }
   return found;
 }
 
-Credentials read_profile(const std::string& path, const std::string& profile) {
-  constexpr const char* kHint =
-      "set aws.access_key_id and aws.secret_access_key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or fix the profile file; "
-      "for an EC2 instance's role, set aws.provider = \"instance\"";
+ProfileFiles::ProfileFiles(const Settings& settings, const Environment& environment)
+    : selected_(settings.profile.empty() ? environment("AWS_PROFILE") : settings.profile) {
+  if (selected_.empty()) selected_ = "default";
+  const auto shared = [&](const char* variable, const char* standard) {
+    const std::string path = environment(variable).empty() ? standard : environment(variable);
+    return path.starts_with("~/") ? environment("HOME") + path.substr(1) : path;
+  };
+  paths_ = {settings.file};
+  if (settings.file.empty())
+    paths_ = {shared("AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials"), shared("AWS_CONFIG_FILE", "~/.aws/config")};
+}
+
+Credentials ProfileFiles::stored_keys() const {
   try {
-    Credentials found = parse_profile(read_small_file(path, kHint), profile);
-    if (found.complete()) return found;
-  } catch (const TextError& failure) {
-    throw CredentialError(path + ": " + failure.what(), kHint);
+    return read_profile(paths_.front(), selected_).keys();
+  } catch (const CredentialError&) {
+    return {};
   }
-  throw CredentialError(path + " has no profile [" + profile + "] with aws_access_key_id and aws_secret_access_key", kHint);
+}
+
+Profile ProfileFiles::read(const std::string& name) const {
+  Profile profile;
+  for (const std::string& path : paths_) {
+    std::error_code error;
+    if (paths_.size() == 1 || std::filesystem::is_regular_file(path, error) || error == std::errc::permission_denied)
+      profile.values.merge(read_profile(path, name).values);
+  }
+  return profile;
+}
+
+void ProfileFiles::throw_no_credentials(const std::string& name) const {
+  throw CredentialError(fmt::format("there is no profile [{}] with credentials in {}", name, fmt::join(paths_, " or ")), kProfileHint);
 }
 
 Secret read_token(const std::string& path) {

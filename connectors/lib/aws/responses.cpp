@@ -15,7 +15,7 @@ constexpr std::size_t kTokenLikeLength = 64;
 constexpr std::size_t kMessageLengthMax = 500;
 
 [[noreturn]] void throw_invalid_response(const std::string& service, const std::string& problem) {
-  throw CredentialError("the response of " + service + " " + problem, "check that the URL is that of the credential service");
+  throw CredentialError("the response of " + service + " " + problem, "check that the URL or command is that of the credential service");
 }
 
 // `field` returns the text of a member, or "".
@@ -64,6 +64,13 @@ Credentials parse_json_credentials(std::string_view json, const std::string& ser
     throw CredentialError(service + " reports " + describe_error(json, {}), "check the role's trust policy");
   }
   return credentials_from([&](const char* name) { return root[name].text(); }, "Token", service);
+}
+
+Credentials parse_process_credentials(std::string_view json, const std::string& service) {
+  JsonDocument document;
+  const JsonValue root = parse_or_missing(document, json);
+  if (root["Version"].as_int64() != 1) throw_invalid_response(service, R"(is not a JSON object with "Version": 1)");
+  return credentials_from([&](const char* name) { return root[name].text(); }, "SessionToken", service);
 }
 
 std::string describe_error(std::string_view body, std::initializer_list<std::string_view> secrets) {

@@ -10,10 +10,12 @@
 
 namespace sluice::aws {
 
-// Both throw CredentialError, which names `service`.
+// These throw CredentialError, which names `service`.
 [[nodiscard]] Credentials parse_sts_credentials(std::string_view xml, const std::string& service);
 // The container agents and the instance metadata service share this format.
 [[nodiscard]] Credentials parse_json_credentials(std::string_view json, const std::string& service);
+// The output of a profile's credential_process.
+[[nodiscard]] Credentials parse_process_credentials(std::string_view json, const std::string& service);
 
 // Returns the code and message of an XML or JSON error document, masked, or "".
 [[nodiscard]] std::string describe_error(std::string_view body, std::initializer_list<std::string_view> secrets);

@@ -52,7 +52,7 @@ std::string CredentialServices::perform(const Call& call, const HttpOptions& opt
   return std::move(result.body);
 }
 
-Credentials CredentialServices::call_sts(Fields form, const Credentials* caller) const {
+Credentials CredentialServices::call_sts(const Role& role, Fields form, const Credentials* caller) const {
   const std::string region = resolve_region(settings_, environment_);
   if (region.empty()) throw CredentialError("STS needs a region", "set aws.region");
   const ParsedUrl url = parse_url(resolve_sts_url(settings_, region, environment_));
@@ -61,6 +61,10 @@ Credentials CredentialServices::call_sts(Fields form, const Credentials* caller)
   const std::size_t path = std::min(url.text.find('/', host), url.text.size());
 
   std::string session = settings_.role_session_name.empty() ? environment_("AWS_ROLE_SESSION_NAME") : settings_.role_session_name;
+  if (!role.session_name.empty()) session = role.session_name;
+  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(settings_.role_duration).count();
+  form["DurationSeconds"] = role.seconds.empty() ? std::to_string(seconds) : role.seconds;
+  form["RoleArn"] = role.arn;
   form["RoleSessionName"] = session.empty() ? "sluice" : std::move(session);
   form["Version"] = "2011-06-15";
   const std::string body = encode_query(form);
@@ -76,23 +80,17 @@ Credentials CredentialServices::call_sts(Fields form, const Credentials* caller)
                   .headers = request.headers,
                   .body = body};
   const std::string_view token = caller != nullptr ? caller->session_token.reveal() : std::string_view(form["WebIdentityToken"]);
-  return parse_sts_credentials(perform(call, sts_options(http_, files_, url.origin), {token, settings_.external_id.reveal()}),
-                               call.service);
+  return parse_sts_credentials(perform(call, sts_options(http_, files_, url.origin), {token, role.external_id.reveal()}), call.service);
 }
 
-Credentials CredentialServices::assume_role(const Credentials& caller) const {
-  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(settings_.role_duration).count();
-  Fields form{{"Action", "AssumeRole"}, {"RoleArn", settings_.role_arn}, {"DurationSeconds", std::to_string(seconds)}};
-  if (!settings_.external_id.empty()) form["ExternalId"] = settings_.external_id.reveal();
-  return call_sts(std::move(form), &caller);
+Credentials CredentialServices::assume_role(const Role& role, const Credentials& caller) const {
+  Fields form{{"Action", "AssumeRole"}};
+  if (!role.external_id.empty()) form["ExternalId"] = role.external_id.reveal();
+  return call_sts(role, std::move(form), &caller);
 }
 
-Credentials CredentialServices::web_identity(const std::string& role_arn, const std::string& token_file) const {
-  const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(settings_.role_duration).count();
-  return call_sts({{"Action", "AssumeRoleWithWebIdentity"},
-                   {"RoleArn", role_arn},
-                   {"DurationSeconds", std::to_string(seconds)},
-                   {"WebIdentityToken", std::string(read_token(token_file).reveal())}},
+Credentials CredentialServices::web_identity(const Role& role, const std::string& token_file) const {
+  return call_sts(role, {{"Action", "AssumeRoleWithWebIdentity"}, {"WebIdentityToken", std::string(read_token(token_file).reveal())}},
                   nullptr);
 }
 

@@ -19,14 +19,21 @@ enum class TlsFiles : std::uint8_t { kForSts, kForOtherServer };
 // The files of another server apply to a private STS, but not to one of AWS.
 [[nodiscard]] HttpOptions sts_options(HttpOptions http, TlsFiles files, std::string_view origin);
 
+struct Role {
+  std::string arn{};
+  std::string session_name{};  // empty means that of the settings
+  Secret external_id{};
+  std::string seconds{};  // likewise
+};
+
 // Requests temporary credentials. Each function makes one attempt and throws CredentialError or CancelledError.
 class CredentialServices {
  public:
   // `settings` and `environment` must outlive this object. `http` applies to STS; the local services never use a proxy.
   CredentialServices(const Settings& settings, const Environment& environment, HttpOptions http, std::stop_token stop, TlsFiles files);
 
-  [[nodiscard]] Credentials assume_role(const Credentials& caller) const;
-  [[nodiscard]] Credentials web_identity(const std::string& role_arn, const std::string& token_file) const;
+  [[nodiscard]] Credentials assume_role(const Role& role, const Credentials& caller) const;
+  [[nodiscard]] Credentials web_identity(const Role& role, const std::string& token_file) const;
   [[nodiscard]] Credentials container(const std::string& url) const;
   // IMDSv2 only.
   [[nodiscard]] Credentials instance() const;
@@ -42,7 +49,7 @@ class CredentialServices {
   };
 
   // Signs the request if `caller` is not null.
-  [[nodiscard]] Credentials call_sts(Fields form, const Credentials* caller) const;
+  [[nodiscard]] Credentials call_sts(const Role& role, Fields form, const Credentials* caller) const;
   [[nodiscard]] std::string perform(const Call& call, const HttpOptions& options, std::initializer_list<std::string_view> secrets) const;
 
   const Settings& settings_;

@@ -46,15 +46,15 @@ struct Settings {
     const auto secret = [&](const char* key, Secret Config::* member, const char* description) {
       b.optional(key, member, Secret(), description);
     };
-    b.template optional<std::string>("region", &Config::region, default_region, {.min = default_region.empty() ? 0U : 1U, .max = 64},
-                                     "AWS region, such as `eu-west-1`.");
+    b.template optional<std::string>("region", &Config::region, default_region, {.min = 0, .max = 64},
+                                     "AWS region, such as `eu-west-1`. Empty means that of the environment or profile.");
     b.template optional<ProviderKind>("provider", &Config::provider, ProviderKind::kAuto,
                                       "Where the credentials come from. `auto` never uses the EC2 instance's role.");
     text("access_key_id", &Config::access_key_id, "Access key ID.");
     secret("secret_access_key", &Config::secret_access_key, "Secret access key.");
     secret("session_token", &Config::session_token, "Session token of temporary credentials.");
     text("profile", &Config::profile, "Profile name. Empty means AWS_PROFILE, or `default`.");
-    text("file", &Config::file, "Profile file. Empty means AWS_SHARED_CREDENTIALS_FILE, or ~/.aws/credentials.");
+    text("file", &Config::file, "Profile file. Empty means the shared credentials and config files.");
     b.path("file");
     text("web_identity_token_file", &Config::web_identity_token_file,
          "File with an OIDC token for `role_arn`. Empty means AWS_WEB_IDENTITY_TOKEN_FILE.");

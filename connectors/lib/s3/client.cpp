@@ -40,10 +40,10 @@ std::string content_md5(std::string_view body) {
 }  // namespace
 
 Client::Client(const ClientSettings& settings, Context& context)
-    : settings_(settings),
+    : settings_(settings.with_region()),
       context_(context),
-      address_(settings.address()),
-      credentials_(settings.aws, settings.http_options(), context.stop(), {}, aws::TlsFiles::kForOtherServer),
+      address_(settings_.address()),
+      credentials_(settings_.aws, settings.http_options(), context.stop(), {}, aws::TlsFiles::kForOtherServer),
       http_(client_options(settings), context.stop()) {}
 
 aws::Credentials Client::credentials() {

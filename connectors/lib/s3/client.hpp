@@ -31,7 +31,7 @@ struct Upload {
 // Operations on one bucket. Each makes one attempt and throws an OutcomeError of connector scope if it fails. Not thread-safe.
 class Client {
  public:
-  // Both arguments must outlive the client.
+  // `context` must outlive the client.
   Client(const ClientSettings& settings, Context& context);
 
   // Checks that the prefix can be listed, with the retries of the `connect` settings.
@@ -59,7 +59,7 @@ class Client {
   const HttpResult& send(std::string_view method, const std::string& key, const Fields& query = {}, Fields headers = {},
                          std::string_view body = {});
 
-  const ClientSettings& settings_;
+  const ClientSettings settings_;
   Context& context_;
   BucketAddress address_;
   aws::CredentialProvider credentials_;

@@ -19,6 +19,13 @@ void ClientSettings::validate_client() const {
   }
 }
 
+ClientSettings ClientSettings::with_region() const {
+  ClientSettings settings = *this;
+  settings.aws.region = aws::resolve_region(aws);
+  if (settings.aws.region.empty()) settings.aws.region = kDefaultRegion;
+  return settings;
+}
+
 BucketAddress ClientSettings::address() const {
   std::string server = url.empty() ? aws::regional_url("s3", aws.region) : url;
   if (server.ends_with('/')) server.pop_back();

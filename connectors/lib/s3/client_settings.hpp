@@ -23,8 +23,10 @@ struct BucketAddress {
   std::string path{};    // ends with a slash
 };
 
+inline constexpr const char* kDefaultRegion = "us-east-1";
+
 struct AwsTable : aws::Settings {
-  static void bind(Binding<AwsTable>& b) { bind_keys(b, "us-east-1"); }
+  static void bind(Binding<AwsTable>& b) { bind_keys(b, kDefaultRegion); }
 };
 
 // The keys that both S3 connectors have.
@@ -53,6 +55,8 @@ struct ClientSettings : HttpSettings {
   }
   // Throws ConfigError. Does no I/O.
   void validate_client() const;
+  // A copy whose region is not empty. It may read the profile files.
+  [[nodiscard]] ClientSettings with_region() const;
   [[nodiscard]] BucketAddress address() const;
 };
 

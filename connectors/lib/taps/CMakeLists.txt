@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_connector_library(sluice_taps sluice::sdk_mirror)
+sluice_connector_library(sluice_taps sluice_process sluice::sdk_mirror)

@@ -9,7 +9,7 @@
 
 #include <sluice/context.hpp>
 
-#include "connectors/lib/taps/process_group.hpp"
+#include "connectors/lib/process/process_group.hpp"
 #include "connectors/lib/taps/secret_mask.hpp"
 #include "connectors/lib/taps/settings.hpp"
 

@@ -13,8 +13,8 @@
 #include <sluice/change/table.hpp>
 #include <sluice/context.hpp>
 
+#include "connectors/lib/process/process_group.hpp"
 #include "connectors/lib/taps/json_text.hpp"
-#include "connectors/lib/taps/process_group.hpp"
 #include "connectors/lib/taps/streams.hpp"
 
 namespace sluice::taps {

@@ -11,6 +11,7 @@
 #include <sluice/testing/loopback_server.hpp>
 #include <sluice/time/rfc3339.hpp>
 
+#include "connectors/lib/aws/credential_process.hpp"
 #include "connectors/lib/aws/credential_provider.hpp"
 #include "connectors/lib/aws/files.hpp"
 #include "connectors/lib/aws/responses.hpp"
@@ -208,6 +209,76 @@ TEST_F(AwsProvider, ErrorsOmitWhatTheServerEchoes) {
   EXPECT_EQ(mask_secrets("bad " + std::string(80, 'x') + " token\nx-amz-security-token:t", {}), "bad *** token");
 }
 
+TEST_F(AwsProvider, TheConfigFileReplacesNoOtherIdentity) {
+  variables["AWS_CONFIG_FILE"] = write("config", "[default]\naws_access_key_id=config\naws_secret_access_key=s");
+  EXPECT_EQ(provider().get().access_key_id, "config");
+  use_container();
+  EXPECT_EQ(provider().get().access_key_id, "key1");
+  variables["AWS_CONFIG_FILE"] = write("config", "[default]\nrole_arn=arn:x\nsource_profile=default");
+  variables["AWS_SHARED_CREDENTIALS_FILE"] = write("keys", "[default]\naws_access_key_id=file\naws_secret_access_key=s");
+  EXPECT_EQ(provider().get().access_key_id, "file");
+}
+
+TEST_F(AwsProvider, FindsTheRegionOfAProfile) {
+  std::filesystem::create_directory(directory + "/.aws");
+  (void)write(".aws/config",
+              "\uFEFF[profile \"a b\"]\r\nregion = eu-north-1\r\ns3 =\r\n  region = nested\r\n[default]\r\nregion = other\r\n");
+  variables = {{"HOME", directory}, {"AWS_PROFILE", "a b"}};
+  EXPECT_EQ(resolve_region({}, environment_of(variables)), "eu-north-1");
+  variables["AWS_REGION"] = "eu-west-2";
+  EXPECT_EQ(resolve_region({}, environment_of(variables)), "eu-west-2");
+  variables["AWS_REGION"] = "EU (London)";
+  EXPECT_THROW((void)resolve_region({}, environment_of(variables)), ConfigError);
+}
+
+TEST_F(AwsProvider, FollowsTheRolesOfProfiles) {
+  variables["AWS_CONFIG_FILE"] =
+      write("config",
+            "[default]\nrole_arn=arn:b\nsource_profile=node\nexternal_id=e\nduration_seconds=901\nrole_session_name=me\n"
+            "[profile node]\nrole_arn=arn:a\ncredential_source=Ec2InstanceMetadata\n"
+            "[profile pod]\nrole_arn=arn:c\nweb_identity_token_file=" +
+                write("token", "jwt"));
+  EXPECT_EQ(provider().get().access_key_id, "key3");
+  EXPECT_THAT(server.seen().back().body, HasSubstr("DurationSeconds=901&ExternalId=e&RoleArn=arn%3Ab&RoleSessionName=me"));
+  EXPECT_EQ(server.seen().back().header("x-amz-security-token"), "t-key2");
+  EXPECT_EQ(provider(R"({"profile":"pod"})").get().access_key_id, "key4");
+}
+
+TEST_F(AwsProvider, RunsACredentialProcessAgainBeforeTheExpiry) {
+  const auto issue = [&](const char* key) {
+    return write("the $keys",
+                 fmt::format(R"({{"Version":1,"AccessKeyId":"{}","SecretAccessKey":"s","SessionToken":"t","Expiration":"{}"}})", key,
+                             us_to_rfc3339((now + 3600) * 1'000'000)));
+  };
+  variables["AWS_CONFIG_FILE"] = write("config", "[default]\ncredential_process = \"cat\" \"" + issue("first") + '"');
+  EXPECT_EQ(provider().get().session_token.reveal(), "t");
+  (void)issue("second");
+  EXPECT_EQ(made->get().access_key_id, "first");
+  now += 2700;
+  EXPECT_EQ(made->get().access_key_id, "second");
+  EXPECT_THAT([&] { (void)provider(fmt::format(R"({{"file":"{}/config"}})", directory)).get(); },
+              ThrowsMessage<CredentialError>(HasSubstr("not allowed in aws.file")));
+  EXPECT_THAT([] { (void)run_credential_process("sleep 600", "p", {}, std::chrono::milliseconds(50)); },
+              ThrowsMessage<CredentialError>(HasSubstr("timed out")));
+}
+
+TEST_F(AwsProvider, NamesTheProblemOfAProfile) {
+  for (const auto& [profile, problem] :
+       Fields{{"sso_session=work", "SSO"},
+              {"role_arn=arn:a\nmfa_serial=m", "MFA"},
+              {"role_arn=arn:a", "source_profile or credential_source"},
+              {"role_arn=arn:a\nsource_profile=b\n[profile b]\nrole_arn=arn:b\nsource_profile=default", "loop"},
+              {"credential_process=sh -c 'echo hidden >&2; exit 3'", "status 3"},
+              {"credential_process=echo hidden", "Version"},
+              {"credential_process=yes hidden", "1 MiB"},
+              {"credential_process=echo 'hidden", "quote"},
+              {"credential_process=/missing hidden", "/missing"}}) {
+    variables["AWS_CONFIG_FILE"] = write("config", "[default]\n" + profile);
+    EXPECT_THAT([&] { (void)provider().get(); }, ThrowsMessage<CredentialError>(AllOf(HasSubstr(problem), Not(HasSubstr("hidden")))));
+  }
+  EXPECT_TRUE(server.seen().empty());
+}
+
 TEST(AwsResponses, RejectsIncompleteOrUnsafeValues) {
   for (const char* json :
        {"", "<html>", R"({"AccessKeyId":"a"})", R"({"AccessKeyId":"a\r\nx: y","SecretAccessKey":"s"})",
@@ -219,7 +290,7 @@ TEST(AwsResponses, RejectsIncompleteOrUnsafeValues) {
 
 TEST(AwsFiles, ReadsAnUntidyProfile) {
   for (const std::string value : {"a#b", "\"a#b\"", "'a#b' ; note", "a#b  # note", "\u00A0a#b"}) {
-    EXPECT_EQ(parse_profile("[profile p]\raws_access_key_id = " + value, "p").access_key_id, "a#b") << value;
+    EXPECT_EQ(parse_profile("[profile p]\raws_access_key_id = " + value, "p").keys().access_key_id, "a#b") << value;
   }
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "connectors/lib/taps/process_group.hpp"
+#include "connectors/lib/process/process_group.hpp"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -19,7 +19,7 @@
 #include <fmt/format.h>
 #include <sluice/outcome.hpp>
 
-namespace sluice::taps {
+namespace sluice {
 namespace {
 
 constexpr int kFirstFile = 3;
@@ -180,4 +180,4 @@ ProcessGroup::Members::~Members() {
   wait_for_end(leader);
 }
 
-}  // namespace sluice::taps
+}  // namespace sluice

@@ -10,7 +10,7 @@
 
 #include <sluice/os/file_descriptor.hpp>
 
-namespace sluice::taps {
+namespace sluice {
 
 struct ProcessSpec {
   // A file that exists only in memory. The flag and the file's path are appended to the arguments.
@@ -60,4 +60,4 @@ class ProcessGroup {
   Members members_;
 };
 
-}  // namespace sluice::taps
+}  // namespace sluice
