@@ -116,8 +116,8 @@ CredentialProvider::Fetched CredentialProvider::from_container() const {
 
 CredentialProvider::Fetched CredentialProvider::from_profile(const std::string& name, int depth) const {
   const Profile profile = files_.read(name);
-  // A definition from the API can name `file`, and must not run programs or read further files through it.
-  for (const std::string key : {"credential_process", "web_identity_token_file"}) {
+  // A definition from the API can name `file`, and must not reach programs, other files or the daemon's identity through it.
+  for (const std::string key : {"credential_process", "credential_source", "web_identity_token_file"}) {
     if (settings_.file.empty() || profile.get(key).empty()) continue;
     throw CredentialError(key + " is not allowed in aws.file", "remove aws.file, and put the profile in ~/.aws/config or AWS_CONFIG_FILE");
   }

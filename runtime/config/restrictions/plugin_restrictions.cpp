@@ -167,6 +167,9 @@ void restrict_plugin_config(const AllowList& allowed, const PluginConnector& plu
   boost::system::error_code no_schema;
   check.paths(settings, boost::json::parse(plugin.config_schema_json, no_schema), "plugin_config");
   // The client libraries of these connectors reach the host in ways that a schema cannot describe.
+  if (const Tree* signs = settings.find("sigv4"); plugin.id == "elasticsearch_sink" && signs != nullptr) {
+    if (const bool* literal = signs->get<bool>(); literal == nullptr || *literal) check.s3(settings);
+  }
   if (plugin.id == "iceberg_sink") check.iceberg(settings);
   if (plugin.id.starts_with("kafka_")) check.kafka(settings);
   if (plugin.id.starts_with("postgres_")) check.postgres(settings);

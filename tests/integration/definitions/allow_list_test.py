@@ -96,6 +96,8 @@ class AllowList(StandaloneTest):
                                      ("aws", {"file": f"{self.files}/ok"}, None), ("aws", {"file": f"{self.outside}/x"}, "allowed_paths"),
                                      ("credentials", {"file": f"{self.outside}/x"}, "allowed_paths")]:
             self.check(definition("c", "s3_sink", bucket="bucket", url=url, **{table: keys}), problem)
+        for signs, problem in (True, "ambient"), (False, None):
+            self.check(definition("c", "elasticsearch_sink", url=url, index="i", sigv4=signs), problem)
         for name, problem in [("client.id", None), ("ssl.key.location", "only in connector files")]:
             self.check(definition("c", "kafka_source", brokers=[self.host], topics=["t"], properties={name: "x"}), problem)
         self.check(definition("c", "kafka_sink", brokers=[self.host], tls={"enabled": True}, sasl={"mechanism": "AWS_MSK_IAM"}), "ambient")

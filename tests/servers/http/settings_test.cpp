@@ -30,11 +30,20 @@ TEST(HttpSettingsTest, RejectsSettingsThatWouldLoseDataOrExposeSecrets) {
   EXPECT_EQ(fault<Search>(R"("index": "a", "mode": "upsert", "id": "{key}", "pipeline": "p")"), "/pipeline");
   EXPECT_EQ(fault<Search>(R"("index": "a", "id": "order_id")"), "/id");
   EXPECT_EQ(fault<Search>(R"("index": "a", "api_key": "k", "username": "u")"), "/api_key");
+  EXPECT_EQ(fault<Search>(R"("index": "a", "sigv4": true, "username": "u")"), "/sigv4");
+  EXPECT_EQ(fault<Search>(R"("index": "a", "aws": {"profile": "p"})"), "/aws");
   EXPECT_EQ(fault<clickhouse_sink::Settings>(R"("table": "t", "settings": {"wait_for_async_insert": "0"})"),
             "/settings/wait_for_async_insert");
   EXPECT_EQ(fault<influxdb_sink::Settings>(R"("database": "d", "measurement": "#m")"), "/measurement");
   EXPECT_EQ(fault<http_source::Settings>(R"("paging": {"field": "next"})"), "/paging");
   EXPECT_EQ(fault<http_source::Settings>(R"("cursor": {"field": "t", "parameter": "s"})", "http://127.0.0.1/?s=1"), "/url");
+}
+
+// Only text is parsed, and nothing is sent.
+TEST(HttpSettingsTest, ReadsTheHostNamesOfAmazonOpenSearch) {
+  EXPECT_EQ(elasticsearch_sink::domain_region("https://search-a.eu-west-1.es.amazonaws.com.invalid"), "eu-west-1");
+  EXPECT_EQ(elasticsearch_sink::domain_region("http://127.0.0.1"), "");
+  EXPECT_EQ(fault<elasticsearch_sink::Settings>(R"("index": "a")", "https://a.eu-west-1.aoss.amazonaws.com.invalid"), "/url");
 }
 
 TEST(HttpSettingsTest, StoresExpandOrRefusePlaceholders) {

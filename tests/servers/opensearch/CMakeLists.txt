@@ -1,2 +1,3 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_catalogue_test()
+sluice_python_test(OpenSearch.typed_indexes typed_indexes_test.py PYTHON /usr/bin/python3)

@@ -242,6 +242,10 @@ TEST_F(AwsProvider, FollowsTheRolesOfProfiles) {
   EXPECT_THAT(server.seen().back().body, HasSubstr("DurationSeconds=901&ExternalId=e&RoleArn=arn%3Ab&RoleSessionName=me"));
   EXPECT_EQ(server.seen().back().header("x-amz-security-token"), "t-key2");
   EXPECT_EQ(provider(R"({"profile":"pod"})").get().access_key_id, "key4");
+  for (const char* profile : {"default", "pod"}) {
+    EXPECT_THAT([&] { (void)provider(fmt::format(R"({{"file":"{}/config","profile":"{}"}})", directory, profile)).get(); },
+                ThrowsMessage<CredentialError>(HasSubstr("not allowed in aws.file")));
+  }
 }
 
 TEST_F(AwsProvider, RunsACredentialProcessAgainBeforeTheExpiry) {

@@ -16,6 +16,7 @@ from unittest import mock
 from tests.support.command_line import BUILD, main
 from tests.support.demo import DemoDaemon
 from tests.support.minio_server import SECRET, USER, Minio, isolate_from_aws
+from tests.support.quiet_server import QuietHandler, QuietServer
 from tests.support.waiting import wait_for
 
 KEYS = f'access_key_id = "{USER}", secret_access_key = "{SECRET}"'
@@ -101,6 +102,26 @@ aws = {{ {credentials} }}
 
     def wait_for_status(self, key, text):
         self.wait(lambda: text in self.status(key), f"'{text}' in the status of {key}")
+
+    def test_only_edition_2_takes_the_region_from_the_environment(self):
+        regions = {}
+
+        class Handler(QuietHandler):
+            def do_GET(self):
+                regions[self.path.split("/")[1]] = self.headers["Authorization"].split("/")[2]
+                self.answer(403)
+
+        server = QuietServer(Handler)
+        self.addCleanup(server.stop)
+        self.enterContext(mock.patch.dict(os.environ, AWS_REGION="eu-north-1"))
+        with mock.patch.object(self, "server", mock.Mock(endpoint=server.url.removesuffix("/records"))):
+            self.connector("sink", "old", "", bucket="old")
+            self.connector("sink", "new", "", "edition = 2", bucket="new")
+            self.connector("source", "source", "", "edition = 2", bucket="source")
+            self.connector("sink", "own", 'region = "eu-west-3"', "edition = 2", bucket="own")
+        self.daemon.spawn()
+        self.wait(lambda: len(regions) == 4, "a request of each connector")
+        self.assertEqual(regions, {"old": "us-east-1", "new": "eu-north-1", "source": "eu-north-1", "own": "eu-west-3"})
 
     def test_drivers(self):
         for name in ("s3_sink_test", "s3_source_test"):

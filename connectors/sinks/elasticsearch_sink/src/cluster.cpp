@@ -5,6 +5,8 @@
 
 #include <array>
 
+#include <sluice/gzip.hpp>
+
 namespace sluice::elasticsearch_sink {
 
 std::string index_path(std::string_view index) {
@@ -39,13 +41,18 @@ Cluster::Cluster(const Settings& settings, const Context& context)
       context_(context),
       service_(settings, context.stop(), (settings.mode == Mode::kCdc ? 128 : 16) * kMiB),
       nodes_{settings.endpoint("")} {
+  if (settings.sigv4) signer_.emplace(settings, context);
   service_.authorize("ApiKey", settings.api_key);
   service_.authorize("Bearer", settings.token);
   for (const std::string& url : settings.failover_urls) nodes_.push_back(url.substr(0, url.find_last_not_of('/') + 1));
 }
 
-template <typename Send>
-const HttpResult& Cluster::on_any_node(const std::string& target, const Send& send_to) {
+const HttpResult& Cluster::on_any_node(HttpRequest request) {
+  const std::string target(request.url);
+  const auto send_to = [&](const std::string& url) -> const HttpResult& {
+    request.url = url;
+    return signer_ ? signer_->send(service_, request) : service_.send(request);
+  };
   for (std::size_t tried = 1; tried < nodes_.size(); ++tried) {
     std::string problem;
     try {
@@ -65,14 +72,13 @@ const HttpResult& Cluster::on_any_node(const std::string& target, const Send& se
 
 const HttpResult& Cluster::send(std::string_view method, const std::string& target, std::string_view json_body) {
   const std::array<HttpHeader, 1> headers{{{"Content-Type", "application/json"}}};
-  return on_any_node(target, [&](const std::string& url) -> const HttpResult& {
-    return service_.send({.method = method, .url = url, .headers = std::span(headers).first(json_body.empty() ? 0 : 1), .body = json_body});
-  });
+  return on_any_node({.method = method, .url = target, .headers = std::span(headers).first(json_body.empty() ? 0 : 1), .body = json_body});
 }
 
 const HttpResult& Cluster::post(const std::string& target, std::string_view content_type, std::string_view body) {
-  return on_any_node(
-      target, [&](const std::string& url) -> const HttpResult& { return post_bulk(service_, url, content_type, body, settings_.gzip); });
+  const std::array<HttpHeader, 2> headers{{{"Content-Type", content_type}, {"Content-Encoding", "gzip"}}};
+  if (settings_.gzip) return on_any_node({.method = "POST", .url = target, .headers = headers, .body = gzip_compress(body)});
+  return on_any_node({.method = "POST", .url = target, .headers = std::span(headers).first(1), .body = body});
 }
 
 }  // namespace sluice::elasticsearch_sink

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include <sluice/context.hpp>
 
+#include "request_signer.hpp"
 #include "settings.hpp"
 
 namespace sluice::elasticsearch_sink {
@@ -30,12 +32,13 @@ class Cluster {
   [[nodiscard]] const HttpResult& post(const std::string& target, std::string_view content_type, std::string_view body);
 
  private:
-  template <typename Send>
-  const HttpResult& on_any_node(const std::string& target, const Send& send_to);
+  // The URL is relative to the node.
+  const HttpResult& on_any_node(HttpRequest request);
 
   const Settings& settings_;
   const Context& context_;
   HttpService service_;
+  std::optional<RequestSigner> signer_;
   std::vector<std::string> nodes_;
   std::size_t current_ = 0;
 };

@@ -51,19 +51,20 @@ void ElasticsearchSink::open() {
                                       .apply_truncates = settings_.apply_truncates,
                                       .follow_migrations = settings_.follow_migrations,
                                       .rename_tables = settings_.follow_migrations,
-                                      .exclusive_targets = true};
+                                      .exclusive_targets = true,
+                                      .native_types = settings_.native_types};
   mirror_.emplace(target_.emplace(settings_, context_), options, context_);
 }
 
 std::string ElasticsearchSink::act_detached(const Config& settings, Context& context, const ActionRequest& request) {
   if (settings.mode != Mode::kCdc) throw RecordError("elasticsearch.rejected", "only a sink in cdc mode mirrors tables");
-  IndexTarget target(settings, context);
+  IndexTarget target(settings, context, /*only_reads=*/true);
   return mirror::verify_action(target, context, request, /*shared=*/false);
 }
 
 // The topics show the conflict before any event has overwritten a document.
 void ElasticsearchSink::refuse_shared_indexes(std::span<const Assignment> parts) {
-  if (index_template_.uses_content()) return;
+  if (index_template_.uses_content() || has_plain_names_) return;
   std::map<std::string, std::string> owners;
   for (const Assignment& part : parts) {
     if (part.stream() == "dlq") continue;
@@ -90,8 +91,14 @@ void ElasticsearchSink::revoke(std::span<const Assignment> parts) {
 
 void ElasticsearchSink::write(const Batch& batch, WriteResult& result) {
   if (mirror_) return mirror_->write(batch, result);
+  rows_.begin_batch();
   body_.write(result, [&] {
-    for (const Record record : batch) body_.add([&](std::string& out) { encode_document(batch, record, out); });
+    try {
+      for (const Record record : batch) body_.add([&](std::string& out) { encode_document(batch, record, out); });
+    } catch (const TransientError&) {
+      api_.send(body_);  // the error concerns the first record that is not settled
+      throw;
+    }
     api_.send(body_);
   });
 }
@@ -101,6 +108,24 @@ void ElasticsearchSink::select_index(const Batch& batch, const Record& record) {
   index_template_.render(batch, record, index_);
   lower_ascii(index_);
   if (!index_template_.is_constant()) check_index_name(settings_, index_);
+  if (has_plain_names_ && settings_.mode != Mode::kDataStream) add_alias(batch, record);
+}
+
+void ElasticsearchSink::add_alias(const Batch& batch, const Record& record) {
+  constexpr std::size_t kKnownAliasesMax = 10'000;
+  alias_template_.render(batch, record, alias_);
+  lower_ascii(alias_);
+  if (const auto known = aliases_.find(index_); known != aliases_.end()) {
+    if (known->second == alias_) return;
+    throw TransientError("elasticsearch.unavailable", fmt::format("{} and {} would share the index {}", known->second, alias_, index_),
+                         {.hint = "use {topic} in index"});
+  }
+  if (alias_ != index_) {
+    if (!indexes_.identity(index_)) indexes_.create(index_);
+    if (const auto refusal = indexes_.add_alias(index_, alias_)) context_.log(LogLevel::kWarn, *refusal);
+  }
+  if (aliases_.size() >= kKnownAliasesMax) aliases_.clear();
+  aliases_.emplace(index_, alias_);
 }
 
 void ElasticsearchSink::begin_item(std::string_view action, std::string& out) const {
@@ -141,9 +166,10 @@ void ElasticsearchSink::encode_tombstone(const Batch& batch, const Record& recor
   if (select_id(batch, record)) begin_item("delete", out);
 }
 
-void ElasticsearchSink::append_source(JsonValue document, std::string& out) const {
-  if (settings_.mapping == Mapping::kDynamic) return payload_.append_to(out);
-  append_connect_document(document["schema"], document["payload"], out);
+void ElasticsearchSink::append_source(const Record& record, JsonValue document, std::string& out) {
+  if (settings_.mapping == Mapping::kConnectSchema) return append_connect_document(document["schema"], document["payload"], out);
+  const TableSchema* const table = settings_.native_types && settings_.text_field.empty() ? schemas_.read(record) : nullptr;
+  if (table == nullptr || !rows_.append(index_, *table, document, settings_.mode == Mode::kUpsert, out)) payload_.append_to(out);
 }
 
 void ElasticsearchSink::encode_document(const Batch& batch, const Record& record, std::string& out) {
@@ -171,14 +197,14 @@ void ElasticsearchSink::encode_document(const Batch& batch, const Record& record
   if (settings_.mode == Mode::kUpsert) {
     begin_item("update", out);
     out += kMergePrefix;
-    append_source(document, out);
+    append_source(record, document, out);
     out += '}';
   } else if (settings_.mode == Mode::kDataStream) {
     begin_item("create", out);
     payload_.append_to(out, document["@timestamp"].exists() ? "" : "@timestamp", timestamp_text(record.event_time_us()));
   } else {
     begin_item("index", out);
-    append_source(document, out);
+    append_source(record, document, out);
   }
   out += '\n';
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -13,6 +14,7 @@
 #include <sluice/plugin.hpp>
 
 #include "bulk_api.hpp"
+#include "described_rows.hpp"
 #include "index_target.hpp"
 #include "schema_mapping.hpp"
 
@@ -41,12 +43,13 @@ class ElasticsearchSink : public Sink {
  private:
   void encode_document(const Batch& batch, const Record& record, std::string& out);
   void encode_tombstone(const Batch& batch, const Record& record, std::string& out);
-  void append_source(JsonValue document, std::string& out) const;
+  void append_source(const Record& record, JsonValue document, std::string& out);
   // Returns false if the ID is the record's position.
   bool select_id(const Batch& batch, const Record& record);
   [[nodiscard]] bool is_row_without_key(const Record& record);
   void refuse_shared_indexes(std::span<const Assignment> parts);
   void select_index(const Batch& batch, const Record& record);
+  void add_alias(const Batch& batch, const Record& record);
   void begin_item(std::string_view action, std::string& out) const;
 
   Settings settings_;
@@ -58,6 +61,13 @@ class ElasticsearchSink : public Sink {
   PayloadObject payload_;
   TableSchemaReader schemas_;
   SchemaMappings mappings_{cluster_};
+  Documents documents_{cluster_, api_};
+  Indexes indexes_{cluster_, api_, documents_};
+  DescribedRows rows_{cluster_, indexes_, context_};
+  const bool has_plain_names_ = settings_.alias() != settings_.index;
+  NameTemplate alias_template_{"/index", settings_.alias()};
+  std::map<std::string, std::string> aliases_;  // by index
+  std::string alias_;
   JsonDocument key_;
   BulkBody body_;
   std::string index_;  // of the record being encoded

@@ -10,6 +10,7 @@
 #include <sluice/change/fingerprint.hpp>
 
 #include "connectors/lib/cdc/released_checkpoint.hpp"
+#include "field_types.hpp"
 
 namespace sluice::elasticsearch_sink {
 namespace {
@@ -26,6 +27,10 @@ const std::string& live_index(const mirror::Table& table) {
 
 std::string types_key(const std::string& index) {
   return "types:" + index;
+}
+
+std::string alias_key(const std::string& index) {
+  return "alias:" + index;
 }
 
 std::string in_place_key(const std::string& staging) {
@@ -46,12 +51,17 @@ std::vector<Field> fields_of(JsonValue object) {
 
 bool has_values(JsonValue source, const std::vector<Field>& wanted) {
   return std::ranges::all_of(wanted, [&](const Field& field) {
+    if (field.typed != nullptr) return is_same_value(source[field.name], *field.typed);
     std::string stored;
     std::string value;
     source[field.name].append_json(stored);
     field.value.append_json(value);
     return stored == value;
   });
+}
+
+bool is_object_field(const Field& field) {
+  return field.typed != nullptr ? field.typed->kind > TypeKind::kList : field.value.kind() == JsonKind::kObject;
 }
 
 [[noreturn]] void throw_needs_snapshot(const std::string& text) {
@@ -65,7 +75,54 @@ std::string IndexTarget::name_of(const mirror::SourceName& source) {
   lower_ascii(index);
   check_index_name(settings_, index);
   if (index.starts_with(staging_prefix_)) throw RecordError("record.invalid_name", index + " is reserved for reloads");
+  // A topic that has all tables is named after none of them.
+  const bool has_own_topic =
+      source.topic.find('.') != std::string_view::npos || plain_name("", source.topic) == plain_name("", source.table);
+  if (has_own_topic && settings_.alias() != settings_.index)
+    lower_ascii(aliases_[index] = mirror::render_table_name(alias_template_, source));
   return index;
+}
+
+void IndexTarget::add_alias(const std::string& index, const std::string& name) {
+  const auto alias = aliases_.find(name);
+  if (alias == aliases_.end() || alias->second == name) return;
+  state_.write(alias_key(name), alias->second);
+  if (const auto refusal = indexes_.add_alias(index, alias->second)) context_.log(LogLevel::kWarn, *refusal);
+}
+
+bool IndexTarget::is_typed(const mirror::Table& table) {
+  if (!settings_.native_types && !table.native_types) return false;
+  const std::string& live = live_index(table);
+  // A privilege that was revoked must not change the form of the documents.
+  return typed_.mapping(live).exists() ? typed_.is_typed(live) : settings_.native_types && table.native_types;
+}
+
+bool IndexTarget::wants_types(const mirror::Table& table) {
+  if (is_typed(table)) return true;
+  if (only_reads_ || !settings_.native_types || !table.native_types || table.columns.empty()) return false;
+  return !typed_.mapping(live_index(table))["properties"].exists() || indexes_.is_empty(live_index(table));
+}
+
+void IndexTarget::map_columns(const mirror::Table& table, const std::string& index, std::span<const TableColumn> columns) {
+  if (wants_types(table)) return typed_.extend(index, columns);
+  if (settings_.follow_migrations) indexes_.map_numbers(index, columns);
+}
+
+// A reload's documents have the form that the table's own index needs.
+std::vector<mirror::StoredColumn> IndexTarget::stored_columns(const mirror::Table& table) {
+  if (!wants_types(table)) return {};
+  const std::string& live = live_index(table);
+  if (!typed_.mapping(live).exists() && !indexes_.identity(live)) return typed_.stored_columns(live, table.columns);
+  // The owner may have created the index, or a crash may have interrupted `create`.
+  if (!only_reads_ && !typed_.is_typed(live)) add_alias(live, live);
+  if (!only_reads_) typed_.extend(live, table.columns);
+  const bool replaces = table.redefines && settings_.follow_migrations;
+  return typed_.stored_columns(live, table.columns, replaces ? find_outdated_mappings(table) : std::set<std::string>());
+}
+
+std::string IndexTarget::id_of(const mirror::Table& table, std::span<const Field> key) {
+  const bool is_integer = key.size() == 1 && key[0].value.as_int64() && key[0].typed != nullptr && key[0].typed->kind == TypeKind::kInt64;
+  return is_integer || !is_typed(table) ? document_id(key) : document_id(fields_of(event_form_.key(key, table.columns)));
 }
 
 // The name is outside the patterns by which readers and index templates select the table's index.
@@ -74,6 +131,7 @@ std::string IndexTarget::staging_name(const std::string& table) {
 }
 
 void IndexTarget::begin() {
+  typed_.forget();
   in_place_.clear();
   written_.clear();
 }
@@ -99,10 +157,11 @@ std::optional<mirror::TableFacts> IndexTarget::inspect(const std::string& table)
 }
 
 void IndexTarget::create(const mirror::Table& table) {
+  typed_.forget();
   if (table.staging_for.empty()) {
     indexes_.create(table.name);
-    if (settings_.follow_migrations) indexes_.map_numbers(table.name, table.columns);
-    return;
+    add_alias(table.name, table.name);
+    return map_columns(table, table.name, table.columns);
   }
   const auto refusal = indexes_.create_staging(table.name);
   if (!refusal) return;
@@ -123,6 +182,13 @@ void IndexTarget::drop(const mirror::Table& staging) {
 }
 
 void IndexTarget::rename(const mirror::Table& from, const std::string& to) {
+  typed_.forget();
+  // The aliases move with the index.
+  if (const auto alias = state_.read(alias_key(from.name))) {
+    indexes_.remove_alias(from.name, *alias);
+    state_.write(alias_key(from.name), std::nullopt);
+  }
+  add_alias(from.name, to);
   indexes_.rename(from.name, to);
   save_types(to, from.columns);
 }
@@ -139,6 +205,13 @@ void IndexTarget::save_types(const std::string& index, std::span<const TableColu
   saved_types_[index] = std::move(types);
 }
 
+std::set<std::string> IndexTarget::find_conflicts(const mirror::Table& table, std::vector<TableColumn> columns) {
+  if (is_typed(table)) {
+    for (TableColumn& column : columns) column.type = Type(item_type(column.type));
+  }
+  return indexes_.find_conflicts(live_index(table), columns);
+}
+
 // A mapping that did not have its column's earlier type either is the owner's choice, such as `date` for a text.
 std::set<std::string> IndexTarget::find_outdated_mappings(const mirror::Table& staging) {
   const std::string types = state_.read(types_key(staging.staging_for)).value_or("{}");
@@ -147,8 +220,12 @@ std::set<std::string> IndexTarget::find_outdated_mappings(const mirror::Table& s
   for (const JsonValue column : parsed.parse(types)) {
     earlier.push_back({.name = std::string(column.key()), .type = parse_type(column.text())});
   }
-  std::set<std::string> outdated = indexes_.find_conflicts(staging.staging_for, staging.columns);
-  for (const std::string& chosen : indexes_.find_conflicts(staging.staging_for, earlier)) outdated.erase(chosen);
+  std::set<std::string> outdated = find_conflicts(staging, staging.columns);
+  for (const std::string& chosen : find_conflicts(staging, earlier)) outdated.erase(chosen);
+  for (const TableColumn& column : staging.columns) {
+    if (is_typed(staging) && is_outdated_field(find_field(typed_.mapping(staging.staging_for), column.name), column.type))
+      outdated.insert(column.name);
+  }
   return outdated;
 }
 
@@ -163,17 +240,28 @@ void IndexTarget::check_ids(const mirror::Table& table, const ColumnChange& chan
 }
 
 void IndexTarget::check_mapping(const mirror::Table& table, const ColumnChange& change) {
-  if (indexes_.find_conflicts(table.name, {&change.after, 1}).empty()) return;
+  const JsonValue mapping = is_typed(table) ? typed_.mapping(table.name) : JsonValue();
+  const JsonValue field = find_field(mapping, change.after.name);
+  bool differs = is_outdated_field(field, change.after.type);
+  if (mapping.exists() && change.kind == ColumnChange::Kind::kRename) {
+    // The stored values have the form for the old field, which the owner may have mapped.
+    const values::Storage before = field_storage(find_field(mapping, change.before.name), change.before.type).value_or(values::Storage());
+    const values::Storage after = field_storage(field, change.after.type).value_or(values::Storage());
+    differs = differs || before.kind != after.kind || before.adjust != after.adjust;
+  }
   // A mapping that never had its column's type is the owner's choice, such as `date` for a text.
-  if (indexes_.find_conflicts(table.name, table.columns).contains(change.before.name)) return;
+  if (!differs && (find_conflicts(table, {change.after}).empty() || find_conflicts(table, table.columns).contains(change.before.name)))
+    return;
   save_types(table.name, table.columns);
   throw_needs_snapshot(fmt::format("the index {} maps the field {} to another type", table.name, change.after.name));
 }
 
 void IndexTarget::alter(const mirror::Table& table, const ColumnChange& change) {
-  const bool maps_field = change.kind != ColumnChange::Kind::kDrop && table.staging_for.empty() && settings_.follow_migrations;
-  if (maps_field) indexes_.map_numbers(table.name, {&change.after, 1});
-  if (maps_field) check_mapping(table, change);
+  if (change.kind != ColumnChange::Kind::kDrop) {
+    const bool is_original = change.after.name.starts_with(values::kOriginalPrefix);
+    if (!is_original && table.staging_for.empty() && settings_.follow_migrations) check_mapping(table, change);
+    if (is_original || table.staging_for.empty()) map_columns(table, live_index(table), {&change.after, 1});
+  }
   written_.erase(table.name);
   if (change.kind == ColumnChange::Kind::kAdd) return;
   if (change.kind == ColumnChange::Kind::kRename) check_ids(table, change);
@@ -206,14 +294,15 @@ void IndexTarget::rewrite_field(const std::string& index, const ColumnChange& ch
 void IndexTarget::publish(const mirror::Table& staging, bool redefines) {
   if (in_place_index(staging.name)) return;
   const std::string& live = staging.staging_for;
-  if (!indexes_.identity(live)) indexes_.create(live);
+  if (!indexes_.identity(live)) create({.name = live, .columns = staging.columns, .native_types = staging.native_types});
   if (redefines && settings_.follow_migrations) {
     if (const std::set<std::string> outdated = find_outdated_mappings(staging); !outdated.empty()) {
-      indexes_.replace(live, staging, outdated);
+      indexes_.replace(live, staging.name, outdated, [&](const std::string& index) { map_columns(staging, index, staging.columns); });
+      typed_.forget();
       return save_types(live, staging.columns);
     }
   }
-  if (settings_.follow_migrations) indexes_.map_numbers(live, staging.columns);
+  map_columns(staging, live, staging.columns);
   documents_.copy(staging.name, live);
   documents_.scan(live, [&](std::vector<Document> page) {
     std::vector<Document> wanted = page;
@@ -235,25 +324,28 @@ void IndexTarget::write(const mirror::Table& table, const mirror::RowOperation& 
     return documents_.clear(index);
   }
   if (table.staging_for.empty() && written_.insert(index).second) save_types(index, table.columns);
-  const std::string id = operation.key.empty() ? std::string(operation.row_id) : document_id(operation.key);
+  const std::string id = operation.key.empty() ? std::string(operation.row_id) : id_of(table, operation.key);
   check_document_id(id);
   const bool updates = operation.kind == RowKind::kUpdate;
   // The server merges objects, so a JSON column would keep the members that the update has removed.
-  if (updates && std::ranges::any_of(operation.values, [](const Field& field) { return field.value.kind() == JsonKind::kObject; })) {
+  if (updates && std::ranges::any_of(operation.values, is_object_field)) {
     return update_by_replacing(table, {.index = index, .id = id}, operation);
   }
+  buffered_ids_.push_back(std::hash<std::string>()(id));
   if (operation.must_exist) must_exist_[body_.size()] = live_index(table);
   body_.add([&](std::string& out) {
     if (operation.kind == RowKind::kDelete) return append_action("delete", index, id, out);
     append_action(updates ? "update" : "index", index, id, out);
     if (updates) out += R"({"doc":)";
-    mirror::append_json_object(operation.values, out);
+    append_typed_document(operation.values, updates, out);
     out += updates ? "}\n" : "\n";
   });
 }
 
 void IndexTarget::update_by_replacing(const mirror::Table& table, const Document& wanted, const mirror::RowOperation& operation) {
-  flush();
+  const std::size_t hash = std::hash<std::string>()(wanted.id);
+  if (std::ranges::count(buffered_ids_, hash) > 0) flush();
+  buffered_ids_.push_back(hash);
   const std::vector<Document> found = documents_.get({&wanted, 1});
   if (found.empty()) {
     if (operation.must_exist) report_incomplete(live_index(table), kMissingDocument);
@@ -265,7 +357,7 @@ void IndexTarget::update_by_replacing(const mirror::Table& table, const Document
   fields.insert(fields.end(), operation.values.begin(), operation.values.end());
   body_.add([&](std::string& out) {
     append_action("index", wanted.index, wanted.id, out);
-    mirror::append_json_object(fields, out);
+    append_typed_document(fields, /*is_partial=*/false, out);
     out += '\n';
   });
 }
@@ -292,14 +384,16 @@ void IndexTarget::flush() {
 
 void IndexTarget::rollback() {
   body_.clear();
+  buffered_ids_.clear();
   must_exist_.clear();
 }
 
 // A field may be analysed or not indexed at all, so a row without a key is found by reading the documents.
-std::vector<Document> IndexTarget::find(const std::string& index, const mirror::RowQuery& query, std::size_t count) {
+std::vector<Document> IndexTarget::find(const mirror::Table& table, const mirror::RowQuery& query, std::size_t count) {
+  const std::string& index = index_of(table);
   std::vector<Document> found;
   if (query.matches_key) {
-    for (const std::vector<Field>& key : query.matches) found.push_back({.index = index, .id = document_id(key)});
+    for (const std::vector<Field>& key : query.matches) found.push_back({.index = index, .id = id_of(table, key)});
     return documents_.get(found);
   }
   if (query.matches.empty() && count <= 2) return documents_.sample(index, count, /*with_sources=*/true);
@@ -324,7 +418,7 @@ mirror::RowPage IndexTarget::read(const mirror::Table& table, const mirror::RowQ
     std::size_t skipped = 0;
     if (!query.cursor.empty()) std::from_chars(query.cursor.data() + 1, query.cursor.data() + query.cursor.size(), skipped);
     const std::size_t end = skipped + query.limit;
-    found = find(index, query, end);
+    found = find(table, query, end);
     if (found.size() >= end) page.cursor = fmt::format("@{}", end);
     found.resize(std::min(found.size(), end));
     found.erase(found.begin(), found.begin() + static_cast<std::ptrdiff_t>(std::min(skipped, found.size())));
@@ -336,7 +430,9 @@ mirror::RowPage IndexTarget::read(const mirror::Table& table, const mirror::RowQ
       found = documents_.get(next.documents);
     } while (found.empty() && !page.cursor.empty());
   }
+  const auto columns = found.empty() ? std::vector<mirror::StoredColumn>() : stored_columns(table);
   for (Document& document : found) {
+    if (!columns.empty() && !document.source.empty()) document.source = event_form_.row(document.source, columns);
     page.rows.push_back({.id = std::move(document.id), .values = document.source.empty() ? "{}" : std::move(document.source)});
   }
   return page;

@@ -9,15 +9,18 @@
 
 #include <sluice/mirror/table_target.hpp>
 
+#include "field_values.hpp"
 #include "indexes.hpp"
 #include "state_index.hpp"
+#include "typed_indexes.hpp"
 
 namespace sluice::elasticsearch_sink {
 
 // Mirrors each table into an index.
 class IndexTarget final : public mirror::TableTarget {
  public:
-  IndexTarget(const Settings& settings, const Context& context) : settings_(settings), context_(context) {}
+  IndexTarget(const Settings& settings, const Context& context, bool only_reads = false)
+      : settings_(settings), context_(context), only_reads_(only_reads) {}
 
   [[nodiscard]] std::string name_of(const mirror::SourceName& source) override;
   [[nodiscard]] std::string staging_name(const std::string& table) override;
@@ -28,6 +31,7 @@ class IndexTarget final : public mirror::TableTarget {
   void publish(const mirror::Table& staging, bool redefines) override;
   void drop(const mirror::Table& staging) override;
 
+  [[nodiscard]] std::vector<mirror::StoredColumn> stored_columns(const mirror::Table& table) override;
   void write(const mirror::Table& table, const mirror::RowOperation& operation) override;
   void flush() override;
   [[nodiscard]] mirror::RowPage read(const mirror::Table& table, const mirror::RowQuery& query) override;
@@ -39,6 +43,14 @@ class IndexTarget final : public mirror::TableTarget {
   [[nodiscard]] std::optional<mirror::Predecessor> predecessor(const Assignment& partition) override;
 
  private:
+  [[nodiscard]] bool is_typed(const mirror::Table& table);
+  // Also true for an empty index that may become typed.
+  [[nodiscard]] bool wants_types(const mirror::Table& table);
+  void map_columns(const mirror::Table& table, const std::string& index, std::span<const TableColumn> columns);
+  // Gives `index` the alias of the table `name`.
+  void add_alias(const std::string& index, const std::string& name);
+  [[nodiscard]] std::string id_of(const mirror::Table& table, std::span<const mirror::Field> key);
+  [[nodiscard]] std::set<std::string> find_conflicts(const mirror::Table& table, std::vector<TableColumn> columns);
   // The table's own index, if the reload fills it because the user may not create the staging index.
   [[nodiscard]] const std::optional<std::string>& in_place_index(const std::string& staging);
   void set_in_place_index(const std::string& staging, const std::optional<std::string>& index);
@@ -52,18 +64,24 @@ class IndexTarget final : public mirror::TableTarget {
   void rewrite_field(const std::string& index, const mirror::ColumnChange& change);
   void update_by_replacing(const mirror::Table& table, const Document& wanted, const mirror::RowOperation& operation);
   // The documents that match, from the start. A scroll would stay open.
-  [[nodiscard]] std::vector<Document> find(const std::string& index, const mirror::RowQuery& query, std::size_t count);
+  [[nodiscard]] std::vector<Document> find(const mirror::Table& table, const mirror::RowQuery& query, std::size_t count);
 
   const Settings& settings_;
   const Context& context_;
+  const bool only_reads_;
   NameTemplate template_{"/index", settings_.index};
+  NameTemplate alias_template_{"/index", settings_.alias()};
   const std::string staging_prefix_ = settings_.checkpoint_index.substr(0, 200) + "-reload-";
   Cluster cluster_{settings_, context_};
   BulkApi api_{settings_, cluster_};
   Documents documents_{cluster_, api_};
   Indexes indexes_{cluster_, api_, documents_};
   StateIndex state_{settings_, context_, cluster_};
+  TypedIndexes typed_{cluster_};
+  EventForm event_form_;
   BulkBody body_;
+  std::vector<std::size_t> buffered_ids_;                       // the hashes of those in body_
+  std::map<std::string, std::string> aliases_;                  // by index
   std::map<std::uint32_t, std::string> must_exist_;             // the tables of those rows of body_
   std::map<std::string, std::optional<std::string>> in_place_;  // by staging index, in this transaction
   std::map<std::string, std::string> saved_types_;              // by index

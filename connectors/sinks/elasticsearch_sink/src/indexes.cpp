@@ -9,6 +9,8 @@
 #include <sluice/change/fingerprint.hpp>
 #include <sluice/change/table_info.hpp>
 
+#include "field_types.hpp"
+
 namespace sluice::elasticsearch_sink {
 namespace {
 
@@ -93,6 +95,42 @@ void Indexes::create(const std::string& index) {
   throw TransientError("elasticsearch.unavailable", fmt::format("cannot create the index {}: {}", index, reason), {.hint = "Create it."});
 }
 
+// Only an index that seems empty is refreshed.
+bool Indexes::is_empty(const std::string& index) {
+  const auto finds_none = [&] {
+    const HttpResult& response = cluster_.send("GET", index_path(index) + "/_count?terminate_after=1");
+    return response.status != 403 && parse_response(response, response_)["count"].as_int64() == 0;
+  };
+  return finds_none() && documents_.refresh(index) && finds_none();
+}
+
+std::optional<std::string> Indexes::add_alias(const std::string& index, const std::string& alias) {
+  if (!is_index_name(alias) || identity(alias)) return std::nullopt;
+  const HttpResult& response = cluster_.send("PUT", index_path(concrete_name(index)) + "/_alias" + index_path(alias), "{}");
+  if (response.status == 200) return std::nullopt;
+  if (!is_refusal(response)) throw_http_error(response);
+  return fmt::format("cannot give the index {} the alias {}: {}", index, alias, response.body.substr(0, 300));
+}
+
+void Indexes::remove_alias(const std::string& index, const std::string& alias) {
+  const HttpResult& response = cluster_.send("DELETE", index_path(concrete_name(index)) + "/_alias" + index_path(alias));
+  if (response.status != 200 && !is_refusal(response)) throw_http_error(response);
+}
+
+std::string Indexes::concrete_name(const std::string& index) {
+  const HttpResult& response = cluster_.send("GET", index_path(index) + "/_alias");
+  const std::string_view name = is_refusal(response) ? "" : first_member(parse_response(response, response_)).key();
+  return name.empty() ? index : std::string(name);
+}
+
+// It has no clone API, and restricts the index settings that a replacement copies.
+void Indexes::refuse_serverless(const std::string& action) {
+  const HttpResult& response = cluster_.send("GET", "/");
+  if (is_refusal(response) || parse_response(response, response_)["version"]["build_flavor"].text() != "serverless") return;
+  throw TransientError("elasticsearch.unavailable", "on Elastic Cloud Serverless, the sink cannot " + action,
+                       {.hint = "Delete that index, and request a snapshot of the table."});
+}
+
 std::optional<std::string> Indexes::create_staging(const std::string& index) {
   const HttpResult& response = cluster_.send("PUT", index_path(index), R"({"mappings":{"enabled":false}})");
   if (response.body.find("resource_already_exists_exception") != std::string::npos) {
@@ -116,6 +154,7 @@ void Indexes::drop_staging(const std::string& index) {
 }
 
 void Indexes::clone(const std::string& from, const std::string& to) {
+  refuse_serverless("rename the index " + from);
   call("PUT", index_path(from) + "/_settings", R"({"index.blocks.write":true})");
   try {
     call("POST", index_path(from) + "/_clone" + index_path(to), R"({"settings":{"index.blocks.write":null}})");
@@ -182,12 +221,15 @@ std::set<std::string> Indexes::find_conflicts(const std::string& index, std::spa
   std::set<std::string> names;
   const JsonValue fields = first_member(call("GET", index_path(index) + "/_mapping"))["mappings"]["properties"];
   for (const TableColumn& column : columns) {
-    if (!mapping_fits(fields[column.name]["type"].text(), column.type.kind)) names.insert(column.name);
+    const JsonValue field = fields[column.name];
+    if (!is_own_field(field) && !mapping_fits(field["type"].text(), column.type.kind)) names.insert(column.name);
   }
   return names;
 }
 
-void Indexes::replace(const std::string& index, const mirror::Table& staging, const std::set<std::string>& fields) {
+void Indexes::replace(const std::string& index, const std::string& staging, const std::set<std::string>& fields,
+                      const std::function<void(const std::string&)>& map_columns) {
+  refuse_serverless("change the type of a field of " + index);
   const JsonValue root = call("GET", index_path(index) + "?flat_settings=true");
   std::size_t indexes = 0;
   for (auto member = root.begin(); member != root.end(); ++member) ++indexes;
@@ -200,13 +242,15 @@ void Indexes::replace(const std::string& index, const mirror::Table& staging, co
   const std::string name = fmt::format("{}-{:014x}", index, cdc::Fingerprint().add(old["settings"]["index.uuid"].text()).value());
   const std::string settings = members_of(old["settings"], [](std::string_view key) { return !is_internal_setting(key); });
   const std::string options = members_of(old["mappings"], [](std::string_view key) { return key != "properties"; });
-  const std::string kept =
-      members_of(old["mappings"]["properties"], [&](std::string_view key) { return !fields.contains(std::string(key)); });
+  // A column's name with a dot is mapped inside an object.
+  const std::string kept = members_of(old["mappings"]["properties"], [&](std::string_view key) {
+    return std::ranges::none_of(fields, [&](std::string_view field) { return field == key || field.substr(0, field.find('.')) == key; });
+  });
   drop_staging(name);
   call("PUT", index_path(name),
        fmt::format(R"({{"settings":{},"mappings":{{"properties":{}{}}}}})", object_of(settings), object_of(kept), options));
-  map_numbers(name, staging.columns);
-  documents_.copy(staging.name, name);
+  map_columns(name);
+  documents_.copy(staging, name);
   documents_.refresh(name);
   hand_over(old_name, name, old_name == index ? index : "");
 }

@@ -3,6 +3,8 @@
 
 #include <sluice/mirror/codes.hpp>
 
+#include "connectors/lib/aws/codes.hpp"
+
 constexpr sluice::Code kElasticsearchSinkCodes[] = {
     {"elasticsearch.incomplete_document", sluice::CodeKind::kInvalidInput,
      "Up to release 0.2: a primary key changed, and the event lacked the row's TOAST values."},
@@ -14,4 +16,4 @@ constexpr sluice::Code kElasticsearchSinkCodes[] = {
 };
 
 SLUICE_PLUGIN("elasticsearch_sink", SLUICE_SDK_VERSION, sluice::elasticsearch_sink::ElasticsearchSink);
-SLUICE_CODES(kElasticsearchSinkCodes, sluice::kMirrorCodes);
+SLUICE_CODES(kElasticsearchSinkCodes, sluice::kMirrorCodes, sluice::kAwsCodes);

@@ -27,6 +27,7 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional(
       "mapping", &Settings::mapping, Mapping::kDynamic,
       "With `connect_schema`, payloads are JsonConverter's `schema` and `payload`, and an index without a mapping gets the schema's.");
+  b.optional("native_types", &Settings::native_types, false, "Map the described columns of a new or empty index by their types.");
   b.optional("pipeline", &Settings::pipeline, "", {.min = 0, .max = 255}, "Ingest pipeline, in `insert` and `data_stream` mode.");
   b.optional("apply_truncates", &Settings::apply_truncates, false, "In `cdc` mode, truncate events and snapshots remove documents.");
   b.optional("follow_migrations", &Settings::follow_migrations, false,
@@ -36,6 +37,8 @@ void Settings::bind(Binding<Settings>& b) {
   bind_gaps(b);
   b.optional("api_key", &Settings::api_key, Secret(), {.min = 0, .max = 4096}, "Elasticsearch API key, in its Base64 `encoded` form.");
   b.optional("token", &Settings::token, Secret(), {.min = 0, .max = 16'384}, "Fixed bearer token, such as a service account's.");
+  b.optional("sigv4", &Settings::sigv4, false, "Sign requests for Amazon OpenSearch Service, with the credentials of `aws`.");
+  b.section("aws", &Settings::aws, "AWS credentials, region and role.");
   bind_bulk_keys(b, 5 * kMiB);
 }
 
@@ -43,6 +46,16 @@ void Settings::validate() const {
   validate_bulk("api_key", api_key);
   validate_credentials("token", token);
   if (!api_key.empty() && !token.empty()) throw ConfigError("/token", "set either token or api_key");
+  if (sigv4 && (!api_key.empty() || !token.empty() || !username.empty() || find_http_header(headers, "Authorization") != nullptr))
+    throw ConfigError("/sigv4", "a signed request cannot have another login",
+                      "remove username, api_key, token or the Authorization header");
+  if (!sigv4 &&
+      (aws.provider != aws::ProviderKind::kAuto || !(aws.region + aws.access_key_id + aws.profile + aws.file + aws.role_arn).empty()))
+    throw ConfigError("/aws", "the aws table has no effect without sigv4", "set sigv4 = true");
+  if (const std::string origin = parse_url(url).origin;
+      origin.find(".aoss.") != std::string::npos &&
+      (origin.find(".amazonaws.com") != std::string::npos || origin.find(".on.aws:") != std::string::npos))
+    throw ConfigError("/url", "Amazon OpenSearch Serverless is not supported", "use a domain of Amazon OpenSearch Service");
   for (std::size_t i = 0; i < failover_urls.size(); ++i) {
     BulkSettings node;
     node.url = failover_urls[i];
@@ -82,6 +95,15 @@ void Settings::validate() const {
   }
   if (mode == Mode::kCdc) mirror::validate_table_template("/index", index);
   if (mode != Mode::kCdc && apply_truncates) throw ConfigError("/apply_truncates", "apply_truncates requires cdc mode");
+}
+
+std::string Settings::alias() const {
+  return replace_each(index, "{plain_name}", "{topic}");
+}
+
+std::string replace_each(std::string text, std::string_view from, std::string_view to) {
+  for (std::size_t at = text.find(from); at != std::string::npos; at = text.find(from, at + to.size())) text.replace(at, from.size(), to);
+  return text;
 }
 
 void check_index_name(const Settings& settings, const std::string& index) {

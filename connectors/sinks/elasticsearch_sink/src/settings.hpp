@@ -10,6 +10,8 @@
 #include <sluice/http/bulk.hpp>
 #include <sluice/queue/gap_report.hpp>
 
+#include "connectors/lib/aws/settings.hpp"
+
 namespace sluice::elasticsearch_sink {
 
 enum class Mode : std::uint8_t { kInsert, kUpsert, kDataStream, kCdc };
@@ -48,15 +50,20 @@ struct Settings : BulkSettings, GapSettings {
   KeyFormat key_format = KeyFormat::kText;
   OnTombstone on_tombstone = OnTombstone::kAuto;
   Mapping mapping = Mapping::kDynamic;
+  bool native_types = false;
   std::string pipeline{};
   bool apply_truncates = false;
   bool follow_migrations = false;
   std::string checkpoint_index{};
   Secret api_key{};
   Secret token{};
+  bool sigv4 = false;
+  aws::Settings aws{};
 
   static void bind(Binding<Settings>& b);
   void validate() const;
+  // The template of an index's alias: `index` with {topic} in place of {plain_name}.
+  [[nodiscard]] std::string alias() const;
 };
 
 // False for a system index, and for a name that the server would read as a pattern, a list or date math.
@@ -64,6 +71,7 @@ struct Settings : BulkSettings, GapSettings {
 // Throws RecordError unless records may be written to this index.
 void check_index_name(const Settings& settings, const std::string& index);
 void lower_ascii(std::string& index);
+[[nodiscard]] std::string replace_each(std::string text, std::string_view from, std::string_view to);
 inline constexpr const char* kIndexNameRule = R"(use at most 255 bytes, no space and none of \/*?"<>|,#: and do not start with . _ - or +)";
 
 }  // namespace sluice::elasticsearch_sink

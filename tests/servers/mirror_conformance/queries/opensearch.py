@@ -12,7 +12,7 @@ class Adapter(Queries):
     destination = destinations.Elasticsearch
     lacks = {"type uuid": "there is no UUID type", "type time": "there is no type for a time of day", "type list": "a list has the type of its items",
              "max string": "max takes only numbers and dates", "max time": "max takes only numbers and dates",
-             **dict.fromkeys(("equal bytes", "sort bytes", "null bytes"), "a binary field is not searchable")}
+             "sort bytes": "bytes are indexed as base64", "member_greater json": "a flat field compares its members as text"}
     text_types = "text|keyword"
 
     def __init__(self, end):
@@ -23,11 +23,11 @@ class Adapter(Queries):
         self.types = {name: field.get("type", "object") for name, field in self.mapping["properties"].items()}
 
     def exact(self, path):
-        """Analysed text is compared and sorted by its keyword field."""
+        """Text and bytes are compared by their keyword field."""
         field = self.mapping
         for name in path.split("."):
             field = field.get("properties", {}).get(name, {})
-        return f"{path}.keyword" if field.get("type") == "text" else path
+        return f"{path}.keyword" if field.get("type") in ("text", "binary") else path
 
     def search(self, **body):
         return self.end.client.call("POST", f"{self.index}/_search", {"size": 100, **body})
@@ -37,11 +37,12 @@ class Adapter(Queries):
 
     def filter(self, operation, column, operand):
         if operation == "null":
-            return self.values("id", query={"bool": {"must_not": {"exists": {"field": column}}}})
+            return self.values("id", query={"bool": {"must_not": {"exists": {"field": self.exact(column)}}}})
         if isinstance(operand, bytes):
             operand = base64.b64encode(operand).decode()
         elif not isinstance(operand, int | float):
-            operand = operand.isoformat() if isinstance(operand, datetime) else str(operand)
+            # The server takes a time without a fraction for that whole second.
+            operand = operand.isoformat(timespec="microseconds") if isinstance(operand, datetime) else str(operand)
         field = self.exact(column + {"member_equal": ".colour", "member_greater": ".box.size"}.get(operation, ""))
         return self.values("id", query={"range": {field: {"gt": operand}}} if operation.endswith("greater") else {"term": {field: operand}})
 

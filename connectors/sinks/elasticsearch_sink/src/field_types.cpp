@@ -1,0 +1,202 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "field_types.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include <sluice/change/table_info.hpp>
+#include <sluice/values/times.hpp>
+
+#include "dynamic_templates.hpp"
+#include "field_values.hpp"
+
+namespace sluice::elasticsearch_sink {
+namespace {
+
+struct FieldType {
+  TypeKind kind;
+  std::string_view label;     // stored in the field's metadata
+  std::string_view type;      // the server's
+  std::string_view detected;  // what a dynamic template calls such values
+  std::string_view options = {};
+};
+
+// A term has at most 32,766 bytes, and a character up to 4.
+constexpr std::string_view kKeywordLimit = R"(,"ignore_above":8191)";
+constexpr std::string_view kKeywordSubfield = R"(,"fields":{"keyword":{"type":"keyword","ignore_above":8191}})";
+// `date` indexes milliseconds, and `date_nanos` only the years 1970 to 2262.
+constexpr std::string_view kNanosSubfield = R"(,"fields":{"nanos":{"type":"date_nanos","ignore_malformed":true}})";
+
+constexpr auto kFieldTypes = std::to_array<FieldType>({
+    {TypeKind::kBool, "boolean", "boolean", "boolean"},
+    {TypeKind::kInt64, "integer", "long", "long"},
+    {TypeKind::kDouble, "number", "double", "double"},
+    {TypeKind::kString, "string", "text", "string", kKeywordSubfield},
+    {TypeKind::kBinary, "binary", "binary", "binary", kKeywordSubfield},
+    {TypeKind::kUuid, "uuid", "keyword", "string", kKeywordLimit},
+    {TypeKind::kTime, "time", "keyword", "string"},
+    {TypeKind::kDate, "date", "date", "date"},
+    {TypeKind::kTimestamp, "timestamp", "date", "date", kNanosSubfield},
+    {TypeKind::kJson, "json", "object", "object"},
+    {TypeKind::kStruct, "struct", "object", "object"},
+});
+
+bool has_fixed_members(const Type& type) {
+  const auto is_odd = [](const std::string& name) {
+    return name.find('.') != std::string::npos || name.find_first_not_of(" \t\r\n") == std::string::npos;
+  };
+  return !type.names.empty() && std::ranges::none_of(type.names, is_odd) &&
+         std::ranges::count(type.children, TypeKind::kUnknown, &Type::kind) == 0;
+}
+
+TypeKind stored_kind(const Type& type) {
+  using enum TypeKind;
+  constexpr int kLongDigits = 18;
+  switch (type.kind) {
+    case kInt16:
+    case kInt32:
+      return kInt64;
+    case kDecimal:
+      return type.scale == 0 && type.precision > 0 && type.precision <= kLongDigits ? kInt64 : kDouble;
+    case kFloat:
+      return kDouble;
+    case kOther:
+      return kString;
+    case kTimestampTz:
+      return kTimestamp;
+    case kUnknown:
+    case kMap:
+      return kJson;
+    case kStruct:
+      return has_fixed_members(type) ? kStruct : kJson;
+    default:
+      return type.kind;
+  }
+}
+
+const FieldType& wanted_type(const Type& type) {
+  return *std::ranges::find(kFieldTypes, stored_kind(item_type(type)), &FieldType::kind);
+}
+
+// Null if the owner has chosen the mapping. A flat_object cannot have metadata.
+const FieldType* own_type(JsonValue field) {
+  const std::string_view type = field["type"].text();
+  const std::string_view label = type == "flat_object" || type == "flattened" ? "json" : field["meta"]["sluice_type"].text();
+  const auto* const found = std::ranges::find(kFieldTypes, label, &FieldType::label);
+  return found == kFieldTypes.end() ? nullptr : found;
+}
+
+values::Storage time_storage(TypeKind kind, const Type& type) {
+  constexpr std::int64_t kFirstDay = -719'162;  // 0001-01-01
+  constexpr std::int64_t kEndDay = 2'932'897;   // 10000-01-01
+  constexpr int kMicroseconds = 6;
+  constexpr int kNanoseconds = 9;
+  if (kind == TypeKind::kDate) return {.kind = kind, .min = kFirstDay, .max = kEndDay - 1};
+  if (kind == TypeKind::kTime) return {.kind = kind, .scale = kNanoseconds};
+  const std::int64_t day = values::kDaySeconds * values::counts_per_second(kMicroseconds);
+  const bool has_nanos = type.scale > kMicroseconds;
+  return {.kind = type.kind == TypeKind::kTimestampTz ? type.kind : kind,
+          .scale = has_nanos ? kNanoseconds : kMicroseconds,
+          .count_digits = values::Storage::of(type).count_digits,
+          .min = has_nanos ? 1 - INT64_MAX : kFirstDay * day,
+          .max = has_nanos ? INT64_MAX - 1 : (kEndDay * day) - 1};
+}
+
+values::Storage storage_as(TypeKind kind, const Type& type) {
+  using enum TypeKind;
+  if (kind == kJson) return json_storage(/*is_flat=*/true);
+  if (kind == kDouble && type.kind == kDecimal) return decimal_storage();
+  if (kind == kDate || kind == kTime || kind == kTimestamp) return time_storage(kind, type);
+  return {.kind = kind == kUuid ? kString : kind, .has_non_finite = false};
+}
+
+class PropertyPlanner {
+ public:
+  PropertyPlanner(JsonValue templates, std::string_view json_type) : templates_(templates), json_type_(json_type) {}
+
+  [[nodiscard]] std::string properties(JsonValue parent, const std::string& prefix, std::span<const TableColumn> columns) const {
+    const bool is_closed = (parent["dynamic"].exists() && parent["dynamic"].text() != "true") || parent["enabled"].as_bool() == false;
+    std::string out;
+    for (const TableColumn& column : columns) {
+      const JsonValue field = find_field(parent, column.name);
+      std::string mapping;
+      if (column.name.starts_with(values::kOriginalPrefix)) {
+        if (!field.exists()) mapping = fmt::format(R"({{"type":"keyword"{}}})", kKeywordLimit);
+      } else if (!is_closed && column.type.kind != TypeKind::kUnknown) {
+        mapping = property(field, prefix + column.name, item_type(column.type));
+      }
+      if (!mapping.empty()) out += fmt::format("{}{}:{}", out.empty() ? '{' : ',', cdc::json_quote(column.name), mapping);
+    }
+    return out.empty() ? out : out + '}';
+  }
+
+ private:
+  [[nodiscard]] std::string property(JsonValue field, const std::string& path, const Type& type) const {
+    const FieldType& wanted = wanted_type(type);
+    if (field.exists() && (wanted.kind != TypeKind::kStruct || field["type"].exists())) return "";
+    if (auto chosen = field.exists() ? std::nullopt : apply_dynamic_templates(templates_, path, wanted.detected, wanted.type))
+      return *chosen;
+    if (wanted.kind == TypeKind::kJson) return fmt::format(R"({{"type":"{}"}})", json_type_);
+    if (wanted.kind != TypeKind::kStruct)
+      return fmt::format(R"({{"type":"{}","meta":{{"sluice_type":"{}"}}{}}})", wanted.type, wanted.label, wanted.options);
+    const std::string members = properties(field, path + '.', table_of(type).columns);
+    return members.empty() ? "" : R"({"properties":)" + members + '}';
+  }
+
+  JsonValue templates_;
+  std::string_view json_type_;
+};
+
+}  // namespace
+
+const Type& item_type(const Type& type) {
+  return type.kind == TypeKind::kList ? item_type(type.children.at(0)) : type;
+}
+
+JsonValue find_field(JsonValue parent, std::string_view name) {
+  const JsonValue field = parent["properties"][name];
+  const std::size_t dot = name.find('.');
+  if (field.exists() || !parent.exists() || dot == std::string_view::npos) return field;
+  return find_field(parent["properties"][name.substr(0, dot)], name.substr(dot + 1));
+}
+
+bool is_own_field(JsonValue field) {
+  return field["meta"]["sluice_type"].exists();
+}
+
+bool is_outdated_field(JsonValue field, const Type& type) {
+  const FieldType* const own = own_type(field);
+  return own != nullptr && type.kind != TypeKind::kUnknown && own != &wanted_type(type);
+}
+
+std::optional<values::Storage> field_storage(JsonValue field, const Type& type) {
+  using enum TypeKind;
+  const FieldType* const own = own_type(field);
+  if (type.kind == kUnknown && own == nullptr) return std::nullopt;
+  const auto part = [](JsonValue mapping, const Type& child) { return field_storage(mapping, child).value_or(values::Storage::of(child)); };
+  if (type.kind == kList && item_type(type).kind != kUnknown)
+    return values::Storage{.kind = kList, .nests = true, .children = {part(field, type.children.at(0))}};
+  if (own != nullptr) return storage_as(own->kind, type);
+  const FieldType& wanted = wanted_type(type);
+  if (wanted.kind == kStruct) {
+    values::Storage storage{.kind = kStruct, .names = type.names};
+    for (std::size_t i = 0; i < type.names.size(); ++i)
+      storage.children.push_back(part(find_field(field, type.names[i]), type.children.at(i)));
+    return storage;
+  }
+  const std::string_view found = field["type"].text();
+  if (wanted.kind == kJson && field.exists()) {
+    if (found.ends_with("text") || found.ends_with("keyword") || found == "wildcard") return std::nullopt;
+    return json_storage(/*is_flat=*/false);
+  }
+  if (field.exists() && (found != wanted.type || field["format"].exists())) return std::nullopt;
+  return storage_as(wanted.kind, type);
+}
+
+std::string missing_properties(JsonValue mapping, std::span<const TableColumn> columns, std::string_view json_type) {
+  return PropertyPlanner(mapping["dynamic_templates"], json_type).properties(mapping, "", columns);
+}
+
+}  // namespace sluice::elasticsearch_sink

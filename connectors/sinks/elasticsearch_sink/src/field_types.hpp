@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+// The mapping and the storage of each column type. `field` is the field's mapping on the server, and may be missing. No I/O.
+#pragma once
+
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include <sluice/change/table.hpp>
+#include <sluice/json_document.hpp>
+#include <sluice/values/storage.hpp>
+
+namespace sluice::elasticsearch_sink {
+
+// The type inside any lists, which have no mapping of their own.
+[[nodiscard]] const Type& item_type(const Type& type);
+// Follows the dots of `name`, as the server does.
+[[nodiscard]] JsonValue find_field(JsonValue parent, std::string_view name);
+// True if the sink has chosen the mapping.
+[[nodiscard]] bool is_own_field(JsonValue field);
+// True if it has chosen the mapping for another type.
+[[nodiscard]] bool is_outdated_field(JsonValue field, const Type& type);
+// Nothing if the values are sent as they arrive, because the type is unknown or the owner has chosen another.
+[[nodiscard]] std::optional<values::Storage> field_storage(JsonValue field, const Type& type);
+// The `properties` object of the columns that the index's `mapping` lacks, or "". `json_type` is flat_object or flattened.
+[[nodiscard]] std::string missing_properties(JsonValue mapping, std::span<const TableColumn> columns, std::string_view json_type);
+
+}  // namespace sluice::elasticsearch_sink

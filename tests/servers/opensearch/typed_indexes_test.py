@@ -1,0 +1,284 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The indexes that elasticsearch_sink maps from described types, and the hosted forms of the server."""
+import http.client
+import json
+import os
+import random
+import urllib.parse
+from contextlib import closing
+from unittest import mock
+
+from botocore.auth import SigV4Auth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
+
+from tests.servers.mirror_conformance.servers import shared
+from tests.servers.opensearch.adapter import Server
+from tests.support import catalogue
+from tests.support.catalogue_http import request
+from tests.support.command_line import BUILD, main
+from tests.support.minio_server import isolate_from_aws
+from tests.support.postgres_server import Postgres
+from tests.support.quiet_server import QuietHandler, QuietServer
+from tests.support.seed import choose_seed
+
+TOASTED = "(SELECT string_agg(md5(i::text), ' ') FROM generate_series(1, 1200) i)"
+
+
+class Case(catalogue.SinkCase):
+    plugin, build = "elasticsearch_sink", BUILD
+
+    def setUp(self):
+        self.server = shared(Server)
+        super().setUp()
+
+    def call(self, method, path, body=None):
+        return json.loads(request(method, f"{self.server.url}/{self.name}-{path}", json.dumps(body) if body else ""))
+
+    def documents(self, index="t", **body):
+        self.call("POST", f"{index}/_refresh")
+        return [hit["_source"] for hit in self.call("POST", f"{index}/_search", {"size": 1000, "sort": ["id"], **body})["hits"]["hits"]]
+
+    def ids(self, index="t", **query):
+        return [document["id"] for document in self.documents(index, query=query or {"match_all": {}})]
+
+    def types(self, index="t"):
+        [found] = self.call("GET", f"{index}/_mapping").values()
+        return {name: field.get("type", "object") for name, field in found["mappings"]["properties"].items()}
+
+    def conditions(self):
+        return {(found["code"], found["subject"].split(".")[-1]) for found in self.status()["conditions"]}
+
+    def settings(self, **settings):
+        return {"url": self.server.url, "index": self.name + "-{plain_name}", "checkpoint_index": f"state-{self.name}", **settings}
+
+    def start_mirror(self, **settings):
+        self.daemon.define(self.name, self.plugin, self.settings(mode="cdc", **settings), "edition = 2\nrequest_snapshots = true",
+                           'topic_pattern = "public.*"')
+
+    def mirror(self, sql, **settings):
+        self.postgres = self.enterContext(Postgres())
+        self.sql(sql)
+        source = {"connection": self.postgres.uri("postgres"), "tables": ["public.*"], "mirror_protocol": 3}
+        self.daemon.define("capture", "postgres_cdc_source", source)
+        self.start_mirror(**settings)
+
+    def sql(self, text):
+        self.postgres.sql("postgres", text)
+
+    def finds(self, ids, index="t", **query):
+        def found():
+            try:
+                return self.ids(index, **query) == ids
+            except RuntimeError:  # the index is being created or replaced
+                return False
+
+        self.wait(found, f"{ids} for {query}")
+
+    def verify(self):
+        self.wait(lambda: all(code.startswith("value.") for code, _ in self.conditions()), "a complete mirror")
+        code, *output = self.daemon.run("mirror", "verify", "capture", self.name)
+        self.assertEqual(code, 0, "".join(output))
+
+    def rows(self, schema, *rows):
+        self.deliver([{"key": str(row["id"]), "payload": json.dumps(row), "headers": [{"name": "sluice.schema", "value": schema}]} for row in rows])
+
+
+class Mirror(Case):
+    def test_microseconds_and_distant_years_filter_and_sort(self):
+        self.mirror("CREATE TABLE t (id int PRIMARY KEY, at timestamptz, title text); INSERT INTO t VALUES (1, '2024-01-01 0:0:0.000002Z', '2024-05-01'),"
+                    "(2, '2024-01-01 0:0:0.000001Z', 'Two Words'), (3, '1901-01-01Z', ''), (4, '9999-01-01Z', ''), (5, 'infinity', '')")
+        self.finds([1, 2, 3, 4, 5], "public.t")
+        self.assertEqual([row["id"] for row in self.documents(sort=["at", "at.nanos"])], [3, 2, 1, 4, 5])
+        self.assertEqual(self.ids(range={"at.nanos": {"gt": "2024-01-01T00:00:00.000001Z"}}), [1])
+        self.assertEqual((self.ids(match={"title": "words"}), self.ids(term={"title.keyword": "Two Words"})), ([2], [2]))
+        self.assertEqual(self.conditions(), {("value.replaced", "at")})
+        self.verify()
+
+    # github.com/zombodb/zombodb/issues/197
+    def test_any_json_is_stored_in_one_field(self):
+        chance = random.Random(choose_seed())
+
+        def tree(depth):
+            kind = chance.randrange(4) if depth else 0
+            if kind == 0:
+                return chance.choice([None, True, "", "2024-05-01", "é\n", 1e300, 1e-7, 2**70, -1, chance.random()])
+            parts = [tree(depth - 1) for _ in range(chance.randrange(4))]
+            return parts if kind == 1 else {chance.choice(["", ".", "a", "a.b", "a.", " ", "_id", "_sluice_value", "="]): part for part in parts}
+
+        texts = ['{"k": "red"}', '["red", "blue"]', '{"k": 1, "k": 2}', json.dumps({"k": "red", "long": "é" * 17_000, "n" * 33_000: 1}),
+                 '{"k": {"k": 0.0001}}', "null", "7", '"text"', '{"k": 1e999}', "[" * 30 + "]" * 30, json.dumps(dict.fromkeys(range(2000), 1)),
+                 *(json.dumps(tree(4)) for _ in range(200))]
+        self.mirror("CREATE TABLE t (id int PRIMARY KEY, doc json, docs jsonb[])")
+        for first in range(0, len(texts), 4):
+            values = ",".join(f"({key}, '{text}'::json)" for key, text in enumerate(texts[first:first + 4], first)).replace(r"\u00e9", "é")
+            self.sql(f"INSERT INTO t SELECT *, ARRAY[column2::jsonb, NULL] FROM (VALUES {values}) v")
+        self.finds(list(range(len(texts))))
+        terms = {"doc.k": "red", "doc._sluice_value": "blue", "docs.k": 2, "doc.k.k": "0.0001"}
+        self.assertEqual([self.ids(term={path: value}) for path, value in terms.items()], [[0, 3], [1], [2], [4]])
+        self.verify()
+
+    def test_partial_updates_and_keyless_rows_keep_their_values(self):
+        columns = "id int, price numeric, body bytea, tags text[], doc jsonb, at timestamp, ratio float8, big text"
+        row = f"""'\\x00ff', '{{{{a,NULL}},{{"b c",d}}}}', '{{"x": 1.50, "y": 2}}', '2024-01-01 1:2:3.40', 2e23, {TOASTED}"""
+        self.mirror(f"CREATE TABLE t ({columns}, PRIMARY KEY (price, body, at)); CREATE TABLE bag ({columns}); ALTER TABLE bag REPLICA IDENTITY FULL;"
+                    f"INSERT INTO t VALUES (1, 10000000.50, {row}), (2, 1 / 3.0, {row}), (3, 1 / 3.0 + 1e-20, {row}), (4, 'NaN', {row});"
+                    "INSERT INTO bag TABLE t")
+        for table in "t", "bag":
+            self.finds([1, 2, 3, 4], table)
+            self.sql(f"""UPDATE {table} SET doc = NULL, ratio = 'NaN' WHERE id = 1; UPDATE {table} SET ratio = 1 WHERE id = 1;
+                         UPDATE {table} SET doc = '{{"x": 3}}' WHERE id = 2; DELETE FROM {table} WHERE id = 3; UPDATE {table} SET price = 1 WHERE id = 4""")
+            self.finds([1, 4], table, range={"price": {"gte": 1}})
+            self.assertEqual([row["doc"] for row in self.documents(table)], [None, {"x": 3}, {"x": 1.5, "y": 2}])
+        self.verify()
+
+    # github.com/risingwavelabs/risingwave/issues/6848
+    def test_a_decimal_key_is_a_number_and_cascades(self):
+        self.mirror("CREATE TABLE t (id numeric PRIMARY KEY); CREATE TABLE part (id numeric PRIMARY KEY REFERENCES t ON DELETE CASCADE);"
+                    "INSERT INTO t VALUES (1), (2.2), (3.3333), (10.50); INSERT INTO part TABLE t")
+        self.finds([2.2, 3.3333, 10.5], "part", range={"id": {"gt": 2}})
+        self.sql("DELETE FROM t WHERE id = 10.5")
+        self.finds([1, 2.2, 3.3333], "part")
+        self.verify()
+
+    def test_migrations_keep_types_originals_and_the_alias(self):
+        self.mirror("""CREATE TABLE t (id int PRIMARY KEY, price numeric, code text, doc text);
+                       INSERT INTO t VALUES (1, 'NaN', '9', '[1]'), (2, 2.2, '100', '{"a": 1}')""")
+        self.finds([1, 2])
+        self.sql("ALTER TABLE t RENAME price TO cost; ALTER TABLE t ADD sizes int[] DEFAULT '{1,2}'; UPDATE t SET sizes = '{3}' WHERE id = 2")
+        self.finds([2], term={"sizes": 3})
+        self.assertEqual((self.ids(term={"_sluice_original_cost": "NaN"}), self.ids(range={"cost": {"lt": 10}})), ([1], [2]))
+        self.verify()
+        self.sql("ALTER TABLE t ALTER code TYPE numeric USING code::numeric / 3, ALTER doc TYPE jsonb USING doc::jsonb; UPDATE t SET id = id")
+        self.finds([2], "public.t", term={"doc.a": 1})
+        self.assertEqual((self.types()["code"], self.types()["_sluice_original_code"]), ("double", "keyword"))
+        self.verify()
+        self.sql('ALTER TABLE t RENAME TO "New-T"; INSERT INTO "New-T" VALUES (3)')
+        self.finds([1, 2, 3], "new_t")
+        [index] = self.call("GET", "*/_alias").values()
+        self.assertEqual(index["aliases"].keys(), {f"{self.name}-new_t", f"{self.name}-public.new-t"})
+        self.verify()
+
+    def test_the_owners_mappings_and_templates_win(self):
+        mapping = {"_meta": {"team": "search"}, "properties": {"price": {"type": "keyword"}, "doc": {"type": "object"}, "sizes": {"type": "integer"}},
+                   "dynamic_templates": [{"codes": {"match": "*_code", "match_mapping_type": "string", "mapping": {"type": "keyword"}}}]}
+        request("PUT", f"{self.server.url}/_index_template/{self.name}",
+                json.dumps({"index_patterns": [f"{self.name}-t*"], "template": {"mappings": mapping}}))
+        self.mirror("""CREATE TABLE t (id int PRIMARY KEY, price numeric, doc jsonb, sizes int[], zip_code text, cost numeric);
+                       INSERT INTO t VALUES (1, 1 / 3.0, '{"n": 100}', '{1}', '2024-05-01', 1), (2, 1, '{"n": 9}', '{}', 'a', 2)""")
+        self.finds([1], range={"doc.n": {"gt": 20}})
+        self.assertEqual(self.types(), {"id": "long", "price": "keyword", "doc": "object", "sizes": "integer", "zip_code": "keyword", "cost": "double"})
+        self.assertIn("team", str(self.call("GET", "t/_mapping")))
+        self.verify()
+
+    def test_an_existing_index_keeps_its_types(self):
+        self.mirror("CREATE TABLE t (id int PRIMARY KEY, tags int[]); INSERT INTO t VALUES (1, '{1}')", native_types=False)
+        self.finds([1])
+        self.start_mirror()
+        self.sql("ALTER TABLE t ADD price numeric; INSERT INTO t VALUES (2, '{2}', 9.50)")
+        self.finds([1, 2])
+        self.assertEqual(self.documents()[1], {"id": 2, "tags": "{2}", "price": "9.50"})
+
+
+class Plain(Case):
+    def test_an_upsert_removes_an_original_and_a_later_description_changes_no_type(self):
+        self.connect(self.settings(mode="upsert", id="{key}"), "edition = 2")
+        self.rows("struct<id: int64, n: decimal, box: struct<w: decimal(5,2)>>", {"id": 1, "n": "NaN", "box": {"w": "9.50"}}, {"id": 1, "n": "9.5"})
+        self.rows("struct<id: int64, n: string, box: struct<w: decimal(5,2), note: string>, labels: map<string>>",
+                  {"id": 2, "n": "many", "box": {"w": "100", "note": "2024-05-01"}, "labels": {"a.": "b"}}, {"id": 3, "box": {"note": "a"}})
+        self.assertEqual([(row.get("n"), row.get("_sluice_original_n")) for row in self.documents("data")], [(9.5, None), (None, "many"), (None, None)])
+        self.assertEqual((self.ids("data", range={"box.w": {"gt": 20}}), self.conditions()), ([2], {("value.replaced", "n")}))
+
+    def test_only_an_index_without_documents_becomes_typed(self):
+        self.call("PUT", "data/_doc/old", {"id": 0})
+        self.connect(self.settings(), "edition = 2")
+        self.rows("struct<id: int64, n: decimal>", {"id": 1, "n": "9.5"})
+        self.assertEqual(self.types("data")["n"], "text")
+        self.call("DELETE", "data")
+        self.rows("struct<id: int64, n: decimal>", {"id": 2, "n": "9.5"})
+        self.assertEqual(self.types("data")["n"], "double")
+
+    def test_the_topics_name_is_an_alias(self):
+        self.daemon.command("topic", "create", "test/Web-Logs")
+        self.daemon.command("produce", "test/Web-Logs", stdin=json.dumps(self.record({"id": 1})))
+        self.daemon.define(self.name, self.plugin, self.settings(), "edition = 2", 'topic = "Web-Logs"')
+        self.finds([1], "web-logs")
+        self.assertEqual(list(self.call("GET", "*/_alias")), [f"{self.name}-web_logs"])
+
+
+class Hosted(Case):
+    def front(self, intercept):
+        """Returns the URL of a proxy. It forwards a request unless `intercept(handler, body)` returns a status and a document."""
+        port = self.server.port
+
+        class Handler(QuietHandler):
+            def forward(self):
+                body = self.rfile.read(int(self.headers["Content-Length"] or 0))
+                if own := intercept(self, body):
+                    status, answer = own[0], json.dumps(own[1]).encode()
+                else:
+                    with closing(http.client.HTTPConnection("127.0.0.1", port)) as connection:
+                        connection.request(self.command, self.path, body, {name: text for name, text in self.headers.items() if name.startswith("Content")})
+                        response = connection.getresponse()
+                        status, answer = response.status, response.read()
+                self.send_response(status)
+                self.send_header("Content-Length", len(answer))
+                self.end_headers()
+                self.wfile.write(answer)
+
+            do_GET = do_POST = do_PUT = do_DELETE = forward
+
+        proxy = QuietServer(Handler)
+        self.addCleanup(proxy.stop)
+        return proxy.url.removesuffix("/records")
+
+    def test_botocore_computes_the_same_signatures(self):
+        signer, refused = SigV4Auth(Credentials("id", "secret", "session"), "es", "eu-north-1"), []
+
+        def check(seen, body):
+            parts = dict(part.strip(",").split("=") for part in seen.headers["Authorization"].split()[1:])
+            path, _, query = seen.path.partition("?")
+            copy = AWSRequest(seen.command, url + path, {name: seen.headers[name] for name in parts["SignedHeaders"].split(";")}, body,
+                              dict(urllib.parse.parse_qsl(query)))
+            copy.context["timestamp"] = seen.headers["X-Amz-Date"]
+            signature = signer.signature(signer.string_to_sign(copy, signer.canonical_request(copy)), copy)
+            if (parts["Signature"], seen.headers["X-Amz-Security-Token"]) == (signature, "session"):
+                return None
+            refused.append(seen.path)
+            return 403, {"message": "The request signature we calculated does not match the signature you provided."}
+
+        url, root = self.front(check), self.daemon.root
+        self.daemon.write("keys", json.dumps({"Version": 1, "AccessKeyId": "id", "SecretAccessKey": "secret", "SessionToken": "session"}))
+        self.daemon.write("aws", f"[default]\nregion = eu-north-1\ncredential_process = cat {root}/keys")
+        self.enterContext(mock.patch.dict(os.environ, AWS_CONFIG_FILE=f"{root}/aws", AWS_ENDPOINT_URL_STS=url, AWS_EC2_METADATA_SERVICE_ENDPOINT=url))
+        self.daemon.stop()
+        self.daemon.start()
+        self.mirror("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)", url=url, sigv4=True, compression="gzip", index=self.name + "-é+")
+        self.finds([1], "%C3%A9%2B")
+        self.verify()
+        self.assertEqual(refused, [])
+        self.start_mirror(url=url, sigv4=True, aws={"region": "eu-west-1"})
+        self.wait_for_error("AWS rejected the signature")
+
+    def test_elastic_serverless_is_named_when_a_table_is_renamed(self):
+        url = self.front(lambda seen, _: seen.path == "/" and (200, {"version": {"build_flavor": "serverless"}}))
+        self.mirror("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)", url=url)
+        self.finds([1])
+        self.sql("ALTER TABLE t RENAME TO u; INSERT INTO u VALUES (2)")
+        self.wait_for_error("Elastic Cloud Serverless")
+        self.call("DELETE", "t")
+        self.daemon.command("connector", "snapshot", "capture", "public.u")
+        self.finds([1, 2], "public.u")
+
+    def test_a_mapping_that_is_forbidden_loses_no_record(self):
+        url = self.front(lambda seen, _: seen.path.endswith("/_mapping") and (403, {"error": "security_exception"}))
+        self.connect(self.settings(url=url), "edition = 2")
+        self.daemon.produce([self.record({"id": 1}), self.record({"id": 2}) | {"headers": [{"name": "sluice.schema", "value": "struct<id: int64>"}]}])
+        self.wait_for_error("native_types = false")
+        self.connect(self.settings(url=url, native_types=False), "edition = 2")
+        self.finds([1, 2], "data")
+
+
+if __name__ == "__main__":
+    isolate_from_aws()
+    main()
