@@ -49,7 +49,7 @@ struct Settings {
     b.template optional<std::string>("region", &Config::region, default_region, {.min = 0, .max = 64},
                                      "AWS region, such as `eu-west-1`. Empty means that of the environment or profile.");
     b.template optional<ProviderKind>("provider", &Config::provider, ProviderKind::kAuto,
-                                      "Where the credentials come from. `auto` never uses the EC2 instance's role.");
+                                      "Where the credentials come from. `auto` never falls back to the EC2 instance's role.");
     text("access_key_id", &Config::access_key_id, "Access key ID.");
     secret("secret_access_key", &Config::secret_access_key, "Secret access key.");
     secret("session_token", &Config::session_token, "Session token of temporary credentials.");

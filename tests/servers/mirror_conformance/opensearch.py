@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """elasticsearch_sink, read through OpenSearch's REST API. The indexes of one destination share a prefix."""
+import base64
 import json
 from decimal import Decimal
 
@@ -7,6 +8,19 @@ from sluice.mirror_conformance import Destination
 from tests.servers.mirror_conformance.servers import shared
 from tests.servers.opensearch.adapter import Server
 from tests.support.catalogue_http import request
+
+ORIGINAL = "_sluice_original_"
+
+
+def source_value(document, name, field):
+    value = document[name]
+    if document.get(ORIGINAL + name) is not None:
+        return document[ORIGINAL + name]
+    if field.get("type") == "binary" and isinstance(value, str):
+        return base64.b64decode(value)
+    if isinstance(value, dict) and "_sluice_value" in value:
+        return json.dumps(value["_sluice_value"], default=float)
+    return value
 
 
 class Adapter(Destination):
@@ -23,7 +37,10 @@ class Adapter(Destination):
 
     def rows(self, table):
         self.call("POST", f"{table}/_refresh")
-        return [hit["_source"] for hit in self.call("GET", f"{table}/_search?size=10000")["hits"]["hits"]]
+        documents = [hit["_source"] for hit in self.call("GET", f"{table}/_search?size=10000")["hits"]["hits"]]
+        [index] = self.call("GET", f"{table}/_mapping").values()
+        fields = index["mappings"].get("properties", {})
+        return [{name: source_value(row, name, fields.get(name, {})) for name in row if not name.startswith(ORIGINAL)} for row in documents]
 
     def drop(self, table):
         self.call("DELETE", table)
