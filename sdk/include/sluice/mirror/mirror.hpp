@@ -6,6 +6,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include <sluice/mirror/table_target.hpp>
 #include <sluice/sink.hpp>
@@ -42,6 +43,8 @@ class Mirror {
   // Like write, from the record at `begin`. With Atomicity::kPerTable, the records are durable only after checkpoint.
   // After a rejection, go on only if the daemon will dead-letter that record.
   [[nodiscard]] Accepted accept(const Batch& batch, std::uint32_t begin = 0);
+  // Accepts one batch of each of several partitions, and then makes one checkpoint for all.
+  [[nodiscard]] std::vector<Accepted> accept_all(std::span<const Batch> batches);
   void checkpoint();
 
   // Retries the held tables and updates the status. Call it about once a second, and at once if it returns true.

@@ -52,6 +52,7 @@ struct TableFacts {
   std::string identity = "table";                        // if it can, it changes when the table is dropped and created again
   std::optional<std::vector<std::string>> columns = {};  // absent if the table accepts any field
   std::optional<std::vector<std::string>> key = {};      // absent if the table has no fixed key
+  bool key_may_be_longer = false;                        // any part of `key` can serve as the source's key
 };
 
 struct ColumnChange {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "definitions.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "migration.hpp"
@@ -18,6 +20,17 @@ Layout with_definition(Layout layout, const Wanted& wanted) {
   layout.source = wanted.copy.source;
   layout.topic = wanted.topic;
   return layout;
+}
+
+// Removes the columns that the table's owner has added to its key.
+void narrow_key(TableFacts& facts, const Layout& layout, const Wanted& wanted) {
+  if (!facts.key || !facts.key_may_be_longer || std::ranges::none_of(wanted.columns, &TrackedColumn::key)) return;
+  const auto is_covered = [&](const TrackedColumn& column) { return !column.key || std::ranges::count(*facts.key, column.name) > 0; };
+  if (!std::ranges::all_of(wanted.columns, is_covered)) return;
+  std::erase_if(*facts.key, [&](const std::string& name) {
+    const auto is_key = [&](const TrackedColumn& column) { return column.key && column.name == name; };
+    return std::ranges::none_of(layout.columns, is_key) && std::ranges::none_of(wanted.columns, is_key);
+  });
 }
 
 }  // namespace
@@ -91,6 +104,7 @@ void Definitions::follow(const Wanted& wanted) {
     if (!layout.has_staging) redefine(name);
     facts = work_.inspect(layout.is_outdated ? work_.layouts.staging(name).name : name);
   }
+  if (facts) narrow_key(*facts, layout, wanted);
   try {
     Migration(work_, wanted, facts.value_or(TableFacts())).run();
   } catch (const OutcomeError& error) {

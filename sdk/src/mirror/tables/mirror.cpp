@@ -79,6 +79,7 @@ class Mirror::Impl {
   void assign(std::span<const Assignment> parts);
   void revoke(std::span<const Assignment> parts);
   [[nodiscard]] Accepted accept(const Batch& batch, std::uint32_t begin);
+  [[nodiscard]] std::vector<Accepted> accept_all(std::span<const Batch> batches);
   void checkpoint();
   [[nodiscard]] bool maintain();
   void start_maintenance() {
@@ -157,6 +158,14 @@ void Mirror::Impl::publish_topics() {
 Mirror::Accepted Mirror::Impl::accept(const Batch& batch, std::uint32_t begin) {
   Accepted accepted = batch[0].is_redriven() ? accept_dead_letters(batch, begin) : accept_events(batch, begin);
   if (work_.atomicity != Atomicity::kPerTable || accepted.rejection) checkpoint();
+  return accepted;
+}
+
+std::vector<Mirror::Accepted> Mirror::Impl::accept_all(std::span<const Batch> batches) {
+  std::vector<Accepted> accepted;
+  accepted.reserve(batches.size());
+  for (const Batch& batch : batches) accepted.push_back(batch[0].is_redriven() ? accept(batch, 0) : accept_events(batch, 0));
+  checkpoint();
   return accepted;
 }
 
@@ -276,6 +285,10 @@ void Mirror::write(const Batch& batch, WriteResult& result) {
 
 Mirror::Accepted Mirror::accept(const Batch& batch, std::uint32_t begin) {
   return impl_->guarded([&] { return impl_->accept(batch, begin); });
+}
+
+std::vector<Mirror::Accepted> Mirror::accept_all(std::span<const Batch> batches) {
+  return impl_->guarded([&] { return impl_->accept_all(batches); });
 }
 
 void Mirror::checkpoint() {

@@ -83,7 +83,9 @@ std::optional<compare::KeyIndex> VerifiedTable::find_index(const std::vector<std
     if (column.key) known.push_back(column.name);
   }
   const bool is_unknown = !facts_.key && table_.columns.empty();
-  if (!is_unknown && !std::ranges::is_permutation(facts_.key.value_or(known), key)) return std::nullopt;
+  if (facts_.key) known = *facts_.key;
+  if (facts_.key_may_be_longer) std::erase_if(known, [&](const std::string& name) { return std::ranges::count(key, name) == 0; });
+  if (!is_unknown && !std::ranges::is_permutation(known, key)) return std::nullopt;
   return compare::KeyIndex{.columns = key};
 }
 
