@@ -1,0 +1,118 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A destination's own queries give the source's answers, after a job file that holds only plugins, addresses and logins.
+
+Usage: BUILD DESTINATION [-k from_SOURCE] [-k healthy|odd], with sdk/python in PYTHONPATH.
+"""
+import importlib
+import os
+import unittest
+
+from tests.servers.matrix.ends import PARQUET_LIBRARIES, TABLE
+from tests.servers.mirror_conformance.queries.columns import COLUMNS, HEALTHY_ROWS, ODD_VALUES
+from tests.servers.mirror_conformance.queries.origins import ORIGINS
+from tests.support.command_line import BUILD, main
+from tests.support.daemon import Daemon
+from tests.support.waiting import wait_for
+
+PATIENCE = float(os.environ.get("SLUICE_TEST_TIMEOUT", 480))
+DESTINATIONS = ("clickhouse", "iceberg", "mongodb", "mysql", "opensearch", "parquet", "postgres")
+ORIGINAL = "_sluice_original_"
+MISFIT_CODES = ("value.rounded", "value.replaced")
+
+
+class Job(unittest.TestCase):
+    def run_case(self, case, source):
+        """Reports all faults of the case together."""
+        self.adapter = importlib.import_module(f"tests.servers.mirror_conformance.queries.{type(self).__name__}").Adapter
+        self.daemon = self.enterContext(Daemon(BUILD))
+        self.source, self.faults = source, []
+        self.origin, self.destination = ORIGINS[source](self.daemon, self.addCleanup), self.adapter.destination(self.daemon, self.addCleanup)
+        self.columns = [column for column in COLUMNS if column.name in self.origin.types]
+        name = self.origin.name if self.origin.routes else TABLE
+        self.keys = [f"{name}_source", f"{name}_sink"]
+        self.daemon.deploy(name, self.origin.section("source") + self.destination.section("sink"))
+        case(self)
+        if self.faults:
+            self.fail("\n" + "\n".join(self.faults))
+
+    def load(self, rows, *flags):
+        self.origin.add([{name: row[name] for name in ("id", *self.origin.types)} for row in rows])
+        self.assertEqual(self.daemon.spawn("--until-drained", "--idle-seconds", "2", *flags).wait(PATIENCE), 0, self.daemon.log_tail())
+
+    def open_copy(self, rows):
+        self.copy = self.adapter(self.destination)
+        self.assertEqual(self.copy.ask("sort", "id", None), [row["id"] for row in rows], self.daemon.log_tail())
+
+    def answer(self, operation, column, operand):
+        """Leaves out the rows of odd values."""
+        try:
+            found = self.copy.ask(operation, column.name, operand)
+            if operation in ("max", "sum"):
+                return column.parse(found)
+            return found if operation == "type" else [key for key in found if key <= len(HEALTHY_ROWS)]
+        except Exception as error:  # each client has its own classes
+            return repr(error)[:300]
+
+    def compare_answers(self, without=()):
+        for column in self.columns:
+            for operation, operand, expected in column.questions():
+                if operation in without or f"{operation} {column.kind}" in self.copy.lacks:
+                    continue
+                if (found := self.answer(operation, column, operand)) != expected:
+                    self.faults.append(f"{operation} of {column.name} ({self.copy.types.get(column.name)}) gives {found}, not {expected}")
+
+    def check_originals(self, odd_values):
+        """Returns the columns that have an original."""
+        originals = {name.removeprefix(ORIGINAL): self.copy.texts(name) for name in self.copy.types if name.startswith(ORIGINAL)}
+        kept = {(name, key): text for name, texts in originals.items() for key, text in enumerate(texts, 1) if text is not None}
+        names = {name for name, _ in kept}
+        for key, odd in odd_values.items():
+            text = kept.pop((odd.column, key), None) or self.copy.texts(odd.column)[key - 1]
+            if odd.mark not in str(text).lower():
+                self.faults.append(f"{odd.column} has lost {odd.value}: it has {text}")
+        self.faults += [f"{name} of row {key} fits, but has the original {text}" for (name, key), text in kept.items()]
+        return names
+
+    def check_status(self, misfits):
+        conditions = [found for key in self.keys for found in self.daemon.status(key)["conditions"]]
+        self.faults += [f"the status shows {found}" for found in conditions if found["severity"] != "info" and found["code"] not in MISFIT_CODES]
+        reported = {found["subject"].split(".")[-1] for found in conditions if found["code"] in MISFIT_CODES}
+        if reported != misfits:
+            self.faults.append(f"the status names {sorted(reported)}, but {sorted(misfits)} have originals")
+
+    def healthy(self):
+        self.load(HEALTHY_ROWS, "--strict")
+        self.open_copy(HEALTHY_ROWS)
+        self.compare_answers()
+        self.check_originals({})
+
+    def odd(self):
+        """Odd values arrive both with the table's first rows and later."""
+        odd_values = dict(enumerate((odd for odd in ODD_VALUES if self.source in odd.sources.split()), len(HEALTHY_ROWS) + 1))
+        rows = [*HEALTHY_ROWS, *(HEALTHY_ROWS[0] | {"id": key, odd.column: odd.value} for key, odd in odd_values.items())]
+        self.load(rows[1::2])
+        self.load(rows[::2])
+        self.open_copy(rows)
+        self.compare_answers(without=("max", "sum"))
+        misfits = self.check_originals(odd_values)
+
+        self.daemon.start()
+        wait_for(lambda: self.daemon.serving(self.keys[1:]), "the sink to run")
+        if self.copy.is_mirror and self.origin.plugin.endswith("_cdc"):
+            wait_for(lambda: self.daemon.serving(self.keys), "the source to run")
+            code, *output = self.daemon.run("mirror", "verify", *self.keys)
+            if code:
+                self.faults.append("mirror verify: " + "".join(output))
+        self.check_status(misfits)
+
+
+def test_of(case, source):
+    return lambda self: self.run_case(case, source)
+
+
+TESTS = {f"test_{case.__name__}_from_{source}": test_of(case, source) for case in (Job.healthy, Job.odd) for source in ORIGINS}
+globals().update({name: type(name, (Job,), TESTS) for name in DESTINATIONS})
+
+if __name__ == "__main__":
+    os.environ["LD_LIBRARY_PATH"] = ":".join(filter(None, [str(PARQUET_LIBRARIES), os.environ.get("LD_LIBRARY_PATH")]))
+    main()
