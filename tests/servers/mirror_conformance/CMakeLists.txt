@@ -11,12 +11,3 @@ foreach(adapter IN ITEMS clickhouse iceberg mongodb mysql opensearch parquet pos
   sluice_python_test(Queries.${adapter} queries/query_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${adapter}
     WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 endforeach()
-cd /tmp/wt/mongo
-python3 - <<'E'
-import re
-p='.ci/suites.toml';s=open(p).read()
-for d in "clickhouse iceberg mongodb mysql opensearch parquet postgres".split():
-    s=s.replace(f'"Matrix.{d}", ',f'"Matrix.{d}", "Queries.{d}", ')
-s=s.replace('"tests/servers/mirror_conformance/conformance_test.py",','"tests/servers/mirror_conformance/conformance_test.py", "tests/servers/mirror_conformance/queries",')
-s=s.replace('"tests/servers/parquet", "tests/servers/matrix"]','"tests/servers/parquet", "tests/servers/matrix",\n         "tests/servers/mirror_conformance/queries"]')
-open(p,'w').write(s)
