@@ -34,11 +34,11 @@ class Postgres(origins.PostgresChanges):
 
 
 class Mysql(Postgres):
-    """MariaDB's JSON is text, and its boolean is an integer."""
+    """MariaDB's JSON is text, and its boolean is an integer. Its TIME is an interval, which is described only as text."""
 
     plugin, dialect = "mysql_cdc", "mysql"
     types = {"small": "smallint", "big": "bigint", "single": "float", "ratio": "double", "price": "decimal(10, 2)", "wide": "decimal(38, 10)",
-             "amount": "decimal(65, 30)", "title": "varchar(40)", "born": "date", "opens": "time(3)", "seen": "datetime(6)", "paid": "timestamp(3) NULL",
+             "amount": "decimal(65, 30)", "title": "varchar(40)", "born": "date", "seen": "datetime(6)", "paid": "timestamp(3) NULL",
              "body": "varbinary(8)"}
 
     def literal(self, value):
