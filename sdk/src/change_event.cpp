@@ -108,6 +108,7 @@ std::vector<ColumnDescription> describe_columns(std::string_view source_columns)
     std::vector<JsonValue> items;  // type, modifier, is key, base type, base modifier, is not null, position in the key
     for (const JsonValue item : entry) items.push_back(item);
     items.resize(7);
+    if (items[5].exists() && items[3].text() == items[0].text()) items[3] = items[4] = {};  // they only fill their places
     columns.push_back({.name = std::string(entry.key()),
                        .type = column_type(items[0].text(), items[3].text()),
                        .key = items[2].as_int64() == 1,

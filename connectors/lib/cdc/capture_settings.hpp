@@ -122,6 +122,7 @@ struct CaptureSettings {
   bool tombstones = true;
   bool truncate_events = true;
   bool whole_transactions = false;
+  bool full_schema = false;
   LargeEvents large_events = LargeEvents::kHold;
   std::int64_t mirror_protocol = 1;
   std::int64_t snapshot_chunk_rows = 0;
@@ -150,6 +151,8 @@ struct CaptureSettings {
     b.template optional<std::int64_t>("mirror_protocol", &C::mirror_protocol, 1, {1, 3},
                                       "Version of the records for mirror sinks. With 2, every snapshot ends with a marker. With 3, "
                                       "cascades, constant defaults and dropped partitions need no snapshot.");
+    b.template optional<bool>("full_schema", &C::full_schema, false,
+                              "Also describe NOT NULL and the order of the key, for sinks that create tables.");
     b.template optional<bool>("snapshot", &C::snapshot, true,
                               "Read a table's existing rows, and read them again after a change that the server does not log.");
     b.template optional<bool>("snapshot_only", &C::snapshot_only, false,

@@ -79,8 +79,9 @@ void Emitter::describe(EventTable& table, Description description) const {
     info.has_column_ids = false;
     destination.headers = {{kCaptureHeader, info.encode()}};
   } else {
-    destination.headers = {
-        {kColumnsHeader, table.rows.header()}, {kGenerationHeader, std::string(description.generation)}, {kTableHeader, info.encode()}};
+    destination.headers = {{kColumnsHeader, table.rows.header(settings_.full_schema)},
+                           {kGenerationHeader, std::string(description.generation)},
+                           {kTableHeader, info.encode()}};
   }
   table.destination = std::make_shared<Destination>(std::move(destination));
   table.revision = description.revision;

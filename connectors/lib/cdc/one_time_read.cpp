@@ -156,8 +156,11 @@ void OneTimeRead::start_table(std::size_t index) {
   const std::int64_t time_us = context_.wall_us();
   OneTimeState::Job job = *state_.job;
   SnapshotView::Layout layout = view_->select(index, job.commit, time_us);
-  const auto signature = static_cast<std::int64_t>(
-      Fingerprint().add(layout.info.id).add(layout.rows.header()).add(static_cast<std::int64_t>(layout.order)).value());
+  const auto signature = static_cast<std::int64_t>(Fingerprint()
+                                                       .add(layout.info.id)
+                                                       .add(layout.rows.header(/*full_schema=*/false))
+                                                       .add(static_cast<std::int64_t>(layout.order))
+                                                       .value());
   const bool continues = state_.cursor && job.current == table.id && job.signature == signature && !layout.key.empty();
   view_->open(continues ? *state_.cursor : SnapshotView::Key());
   context_.log(LogLevel::kInfo, fmt::format("reading the snapshot of {}{}", table.id,

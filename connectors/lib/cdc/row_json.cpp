@@ -26,7 +26,8 @@ void append_value(ColumnType type, std::string_view text, std::string& out) {
 
 }  // namespace
 
-RowJson::RowJson(std::string header) : columns_(describe_columns(header)), header_(std::move(header)) {
+RowJson::RowJson(std::span<const ColumnEntry> columns)
+    : full_header_(columns_header(columns)), short_header_(short_columns_header(full_header_)), columns_(describe_columns(full_header_)) {
   for (const ColumnDescription& column : columns_) {
     labels_.push_back(json_quote(column.name) + ':');
     has_key_ = has_key_ || column.key;

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include <sluice/change/columns_header.hpp>
 #include <sluice/change_event.hpp>
 
 #include "connectors/lib/cdc/cell.hpp"
@@ -14,7 +15,7 @@ namespace sluice::cdc {
 // Encodes rows as JSON objects, without loss. The values are in PostgreSQL's text format.
 class RowJson {
  public:
-  explicit RowJson(std::string header);
+  explicit RowJson(std::span<const ColumnEntry> columns);
 
   void append_row(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/false, out); }
   void append_key(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/true, out); }
@@ -24,15 +25,16 @@ class RowJson {
   [[nodiscard]] std::optional<std::string> key(const Tuple& row) const;
   [[nodiscard]] const std::vector<ColumnDescription>& columns() const { return columns_; }
   // The value of kColumnsHeader.
-  [[nodiscard]] const std::string& header() const { return header_; }
+  [[nodiscard]] const std::string& header(bool full_schema) const { return full_schema ? full_header_ : short_header_; }
 
  private:
   void append_cell(std::size_t column, const Cell& cell, std::string& out) const;
   void append_object(const Tuple& row, bool key_only, std::string& out) const;
 
+  std::string full_header_;
+  std::string short_header_;
   std::vector<ColumnDescription> columns_;
   std::vector<std::string> labels_;  // "name":
-  std::string header_;
   bool has_key_ = false;
 };
 

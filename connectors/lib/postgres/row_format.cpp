@@ -3,48 +3,49 @@
 
 #include <algorithm>
 
-#include <fmt/format.h>
-
-#include <sluice/json_document.hpp>
-
 namespace sluice::postgres {
 namespace {
 
 // Lower OIDs are the same on every server.
 constexpr Oid kFirstUnstableOid = 10000;
 
-// The header's items for the built-in type under a domain or an array of domains. Empty for other types.
-std::string base_type_items(Connection& catalog, Oid type) {
-  const Rows base = catalog.query(R"(
+// Sets the name of a user-defined type, and the built-in type under a domain or an array of domains.
+void describe_user_type(Connection& catalog, cdc::ColumnEntry& column) {
+  const std::string type = std::to_string(column.type.type);
+  const Rows levels = catalog.query(R"(
       WITH RECURSIVE base AS (
         SELECT $1::oid AS oid, -1 AS modifier, false AS in_array
         UNION ALL
         SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, greatest(modifier, typtypmod), in_array OR typtype <> 'd'
         FROM base JOIN pg_type USING (oid) WHERE oid >= $2 AND (typtype = 'd' OR typoutput = 'array_out'::regproc))
-      SELECT CASE WHEN in_array THEN typarray ELSE oid END, modifier
-      FROM base JOIN pg_type USING (oid) WHERE oid < $2 AND (typarray <> 0 OR NOT in_array))",
-                                  {std::to_string(type), std::to_string(kFirstUnstableOid)});
-  return base.empty() ? "" : fmt::format(",{},{}", base.view(0, 0), base.view(0, 1));
+      SELECT CASE WHEN oid >= $2 THEN 0 WHEN in_array THEN typarray ELSE oid END, modifier, in_array AND typdelim = ','
+      FROM base JOIN pg_type USING (oid))",
+                                    {type, std::to_string(kFirstUnstableOid)});
+  for (int i = 0; i < levels.size(); ++i) {
+    if (const auto base = static_cast<Oid>(levels.number(i, 0)); base != 0)
+      column.base = oid::Modified{.type = base, .modifier = std::stoi(levels.text(i, 1))};
+    column.is_text_array = column.is_text_array || levels.flag(i, 2);
+  }
+  const Rows name = catalog.query("SELECT format('%s.%I', typnamespace::regnamespace, typname) FROM pg_type WHERE oid = $1", {type});
+  column.type_name = name.empty() ? "text" : name.view(0, 0);
 }
 
-std::string columns_header(const std::vector<SourceColumn>& columns, Connection& catalog) {
-  std::string entries;
+std::vector<cdc::ColumnEntry> column_entries(const std::vector<SourceColumn>& columns, Connection& catalog) {
+  std::vector<cdc::ColumnEntry> entries;
   for (const SourceColumn& column : columns) {
-    std::string type = std::to_string(column.type);
-    std::string base;
-    if (column.type >= kFirstUnstableOid) {
-      base = base_type_items(catalog, column.type);
-      const Rows name = catalog.query("SELECT format('%s.%I', typnamespace::regnamespace, typname) FROM pg_type WHERE oid = $1", {type});
-      type = cdc::json_quote(name.empty() ? "text" : name.view(0, 0));
-    }
-    append_item(entries, fmt::format("{}:[{},{},{:d}{}]", cdc::json_quote(column.name), type, column.modifier, column.key, base), ",");
+    entries.push_back({.name = column.name,
+                       .type = {.type = column.type, .modifier = column.modifier},
+                       .key = column.key,
+                       .key_position = column.key_position,
+                       .not_null = column.not_null});
+    if (column.type >= kFirstUnstableOid) describe_user_type(catalog, entries.back());
   }
-  return fmt::format("{{{}}}", entries);
+  return entries;
 }
 
 }  // namespace
 
-RowFormat::RowFormat(const std::vector<SourceColumn>& columns, Connection& catalog) : RowJson(columns_header(columns, catalog)) {}
+RowFormat::RowFormat(const std::vector<SourceColumn>& columns, Connection& catalog) : RowJson(column_entries(columns, catalog)) {}
 
 std::vector<SourceColumn> result_columns(const Rows& result) {
   std::vector<SourceColumn> columns;
@@ -71,7 +72,18 @@ std::vector<std::string> key_columns(Connection& catalog, Oid table) {
 void mark_key(std::vector<SourceColumn>& columns, const std::vector<std::string>& names) {
   const auto named = [&](const SourceColumn& column) { return std::ranges::find(names, column.name) != names.end(); };
   const bool complete = std::ranges::count_if(columns, named) == std::ssize(names);
-  for (SourceColumn& column : columns) column.key = complete && named(column);
+  for (SourceColumn& column : columns) {
+    column.key = complete && named(column);
+    column.key_position = cdc::key_position(names, column.name);
+  }
+}
+
+void mark_not_null(std::vector<SourceColumn>& columns, Connection& catalog, Oid table) {
+  const Rows rows =
+      catalog.query("SELECT attname FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND attnotnull", {std::to_string(table)});
+  for (int i = 0; i < rows.size(); ++i) {
+    if (const auto found = std::ranges::find(columns, rows.view(i, 0), &SourceColumn::name); found != columns.end()) found->not_null = true;
+  }
 }
 
 void read_tuple(const Rows& result, Tuple& tuple) {

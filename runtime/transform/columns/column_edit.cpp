@@ -101,20 +101,26 @@ bool may_reach_column(Path::Segments path, const TableColumn& column) {
 
 // A part of a key is no key.
 void forget_table_key(TableSchema& table) {
-  for (TableColumn& column : table.columns) column.key = false;
+  for (TableColumn& column : table.columns) {
+    column.key = false;
+    column.key_position = 0;
+  }
 }
 
+// A record may lack a described column, unless that is NOT NULL or in the key.
 template <typename Predicate>
-void remove_table_columns(TableSchema& table, Predicate is_removed) {
+void remove_table_columns(TableSchema& table, bool is_certain, Predicate is_removed) {
   if (std::ranges::any_of(table.columns, [&](const TableColumn& column) { return column.key && is_removed(column); }))
     forget_table_key(table);
-  std::erase_if(table.columns, is_removed);
+  if (is_certain) std::erase_if(table.columns, is_removed);
+  for (TableColumn& column : table.columns) column.not_null = column.not_null && !is_removed(column);
 }
 
 void retype_columns(TableSchema& table, const ColumnEdit& edit) {
   for (TableColumn& column : table.columns) {
     if (!may_reach_column(edit.field, column)) continue;
     if (column.key && edit.action != EditAction::kConvert) forget_table_key(table);
+    column.not_null = column.not_null && edit.action == EditAction::kConvert;
     const bool stays_json = column.type.kind == TypeKind::kJson && edit.field.size() > 1 && edit.field.front().name == column.name;
     if (!stays_json) column.type = {.kind = edit.is_certain && names_whole_column(edit.field, column) ? edit.type : TypeKind::kUnknown};
   }
@@ -130,9 +136,7 @@ void rename_column(TableSchema& table, const ColumnEdit& edit) {
     if (const auto found = std::ranges::find_if(table.columns, is_source); found != table.columns.end()) found->name = to.front().name;
     return;
   }
-  if (std::ranges::any_of(table.columns, [&](const TableColumn& column) { return column.key && is_source(column); }))
-    forget_table_key(table);
-  if (edit.is_certain) remove_table_columns(table, is_source);
+  remove_table_columns(table, edit.is_certain, is_source);
   retype_columns(table, {.action = EditAction::kWrite, .field = to});
 }
 
@@ -144,10 +148,7 @@ void edit_table(TableSchema& table, const ColumnEdit& edit) {
       return edit.field.size() == 1 ? may_reach_column(edit.field, column) : dotted_name(edit.field) == column.name;
     return std::ranges::none_of(edit.others, [&](const ColumnEdit::Segments& kept) { return may_reach_column(kept, column); });
   };
-  // A record may lack a described column, but not its key.
-  if (std::ranges::any_of(table.columns, [&](const TableColumn& column) { return column.key && is_removed(column); }))
-    forget_table_key(table);
-  if (edit.is_certain) std::erase_if(table.columns, is_removed);
+  remove_table_columns(table, edit.is_certain, is_removed);
 }
 
 // Makes the paths of an edit of a change event relative to its rows. Returns false if it leaves the new row alone.

@@ -2,6 +2,7 @@
 #include "runtime/transform/columns/schema_carrier.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <stdexcept>
 
 #include "codec/value/json.hpp"
@@ -35,7 +36,9 @@ TableSchema parse_carried_schema(std::string_view text, bool is_from_database) {
   for (const auto& [name, entry] : columns.fields()) {
     const auto item = [items = entry.items()](std::size_t i) { return i < items.size() ? items[i].text() : std::string_view(); };
     const Type type = type_of_column(item(0), item(1), item(3), item(4));
-    table.columns.push_back({.name = std::string(name), .type = type, .key = item(2) == "1"});
+    table.columns.push_back({.name = std::string(name), .type = type, .key = item(2) == "1", .not_null = item(5) == "1"});
+    const std::string_view position = item(6);
+    std::from_chars(position.data(), position.data() + position.size(), table.columns.back().key_position);
   }
   return table;
 }
@@ -112,9 +115,11 @@ std::string_view SchemaCarrier::description(const Input& input, const Event& eve
     const std::string& name = result.table.columns[i].name;
     const Value* const now = event.value.find(name);
     const Value* const old = before != nullptr ? before->find(name) : nullptr;
-    if (now == nullptr || now->is(Kind::kNull) || (old != nullptr && is_same_content(*old, *now))) continue;
+    const bool is_null = now == nullptr || now->is(Kind::kNull);
+    if (is_null ? !result.table.columns[i].not_null : old != nullptr && is_same_content(*old, *now)) continue;
     if (!checked) checked = result.table;
-    checked->columns[i].type = {};
+    checked->columns[i].not_null = false;
+    if (!is_null) checked->columns[i].type = {};
   }
   if (checked) return arena.copy(format_table_schema(*checked));
   return result.differs ? result.text : current;

@@ -4,7 +4,7 @@ import dataclasses
 import functools
 import json
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import NoReturn
 
 from ._postgres_types import type_of_entry
@@ -20,6 +20,7 @@ _KINDS = ("auto", "auto_int", "other", "boolean", "int16", "int32", "int64", "fl
           *_TIMES, *_CONTAINERS)
 _UNITS = {"ms": 3, "us": 6, "ns": 9}
 _NESTING_MAX = 24
+_NOT_NULL_MARK = "\t:"  # follows a column's quoted name. Older parsers refuse any new word, but skip a tab.
 _TOKEN = re.compile(r'[ \t\r\n]*("(?:[^"]|"")*"|[<>(),:"]|[^ \t\r\n<>(),:"]+|\Z)')
 
 
@@ -42,11 +43,13 @@ class TableSchema:
     key: tuple[str, ...] = ()
     name: str = ""
     has_database_text: bool = False  # the values are written as by a database source
+    not_null: frozenset[str] = frozenset()  # the source forbade nulls when it described the table; a later row may have one
 
 
 class _Parser:
     def __init__(self, text: str) -> None:
         self._text, self._start, self._end, self.token = text, 0, 0, ""
+        self.not_null: set[str] = set()
         self._next()
 
     def _next(self) -> str:
@@ -88,7 +91,10 @@ class _Parser:
         if kind == "map":
             children = [children[0], self.type(depth)] if self.take(",") else [Type("string"), children[0]]
         while kind == "struct" and (self.take(",") if names else self.token != ">"):
+            is_marked = depth == 1 and self.token.startswith('"') and self._text.startswith(_NOT_NULL_MARK, self._end)
             names.append(self.name())
+            if is_marked:
+                self.not_null.add(names[-1])
             self.expect(":")
             children.append(self.type(depth))
         self.expect(">")
@@ -135,20 +141,21 @@ def _parse_table(text: str) -> TableSchema:
     parser.expect("")
     if not set(key) <= set(row.names):
         raise ValueError("the key names a column that the struct lacks")
-    return TableSchema(dict(zip(row.names, row.children, strict=True)), tuple(key), name)
+    return TableSchema(dict(zip(row.names, row.children, strict=True)), tuple(key), name, not_null=frozenset(parser.not_null))
 
 
 def _quoted(name: str) -> str:
     return '"' + name.replace('"', '""') + '"'
 
 
-def schema_header(columns: Mapping[str, str], key: Sequence[str] = (), name: str = "") -> tuple[str, bytes]:
+def schema_header(columns: Mapping[str, str], key: Sequence[str] = (), name: str = "", not_null: Collection[str] = ()) -> tuple[str, bytes]:
     """The header that a source adds to each row. `columns` gives the text of each column's type. Raises ValueError."""
     for kind in columns.values():
         parse_type(kind)
     text = f"table {_quoted(name)} " if name else ""
     text += f"key({','.join(map(_quoted, key))}) " if key else ""
-    text += f"struct<{','.join(f'{_quoted(column)}:{kind}' for column, kind in columns.items())}>"
+    members = (_quoted(column) + (_NOT_NULL_MARK if column in not_null else ":") + kind for column, kind in columns.items())
+    text += f"struct<{','.join(members)}>"
     _parse_table(text)
     return SCHEMA_HEADER, text.encode()
 
@@ -159,8 +166,9 @@ def _decode(header: str, value: bytes, has_database_text: bool) -> TableSchema:
         if header not in _DATABASE_HEADERS:
             return dataclasses.replace(_parse_table(value.decode()), has_database_text=has_database_text)
         entries = json.loads(value)
-        return TableSchema({name: parse_type(type_of_entry(entry)) for name, entry in entries.items()},
-                           tuple(name for name, entry in entries.items() if entry[2:3] == [1]), has_database_text=True)
+        key = sorted((name for name, entry in entries.items() if entry[2:3] == [1]), key=lambda name: entries[name][6:7])
+        return TableSchema({name: parse_type(type_of_entry(entry)) for name, entry in entries.items()}, tuple(key), has_database_text=True,
+                           not_null=frozenset(name for name, entry in entries.items() if entry[5:6] == [1]))
     except (ValueError, TypeError, AttributeError, KeyError, RecursionError) as error:
         raise RecordError("record.invalid_payload", f"the header {header} is invalid: {error}") from None
 

@@ -19,6 +19,8 @@ constexpr auto kKindNames = std::to_array<std::string_view>({"auto",   "other", 
                                                              "time",   "timestamp", "timestamptz", "list",   "map",   "struct"});
 static_assert(kKindNames.size() == static_cast<std::size_t>(TypeKind::kStruct) + 1);
 constexpr std::string_view kGuessedInteger = "auto_int";
+// Between a column's quoted name and its colon. Older parsers refuse any new word, but skip a tab.
+constexpr std::string_view kNotNullMark = "\t:";
 constexpr auto kTimeUnits = std::to_array<std::string_view>({"ms", "us", "ns"});
 constexpr int kDefaultSecondDigits = 6;
 constexpr int kSecondDigitsMax = 9;
@@ -44,17 +46,25 @@ class TypeParser {
 
   TableSchema whole_table() {
     std::string table_name = take_word("table") ? name() : "";
-    std::set<std::string> key;
+    std::map<std::string, int> key;
     if (take_word("key")) {
       expect('(');
-      key.insert(name());
-      while (take(',')) key.insert(name());
+      for (bool more = true; more; more = take(',')) key.emplace(name(), static_cast<int>(key.size()) + 1);
       expect(')');
     }
     if (peek_word() != "struct") fail("a struct");
     TableSchema table = table_of(whole_type());
     table.name = std::move(table_name);
-    for (TableColumn& column : table.columns) column.key = key.erase(column.name) > 0;
+    std::vector<int> positions;
+    for (TableColumn& column : table.columns) {
+      column.not_null = not_null_.contains(column.name);
+      const auto part = key.extract(column.name);
+      column.key = !part.empty();
+      if (column.key) column.key_position = positions.emplace_back(part.mapped());
+    }
+    if (std::ranges::is_sorted(positions)) {
+      for (TableColumn& column : table.columns) column.key_position = 0;
+    }
     if (!key.empty()) throw std::invalid_argument("the key names a column that the struct lacks");
     return table;
   }
@@ -132,7 +142,9 @@ class TypeParser {
     if (parsed.kind == TypeKind::kStruct) {
       if (take('>')) return;
       for (bool more = true; more; more = take(',')) {
+        const bool is_quoted = peek_word().empty();
         parsed.names.push_back(name());
+        if (depth == 1 && is_quoted && rest_.starts_with(kNotNullMark)) not_null_.insert(parsed.names.back());
         expect(':');
         parsed.children.push_back(type(depth));
       }
@@ -162,6 +174,7 @@ class TypeParser {
   }
 
   std::string_view rest_;
+  std::set<std::string> not_null_;  // members of the outermost struct
 };
 
 void append_member_name(std::string_view name, std::string& out) {
@@ -221,10 +234,10 @@ std::string table_text(const TableSchema& table, std::size_t count, unsigned lev
       is_whole_key = is_whole_key && !column.key;
       continue;
     }
-    if (column.key) append_member_name(column.name, key.append(key.empty() ? "" : ","));
     append_member_name(column.name, members.append(members.empty() ? "" : ","));
-    append_type(column.type, levels, members.append(":"));
+    append_type(column.type, levels, members.append(column.not_null ? kNotNullMark : ":"));
   }
+  for (const std::string& name : key_names(table.columns)) append_member_name(name, key.append(key.empty() ? "" : ","));
   std::string text;
   if (!table.name.empty() && table.name.size() <= kTableNameBytesMax && is_member_name(table.name)) {
     append_member_name(table.name, text.append("table "));

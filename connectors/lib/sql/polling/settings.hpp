@@ -25,6 +25,7 @@ struct PollingSettings {
   Duration cursor_delay{};
   std::vector<std::string> key_columns;
   PayloadFormat row_format = PayloadFormat::kJson;
+  bool full_schema = false;
   Duration poll_interval{};
   std::uint32_t page_rows = 0;
   bool wait_for_transactions = true;
@@ -49,6 +50,8 @@ struct PollingSettings {
     b.template optional<Names>("key_columns", &C::key_columns, {}, "Columns of the record key. Defaults to the table's primary key.");
     b.template optional<PayloadFormat>("row_format", &C::row_format, PayloadFormat::kJson,
                                        "`connect` writes the schema and values of Kafka Connect's JDBC source, and no key.");
+    b.template optional<bool>("full_schema", &C::full_schema, false,
+                              "Also describe NOT NULL and the order of the key, for sinks that create tables.");
     b.template optional<Duration>("poll_interval", &C::poll_interval, 1s, {0ms, 24h},
                                   "Delay before looking for new rows once all have been read.");
     b.template optional<std::uint32_t>("page_rows", &C::page_rows, 10'000, {1, 1'000'000},

@@ -45,7 +45,7 @@ cdc::EventTable& EventWriter::events_of(Layout& table) {
   const TableName& name = table.name;
   std::string source = parts_.settings.is_debezium() ? fmt::format(R"(,"table":{})", cdc::json_quote(name.table))
                                                      : source_names(parts_.context, parts_.selection, name);
-  table.events = std::make_shared<cdc::EventTable>(cdc::EventTable{.rows = cdc::RowJson(table.header()),
+  table.events = std::make_shared<cdc::EventTable>(cdc::EventTable{.rows = table.row_format(),
                                                                    .topic = topic(name),
                                                                    .label = debezium::TableId{name.database, name.table}.label(),
                                                                    .on_refusal = std::bind_front(&EventWriter::report, this, name),

@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include <sluice/change/postgres_oids.hpp>
-#include <sluice/change/table_info.hpp>
 
 namespace sluice::mysql_source {
 namespace {
@@ -100,7 +99,7 @@ cdc::Cell Column::cell(std::string_view text, const Settings& settings, std::str
   return {.kind = cdc::Cell::Kind::kText, .text = text};
 }
 
-std::string Column::header_entry(bool is_key) const {
+cdc::ColumnEntry Column::header_entry(int key_position, const Settings& settings) const {
   constexpr int kUnsignedDigits = 20;
   oid::Modified type;
   if (integer_bytes() > 8 || (type_ == MYSQL_TYPE_BIT && length_ == 64)) {
@@ -124,7 +123,8 @@ std::string Column::header_entry(bool is_key) const {
   } else if (is_binary_) {
     type.type = oid::kBytea;
   }
-  return fmt::format("{}:[{},{},{:d}]", cdc::json_quote(name_), type.type, type.modifier, is_key);
+  const bool may_be_null = is_nullable_ || (settings.zero_dates_as_null && is_point_in_time());
+  return {.name = name_, .type = type, .key = key_position != 0, .key_position = key_position, .not_null = !may_be_null};
 }
 
 debezium::Column Column::connect_column() const {

@@ -3,6 +3,8 @@
 
 #include <string>
 
+#include <sluice/change/columns_header.hpp>
+
 #include "connectors/lib/cdc/cell.hpp"
 #include "connectors/lib/debezium/column.hpp"
 #include "settings.hpp"
@@ -29,7 +31,7 @@ class Column {
   // Converts a value of that item to PostgreSQL's text format. The result may point into `scratch`.
   [[nodiscard]] cdc::Cell cell(std::string_view text, const Settings& settings, std::string& scratch) const;
   // The column's entry in cdc::kColumnsHeader.
-  [[nodiscard]] std::string header_entry(bool is_key) const;
+  [[nodiscard]] cdc::ColumnEntry header_entry(int key_position, const Settings& settings) const;
   // The type that Kafka Connect's JDBC source gives the column.
   [[nodiscard]] debezium::Column connect_column() const;
 

@@ -67,19 +67,19 @@ void PageReader::describe() {
   const bool values_matter = std::ranges::any_of(cursor, [&](std::size_t field) { return columns_[field].is_point_in_time(); });
   select_list_.clear();
   version_ = "CONCAT_WS(',', ''";
-  std::string header;
+  std::vector<cdc::ColumnEntry> entries;
   std::vector<std::optional<debezium::Column>> for_connect;
   for (std::size_t i = 0; i < columns_.size(); ++i) {
     const Column& column = columns_[i];
     const bool is_key = std::ranges::count(key, i) > 0;
     append_item(select_list_, column.expression(config_));
     if (is_key || values_matter) version_ += fmt::format(", IFNULL(CRC32({}), -1)", column.expression(config_));
-    append_item(header, column.header_entry(is_key), ",");
+    entries.push_back(column.header_entry(cdc::key_position(key, i), config_));
     debezium::Column& field = *for_connect.emplace_back(column.connect_column());
     field.nullable = field.nullable || (config_.zero_dates_as_null && column.is_point_in_time());
   }
   version_ += ')';
-  if (config_.row_format == sql::PayloadFormat::kJson) return set_format(cdc::RowJson('{' + header + '}'), std::move(cursor));
+  if (config_.row_format == sql::PayloadFormat::kJson) return set_format(cdc::RowJson(entries), std::move(cursor));
   set_format(sql::ConnectRow(table(), for_connect, "mysql.connect_value"), std::move(cursor));
 }
 

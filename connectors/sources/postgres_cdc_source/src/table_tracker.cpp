@@ -371,11 +371,13 @@ RowMapping TableTracker::resolve(const StreamedRelation& relation, Transaction t
   if (!is_captured(relation.name, transaction)) return {};
   Shape shape;
   std::optional<Numbers> ids;
+  Numbers key_order;
   if (state_.table(oid)) {
     facts_[oid].last_relation = transaction;
     ids = identify_columns(relation, transaction, shape);
     const auto latest = latest_->tables.find(oid);
     if (latest != latest_->tables.end() && latest->second->blocked && state_.table(oid)->step == Step::kWaiting) ids.reset();
+    if (latest != latest_->tables.end() && latest->second->shape.key == shape.key) key_order = latest->second->key_order;
   }
   const bool may_leak = state_.table(oid) && !state_.table(oid)->unmet_exclusions.empty();
   RowMapping mapping{.layout = {}, .kept = {}, .withheld = may_leak || (!ids && !shape.excluded.empty())};
@@ -392,10 +394,12 @@ RowMapping TableTracker::resolve(const StreamedRelation& relation, Transaction t
     }
     if (ids) kept_ids.push_back((*ids)[i]);
     column.key = ids ? std::ranges::binary_search(shape.key, kept_ids.back()) : column.key && !relation.full_identity;
+    if (ids) column.key_position = cdc::key_position(key_order, kept_ids.back());
     columns.push_back(std::move(column));
     mapping.kept.push_back(i);
   }
   if (!ids && relation.full_identity) mark_key(columns, key_columns(sql_, oid));
+  if (config_.full_schema && !config_.is_debezium()) mark_not_null(columns, sql_, oid);
   if (ids) mapping.enums = enum_columns(oid, kept_ids);
   keep_excluded(oid, newly_excluded);
   if (mapping.withheld) reread(oid, "its excluded columns changed");

@@ -61,6 +61,7 @@ PageReader::PageReader(const PollingConfig& config, const Context& context, std:
 void PageReader::describe() {
   std::vector<std::string> key = config_.key_columns;
   std::string name;
+  Oid oid = 0;
   if (table().empty()) {
     relation_ = subquery();
   } else {
@@ -68,7 +69,8 @@ void PageReader::describe() {
     if (found.empty()) throw ConnectorError("postgres.setup", fmt::format("table {} does not exist", table()));
     relation_ = found.text(0, 0);
     name = found.text(0, 2);
-    if (key.empty()) key = key_columns(*sql_, static_cast<Oid>(found.number(0, 1)));
+    oid = static_cast<Oid>(found.number(0, 1));
+    if (key.empty()) key = key_columns(*sql_, oid);
   }
   const Rows shape = sql_->query(fmt::format("SELECT * FROM {} source LIMIT $1", relation_), {"0"});
   std::vector<SourceColumn> columns = result_columns(shape);
@@ -83,7 +85,8 @@ void PageReader::describe() {
   if (!fields.empty()) check_cursor_type(columns[fields.front()]);
   if (config_.row_format == sql::PayloadFormat::kConnect) return set_format(connect_format(name, shape), std::move(fields));
   mark_key(columns, key);
-  set_format(cdc::RowJson(RowFormat(columns, *sql_).header()), std::move(fields));
+  if (config_.full_schema && oid != 0) mark_not_null(columns, *sql_, oid);
+  set_format(RowFormat(columns, *sql_), std::move(fields));
 }
 
 void PageReader::check_cursor_type(const SourceColumn& first) {

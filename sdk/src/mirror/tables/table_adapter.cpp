@@ -15,7 +15,11 @@ namespace {
 // `sluice copy` starts its sink's key with this, unless it may replace existing rows.
 constexpr std::string_view kRowKeepingKeyPrefix = "copy_keep_rows_";
 
-std::string columns_checksum(const std::vector<TrackedColumn>& columns) {
+std::string columns_checksum(std::vector<TrackedColumn> columns) {
+  for (TrackedColumn& column : columns) {
+    column.not_null = false;
+    column.key_position = 0;
+  }
   return fmt::format("{:x}", cdc::Fingerprint().add(encode_columns(columns)).value());
 }
 

@@ -2,6 +2,7 @@
 // TableAdapter's handling of the events that have no table header, such as Debezium's, and of dead letters.
 #include <fmt/format.h>
 
+#include <sluice/change/columns_header.hpp>
 #include <sluice/change/failover.hpp>
 #include <sluice/change/fingerprint.hpp>
 
@@ -28,7 +29,7 @@ std::string columns_signature(const Record& record, const RowChange& change) {
   cdc::Fingerprint print;
   const char* basis = "schema";
   if (const std::string_view checksum = header_or_empty(record, cdc::kRowSchemaHeader); !change.source_columns.empty()) {
-    print.add(change.source_columns);
+    print.add(cdc::short_columns_header(change.source_columns));
   } else if (!checksum.empty()) {
     print.add(checksum);
     basis = "checksum";

@@ -74,7 +74,7 @@ ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t /*comm
   cdc::Fingerprint order;
   order.add(layout_.key_signature).add(table_->created);
   for (const bool descending : table_->descending) order.add(descending ? 1 : 0);
-  return {.rows = cdc::RowJson(layout_.header()),
+  return {.rows = layout_.row_format(),
           .topic = topic_of(settings_, name),
           .info = {.id = std::to_string(cdc::Fingerprint().add(name.sql()).value()),
                    .schema = selection_.schema(name),

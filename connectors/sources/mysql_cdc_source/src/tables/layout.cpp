@@ -137,16 +137,18 @@ Key Layout::key_values(const cdc::Tuple& values) const {
   return out;
 }
 
-std::string Layout::header() const {
-  std::string entries;
+cdc::RowJson Layout::row_format() const {
+  std::vector<cdc::ColumnEntry> entries;
+  entries.reserve(columns.size());
   for (const Column& column : columns) {
-    const auto [base_type, modifier] = postgres_type(column);
-    sql::append_item(entries,
-                     fmt::format(R"({}:["{}{}",-1,{:d},{},{}])", cdc::json_quote(column.name), cdc::kMysqlTypePrefix, column.type_name(),
-                                 column.key_position != 0, base_type, modifier),
-                     ",");
+    entries.push_back({.name = column.name,
+                       .type_name = std::string(cdc::kMysqlTypePrefix) + column.type_name(),
+                       .base = postgres_type(column),
+                       .key = column.key_position != 0,
+                       .key_position = static_cast<int>(column.key_position),
+                       .not_null = !column.nullable});
   }
-  return '{' + entries + '}';
+  return cdc::RowJson(entries);
 }
 
 // Every clause refers to the names before the statement, so columns can exchange theirs.

@@ -28,8 +28,7 @@ struct Layout {
   // Points `values` at the layout's columns in a whole row.
   void project(const Row& row, cdc::Tuple& values) const;
   [[nodiscard]] Key key_values(const cdc::Tuple& values) const;
-  // The value of cdc::kColumnsHeader.
-  [[nodiscard]] std::string header() const;
+  [[nodiscard]] cdc::RowJson row_format() const;
 };
 
 // MariaDB logs the hidden column of a unique index on a long value.

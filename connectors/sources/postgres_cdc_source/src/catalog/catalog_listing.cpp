@@ -144,21 +144,23 @@ std::map<Oid, std::vector<ListedColumn>> CatalogListing::columns(Connection& sql
         WHERE relispartition),
       missing AS (SELECT DISTINCT root, attname AS name FROM tree JOIN pg_attribute ON attrelid = oid WHERE atthasmissing)
       SELECT attrelid, attnum, attname, atttypid, atttypmod, attisdropped, attgenerated, root IS NOT NULL,
-        has_column_privilege(attrelid, attnum, 'SELECT'), attcollation, a.xmin
+        has_column_privilege(attrelid, attnum, 'SELECT'), attcollation, a.xmin, attnotnull
       FROM pg_attribute a LEFT JOIN missing ON root = attrelid AND name = attname
       WHERE attrelid = ANY ($1::oid[]) AND attnum > 0 ORDER BY 1, 2)",
                               {oid_array(tables)});
   std::map<Oid, std::vector<ListedColumn>> found;
   for (int i = 0; i < rows.size(); ++i) {
-    found[static_cast<Oid>(rows.number(i, 0))].push_back(
-        {.number = static_cast<std::int64_t>(rows.number(i, 1)),
-         .column = {.name = rows.text(i, 2), .type = static_cast<Oid>(rows.number(i, 3)), .modifier = std::stoi(rows.text(i, 4))},
-         .dropped = rows.flag(i, 5),
-         .generated = rows.view(i, 6).empty() ? '\0' : rows.view(i, 6).front(),
-         .has_default_for_old_rows = rows.flag(i, 7),
-         .readable = rows.flag(i, 8),
-         .collation = rows.text(i, 9),
-         .xmin = rows.text(i, 10)});
+    found[static_cast<Oid>(rows.number(i, 0))].push_back({.number = static_cast<std::int64_t>(rows.number(i, 1)),
+                                                          .column = {.name = rows.text(i, 2),
+                                                                     .type = static_cast<Oid>(rows.number(i, 3)),
+                                                                     .modifier = std::stoi(rows.text(i, 4)),
+                                                                     .not_null = rows.flag(i, 11)},
+                                                          .dropped = rows.flag(i, 5),
+                                                          .generated = rows.view(i, 6).empty() ? '\0' : rows.view(i, 6).front(),
+                                                          .has_default_for_old_rows = rows.flag(i, 7),
+                                                          .readable = rows.flag(i, 8),
+                                                          .collation = rows.text(i, 9),
+                                                          .xmin = rows.text(i, 10)});
   }
   return found;
 }

@@ -206,7 +206,10 @@ void TableDescriber::describe_columns(const ListedTable& table, const std::vecto
   }
   out.key_order = out.shape.key = table.key;
   std::ranges::sort(out.shape.key);
-  for (std::size_t i = 0; i < out.columns.size(); ++i) out.columns[i].key = has_number(table.key, out.shape.columns[i]);
+  for (std::size_t i = 0; i < out.columns.size(); ++i) {
+    out.columns[i].key_position = cdc::key_position(table.key, out.shape.columns[i]);
+    out.columns[i].key = out.columns[i].key_position != 0;
+  }
 }
 
 Problem TableDescriber::publishing_problem(const ListedTable& table) const {
