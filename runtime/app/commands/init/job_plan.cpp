@@ -115,12 +115,27 @@ std::string job_end_section(const JobConnector& connector, const json::object& d
   return job_end_text(connector.descriptor, member.plugin, settings, implied, request.full);
 }
 
+// A new file can have the names of its edition's job files. A default for connector files would rename the tables of older ones.
+void update_starting_values(config::JobMember& member, std::int64_t edition) {
+  json::object& start = member.declaration.start;
+  for (const config::JobDefaults& defaults : member.declaration.defaults) {
+    const bool is_unconditional = defaults.when.empty() && defaults.unless.empty();
+    if (!defaults.is_for_jobs_only || !is_unconditional || defaults.edition < 2 || defaults.edition > edition) continue;
+    for (const auto& setting : config::object_at(defaults.file, "plugin_config")) {
+      if (config::object_at(start, "plugin_config").contains(setting.key()))
+        start["plugin_config"].as_object()[setting.key()] = setting.value();
+    }
+  }
+  member.base = start;
+}
+
 }  // namespace
 
 Result<JobPlan> plan_job(plugin::PluginCatalog& catalog, JobRequest request) {
   SLUICE_TRY(const client::TopicName topic, client::parse_topic_name(request.topic));
-  SLUICE_TRY(const JobConnector source, choose_job_connector(catalog, request.source.plugin, "source"));
-  SLUICE_TRY(const JobConnector sink, choose_job_connector(catalog, request.sink.plugin, "sink"));
+  SLUICE_TRY(JobConnector source, choose_job_connector(catalog, request.source.plugin, "source"));
+  SLUICE_TRY(JobConnector sink, choose_job_connector(catalog, request.sink.plugin, "sink"));
+  for (JobConnector* connector : {&source, &sink}) update_starting_values(connector->member, request.edition);
   // Default names come from the connector's key, which is the same in every job.
   if (request.unique_name.empty()) request.unique_name = fmt::format("sluice_{:08x}", std::random_device()());
   config::JobSpec job{.source = source.member, .sinks = {sink.member}, .topic = topic, .unique_name = request.unique_name};
