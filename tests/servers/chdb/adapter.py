@@ -4,6 +4,7 @@ import json
 import random
 from pathlib import Path
 
+from tests.servers.chdb.native_types import MIRROR, NativeTypeTests, described
 from tests.servers.tracked_mirror import UNCHANGED, TrackedMirrorTests, debezium, event, reload
 from tests.support import catalogue, server
 from tests.support.catalogue import PASSWORD, ndjson, run, timed
@@ -13,7 +14,6 @@ from tests.support.ports import reserve_port
 from tests.support.postgres_server import Postgres
 from tests.support.seed import choose_seed
 
-MIRROR = "_version UInt64, _deleted UInt8) ENGINE = ReplacingMergeTree(_version, _deleted) ORDER BY"
 GIVE_UP = 'failure.transient = { policy = 3, then = "dead_letter" }'
 
 
@@ -29,7 +29,7 @@ class Server(server.Server):
         return run("curl", "-sS", "--fail-with-body", "--noproxy", "*", "-u", f"sluice:{PASSWORD}", "--data-binary", "@-", self.url, stdin=text)
 
 
-class Sink(TrackedMirrorTests, catalogue.SinkCase):
+class Sink(NativeTypeTests, TrackedMirrorTests, catalogue.SinkCase):
     plugin, bulk_client, bench_rows = "clickhouse_sink", "`curl`, JSONEachRow", 500_000
     poison = {"payload": '{"id": "not a number"}'}
 
@@ -76,12 +76,9 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.assertEqual(self.server.query(f"SHOW TABLES FROM {self.name}").strip(), "")
 
     def test_created_tables_gain_and_widen_columns(self):
-        def described(schema, row):
-            return {"payload": json.dumps(row), "headers": [{"name": "sluice.schema", "value": schema}]}
-
         self.connect(self.settings() | {"create_tables": True})
-        self.deliver([described("struct<id: int32, code: int64, day: date>", {"id": 1, "code": 7, "day": "2025-01-31"}),
-                      described("struct<id: decimal(12,2), code: string>", {"id": 19.99, "code": "007"})])
+        self.deliver([described("struct<id: int32, code: int64, day: date>", id=1, code=7, day="2025-01-31"),
+                      described("struct<id: decimal(12,2), code: string>", id=19.99, code="007")])
         self.deliver_rows({"n": 2**62 + 1, "a`b": True, "late": None}, {"": 1}, {"n": 0.5, "late": {"x": [1]}})
         self.assertEqual(dict(row[:2] for row in map(str.split, self.server.query(f"DESCRIBE {self.name}.t").replace(", ", ",").splitlines())),
                          {"id": "Nullable(Decimal(12,2))", "code": "Nullable(String)", "day": "Nullable(Date32)",

@@ -45,7 +45,8 @@ class Clickhouse(Postgres):
     plugin = adapter = "clickhouse"
 
     def rows(self):
-        tables = self.client.query(f"SELECT name FROM system.tables WHERE database = '{self.name}' AND endsWith(name, '{TABLE}')").splitlines()
+        tables = self.client.query(f"SELECT name FROM system.tables WHERE database = '{self.name}' AND endsWith(name, '{TABLE}') "
+                                   "AND engine != 'View'").splitlines()
         text = "".join(self.client.query(f"SELECT * FROM {self.name}.`{table}` SETTINGS final = 1, output_format_json_quote_64bit_integers = 0 "
                                          "FORMAT JSONEachRow") for table in tables)
         return [json.loads(line) for line in text.splitlines()]

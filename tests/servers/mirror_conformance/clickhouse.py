@@ -21,7 +21,7 @@ class Adapter(Destination):
         return login(shared(Server).url) | {"database": self.name}
 
     def tables(self):
-        return self.query(f"SHOW TABLES FROM {self.name}").splitlines()
+        return self.query(f"SELECT name FROM system.tables WHERE database = '{self.name}' AND engine != 'View'").splitlines()
 
     def rows(self, table):
         lines = self.query(f"SELECT * EXCEPT '^_' FROM {self.name}.`{table}` FINAL SETTINGS date_time_output_format = 'iso' FORMAT JSONEachRow")

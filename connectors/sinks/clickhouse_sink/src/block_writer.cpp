@@ -19,6 +19,7 @@ bool is_retried(const Outcome* failure) {
 void BlockWriter::write(std::span<const QueuedBatch> batches, bool ordered) {
   rows_.clear();
   outcomes_.clear();
+  conversions_.clear();
   const Outcome* outage = nullptr;
   for (const auto& [table, rows] : gather(batches, ordered)) {
     if (outage != nullptr) {
@@ -46,6 +47,7 @@ BlockWriter::RowsByTable BlockWriter::gather(std::span<const QueuedBatch> batche
   std::vector<bool> blocked(batches.size());
   for (std::size_t i = 0; i < batches.size(); ++i) {
     const QueuedBatch& queued = batches[i];
+    for (const QueuedBatch::Run& each : queued.runs) conversions_[each.table] = each.conversion;
     auto run = queued.runs.begin();
     std::vector<std::size_t>* table = nullptr;
     for (std::uint32_t index = 0; index < queued.rows.size() && !blocked[partitions[i]]; ++index) {
@@ -97,7 +99,7 @@ void BlockWriter::repeat_failed_block(const std::string& table, std::span<const 
     return;
   }
   try {
-    server_.insert(table, block.rows, block.token);
+    server_.insert(table, block.rows, block.token, conversions_.at(table));
   } catch (const RecordError&) {
     block.records.clear();  // the bad row is isolated when the records are submitted again
   }
@@ -108,7 +110,7 @@ void BlockWriter::repeat_failed_block(const std::string& table, std::span<const 
 void BlockWriter::insert(const std::string& table, std::span<const std::size_t> rows, std::uint32_t first, std::uint32_t end) {
   const std::string token = server_.new_token();
   try {
-    server_.insert(table, body_.bytes(first, end), token);
+    server_.insert(table, body_.bytes(first, end), token, conversions_.at(table));
   } catch (const OutcomeError& error) {
     if (error.outcome().outcome_class != OutcomeClass::kTransient) throw;
     // The records of a forgotten block are inserted with a new token.

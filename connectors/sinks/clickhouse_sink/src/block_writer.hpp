@@ -57,7 +57,8 @@ class BlockWriter {
   Server& server_;
   Size max_request_;
   std::vector<Row> rows_;
-  std::deque<Outcome> outcomes_;  // those that rows_ points to
+  std::deque<Outcome> outcomes_;                              // those that rows_ points to
+  std::map<std::string_view, std::string_view> conversions_;  // by table
   BulkBody body_;
   std::map<std::string, FailedBlock> failed_;
   std::unordered_set<std::string> inserted_;       // records that are stored but not completed yet

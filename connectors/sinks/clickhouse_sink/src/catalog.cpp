@@ -7,6 +7,9 @@
 
 #include <sluice/utf8.hpp>
 
+#include "bytes_text.hpp"
+#include "column_ddl.hpp"
+
 namespace sluice::clickhouse_sink {
 namespace {
 
@@ -25,26 +28,6 @@ void require_table_name(std::string_view name, bool is_reserved) {
   if (is_table_name(name) && !is_reserved) return;
   throw RecordError("record.invalid_name", fmt::format("invalid table name: {}", name.substr(0, 255)),
                     {.hint = "use at most 255 bytes, no control character and no leading dot, and do not name checkpoint_table"});
-}
-
-Loss Table::check_loss(std::string_view field, JsonValue value) const {
-  const auto column = columns.find(field);
-  const Loss loss = column == columns.end() ? Loss::kNone : column->second.parsed.loss_of(value);
-  if (loss == Loss::kTimeDigits) on_truncated_time(*this, column->first);
-  if (loss <= Loss::kNull) return loss;
-  const std::string place = fmt::format("its {} column in {}", column->second.type, name);
-  if (loss == Loss::kEmptyNumber) {
-    throw RecordError("clickhouse.rejected",
-                      fmt::format("the field {} has text without digits, which would be 0 in {}", column->first, place),
-                      {.hint = "send a number or null, or omit the field"});
-  }
-  if (loss == Loss::kDecimalDigits) {
-    throw RecordError("clickhouse.rejected", fmt::format("the field {} has more decimal places than {}", column->first, place),
-                      {.hint = "use a larger scale, round the value, or set truncate_decimals = true"});
-  }
-  throw RecordError(
-      "clickhouse.rejected", fmt::format("the field {} is out of range for {}", column->first, place),
-      {.hint = loss == Loss::kTimeRange ? "convert the time to RFC 3339 with a timestamp transform" : "use a wider column type"});
 }
 
 void Catalog::report_truncated_time(const Table& table, const std::string& column) {
@@ -74,27 +57,45 @@ void Catalog::begin_batch() {
   failures_.clear();
 }
 
-void Catalog::with_table(const Batch& batch, const Record& record, JsonValue row, const std::function<void(const Table&)>& use) {
+void Catalog::with_table(const Batch& batch, const Record& record, JsonValue row, const Use& use) {
   if (name_.empty() || !template_.is_constant()) {
     template_.render(batch, record, name_);
+    name_ = views_.choose_name(std::move(name_), batch.origin_of(record).topic);
     require_table_name(name_, /*is_reserved=*/false);
   }
-  if (settings_.create_tables && !failures_.contains(name_)) {
-    try {
-      if (creator_.prepare(name_, record, row)) tables_.erase(name_);
-    } catch (const TransientError& error) {
-      failures_.emplace(name_, error.outcome());
-      throw;
-    }
+  const bool is_described = settings_.text_field.empty() && (settings_.create_tables || settings_.native_types);
+  const TableSchema* const schema = is_described ? schemas_.read(record) : nullptr;
+  try {
+    if (settings_.create_tables && !failures_.contains(name_) && creator_.prepare(name_, schema, row)) expire();
+    use_table(schema, use);
+  } catch (const TransientError& error) {
+    failures_.emplace(name_, error.outcome());
+    expire();
+    throw;
   }
+}
+
+void Catalog::expire() {
+  if (const auto found = tables_.find(name_); found != tables_.end()) found->second.read_at = batch_began_ - kDefinitionLifetime;
+}
+
+void Catalog::use_table(const TableSchema* schema, const Use& use) {
   const Table& cached = find(name_);
   try {
-    return use(cached);
+    if (use(cached, schema).empty()) return;
   } catch (const OutcomeError&) {
     if (cached.read_at >= batch_began_) throw;
   }
-  tables_.erase(name_);
-  use(find(name_));
+  if (cached.read_at < batch_began_) expire();
+  std::vector<mirror::PlanColumn> needs = use(find(name_), schema);
+  if (!needs.empty() && settings_.create_tables) {
+    creator_.provide(name_, needs);
+    expire();
+    needs = use(find(name_), schema);
+  }
+  if (needs.empty()) return;
+  throw RecordError("clickhouse.rejected", fmt::format("the record needs a Nullable column {} in {}", needs.front().name, name_),
+                    {.hint = "add or change the column, or set create_tables"});
 }
 
 const Table& Catalog::find(const std::string& name) {
@@ -105,12 +106,7 @@ const Table& Catalog::find(const std::string& name) {
     throw TransientError(failure->second.code, failure->second.text, {.hint = failure->second.hint});
   }
   if (tables_.size() >= kCachedTablesMax) tables_.clear();
-  try {
-    return tables_.insert_or_assign(name, describe(name)).first->second;
-  } catch (const TransientError& error) {
-    failures_.emplace(name, error.outcome());
-    throw;
-  }
+  return tables_.insert_or_assign(name, describe(name)).first->second;
 }
 
 void Catalog::throw_unsuitable(const char* code, const std::string& text, const std::string& hint) const {
@@ -124,17 +120,27 @@ Table Catalog::new_table(const std::string& name) {
           .on_truncated_time = std::bind_front(&Catalog::report_truncated_time, this)};
 }
 
-void Catalog::add_column(Table& table, std::string_view name, std::string_view type) const {
+void Catalog::add_column(Table& table, JsonValue row) const {
   const ColumnType::Options options{.numbers_are_seconds = server_.dialect().reads_numbers_as_seconds,
                                     .truncate_decimals = settings_.truncate_decimals,
                                     .truncate_times = settings_.truncate_times};
-  table.columns.emplace(name, Column{std::string(type), ColumnType(type, options)});
+  const std::string_view type = row["type"].text();
+  const std::string_view kind = row["default_type"].text();
+  Column column{.type = std::string(type),
+                .parsed = ColumnType(type, options),
+                .stored = parse_stored_type(type, commented_type(row["comment"].text())),
+                .comment = std::string(row["comment"].text()),
+                .default_expression = std::string(row["default_expression"].text()),
+                .is_computed = !kind.empty() && kind != "DEFAULT"};
+  column.has_usual_type = spell_type(column.stored, /*nullable=*/false) == bare_type(type);
+  table.is_native = table.is_native || is_sinks_comment(column.comment);
+  table.columns.emplace(row["name"].text(), std::move(column));
 }
 
 Table Catalog::describe(const std::string& name) {
   Table table = new_table(name);
-  for (const JsonValue row : server_.select("DESCRIBE TABLE " + server_.qualify(name)))
-    add_column(table, row["name"].text(), row["type"].text());
+  for (const JsonValue row : server_.select("DESCRIBE TABLE " + server_.qualify(name))) add_column(table, row);
+  table.conversion = insert_conversion(table);
   for (const std::string& column : {settings_.id_column, settings_.text_field}) {
     if (column.empty() || table.columns.contains(column)) continue;
     throw_unsuitable("clickhouse.missing_column", fmt::format("{} has no column {}", server_.qualify(name), column),
@@ -142,6 +148,7 @@ Table Catalog::describe(const std::string& name) {
   }
   // An empty INSERT checks the privilege and that the table is writable.
   if (!tables_.contains(name)) server_.insert(name, "", server_.new_token());
+  views_.update(table);
   return table;
 }
 

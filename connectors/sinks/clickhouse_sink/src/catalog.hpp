@@ -7,27 +7,13 @@
 #include <set>
 #include <string>
 
-#include "column_type.hpp"
-#include "server.hpp"
+#include <sluice/change/table_schema.hpp>
+
+#include "table.hpp"
 #include "table_creator.hpp"
+#include "topic_views.hpp"
 
 namespace sluice::clickhouse_sink {
-
-struct Column {
-  std::string type;
-  ColumnType parsed;
-};
-
-struct Table {
-  std::string name{};
-  std::map<std::string, Column, std::less<>> columns{};
-  std::chrono::steady_clock::time_point read_at{};
-  std::function<void(const Table&, const std::string& column)> on_truncated_time{};
-
-  // Throws RecordError for a number that the server would wrap, clamp or truncate. No server setting prevents that.
-  // Reports a time that is more precise than its column. Returns Loss::kNull for a null that its column cannot hold.
-  [[nodiscard]] Loss check_loss(std::string_view field, JsonValue value) const;
-};
 
 // Throws RecordError if the name is invalid, or `is_reserved`.
 void require_table_name(std::string_view name, bool is_reserved);
@@ -35,6 +21,9 @@ void require_table_name(std::string_view name, bool is_reserved);
 // Chooses each record's table, and caches the tables' definitions. One thread at a time.
 class Catalog {
  public:
+  // Returns the columns that the table must first gain or make Nullable.
+  using Use = std::function<std::vector<mirror::PlanColumn>(const Table&, const TableSchema*)>;
+
   Catalog(const Settings& settings, const Context& context, Server& server)
       : settings_(settings), context_(context), server_(server), template_(settings.table_template()) {}
 
@@ -45,13 +34,16 @@ class Catalog {
   // With create_tables, first gives the table the columns that `row` needs.
   // Calls `use` with the record's table. If it throws because of an old definition, it is called again with the current one.
   // Throws RecordError for an invalid name, and as Server does if the table is missing or unsuitable.
-  void with_table(const Batch& batch, const Record& record, JsonValue row, const std::function<void(const Table&)>& use);
+  void with_table(const Batch& batch, const Record& record, JsonValue row, const Use& use);
 
   // These build a definition with the checks that the settings ask for.
   [[nodiscard]] Table new_table(const std::string& name);
-  void add_column(Table& table, std::string_view name, std::string_view type) const;
+  // `row` is from DESCRIBE TABLE.
+  void add_column(Table& table, JsonValue row) const;
 
  private:
+  void use_table(const TableSchema* schema, const Use& use);
+  void expire();
   [[nodiscard]] const Table& find(const std::string& name);
   [[nodiscard]] Table describe(const std::string& name);
   void report_truncated_time(const Table& table, const std::string& column);
@@ -62,6 +54,8 @@ class Catalog {
   Server& server_;
   NameTemplate template_;
   TableCreator creator_{settings_, server_};
+  TopicViews views_{settings_, context_, server_};
+  TableSchemaReader schemas_;
   std::string name_;
   std::map<std::string, Table> tables_;
   std::set<std::string> reported_times_;     // tables

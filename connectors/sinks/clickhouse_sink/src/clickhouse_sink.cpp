@@ -42,15 +42,25 @@ void ClickhouseSink::encode_row(QueuedBatch& queued, const Record& record, std::
     throw RecordError("clickhouse.rejected", "the record already has the field " + settings_.id_column,
                       {.hint = "choose another id_column"});
   }
-  catalog_.with_table(queued.batch, record, row, [this, &queued, &row](const Table& table) {
-    JsonValue replaced;
-    for (const JsonValue member : row) {
-      if (table.check_loss(member.key(), member) == Loss::kNull) replaced = member;
-    }
-    if (replaced.exists()) report_null(table, replaced.key());
-    if (queued.runs.empty() || queued.runs.back().table != table.name) queued.runs.push_back({queued.rows.size(), table.name});
+  const Table* table = nullptr;
+  catalog_.with_table(queued.batch, record, row, [this, &table, &row](const Table& found, const TableSchema* schema) {
+    table = &found;
+    return encoder_.encode(found, schema, row);
   });
-  payload_.append_to(out, settings_.id_column, settings_.id_column.empty() ? "" : dedup_key(queued.batch, record));
+  if (!encoder_.defaulted_column().empty()) report_null(*table, encoder_.defaulted_column());
+  if (queued.runs.empty() || queued.runs.back().table != table->name) queued.runs.push_back({queued.rows.size(), table->name});
+  queued.runs.back().conversion = table->conversion;
+  const std::string id = settings_.id_column.empty() ? "" : dedup_key(queued.batch, record);
+  if (encoder_.members().empty()) {
+    payload_.append_to(out, settings_.id_column, id);
+  } else {
+    out.append("{").append(encoder_.members());
+    if (!id.empty()) {
+      append_json_string(settings_.id_column, out += ',');
+      append_json_string(id, out += ':');
+    }
+    out += '}';
+  }
   out += '\n';
 }
 

@@ -21,6 +21,7 @@
 #include "block_writer.hpp"
 #include "catalog.hpp"
 #include "mirror_writer.hpp"
+#include "row_encoder.hpp"
 
 namespace sluice::clickhouse_sink {
 
@@ -60,6 +61,7 @@ class ClickhouseSink : public AsyncSink {
   PayloadObject payload_;
   Server server_;
   Catalog catalog_;
+  RowEncoder encoder_{settings_, context_, server_};
   std::set<std::string> reported_nulls_;  // tables
   std::atomic<bool> ordered_ = true;
   std::optional<MirrorWriter> mirror_;  // in cdc mode

@@ -8,6 +8,10 @@
 #include <tuple>
 #include <utility>
 
+#include <sluice/values/numbers.hpp>
+
+#include "sql_text.hpp"
+
 namespace sluice::clickhouse_sink {
 namespace {
 
@@ -29,74 +33,11 @@ constexpr auto kIntegerLimits =
                                    "57896044618658097711785492504343953926634992332820282019728792003956564819967",
                                    "115792089237316195423570985008687907853269984665640564039457584007913129639935"}});
 
-// Removes the characters in `set` from the start of `text`, and returns them.
-std::string_view take_all(std::string_view& text, std::string_view set) {
-  const std::string_view taken = text.substr(0, text.find_first_not_of(set));
-  text.remove_prefix(taken.size());
-  return taken;
-}
-
-// Removes the quoted text at the start of `text`, and returns it without quotes and backslashes.
-std::string take_quoted(std::string_view& text) {
-  std::string content;
-  std::size_t at = 1;
-  for (; at < text.size() && text[at] != text.front(); ++at) {
-    if (text[at] == '\\' && at + 1 < text.size()) ++at;
-    content += text[at];
-  }
-  text.remove_prefix(std::min(at + 1, text.size()));
-  return content;
-}
-
-// The arguments between the outer parentheses.
-std::vector<std::string_view> type_arguments(std::string_view type) {
-  std::vector<std::string_view> arguments;
-  std::size_t start = 0;
-  int depth = 0;
-  for (std::string_view rest = type; !rest.empty();) {
-    const char c = rest.front();
-    const std::size_t at = type.size() - rest.size();
-    if (c == '\'' || c == '`' || c == '"') {
-      (void)take_quoted(rest);
-      continue;
-    }
-    rest.remove_prefix(1);
-    if (depth == 1 && (c == ',' || c == ')')) {
-      (void)take_all(arguments.emplace_back(type.substr(start, at - start)), " \n");
-      start = at + 1;
-    }
-    if (c == '(' && ++depth == 1) start = at + 1;
-    if (c == ')') --depth;
-  }
-  return arguments;
-}
-
-// Removes the name of a tuple's element, if it has one.
-std::string take_element_name(std::string_view& element) {
-  std::string name;
-  if (element.starts_with('`') || element.starts_with('"')) {
-    name = take_quoted(element);
-  } else if (const std::size_t space = element.find(' '); space < element.find('(')) {
-    name = element.substr(0, space);
-    element.remove_prefix(space);
-  }
-  (void)take_all(element, " ");
-  return name;
-}
-
-// The position of the last digit that is not 0, counted from the decimal point. `number` has no sign.
-std::int64_t decimal_places(std::string_view number) {
-  const std::string_view mantissa = number.substr(0, number.find_first_not_of("0123456789."));
-  const std::size_t last = mantissa.find_last_not_of("0.");
-  if (last == std::string_view::npos) return 0;
-  const std::size_t point = std::min(mantissa.find('.'), mantissa.size());
-  number.remove_prefix(mantissa.size());
-  std::int32_t exponent = 0;
-  if (!take_all(number, "eE+").empty() &&
-      std::from_chars(number.data(), number.data() + number.size(), exponent).ec == std::errc::result_out_of_range) {
-    return INT32_MAX;
-  }
-  return static_cast<std::int64_t>(last) - static_cast<std::int64_t>(point) + (last < point ? 1 : 0) - exponent;
+// The position of the last digit that is not 0, counted from the decimal point.
+std::int64_t decimal_places(std::string_view text) {
+  text = text.substr(0, text.find_first_not_of("0123456789.eE+-"));
+  if (const auto number = values::split_number(text, values::NumberSyntax::kSql)) return number->count > 0 ? number->scale() : 0;
+  return text.find_first_of("eE") == std::string_view::npos ? 0 : INT32_MAX;  // the exponent is out of range
 }
 
 bool overflows_float32(std::string_view number) {
@@ -113,7 +54,7 @@ bool overflows_float32(std::string_view number) {
 ColumnType::ColumnType(std::string_view text, Options options, std::size_t depth) {
   if (depth > kJsonNestingMax) return;
   const std::string_view name = text.substr(0, text.find('('));
-  std::vector<std::string_view> arguments = type_arguments(text);
+  std::vector<std::string_view> arguments = arguments_of(text);
   const auto nested = [&](std::string_view type) { return ColumnType(type, options, depth + 1); };
   const std::string_view bits = name.substr(std::min(name.find_first_of("0123456789"), name.size()));
   const std::string_view family = name.substr(0, name.size() - bits.size());

@@ -9,65 +9,46 @@
 #include <set>
 #include <utility>
 
-#include "type_map.hpp"
-
 namespace sluice::clickhouse_sink {
 namespace {
 
 using OperationKind = mirror::RowOperation::Kind;
 
-constexpr std::size_t kKeysPerLookup = 1000;
+constexpr std::size_t kKeysPerLookup = 5000;
 
-std::string quoted_columns(std::span<const std::string> columns) {
-  std::string list;
-  for (const std::string& column : columns) list.append(list.empty() ? "" : ", ").append(quote_identifier(column));
-  return list;
+bool has_field(std::span<const mirror::Field> fields, std::string_view name) {
+  return std::ranges::find(fields, name, &mirror::Field::name) != fields.end();
 }
 
-// A table function for JSON objects. The server parses their values as it does in an INSERT.
-std::string parsed_rows(const MirrorTable& table, std::span<const std::string> columns, std::string_view objects) {
-  std::string structure;
-  for (const std::string& column : columns) structure += fmt::format("{} {}, ", quote_identifier(column), table.columns.at(column).type);
-  return fmt::format("format(JSONEachRow, {}, {})", quote_literal(structure + "_sluice_row UInt32"), quote_literal(objects));
+bool is_source_column(const mirror::Table& source, const std::string& column) {
+  return source.columns.empty() || std::ranges::count(source.columns, column, &TableColumn::name) > 0;
 }
 
-std::string numbered_object(std::string_view members, std::size_t number) {
-  return fmt::format(R"({{{}"_sluice_row":{}}})", members, number);
-}
-
-// Only this form of a row comparison uses the primary index.
-std::string after_key_condition(const MirrorTable& table, std::string_view cursor) {
-  std::string condition;
-  for (auto column = table.key.rbegin(); column != table.key.rend(); ++column) {
-    const std::string name = quote_identifier(*column);
-    const std::string bound = fmt::format("(SELECT {} FROM {})", name, parsed_rows(table, table.key, cursor));
-    condition =
-        condition.empty() ? fmt::format("{} > {}", name, bound) : fmt::format("({0} > {1} OR {0} = {1} AND {2})", name, bound, condition);
-  }
-  return condition;
-}
-
-// The columns that mirror `source`, without the key. The owner's columns get their defaults again with each version of a row.
-std::vector<std::string> value_columns(const MirrorTable& table, const mirror::Table& source) {
+// The columns that mirror `source`, without `key`. The owner's columns get their defaults again with each version of a row.
+std::vector<std::string> value_columns(const MirrorTable& table, const mirror::Table& source, ColumnNames key) {
   std::vector<std::string> columns;
-  std::ranges::copy_if(table.stored, std::back_inserter(columns), [&](const std::string& column) {
-    return std::ranges::count(table.key, column) == 0 &&
-           (source.columns.empty() || std::ranges::count(source.columns, column, &TableColumn::name) > 0);
-  });
+  std::ranges::copy_if(table.stored, std::back_inserter(columns),
+                       [&](const std::string& column) { return std::ranges::count(key, column) == 0 && is_source_column(source, column); });
   return columns;
 }
 
-// Appends a selected value as an event spells it.
-void append_stored_member(const MirrorTable& table, JsonValue member, std::string& out) {
-  append_json_string(member.key(), out);
-  out += ':';
-  if (member.kind() == JsonKind::kString && bare_type(table.columns.find(member.key())->second.type).starts_with("Float")) {
-    const std::string_view infinity = member.text().starts_with('-') ? "-Infinity" : "Infinity";
-    append_json_string(member.text().ends_with("nan") ? "NaN" : infinity, out);
-  } else {
-    member.append_json(out);
+// The names of the fields, in sorting order.
+std::vector<std::string> key_columns(const MirrorTable& table, std::span<const mirror::Field> fields) {
+  if (fields.empty()) return {kRowIdColumn};
+  std::vector<std::string> columns;
+  std::ranges::copy_if(table.key, std::back_inserter(columns), [&](const std::string& column) { return has_field(fields, column); });
+  return columns;
+}
+
+// Calls `visit` with each column and its value in a row that selected_columns has begun.
+template <typename Visit>
+void visit_selected(JsonValue row, ColumnNames columns, const Visit& visit) {
+  auto value = row.begin();
+  for (const std::string& column : columns) {
+    if (value == row.end()) throw ConnectorError("http.invalid_response", "the server returned a row without the column " + column);
+    visit(column, *value);
+    ++value;
   }
-  out += ',';
 }
 
 std::string object_of_members(std::string_view members) {
@@ -90,13 +71,7 @@ void MirrorRows::check_date(const MirrorTable& table, const mirror::Field& field
   const std::string_view text = field.value.text();
   if (text.size() < 10 || text[4] != '-' || text[7] != '-') return;
   bool fits = text.substr(5, 2) != "00" && text.substr(8, 2) != "00";
-  if (const std::string_view year = text.substr(0, 4); fits && (year < "1900" || year > "2299")) {
-    if (!stores_all_years_) {
-      const JsonValue rows = server_.select("SELECT toString(toDate32OrZero('0001-01-01')) AS day");
-      stores_all_years_ = rows.begin() != rows.end() && (*rows.begin())["day"].text() == "0001-01-01";
-    }
-    fits = *stores_all_years_;
-  }
+  if (const std::string_view year = text.substr(0, 4); fits && (year < "1900" || year > "2299")) fits = server_.stores_all_years();
   if (fits) return;
   throw RecordError("clickhouse.rejected",
                     fmt::format("column {} of table {} cannot store the date {}", field.name, table.name, text.substr(0, 10)),
@@ -104,7 +79,16 @@ void MirrorRows::check_date(const MirrorTable& table, const mirror::Field& field
 }
 
 void MirrorRows::append_field(const MirrorTable& table, const mirror::Field& field, std::string& out) {
-  const std::string_view type = bare_type(table.columns.find(field.name)->second.type);
+  const Column& column = table.columns.find(field.name)->second;
+  if (field.typed != nullptr) {
+    append_json_string(field.name, out);
+    const std::size_t start = (out += ':').size();
+    values::append_json(*field.typed, values::JsonStyle::kEvent, out);
+    if (!column.has_usual_type) static_cast<void>(table.check_loss(field.name, new_document_.parse(std::string_view(out).substr(start))));
+    out += ',';
+    return;
+  }
+  const std::string_view type = bare_type(column.type);
   const bool is_text = field.value.kind() == JsonKind::kString;
   if (is_text && type.starts_with("Date")) check_date(table, field);
   static_cast<void>(table.check_loss(field.name, field.value));
@@ -118,19 +102,22 @@ void MirrorRows::append_field(const MirrorTable& table, const mirror::Field& fie
   out += ',';
 }
 
-// With another sorting key, an update would leave its old row behind, or different rows would merge.
+// With a sorting key that lacks one of the fields, different rows would merge.
 std::string MirrorRows::key_members(const MirrorTable& table, std::span<const mirror::Field> fields) {
-  const auto is_field = [&](const std::string& column) { return std::ranges::count(fields, column, &mirror::Field::name) > 0; };
-  if (fields.size() != table.key.size() || !std::ranges::all_of(table.key, is_field)) {
+  const auto is_sorted = [&](const mirror::Field& field) { return std::ranges::count(table.key, field.name) > 0; };
+  if (fields.empty() || !std::ranges::all_of(fields, is_sorted) || (fields.size() != table.key.size() && !table.may_have_longer_key)) {
     std::vector<std::string_view> names(fields.size());
     std::ranges::transform(fields, names.begin(), &mirror::Field::name);
     throw TransientError(
         "clickhouse.table",
         fmt::format("{} is sorted by ({}), but the source's key is ({})", table.name, fmt::join(table.key, ", "), fmt::join(names, ", ")),
-        {.hint = "create the table again, with exactly the key's columns in ORDER BY"});
+        {.hint = "create the table again, with the key's columns in ORDER BY; further columns need native_types"});
   }
   std::string members;
-  for (const std::string& column : table.key) append_field(table, *std::ranges::find(fields, column, &mirror::Field::name), members);
+  for (const std::string& column : table.key) {
+    if (const auto field = std::ranges::find(fields, column, &mirror::Field::name); field != fields.end())
+      append_field(table, *field, members);
+  }
   return members;
 }
 
@@ -159,34 +146,36 @@ void MirrorRows::write(const MirrorTables::Definition& table, const mirror::Tabl
       throw TransientError("clickhouse.missing_column", fmt::format("{} has no column {}", table->name, field.name),
                            {.hint = "add or rename the column with ALTER TABLE, or set ignore_unknown_fields"});
     }
-    if (std::ranges::count(table->key, field.name) == 0) append_field(*table, field, row.values);
+    if (!has_field(operation.key, field.name)) append_field(*table, field, row.values);
   }
+  const auto has_same_key = [&](const Buffer& buffer) {
+    const auto is_field = [&](const std::string& column) { return has_field(operation.key, column); };
+    return operation.key.empty() || (buffer.key.size() == operation.key.size() && std::ranges::all_of(buffer.key, is_field));
+  };
+  if (const auto found = buffers_.find(table->name); found != buffers_.end() && !has_same_key(found->second)) flush();
   Buffer& buffer = buffers_[table->name];
-  if (!buffer.table)
-    buffer = {
-        .table = table, .live_name = source.staging_for.empty() ? source.name : source.staging_for, .kept = value_columns(*table, source)};
+  if (!buffer.table) {
+    buffer = {.table = table,
+              .live_name = source.staging_for.empty() ? source.name : source.staging_for,
+              .key = key_columns(*table, operation.key)};
+    buffer.kept = value_columns(*table, source, buffer.key);
+  }
   buffer.rows.push_back(std::move(row));
 }
 
 void MirrorRows::look_up(const Buffer& buffer, std::span<const std::string> keys, KnownRows& rows) {
   const MirrorTable& table = *buffer.table;
   if (keys.size() <= kKeysPerLookup) {
-    const std::vector<std::string> columns = table.deletes_need_values ? value_columns(table, {}) : buffer.kept;
+    const std::vector<std::string> columns = buffer.deletes_need_values() ? value_columns(table, {}, buffer.key) : buffer.kept;
     std::string objects;
     for (std::size_t i = 0; i < keys.size(); ++i) objects += numbered_object(keys[i], i);
-    const std::string query = fmt::format(
-        "SELECT _sluice_row{0} FROM (SELECT {1}{0} FROM {2} FINAL WHERE ({1}) IN (SELECT {1} FROM {3}) AND {4} = 0) AS stored "
-        "INNER JOIN {3} AS wanted USING ({1})",
-        columns.empty() ? "" : ", " + quoted_columns(columns), quoted_columns(table.key), server_.qualify(table.name),
-        parsed_rows(table, table.key, objects), kDeletedColumn);
     try {
-      for (const JsonValue row : server_.select_by_values(query)) {
+      for (const JsonValue row : server_.select_by_values(lookup_query(table, server_.qualify(table.name), buffer.key, columns, objects))) {
         const auto number = static_cast<std::size_t>(row["_sluice_row"].as_int64().value_or(-1));
         if (number >= keys.size()) throw ConnectorError("http.invalid_response", "the server returned a row that was not requested");
-        std::string& values = rows[keys[number]].emplace();
-        for (const JsonValue member : row) {
-          if (table.columns.contains(member.key())) append_stored_member(table, member, values);
-        }
+        std::string& values = rows[keys[number]].emplace_back();
+        visit_selected(row, columns,
+                       [&](const std::string& column, JsonValue value) { append_stored_member(table, column, value, values); });
       }
       return;
     } catch (const RecordError&) {
@@ -197,14 +186,23 @@ void MirrorRows::look_up(const Buffer& buffer, std::span<const std::string> keys
   look_up(buffer, keys.subspan(keys.size() / 2), rows);
 }
 
-// Adds the unchanged values to each update, and removes those without a row.
+void MirrorRows::add_unchanged_values(const Buffer& buffer, std::string_view old, Row& row) {
+  const JsonValue changed = new_document_.parse(object_of_members(row.values));
+  for (const JsonValue member : old_document_.parse(object_of_members(old))) {
+    const bool is_owners = buffer.deletes_need_values() && std::ranges::count(buffer.kept, member.key()) == 0;
+    if (is_owners || changed[member.key()].exists()) continue;
+    append_json_string(member.key(), row.values);
+    member.append_json(row.values += ':');
+    row.values += ',';
+  }
+}
+
+// Adds the unchanged values to each update, and removes those without a row. If rows can move, each change first deletes the old row.
 // A delete may need the values too: in another partition, or with an earlier TTL, it could be removed before the row that it hides.
 void MirrorRows::complete_rows(Buffer& buffer) {
+  const bool moves = buffer.moves_rows();
   const auto needs_old_row = [&](const Row& row) {
-    return row.kind == OperationKind::kUpdate || (row.kind == OperationKind::kDelete && buffer.table->deletes_need_values);
-  };
-  const auto is_owners = [&](std::string_view column) {
-    return buffer.table->deletes_need_values && std::ranges::count(buffer.kept, column) == 0;
+    return moves || row.kind == OperationKind::kUpdate || (row.kind == OperationKind::kDelete && buffer.deletes_need_values());
   };
   KnownRows latest;
   std::set<std::string_view> seen;
@@ -217,27 +215,24 @@ void MirrorRows::complete_rows(Buffer& buffer) {
     if (seen.insert(row.key).second && needs_old_row(row)) stored_keys.push_back(row.key);
   }
   if (!stored_keys.empty()) look_up(buffer, stored_keys, latest);
-  JsonDocument old_document;
-  JsonDocument new_document;
   std::vector<Row> complete;
   for (Row& row : buffer.rows) {
     const auto known = latest.find(row.key);
+    std::vector<std::string> old = known == latest.end() ? std::vector<std::string>() : std::exchange(known->second, {});
+    const bool deletes = row.kind == OperationKind::kDelete;
     if (row.kind == OperationKind::kUpdate) {
-      const std::optional<std::string>& old = known->second;
-      if (!old && row.must_exist)
+      if (old.empty() && row.must_exist)
         owner_.report_incomplete(buffer.live_name, "an update left out a TOAST column, and the old row is missing");
-      if (!old) continue;
-      const JsonValue changed = new_document.parse(object_of_members(row.values));
-      for (const JsonValue member : old_document.parse(object_of_members(*old))) {
-        if (changed[member.key()].exists() || is_owners(member.key())) continue;
-        append_json_string(member.key(), row.values);
-        member.append_json(row.values += ':');
-        row.values += ',';
-      }
-    } else if (needs_old_row(row)) {
-      row.values = known->second.value_or("");
+      if (old.empty()) continue;
+      add_unchanged_values(buffer, old.back(), row);
     }
-    if (known != latest.end()) known->second = row.kind == OperationKind::kDelete ? std::nullopt : std::optional(row.values);
+    if (moves) {
+      for (std::string& values : old) complete.push_back({.kind = OperationKind::kDelete, .key = row.key, .values = std::move(values)});
+      if (deletes) continue;
+    } else if (deletes && needs_old_row(row) && !old.empty()) {
+      row.values = old.back();
+    }
+    if (known != latest.end() && !deletes) known->second.push_back(row.values);
     complete.push_back(std::move(row));
   }
   buffer.rows = std::move(complete);
@@ -247,15 +242,19 @@ void MirrorRows::flush() {
   for (auto& [name, buffer] : std::exchange(buffers_, {})) {
     complete_rows(buffer);
     std::uint64_t version = take_versions(*buffer.table, buffer.rows.size());
+    for (Row& row : buffer.rows) row.version = version++;
+    // A crash between two requests must leave a moved row twice, because a missing one would lose its unchanged values.
+    if (buffer.moves_rows())
+      std::ranges::sort(buffer.rows, {}, [](const Row& row) { return std::pair(row.kind == OperationKind::kDelete, row.version); });
     std::string body;
     for (const Row& row : buffer.rows) {
       if (!body.empty() && body.size() + row.key.size() + row.values.size() >= settings_.max_request_size.bytes) {
-        server_.insert(name, std::exchange(body, {}), server_.new_token());
+        server_.insert(name, std::exchange(body, {}), server_.new_token(), buffer.table->conversion);
       }
-      fmt::format_to(std::back_inserter(body), "{{{}{}\"{}\":{},\"{}\":{}}}\n", row.key, row.values, kVersionColumn, version++,
+      fmt::format_to(std::back_inserter(body), "{{{}{}\"{}\":{},\"{}\":{}}}\n", row.key, row.values, kVersionColumn, row.version,
                      kDeletedColumn, row.kind == OperationKind::kDelete ? 1 : 0);
     }
-    if (!body.empty()) server_.insert(name, body, server_.new_token());
+    if (!body.empty()) server_.insert(name, body, server_.new_token(), buffer.table->conversion);
   }
 }
 
@@ -273,8 +272,8 @@ std::uint64_t MirrorRows::take_versions(const MirrorTable& table, std::uint64_t 
 }
 
 void MirrorRows::delete_older_rows(const MirrorTable& table, std::uint64_t since) {
-  std::vector<std::string> columns = value_columns(table, {});
-  columns.insert(columns.end(), table.key.begin(), table.key.end());
+  std::vector<std::string> columns = table.stored;
+  if (table.is_keyless()) columns.emplace_back(kRowIdColumn);
   server_.change_table(fmt::format("INSERT INTO {0} ({1}, {2}, {3}) SELECT {1}, {4}, 1 FROM {0} FINAL WHERE {2} < {5} AND {3} = 0",
                                    server_.qualify(table.name), quoted_columns(columns), kVersionColumn, kDeletedColumn,
                                    take_versions(table, 1, since), since));
@@ -284,29 +283,31 @@ std::string MirrorRows::match_condition(const MirrorTable& table, const mirror::
   if (query.matches_key) {
     std::string objects;
     for (const std::vector<mirror::Field>& key : query.matches) objects += numbered_object(key_members(table, key), 0);
-    return fmt::format("({0}) IN (SELECT {0} FROM {1})", quoted_columns(table.key), parsed_rows(table, table.key, objects));
+    return key_condition(table, key_columns(table, query.matches.front()), objects);
   }
   std::vector<std::string> conditions;
   for (const std::vector<mirror::Field>& match : query.matches) {
     std::vector<std::string> columns;
     std::string members;
+    bool can_match = true;
     for (const mirror::Field& field : match) {
-      if (!table.columns.contains(field.name)) continue;
+      const auto column = table.columns.find(field.name);
+      if (column == table.columns.end()) continue;
+      can_match =
+          can_match && (!is_null_field(field) || is_nullable(column->second.type) || column->second.stored.kind == TypeKind::kOther);
       columns.emplace_back(field.name);
       append_field(table, field, members);
     }
-    // As text, a null equals a null, and NaN equals NaN.
-    conditions.push_back(fmt::format("toString(tuple({0})) IN (SELECT toString(tuple({0})) FROM {1})", quoted_columns(columns),
-                                     parsed_rows(table, columns, numbered_object(members, 0))));
+    conditions.push_back(can_match ? values_condition(table, columns, numbered_object(members, 0)) : "0");
   }
   return fmt::format("({})", fmt::join(conditions, " OR "));
 }
 
 mirror::RowPage MirrorRows::read(const MirrorTable& table, const mirror::Table& source, const mirror::RowQuery& query,
                                  std::uint64_t since) {
-  std::vector<std::string> columns = value_columns(table, source);
+  std::vector<std::string> columns = value_columns(table, source, table.key);
   columns.insert(columns.end(), table.key.begin(), table.key.end());
-  std::string select = fmt::format("SELECT {} FROM {} FINAL WHERE {} = 0 AND {} >= {}", quoted_columns(columns),
+  std::string select = fmt::format("SELECT {} FROM {} FINAL WHERE {} = 0 AND {} >= {}", selected_columns(table, columns),
                                    server_.qualify(table.name), kDeletedColumn, kVersionColumn, since);
   if (!query.matches.empty()) select += " AND " + match_condition(table, query);
   if (!query.cursor.empty()) select += " AND " + after_key_condition(table, query.cursor);
@@ -321,17 +322,23 @@ mirror::RowPage MirrorRows::read(const MirrorTable& table, const mirror::Table& 
     }
   }
   mirror::RowPage page;
+  std::set<std::string_view> hidden;
+  for (const std::string& column : table.key) {
+    if (table.is_sinks_column(column) || table.columns.at(column).is_computed || !is_source_column(source, column)) hidden.insert(column);
+  }
   JsonValue last;
   for (const JsonValue row : rows) {
     std::string members;
-    for (const JsonValue member : row) {
-      if (table.columns.contains(member.key()) && !table.is_sinks_column(member.key())) append_stored_member(table, member, members);
-    }
+    visit_selected(row, columns, [&](const std::string& column, JsonValue value) {
+      if (!hidden.contains(column)) append_stored_member(table, column, value, members);
+    });
     page.rows.push_back({.id = table.is_keyless() ? std::string(row[kRowIdColumn].text()) : "", .values = object_of_members(members)});
     last = row;
   }
   if (page.rows.size() < limit) return page;
-  for (const std::string& column : table.key) append_stored_member(table, last[column], page.cursor);
+  visit_selected(last, columns, [&](const std::string& column, JsonValue value) {
+    if (std::ranges::count(table.key, column) > 0) append_stored_member(table, column, value, page.cursor);
+  });
   page.cursor = numbered_object(page.cursor, 0);
   return page;
 }

@@ -3,14 +3,17 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <span>
 #include <string>
 #include <vector>
 
-#include "mirror_tables.hpp"
+#include "mirror_queries.hpp"
 
 namespace sluice::clickhouse_sink {
+
+[[nodiscard]] inline bool is_null_field(const mirror::Field& field) {
+  return field.typed != nullptr ? field.typed->is_null() : field.value.is_null();
+}
 
 // Stores each operation as a new version of its row, and reads the latest versions. One thread at a time.
 class MirrorRows {
@@ -40,20 +43,28 @@ class MirrorRows {
     std::string key;
     std::string values{};
     bool must_exist = false;
+    std::uint64_t version = 0;
   };
   struct Buffer {
     MirrorTables::Definition table{};
     std::string live_name{};
     std::vector<std::string> kept{};  // the columns that an update keeps
+    std::vector<std::string> key{};   // the source's
     std::vector<Row> rows{};
+
+    // True if a change can give a row another sorting key. Its new version then does not hide the old one.
+    [[nodiscard]] bool moves_rows() const { return table->sorted_count > key.size(); }
+    [[nodiscard]] bool deletes_need_values() const { return moves_rows() || table->deletes_need_values; }
   };
-  using KnownRows = std::map<std::string, std::optional<std::string>>;  // values by key
+  // Values by key, oldest first. A key has several only after an interrupted move.
+  using KnownRows = std::map<std::string, std::vector<std::string>>;
 
   void check_date(const MirrorTable& table, const mirror::Field& field);
   void append_field(const MirrorTable& table, const mirror::Field& field, std::string& out);
   [[nodiscard]] std::string key_members(const MirrorTable& table, std::span<const mirror::Field> fields);
   [[nodiscard]] std::string match_condition(const MirrorTable& table, const mirror::RowQuery& query);
   void look_up(const Buffer& buffer, std::span<const std::string> keys, KnownRows& rows);
+  void add_unchanged_values(const Buffer& buffer, std::string_view old, Row& row);
   void complete_rows(Buffer& buffer);
 
   const Settings& settings_;
@@ -62,7 +73,8 @@ class MirrorRows {
   mirror::TableTarget& owner_;
   std::map<std::string, Buffer> buffers_;
   std::map<std::string, std::uint64_t> last_versions_;  // by UUID and name
-  std::optional<bool> stores_all_years_;
+  JsonDocument old_document_;
+  JsonDocument new_document_;
 };
 
 }  // namespace sluice::clickhouse_sink

@@ -4,8 +4,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
-#include "type_map.hpp"
+#include "bytes_text.hpp"
+#include "column_ddl.hpp"
+#include "owners_additions.hpp"
 
 namespace sluice::clickhouse_sink {
 namespace {
@@ -14,63 +17,84 @@ constexpr std::string_view kOwnTableComment = "Created by Sluice";
 constexpr const char* kMirrorLayout =
     "add the columns _version UInt64 and _deleted UInt8, and use ENGINE = ReplacingMergeTree(_version, _deleted) ORDER BY the source's key";
 
-// npos unless the column is a whole element of the sorting key.
-std::size_t position_in_key(const std::string& sorting_key, const std::string& column) {
-  const bool is_enclosed = sorting_key.starts_with('(') && sorting_key.ends_with(')');
-  const std::string elements = fmt::format(", {}, ", is_enclosed ? sorting_key.substr(1, sorting_key.size() - 2) : sorting_key);
-  return std::min(elements.find(fmt::format(", {}, ", column)), elements.find(fmt::format(", {}, ", quote_identifier(column))));
+// An expression such as toDate(at) would merge different keys, so it does not count.
+std::vector<std::string> whole_columns(std::string_view sorting_key, const std::vector<std::string>& columns) {
+  const bool is_enclosed = sorting_key.starts_with('(') && find_outer(sorting_key, " ") == std::string_view::npos;
+  std::vector<std::string> key;
+  for (std::string_view element : is_enclosed ? arguments_of(sorting_key) : split_list(sorting_key)) {
+    const std::string name = element.starts_with('`') ? take_element_name(element) : std::string(std::exchange(element, {}));
+    if (element.empty() && std::ranges::count(columns, name) > 0) key.push_back(name);
+  }
+  return key;
 }
 
-bool may_be_in_ttl(std::string_view engine, const std::string& column) {
-  const std::size_t start = engine.find(" TTL ");
-  if (start == std::string_view::npos) return false;
-  const std::string_view ttl = engine.substr(start, engine.rfind(" SETTINGS ") - start);
+bool may_be_in_ttl(std::string_view ttl, const std::string& column) {
   return ttl.find(column) != std::string_view::npos || ttl.find(quote_identifier(column)) != std::string_view::npos;
 }
 
-std::string find_layout_problem(const MirrorTable& table, std::string_view engine, const std::string& sorting_key) {
+std::string find_layout_problem(const MirrorTable& table, const std::vector<std::string>& sorted) {
+  const std::string_view engine = table.engine;
+  if (engine.starts_with("Distributed("))
+    return fmt::format("table {} cannot hold changes, because a mirror supports neither Distributed tables nor ON CLUSTER", table.name);
   const auto version = table.columns.find(kVersionColumn);
   if (!engine.substr(0, engine.find('(')).ends_with("ReplacingMergeTree") ||
       engine.find(fmt::format("{}, {})", kVersionColumn, kDeletedColumn)) == std::string::npos || version == table.columns.end() ||
-      version->second.type != "UInt64" || table.key.empty()) {
+      version->second.type != "UInt64" || sorted.empty()) {
     return fmt::format("table {} cannot hold changes", table.name);
   }
-  // An expression such as toDate(at) would merge different keys, so it must not be the only use of its column.
-  for (const std::string& column : table.key) {
-    if (position_in_key(sorting_key, column) != std::string::npos) continue;
+  for (const std::string& column : sorted) {
+    if (column == kVersionColumn || column == kDeletedColumn)
+      return fmt::format("the sorting key of {} has {}, so no version would replace another", table.name, column);
+    if (std::ranges::count(table.key, column) > 0 || (table.may_have_longer_key && !table.key.empty())) continue;
     return fmt::format("the sorting key of {} has {} only in an expression", table.name, column);
   }
   return "";
+}
+
+// The server parses the values for any other type that the owner has chosen.
+bool is_decoded(const MirrorTable& table, const Column& column, const TableColumn& source) {
+  using enum TypeKind;
+  if (column.stored.kind == kList) return source.type.kind == kList || source.type.kind == kOther;
+  if (!column.has_usual_type || column.stored.kind == kString || is_nested(column.stored)) return false;
+  const Type chosen = stored_type(source, /*native=*/true);
+  return column.stored == chosen || ((table.is_own || is_sinks_comment(column.comment)) && chosen.kind != kString);
 }
 
 }  // namespace
 
 MirrorTables::Definition MirrorTables::describe(const std::string& name) {
   const JsonValue rows = server_.select(fmt::format(
-      "SELECT * FROM (SELECT name, type, default_kind, is_in_sorting_key, is_in_partition_key, position FROM system.columns "
-      "WHERE database = {0} AND table = {1}) "
-      "AS c CROSS JOIN (SELECT uuid, engine_full, sorting_key, comment FROM system.tables WHERE database = {0} AND name = {1}) AS t "
+      "SELECT * FROM (SELECT name, type, default_kind AS default_type, default_expression, comment, is_in_sorting_key, "
+      "is_in_partition_key, position FROM system.columns WHERE database = {0} AND table = {1}) AS c CROSS JOIN "
+      "(SELECT uuid, engine_full, sorting_key, comment AS table_comment FROM system.tables WHERE database = {0} AND name = {1}) AS t "
       "ORDER BY position",
       quote_literal(settings_.database), quote_literal(name)));
   if (rows.begin() == rows.end()) return nullptr;
   const JsonValue first = *rows.begin();
   auto table = std::make_shared<MirrorTable>(MirrorTable{catalog_.new_table(name)});
   table->uuid = first["uuid"].text();
-  table->is_own = first["comment"].text() == kOwnTableComment;
+  table->engine = first["engine_full"].text();
+  table->is_own = first["table_comment"].text() == kOwnTableComment;
+  table->may_have_longer_key = settings_.native_types;
+  const std::string_view ttl = engine_clause(table->engine, " TTL ");
+  std::vector<std::string> sorted;
   for (const JsonValue row : rows) {
     const std::string column(row["name"].text());
-    catalog_.add_column(*table, column, row["type"].text());
+    catalog_.add_column(*table, row);
     if (row["is_in_sorting_key"].text() == "1") {
-      table->key.push_back(column);
-    } else if (row["is_in_partition_key"].text() == "1" || may_be_in_ttl(first["engine_full"].text(), column)) {
+      sorted.push_back(column);
+      // The owner has copied the sink's definition, and changed its sorting key.
+      if (row["comment"].text().starts_with(kValueComment)) table->is_own = false;
+    } else if (row["is_in_partition_key"].text() == "1" || may_be_in_ttl(ttl, column)) {
       table->deletes_need_values = true;
     }
-    if (const std::string_view kind = row["default_kind"].text(); kind.empty() || kind == "DEFAULT") table->stored.push_back(column);
+    if (!table->columns.at(column).is_computed) table->stored.push_back(column);
   }
+  table->key = whole_columns(first["sorting_key"].text(), sorted);
+  table->sorted_count = sorted.size();
   std::erase_if(table->stored, [&](const std::string& column) { return table->is_sinks_column(column); });
-  const std::string sorting_key(first["sorting_key"].text());
-  std::ranges::sort(table->key, {}, [&](const std::string& column) { return position_in_key(sorting_key, column); });
-  table->problem = find_layout_problem(*table, first["engine_full"].text(), sorting_key);
+  table->problem = find_layout_problem(*table, sorted);
+  table->conversion = insert_conversion(*table);
   return table;
 }
 
@@ -89,36 +113,89 @@ MirrorTables::Definition MirrorTables::get(const std::string& name) {
   return table;
 }
 
+MirrorTables::Definition MirrorTables::get(const std::string& name, const mirror::Table& source) {
+  if (!source.native_types) return get(name);
+  if (const auto found = by_source_.find(source.name); found != by_source_.end() && found->second->name == name) return found->second;
+  auto table = std::make_shared<MirrorTable>(*get(name));
+  for (const TableColumn& described : source.columns) {
+    const auto found = table->columns.find(described.name);
+    if (found != table->columns.end()) found->second.stored = parse_stored_type(found->second.type, described.type);
+  }
+  table->conversion = insert_conversion(*table);
+  return by_source_[source.name] = table;
+}
+
+std::vector<mirror::StoredColumn> MirrorTables::stored_columns(const std::string& name, const mirror::Table& source) {
+  std::vector<mirror::StoredColumn> stored;
+  if (const Definition found = find(name); !found || !found->problem.empty()) return stored;
+  const Definition table = get(name, source);
+  const bool decodes = settings_.native_types || source.native_types || table->is_native;
+  for (const TableColumn& described : source.columns) {
+    const auto found = table->columns.find(described.name);
+    if (found == table->columns.end()) continue;
+    const bool has_originals = table->columns.contains(values::original_column(described.name));
+    // The originals outlast a change of the setting or of the column's type.
+    const bool keeps_originals = has_originals && found->second.has_usual_type;
+    if (!keeps_originals && !(decodes && is_decoded(*table, found->second, described))) continue;
+    stored.push_back({.name = described.name,
+                      .storage = storage_of(found->second.stored, described.type, {.has_all_years = server_.stores_all_years()}),
+                      .has_originals = has_originals,
+                      .must_fit = described.key});
+  }
+  return stored;
+}
+
 void MirrorTables::change(const std::string& statement) {
   forget();
   server_.change_table(statement);
 }
 
-void MirrorTables::create(const mirror::Table& table) {
+void MirrorTables::create(const mirror::Table& table, const MirrorTable* replaced) {
   if (table.columns.empty()) {
     throw TransientError("clickhouse.table", fmt::format("table {} does not exist, and the events do not describe its columns", table.name),
                          {.hint = "create it, or send events with a schema and set input_format to connect_json"});
   }
-  std::string columns;
-  std::vector<std::string> key;
-  for (const TableColumn& column : table.columns) {
-    columns += fmt::format("{} {}, ", quote_identifier(column.name), new_column_type(column));
-    if (column.key) key.push_back(quote_identifier(column.name));
+  TableParts parts = table_parts(table.columns, table.native_types);
+  if (parts.key.empty()) parts.columns.push_back(parts.key.emplace_back(kRowIdColumn) + " String");
+  parts.columns.push_back(fmt::format("{} UInt64, {} UInt8", kVersionColumn, kDeletedColumn));
+  for (const std::string_view setting : split_list(replaced != nullptr ? engine_clause(replaced->engine, " SETTINGS ") : "")) {
+    if (!setting.starts_with("allow_nullable_key ")) parts.settings.emplace_back(setting);
   }
-  if (key.empty()) columns += fmt::format("{} String, ", key.emplace_back(kRowIdColumn));
-  change(fmt::format(
-      "CREATE TABLE IF NOT EXISTS {0} ({1}{2} UInt64, {3} UInt8) ENGINE = ReplacingMergeTree({2}, {3}) ORDER BY ({4}) COMMENT {5}",
-      server_.qualify(table.name), columns, kVersionColumn, kDeletedColumn, fmt::join(key, ", "), quote_literal(kOwnTableComment)));
+  const std::string engine = server_.engine(fmt::format("ReplacingMergeTree({}, {})", kVersionColumn, kDeletedColumn));
+  change(create_statement(server_.qualify(table.name), parts, engine, kOwnTableComment));
+  if (replaced != nullptr) copy_additions(*replaced, table.name);
 }
 
-void MirrorTables::alter(const MirrorTable& table, const mirror::ColumnChange& column_change) {
+void MirrorTables::copy_additions(const MirrorTable& from, const std::string& to) {
+  std::string definition;
+  for (const JsonValue row : server_.select(fmt::format("SELECT create_table_query FROM system.tables WHERE database = {} AND name = {}",
+                                                        quote_literal(settings_.database), quote_literal(from.name))))
+    definition = row["create_table_query"].text();
+  OwnersAdditions additions = find_owners_additions(from, definition, *get(to));
+  for (const std::string& action : additions.actions) {
+    try {
+      change(fmt::format("ALTER TABLE {} {}", server_.qualify(to), action));
+    } catch (const TransientError&) {
+      additions.lost.push_back(action);
+    }
+  }
+  if (additions.lost.empty()) return;
+  context_.raise_condition(
+      {.code = "clickhouse.definition_lost",
+       .subject = from.name,
+       .text = fmt::format("table {} gets a new definition, which lacks these additions: {}", from.name, fmt::join(additions.lost, "; ")),
+       .hint = "After the reload, adapt them to the new columns and add them again."});
+  context_.sync_conditions();
+}
+
+void MirrorTables::alter(const MirrorTable& table, const mirror::ColumnChange& column_change, bool native) {
   using Kind = mirror::ColumnChange::Kind;
   const auto& [kind, before, after] = column_change;
   const auto run = [&](const std::string& action) { change(fmt::format("ALTER TABLE {} {}", server_.qualify(table.name), action)); };
   const std::string new_name = quote_identifier(after.name);
   if (kind == Kind::kAdd) {
     // The existing rows have no value, even if the column is to join the key.
-    if (!table.columns.contains(after.name)) run(fmt::format("ADD COLUMN {} {}", new_name, new_column_type({.type = after.type})));
+    if (settings_.create_tables && !table.columns.contains(after.name)) run(add_column_actions(after.name, after.type, native));
     return;
   }
   const auto found = table.columns.find(before.name);
@@ -127,11 +204,13 @@ void MirrorTables::alter(const MirrorTable& table, const mirror::ColumnChange& c
   if (kind == Kind::kRename) action = fmt::format("RENAME COLUMN {} TO {}", quote_identifier(before.name), new_name);
   if (kind == Kind::kRetype) {
     const std::string& current = found->second.type;
-    const auto type = changed_column_type(current, before.type, after.type, table.is_own && settings_.follow_migrations);
+    const auto type = changed_column_type(current, before, after, table.is_own && settings_.follow_migrations, native);
     if (type == current) return;
-    if (!type) {
-      throw TransientError(std::string(mirror::kValuesLost), fmt::format("column {} of table {} cannot change from {} to {}", before.name,
-                                                                         table.name, current, new_column_type(after)));
+    // The text of a rounded or replaced value would be wrong.
+    if (!type || (bare_type(*type) == "String" && table.columns.contains(values::original_column(before.name)))) {
+      throw TransientError(std::string(mirror::kValuesLost),
+                           fmt::format("column {} of table {} cannot change from {} to {}", before.name, table.name, current,
+                                       spell_type(stored_type(after, native), !after.key)));
     }
     action = fmt::format("MODIFY COLUMN {} {}", new_name, *type);
   }

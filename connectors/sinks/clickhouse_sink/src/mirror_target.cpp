@@ -8,7 +8,9 @@
 #include <utility>
 
 #include <sluice/change/fingerprint.hpp>
+#include <sluice/topic_name.hpp>
 
+#include "column_ddl.hpp"
 #include "connectors/lib/cdc/released_checkpoint.hpp"
 
 namespace sluice::clickhouse_sink {
@@ -19,6 +21,13 @@ constexpr std::string_view kStagingPrefix = "_sluice_reload_";
 // During a reload that redefines a table, the entry has the UUID of the empty table that its owner has made for it.
 std::string recreated_key(const std::string& staging) {
   return staging + ":recreated";
+}
+
+// The topic that the table has, or would have if the source did not write all tables to one.
+std::string own_topic(const mirror::SourceName& source) {
+  if (source.topic.find('.') != std::string_view::npos || source.topic == to_topic_name(source.table)) return std::string(source.topic);
+  const std::string_view schema = source.schema.empty() ? source.database : source.schema;
+  return schema.empty() ? std::string(source.table) : fmt::format("{}.{}", schema, source.table);
 }
 
 }  // namespace
@@ -42,7 +51,7 @@ void MirrorTarget::prepare() {
 }
 
 std::string MirrorTarget::name_of(const mirror::SourceName& source) {
-  std::string name = mirror::render_table_name(template_, source);
+  std::string name = views_.choose_name(mirror::render_table_name(template_, source), own_topic(source));
   require_table_name(name, name == settings_.checkpoint_table || name.starts_with(kStagingPrefix));
   return name;
 }
@@ -55,6 +64,19 @@ void MirrorTarget::begin() {
   tables_.forget();
   reloads_.clear();
   if (is_reassigned_.exchange(false)) rows_.forget_versions();
+}
+
+void MirrorTarget::commit() {
+  for (const std::string& name : used_) {
+    if (const MirrorTables::Definition table = views_.has_views() ? tables_.find(name) : nullptr) views_.update(*table);
+  }
+  used_.clear();
+}
+
+// The state has the descriptions of the source tables.
+void MirrorTarget::write_state(const std::string& key, const std::optional<std::string>& value) {
+  tables_.forget_sources();
+  state_.write(key, value);
 }
 
 const std::optional<MirrorTarget::Reload>& MirrorTarget::find_reload(const std::string& staging) {
@@ -81,6 +103,7 @@ MirrorTarget::Reload MirrorTarget::locate(const mirror::Table& table) {
 
 std::optional<mirror::TableFacts> MirrorTarget::inspect(const std::string& table) {
   const bool is_staging = table.starts_with(kStagingPrefix);
+  if (!is_staging) used_.insert(table);
   const std::optional<Reload> reload = is_staging ? find_reload(table) : Reload{.table = table};
   const MirrorTables::Definition found = reload ? tables_.find(reload->table) : nullptr;
   // After an EXCHANGE, the staging table's name belongs to the old table.
@@ -89,6 +112,7 @@ std::optional<mirror::TableFacts> MirrorTarget::inspect(const std::string& table
   // The first read or write reports the problem.
   if (!found->problem.empty()) return facts;
   facts.key = found->source_key();
+  facts.key_may_be_longer = found->may_have_longer_key;
   if (settings_.ignore_unknown_fields && !settings_.create_tables) return facts;
   std::vector<std::string>& columns = facts.columns.emplace();
   for (const auto& [name, column] : found->columns) {
@@ -108,7 +132,9 @@ bool MirrorTarget::needs_new_definition(const MirrorTable& live, const mirror::T
     if (!live.columns.contains(column.name)) return true;
     if (column.key) key.push_back(column.name);
   }
-  if (!std::ranges::is_permutation(key, live.source_key())) return true;
+  const auto is_sorted = [&](const std::string& column) { return std::ranges::count(live.key, column) > 0; };
+  const bool contains_key = live.may_have_longer_key && !key.empty() && !live.is_keyless() && std::ranges::all_of(key, is_sorted);
+  if (!contains_key && !std::ranges::is_permutation(key, live.source_key())) return true;
   if (!staging.redefines || live.is_own) return staging.redefines;
   // The owner chooses the types, so only an empty table shows that it was created again.
   if (state_.read(recreated_key(staging.name)) == live.uuid) return false;
@@ -128,7 +154,7 @@ void MirrorTarget::create_staging(const mirror::Table& staging) {
                            fmt::format("table {} needs another sorting key or column type, and the sink has not created it", live->name),
                            {.hint = "Create it again, empty and with the source's definition, or drop it so that the sink creates it."});
     }
-    tables_.create(staging);
+    tables_.create(staging, live.get());
   } else if (live->is_keyless() && live->is_own && settings_.create_tables) {
     // In place, each row would be there twice.
     tables_.change(fmt::format("CREATE TABLE IF NOT EXISTS {} AS {}", server_.qualify(staging.name), server_.qualify(live->name)));
@@ -139,10 +165,11 @@ void MirrorTarget::create_staging(const mirror::Table& staging) {
 }
 
 void MirrorTarget::alter(const mirror::Table& table, const mirror::ColumnChange& change) {
-  tables_.alter(*tables_.get(locate(table).table), change);
+  tables_.alter(*tables_.get(locate(table).table), change, table.native_types);
 }
 
 void MirrorTarget::rename(const mirror::Table& from, const std::string& to) {
+  views_.drop(from.name);
   if (tables_.find(from.name)) tables_.change(fmt::format("RENAME TABLE {} TO {}", server_.qualify(from.name), server_.qualify(to)));
 }
 
@@ -163,10 +190,39 @@ void MirrorTarget::drop(const mirror::Table& staging) {
   if (find_reload(staging.name)) save_reload(staging.name, std::nullopt);
 }
 
+std::vector<mirror::StoredColumn> MirrorTarget::stored_columns(const mirror::Table& table) {
+  return tables_.stored_columns(locate(table).table, table);
+}
+
+bool MirrorTarget::relax_columns(const MirrorTable& table, const mirror::RowOperation& operation) {
+  std::vector<std::string> actions;
+  const auto relax = [&](const std::string& name, const Column& column) {
+    if (std::ranges::count(table.key, name) == 0) actions.push_back(relax_action(name, column.type));
+  };
+  for (const mirror::Field& field : operation.values) {
+    const auto found = is_null_field(field) ? table.columns.find(field.name) : table.columns.end();
+    if (found == table.columns.end() || is_nullable(found->second.type) || is_nested(found->second.stored)) continue;
+    if (table.is_own || is_sinks_comment(found->second.comment)) relax(found->first, found->second);
+  }
+  if (operation.kind == mirror::RowOperation::Kind::kPut && operation.values.size() < table.stored.size()) {
+    for (const auto& [name, column] : table.columns) {
+      if (column.needs_value() && is_sinks_comment(column.comment) && std::ranges::count(operation.values, name, &mirror::Field::name) == 0)
+        relax(name, column);
+    }
+  }
+  if (actions.empty()) return false;
+  rows_.flush();
+  tables_.change(fmt::format("ALTER TABLE {} {}", server_.qualify(table.name), fmt::join(actions, ", ")));
+  return true;
+}
+
 void MirrorTarget::write(const mirror::Table& table, const mirror::RowOperation& operation) {
-  if (table.staging_for.empty()) return rows_.write(tables_.get(table.name), table, operation);
   const Reload reload = locate(table);
-  const MirrorTables::Definition found = tables_.get(reload.table);
+  used_.insert(table.staging_for.empty() ? table.name : table.staging_for);
+  MirrorTables::Definition found = tables_.get(reload.table, table);
+  const bool may_relax = (table.native_types || found->is_native) && settings_.create_tables;
+  if (may_relax && operation.kind != mirror::RowOperation::Kind::kDelete && relax_columns(*found, operation))
+    found = tables_.get(reload.table, table);
   // The clock may have gone back since the reload began.
   if (reload.since != 0) static_cast<void>(rows_.take_versions(*found, 0, reload.since));
   rows_.write(found, table, operation);
@@ -174,7 +230,7 @@ void MirrorTarget::write(const mirror::Table& table, const mirror::RowOperation&
 
 mirror::RowPage MirrorTarget::read(const mirror::Table& table, const mirror::RowQuery& query) {
   const Reload reload = locate(table);
-  return rows_.read(*tables_.get(reload.table), table, query, reload.since);
+  return rows_.read(*tables_.get(reload.table, table), table, query, reload.since);
 }
 
 std::optional<mirror::Predecessor> MirrorTarget::predecessor(const Assignment& partition) {

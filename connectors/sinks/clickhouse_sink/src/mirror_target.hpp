@@ -4,6 +4,7 @@
 #include <atomic>
 #include <map>
 #include <optional>
+#include <set>
 #include <stop_token>
 #include <string>
 
@@ -34,12 +35,14 @@ class MirrorTarget final : public mirror::TableTarget {
   void rename(const mirror::Table& from, const std::string& to) override;
   void publish(const mirror::Table& staging, bool redefines) override;
   void drop(const mirror::Table& staging) override;
+  [[nodiscard]] std::vector<mirror::StoredColumn> stored_columns(const mirror::Table& table) override;
   void write(const mirror::Table& table, const mirror::RowOperation& operation) override;
   void flush() override { rows_.flush(); }
   [[nodiscard]] mirror::RowPage read(const mirror::Table& table, const mirror::RowQuery& query) override;
   [[nodiscard]] std::optional<std::string> read_state(const std::string& key) override { return state_.read(key); }
-  void write_state(const std::string& key, const std::optional<std::string>& value) override { state_.write(key, value); }
+  void write_state(const std::string& key, const std::optional<std::string>& value) override;
   void begin() override;
+  void commit() override;
   void rollback() override { rows_.discard(); }
   [[nodiscard]] std::optional<mirror::Predecessor> predecessor(const Assignment& partition) override;
 
@@ -57,6 +60,8 @@ class MirrorTarget final : public mirror::TableTarget {
   [[nodiscard]] Reload locate(const mirror::Table& table);
   [[nodiscard]] bool needs_new_definition(const MirrorTable& live, const mirror::Table& staging);
   void create_staging(const mirror::Table& staging);
+  // Makes the sink's columns Nullable if the operation leaves them without a value. Returns true if it has changed the table.
+  [[nodiscard]] bool relax_columns(const MirrorTable& table, const mirror::RowOperation& operation);
 
   const Settings& settings_;
   const Context& context_;
@@ -65,6 +70,8 @@ class MirrorTarget final : public mirror::TableTarget {
   StateTable state_{settings_, server_};
   MirrorTables tables_{settings_, context_, server_};
   MirrorRows rows_{settings_, context_, server_, *this};
+  TopicViews views_{settings_, context_, server_};
+  std::set<std::string> used_;                            // the tables whose views the next commit checks
   std::map<std::string, std::optional<Reload>> reloads_;  // a cache
   std::atomic<bool> is_reassigned_ = false;
 };

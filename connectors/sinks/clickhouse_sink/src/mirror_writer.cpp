@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <deque>
 #include <utility>
 #include <vector>
 
@@ -32,6 +33,25 @@ class MergedBatch {
 
   [[nodiscard]] Batch batch() const { return Batch(abi_); }
 
+  [[nodiscard]] std::string partition() const { return fmt::format("{}/{}:{}:{}", stream_, topic_, batch().partition(), batch().epoch()); }
+  // The first record that is not completed.
+  [[nodiscard]] std::uint32_t next() const { return next_; }
+  [[nodiscard]] bool is_done() const { return next_ == records_.size(); }
+
+  void complete(const mirror::Mirror::Accepted& accepted) {
+    complete(std::exchange(next_, accepted.end), accepted.end);
+    if (!accepted.rejection) return;
+    complete(next_, next_ + 1, &*accepted.rejection);
+    ++next_;
+  }
+
+  void fail_rest(Outcome failure) const {
+    if (failure.outcome_class == OutcomeClass::kPermanent) failure.outcome_class = OutcomeClass::kTransient;
+    failure.scope = OutcomeScope::kConnector;
+    for (const auto& part : parts_) part.first->fail_rest(failure);
+  }
+
+ private:
   // Completes the records in [begin, end) as delivered, or with the failure.
   void complete(std::uint32_t begin, std::uint32_t end, const Outcome* failure = nullptr) const {
     std::uint32_t start = 0;
@@ -44,12 +64,12 @@ class MergedBatch {
     }
   }
 
- private:
   std::string stream_;
   std::string topic_;
   std::vector<std::pair<const Completion*, std::uint32_t>> parts_;  // with their sizes
   std::vector<sluice_record> records_;
   sluice_batch abi_{};
+  std::uint32_t next_ = 0;
 };
 
 bool continues_batch(const Batch& earlier, const Batch& later) {
@@ -66,7 +86,8 @@ MirrorWriter::MirrorWriter(const Settings& settings, const Context& context, std
                .apply_truncates = settings.apply_truncates,
                .create_tables = settings.create_tables,
                .follow_migrations = settings.follow_migrations,
-               .rename_tables = settings.follow_migrations},
+               .rename_tables = settings.follow_migrations,
+               .native_types = settings.native_types},
               context) {
   target_.prepare();
 }
@@ -81,40 +102,51 @@ void MirrorWriter::write(std::span<const QueuedBatch> batches, bool ordered) {
   std::map<std::size_t, std::vector<const QueuedBatch*>> partitions;
   const std::vector<std::size_t> numbers = number_partitions(batches);
   for (std::size_t i = 0; i < batches.size(); ++i) partitions[numbers[i]].push_back(&batches[i]);
-  for (const auto& entry : partitions) {
-    for (Batches rest = entry.second; !rest.empty() && rest.front()->completion.wanted();) {
+  std::vector<Batches> remaining;
+  remaining.reserve(partitions.size());
+  for (const auto& entry : partitions) remaining.emplace_back(entry.second);
+  while (true) {
+    std::vector<Batches> round;
+    for (Batches& rest : remaining) {
+      if (rest.empty() || !rest.front()->completion.wanted()) continue;
       std::size_t count = 1;
       while (count < rest.size() && continues_batch(rest[count - 1]->batch, rest[count]->batch)) ++count;
-      write_merged(rest.first(count), ordered);
+      round.push_back(rest.first(count));
       rest = rest.subspan(count);
     }
+    if (round.empty()) return;
+    write_round(round, ordered);
   }
 }
 
-void MirrorWriter::write_merged(Batches batches, bool ordered) {
-  const MergedBatch merged(batches);
-  const Batch batch = merged.batch();
-  const std::string partition = fmt::format("{}/{}:{}:{}", batch.stream(), batch.topic(), batch.partition(), batch.epoch());
-  std::uint32_t next = 0;
-  std::optional<Outcome> failure = failure_of([&] {
+void MirrorWriter::write_round(std::span<const Batches> round, bool ordered) {
+  std::deque<MergedBatch> merged;
+  std::vector<Batch> batches;
+  for (const Batches queued : round) {
+    const MergedBatch& added = merged.emplace_back(queued);
     // The engine would skip the failed records once it has stored a later offset.
-    if (const auto failed = failed_offsets_.find(partition); failed != failed_offsets_.end() && failed->second < batch[0].offset()) {
-      throw ConnectorError("clickhouse.table", "earlier change events of the partition have failed, and must be applied first");
+    const auto failed = failed_offsets_.find(added.partition());
+    if (failed != failed_offsets_.end() && failed->second < added.batch()[0].offset()) {
+      added.fail_rest(
+          ConnectorError("clickhouse.table", "earlier change events of the partition have failed, and must be applied first").outcome());
+      merged.pop_back();
+    } else {
+      failed_offsets_.erase(added.partition());
+      batches.push_back(added.batch());
     }
-    failed_offsets_.erase(partition);
-    while (next < batch.size()) {
-      const mirror::Mirror::Accepted accepted = mirror_.accept(batch, next);
-      merged.complete(std::exchange(next, accepted.end), accepted.end);
-      if (!accepted.rejection) continue;
-      merged.complete(next, next + 1, &*accepted.rejection);
-      ++next;
+  }
+  const std::optional<Outcome> failure = failure_of([&] {
+    const std::vector<mirror::Mirror::Accepted> accepted = mirror_.accept_all(batches);
+    for (std::size_t i = 0; i < accepted.size(); ++i) merged[i].complete(accepted[i]);
+    for (MergedBatch& each : merged) {
+      while (!each.is_done()) each.complete(mirror_.accept(each.batch(), each.next()));
     }
   });
-  if (!failure) return;
-  if (!ordered) failed_offsets_.try_emplace(partition, batch[next].offset());
-  if (failure->outcome_class == OutcomeClass::kPermanent) failure->outcome_class = OutcomeClass::kTransient;
-  failure->scope = OutcomeScope::kConnector;
-  for (const QueuedBatch* queued : batches) queued->completion.fail_rest(*failure);
+  for (const MergedBatch& each : merged) {
+    if (!failure || each.is_done()) continue;
+    if (!ordered) failed_offsets_.try_emplace(each.partition(), each.batch()[each.next()].offset());
+    each.fail_rest(*failure);
+  }
 }
 
 }  // namespace sluice::clickhouse_sink

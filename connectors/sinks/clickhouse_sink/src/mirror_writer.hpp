@@ -15,6 +15,7 @@
 namespace sluice::clickhouse_sink {
 
 // Passes the queued batches of each partition to the mirror engine as one, so that a table gets one part, and completes their records.
+// All partitions share one write of the state.
 class MirrorWriter {
  public:
   // Throws ConnectorError if the server is not ready for a mirror.
@@ -28,7 +29,8 @@ class MirrorWriter {
  private:
   using Batches = std::span<const QueuedBatch* const>;
 
-  void write_merged(Batches batches, bool ordered);
+  // `round` has consecutive batches of each of several partitions.
+  void write_round(std::span<const Batches> round, bool ordered);
 
   MirrorTarget target_;
   mirror::Mirror mirror_;

@@ -21,6 +21,7 @@ struct QueuedBatch {
   struct Run {
     std::uint32_t first;
     std::string table;
+    std::string conversion{};  // of the table's latest definition, which also reads the earlier rows
   };
 
   Batch batch;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "server.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -106,17 +108,13 @@ bool is_data_error(int code, std::string_view message) {
   return std::ranges::count(kDataErrors, code) > 0;
 }
 
-std::string quote_with(char quote, std::string_view text) {
-  std::string quoted(1, quote);
-  for (const char c : text) {
-    if (c == quote || c == '\\') quoted += '\\';
-    quoted += c;
-  }
-  return quoted + quote;
+void allow_query_size(std::string& url, std::string_view statement) {
+  constexpr std::size_t kDefaultQueryBytesMax = 256 << 10;
+  if (statement.size() >= kDefaultQueryBytesMax) append_query_parameter(url, "max_query_size", std::to_string(2 * statement.size()));
 }
 
 // The settings that the sink wants, unless the server lacks them or the user sets them.
-std::map<std::string, std::string> preferred_settings(const Settings& settings) {
+std::map<std::string, std::string> preferred_settings(const Settings& settings, bool replicates) {
   const char* const skip_unknown = settings.ignore_unknown_fields ? "1" : "0";
   std::map<std::string, std::string> chosen{{"async_insert", "0"},
                                             {"date_time_input_format", "best_effort"},
@@ -134,19 +132,15 @@ std::map<std::string, std::string> preferred_settings(const Settings& settings) 
                    {"output_format_json_quote_decimals", "1"},
                    {"output_format_json_quote_64bit_integers", "0"},
                    {"precise_float_parsing", "1"}});
+    // A mirror writes back what it reads, so a replica must not answer with older rows. Replicated engines also need a serial quorum.
+    chosen.emplace("select_sequential_consistency", "1");
+    if (replicates) chosen.insert({{"insert_quorum", "auto"}, {"insert_quorum_parallel", "0"}});
   }
+  if (settings.native_types) chosen.emplace("precise_float_parsing", "1");
   return chosen;
 }
 
 }  // namespace
-
-std::string quote_identifier(std::string_view name) {
-  return quote_with('`', name);
-}
-
-std::string quote_literal(std::string_view text) {
-  return quote_with('\'', text);
-}
 
 Server::Server(const Settings& settings, const Context& context, std::stop_token stop)
     : settings_(settings),
@@ -167,12 +161,27 @@ void Server::negotiate() {
   dialect_.supports_tokens = known.contains(kTokenSetting);
   dialect_.reads_numbers_as_seconds = known.contains(kRawNumberSetting) && known.at(kRawNumberSetting) == "0";
   dialect_.replaces_nulls = known.contains(kNullSetting) && known.at(kNullSetting) == "1" && !settings_.settings.contains(kNullSetting);
-  std::map<std::string, std::string> chosen = preferred_settings(settings_);
+  if (settings_.native_types) {
+    for (const JsonValue row : select("SELECT engine FROM system.databases WHERE name = " + quote_literal(settings_.database)))
+      dialect_.replicates = row["engine"].text() == "Replicated";
+  }
+  std::map<std::string, std::string> chosen = preferred_settings(settings_, dialect_.replicates);
   // Deduplication by content would drop a block of new records that equal earlier ones.
   if (!dialect_.supports_tokens && settings_.id_column.empty()) chosen.emplace("insert_deduplicate", "0");
   for (const auto& [name, value] : chosen) {
     if (known.contains(name) && !settings_.settings.contains(name)) append_query_parameter(dialect_.url, name, value);
   }
+}
+
+bool Server::stores_all_years() {
+  if (!stores_all_years_) {
+    constexpr int kUnknownFunction = 46;
+    const HttpResult& response = post("SELECT toString(toDate32OrZero('0001-01-01')) AS day FORMAT JSON");
+    const int code = exception_code(response);
+    const JsonValue rows = code == kUnknownFunction || is_data_error(code, response.body) ? JsonValue() : rows_of(response);
+    stores_all_years_ = rows.begin() != rows.end() && (*rows.begin())["day"].text() == "0001-01-01";
+  }
+  return *stores_all_years_;
 }
 
 std::string Server::qualify(std::string_view table) const {
@@ -214,9 +223,8 @@ JsonValue Server::rows_of(const HttpResult& response) {
 }
 
 const HttpResult& Server::post(const std::string& statement) {
-  constexpr std::size_t kDefaultQueryBytesMax = 256 << 10;
   std::string url = dialect_.url;
-  if (statement.size() >= kDefaultQueryBytesMax) append_query_parameter(url, "max_query_size", std::to_string(2 * statement.size()));
+  allow_query_size(url, statement);
   return service_.send({.method = "POST", .url = url, .body = statement});
 }
 
@@ -243,11 +251,19 @@ JsonValue Server::select_by_values(const std::string& query) {
   return rows_of(response);
 }
 
-void Server::insert(const std::string& table, std::string_view rows, std::string_view token) {
+void Server::insert(const std::string& table, std::string_view rows, std::string_view token, std::string_view conversion) {
   std::string url = dialect_.url;
-  append_query_parameter(url, "query", "INSERT INTO " + qualify(table) + " FORMAT JSONEachRow");
+  std::string statement;
+  if (conversion.empty()) {
+    append_query_parameter(url, "query", "INSERT INTO " + qualify(table) + " FORMAT JSONEachRow");
+  } else {
+    // One thread keeps the rows in order, for ReplacingMergeTree and for deduplication.
+    rows = statement = fmt::format("INSERT INTO {} {}, {}) SETTINGS max_threads = 1, max_insert_threads = 1", qualify(table), conversion,
+                                   quote_literal(rows));
+    allow_query_size(url, statement);
+  }
   if (dialect_.supports_tokens) append_query_parameter(url, kTokenSetting, token);
-  const HttpResult& response = post_bulk(service_, url, "application/x-ndjson", rows, settings_.gzip);
+  const HttpResult& response = post_bulk(service_, url, conversion.empty() ? "application/x-ndjson" : "text/plain", rows, settings_.gzip);
   if (rows.empty() && exception_code(response) == kNoDataToInsert) return;
   try {
     if (!rows.empty()) check_content(response, "INSERT");

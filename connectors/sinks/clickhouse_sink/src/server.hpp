@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -9,11 +10,9 @@
 #include <sluice/context.hpp>
 
 #include "settings.hpp"
+#include "sql_text.hpp"
 
 namespace sluice::clickhouse_sink {
-
-[[nodiscard]] std::string quote_identifier(std::string_view name);
-[[nodiscard]] std::string quote_literal(std::string_view text);
 
 // What the server supports.
 struct Dialect {
@@ -21,6 +20,7 @@ struct Dialect {
   bool supports_tokens = false;
   bool reads_numbers_as_seconds = false;  // in a DateTime64 column; before 26.8 they are ticks
   bool replaces_nulls = false;            // with defaults, although `settings` does not ask for that
+  bool replicates = false;                // new tables need a replicated engine
 };
 
 // The HTTP interface. One thread at a time.
@@ -35,6 +35,11 @@ class Server {
   [[nodiscard]] const Dialect& dialect() const { return dialect_; }
   void set_dialect(const Dialect& dialect) { dialect_ = dialect; }
 
+  // False if dates and times are limited to the years 1900 to 2299. The first call asks the server.
+  [[nodiscard]] bool stores_all_years();
+  // The engine of a new table, given its form without replication.
+  [[nodiscard]] std::string engine(const std::string& plain) const { return dialect_.replicates ? "Replicated" + plain : plain; }
+
   // The quoted database and table.
   [[nodiscard]] std::string qualify(std::string_view table) const;
   void execute(const std::string& statement);
@@ -48,7 +53,8 @@ class Server {
   // A deduplication token that no other block has, so that a deliberate replay of old offsets is inserted again.
   [[nodiscard]] std::string new_token() { return token_prefix_ + std::to_string(++tokens_); }
   // Inserts JSONEachRow lines. Throws RecordError if the server rejects their content.
-  void insert(const std::string& table, std::string_view rows, std::string_view token);
+  // `conversion` is a column list and a SELECT, up to the last argument of the table function that reads the lines.
+  void insert(const std::string& table, std::string_view rows, std::string_view token, std::string_view conversion = {});
 
  private:
   [[nodiscard]] JsonValue rows_of(const HttpResult& response);
@@ -63,6 +69,7 @@ class Server {
   HttpService service_;
   bool has_several_tables_;
   Dialect dialect_;
+  std::optional<bool> stores_all_years_;
   std::string token_prefix_ = "sluice-";
   std::uint64_t tokens_ = 0;
   JsonDocument response_;

@@ -29,6 +29,8 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("create_tables", &Settings::create_tables, false, "Create missing tables and columns, and widen columns.");
   b.optional("follow_migrations", &Settings::follow_migrations, false,
              "In `cdc` mode, rename and drop columns, and rename tables, as the source does.");
+  b.optional("native_types", &Settings::native_types, false,
+             "Give new tables native types, keep the original of a value that does not fit, and accept a longer sorting key.");
   b.optional("checkpoint_table", &Settings::checkpoint_table, "sluice_checkpoints", {.min = 1, .max = 255},
              "Table for the mirror's state in `cdc` mode. The sink creates it if it is missing.");
   bind_gaps(b);

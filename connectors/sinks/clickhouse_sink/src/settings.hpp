@@ -45,6 +45,7 @@ struct Settings : BulkSettings, GapSettings {
   bool apply_truncates = true;
   bool create_tables = false;
   bool follow_migrations = false;
+  bool native_types = false;
   std::string checkpoint_table{};
   Secret token{};
 

@@ -25,8 +25,8 @@ void StateTable::create_if_missing() {
     const JsonValue rows = server_.select("EXISTS TABLE " + table);
     if (rows.begin() == rows.end() || (*rows.begin())["result"].text() != "1") {
       // Each commit reads one row and writes one. Small granules keep the queues of held tables out of that read.
-      server_.execute("CREATE TABLE IF NOT EXISTS " + table +
-                      " (id String, state String) ENGINE = ReplacingMergeTree ORDER BY id SETTINGS index_granularity = 16");
+      server_.execute("CREATE TABLE IF NOT EXISTS " + table + " (id String, state String) ENGINE = " +
+                      server_.engine("ReplacingMergeTree") + " ORDER BY id SETTINGS index_granularity = 16");
     }
     server_.insert(settings_.checkpoint_table, "", server_.new_token());
   });

@@ -4,9 +4,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
-#include <vector>
+#include <utility>
 
+#include "column_ddl.hpp"
 #include "type_map.hpp"
 
 namespace sluice::clickhouse_sink {
@@ -17,13 +17,6 @@ constexpr std::size_t kCreatedColumnsMax = 1000;
 constexpr std::chrono::seconds kKnownTableLifetime{10};
 // It differs from a mirror's comment, because a mirror may replace its own tables.
 constexpr std::string_view kRowTableComment = "Created by Sluice for inserts";
-// It holds every Int64.
-constexpr std::string_view kFractionType = "Nullable(Decimal(38, 18))";
-
-const Type* described_type(const TableSchema* schema, std::string_view field) {
-  const TableColumn* const column = schema != nullptr ? schema->find(field) : nullptr;
-  return column != nullptr && column->type.kind != TypeKind::kUnknown ? &column->type : nullptr;
-}
 
 bool has_fraction(JsonValue value) {
   return value.kind() == JsonKind::kNumber && value.text().find_first_of(".eE") != std::string_view::npos;
@@ -36,8 +29,7 @@ Type type_for_field(const TableSchema* schema, JsonValue field) {
   return {.kind = field.kind() == JsonKind::kNumber && field.as_int64() ? TypeKind::kInt64 : TypeKind::kString};
 }
 
-std::string column_definition(const TableSchema* schema, JsonValue field, bool is_key, std::size_t position) {
-  const std::string_view name = field.key();
+void check_new_column(std::string_view name, std::size_t position) {
   if (name.empty() || name.size() > 255 || std::ranges::any_of(name, [](char c) { return static_cast<unsigned char>(c) < ' '; })) {
     throw RecordError("clickhouse.rejected", fmt::format("the field \"{}\" cannot name a column", name.substr(0, 255)),
                       {.hint = "use 1 to 255 bytes without control characters"});
@@ -46,96 +38,147 @@ std::string column_definition(const TableSchema* schema, JsonValue field, bool i
     throw RecordError("clickhouse.rejected", fmt::format("the field {} would give its table more than {} columns", name, position),
                       {.hint = "remove fields with a transform, or add the column yourself"});
   }
-  return fmt::format("{} {}", quote_identifier(name), new_column_type({.type = type_for_field(schema, field), .key = is_key}));
 }
 
 // Empty unless the row has a value for every key column.
-std::vector<std::string> described_key(const TableSchema* schema, JsonValue row) {
+std::vector<std::string> described_key(const TableSchema* schema, JsonValue row, bool native) {
   std::vector<std::string> key;
   if (schema == nullptr) return key;
   for (const TableColumn& column : schema->columns) {
     if (!column.key) continue;
     if (!row[column.name].exists()) return {};
-    key.push_back(quote_identifier(column.name));
+    key.push_back(column.name);
   }
-  return key;
+  return native ? key_names(schema->columns) : key;
 }
 
 }  // namespace
 
+const Type* described_type(const TableSchema* schema, std::string_view field) {
+  const TableColumn* const column = schema != nullptr ? schema->find(field) : nullptr;
+  return column != nullptr && column->type.kind != TypeKind::kUnknown ? &column->type : nullptr;
+}
+
 TableCreator::KnownTable& TableCreator::find(const std::string& table) {
-  const auto now = std::chrono::steady_clock::now();
   const auto found = tables_.find(table);
-  if (found != tables_.end() && found->second.read_at + kKnownTableLifetime > now) return found->second;
+  const bool is_fresh = found != tables_.end() && found->second.read_at + kKnownTableLifetime > std::chrono::steady_clock::now();
+  return is_fresh ? found->second : read(table);
+}
+
+TableCreator::KnownTable& TableCreator::read(const std::string& table) {
   if (tables_.size() >= kKnownTablesMax) tables_.clear();
-  KnownTable known{.read_at = now};
-  const JsonValue rows =
-      server_.select(fmt::format("SELECT * FROM (SELECT name, type, is_in_sorting_key FROM system.columns WHERE database = {0} AND table = "
-                                 "{1}) AS c CROSS JOIN (SELECT comment FROM system.tables WHERE database = {0} AND name = {1}) AS t",
-                                 quote_literal(settings_.database), quote_literal(table)));
+  has_read_ = true;
+  KnownTable known{.read_at = std::chrono::steady_clock::now()};
+  const JsonValue rows = server_.select(
+      fmt::format("SELECT * FROM (SELECT name, type, comment, is_in_sorting_key FROM system.columns WHERE database = {0} AND table = {1}) "
+                  "AS c CROSS JOIN (SELECT comment AS table_comment FROM system.tables WHERE database = {0} AND name = {1}) AS t",
+                  quote_literal(settings_.database), quote_literal(table)));
   for (const JsonValue row : rows) {
-    known.columns[std::string(row["name"].text())] = {
-        .type = std::string(row["type"].text()),
-        .may_widen = row["comment"].text() == kRowTableComment && row["is_in_sorting_key"].text() != "1"};
+    const std::string name(row["name"].text());
+    const std::string_view type = row["type"].text();
+    const bool is_native = is_sinks_comment(row["comment"].text());
+    known.is_native = known.is_native || is_native;
+    known.columns[name].found = {
+        .name = name,
+        .type = parse_stored_type(type, commented_type(row["comment"].text())),
+        .not_null = is_native && !is_nullable(type),
+        .is_fixed = (!is_native && row["table_comment"].text() != kRowTableComment) || row["is_in_sorting_key"].text() == "1",
+        .native = std::string(type)};
   }
   return tables_[table] = std::move(known);
 }
 
 void TableCreator::create(const std::string& table, const TableSchema* schema, JsonValue row) {
-  std::vector<std::string> key = described_key(schema, row);
-  std::vector<std::string> columns;
-  std::set<std::string_view> names;
+  const std::vector<std::string> key = described_key(schema, row, settings_.native_types);
+  std::vector<TableColumn> columns;
   for (const JsonValue field : row) {
-    const bool is_key = std::ranges::count(key, quote_identifier(field.key())) > 0;
-    if (names.insert(field.key()).second) columns.push_back(column_definition(schema, field, is_key, columns.size()));
+    if (std::ranges::count(columns, field.key(), &TableColumn::name) > 0) continue;
+    check_new_column(field.key(), columns.size());
+    const TableColumn* const described = schema != nullptr ? schema->find(field.key()) : nullptr;
+    columns.push_back({.name = std::string(field.key()),
+                       .type = type_for_field(schema, field),
+                       .key = std::ranges::count(key, field.key()) > 0,
+                       .not_null = described != nullptr && described->not_null});
   }
   if (columns.empty()) throw RecordError("clickhouse.rejected", "cannot create the table " + table + " from a record without fields");
+  TableParts parts = table_parts(columns, settings_.native_types);
+  // The description orders the key, and the row orders the columns.
+  parts.key.resize(key.size());
+  std::ranges::transform(key, parts.key.begin(), quote_identifier);
   if (!settings_.id_column.empty()) {
-    columns.push_back(quote_identifier(settings_.id_column) + " String");
-    if (key.empty()) key.push_back(quote_identifier(settings_.id_column));
+    parts.columns.push_back(quote_identifier(settings_.id_column) + " String");
+    if (key.empty()) parts.key.push_back(quote_identifier(settings_.id_column));
   }
-  const std::string engine = key.empty() ? "MergeTree ORDER BY tuple() SETTINGS non_replicated_deduplication_window = 100"
-                                         : fmt::format("ReplacingMergeTree ORDER BY ({})", fmt::join(key, ", "));
-  server_.change_table(fmt::format("CREATE TABLE IF NOT EXISTS {} ({}) ENGINE = {} COMMENT {}", server_.qualify(table),
-                                   fmt::join(columns, ", "), engine, quote_literal(kRowTableComment)));
+  if (parts.key.empty()) parts.settings.emplace_back("non_replicated_deduplication_window = 100");
+  const std::string engine = server_.engine(parts.key.empty() ? "MergeTree" : "ReplacingMergeTree");
+  server_.change_table(create_statement(server_.qualify(table), parts, engine, kRowTableComment));
 }
 
-std::string TableCreator::changes_for(KnownTable& table, const TableSchema* schema, JsonValue row) const {
-  std::vector<std::string> changes;
+// They count as not null, because only a null in a row relaxes a column.
+std::vector<mirror::PlanColumn> TableCreator::unchecked_fields(const KnownTable& table, const TableSchema* schema, JsonValue row) const {
+  std::vector<mirror::PlanColumn> wanted;
   for (const JsonValue field : row) {
-    const auto found = table.columns.find(field.key());
-    if (found == table.columns.end()) {
-      if (settings_.ignore_unknown_fields) continue;
-      changes.push_back("ADD COLUMN IF NOT EXISTS " + column_definition(schema, field, false, table.columns.size() + changes.size()));
+    const auto want = [&](const Type& type) { wanted.push_back({.name = std::string(field.key()), .type = type, .not_null = true}); };
+    const auto known = table.columns.find(field.key());
+    if (known == table.columns.end()) {
+      if (!settings_.ignore_unknown_fields) want(type_for_field(schema, field));
       continue;
     }
-    KnownColumn& column = found->second;
-    if (!column.may_widen) continue;
-    const Type* const described = described_type(schema, field.key());
-    if (described != nullptr ? *described == column.checked : !has_fraction(field) || bare_type(column.type) != "Int64") continue;
-    const std::string type = described != nullptr ? common_column_type(column.type, *described) : std::string(kFractionType);
-    if (type != column.type) {
-      changes.push_back(fmt::format("MODIFY COLUMN {} {}", quote_identifier(field.key()), type));
-    } else if (described != nullptr) {
-      column.checked = *described;
+    const KnownColumn& column = known->second;
+    if (column.found.is_fixed) continue;
+    if (const Type* const described = described_type(schema, field.key())) {
+      if (*described != column.checked) want(*described);
+    } else if (has_fraction(field) && bare_type(column.found.native) == "Int64") {
+      want({.kind = TypeKind::kDecimal, .precision = 38, .scale = 18});  // holds every Int64
     }
   }
-  return fmt::to_string(fmt::join(changes, ", "));
+  return wanted;
 }
 
-bool TableCreator::prepare(const std::string& table, const Record& record, JsonValue row) {
-  const TableSchema* const schema = settings_.text_field.empty() ? schemas_.read(record) : nullptr;
-  const bool is_missing = find(table).columns.empty();
-  if (is_missing) {
+std::vector<std::string> TableCreator::plan_actions(const KnownTable& table, std::span<const mirror::PlanColumn> wanted) {
+  using Kind = mirror::ColumnStep::Kind;
+  const bool native = table.is_native;
+  const auto widen = [native](const mirror::PlanColumn& has, const mirror::PlanColumn& needs) {
+    return needs.type.kind == TypeKind::kUnknown ? has.type
+                                                 : common_stored_type(has.type, stored_type({.type = needs.type}, native), native);
+  };
+  mirror::FoundTable found;
+  for (const auto& entry : table.columns) found.columns.push_back(entry.second.found);
+  std::size_t count = found.columns.size();
+  std::vector<std::string> actions;
+  for (const mirror::ColumnStep& step : mirror::plan({}, wanted, found, {.widen = widen}).steps) {
+    if (step.kind == Kind::kAdd) {
+      check_new_column(step.name, count++);
+      actions.push_back(add_column_actions(step.name, step.type, native));
+    } else if (step.kind == Kind::kRetype) {
+      actions.push_back("MODIFY COLUMN " + column_definition({.name = step.name, .type = step.type}, !step.found->not_null, native));
+    } else {
+      actions.push_back(relax_action(step.name, step.found->native));
+    }
+  }
+  return actions;
+}
+
+void TableCreator::provide(const std::string& table, std::span<const mirror::PlanColumn> wanted) {
+  KnownTable& known = find(table);
+  if (plan_actions(known, wanted).empty()) {
+    for (const mirror::PlanColumn& column : wanted) known.columns.at(column.name).checked = column.type;
+    return;
+  }
+  // A plan for an old definition could undo another worker's change.
+  const std::vector<std::string> actions = plan_actions(read(table), wanted);
+  tables_.erase(table);
+  if (!actions.empty()) server_.change_table(fmt::format("ALTER TABLE {} {}", server_.qualify(table), fmt::join(actions, ", ")));
+}
+
+bool TableCreator::prepare(const std::string& table, const TableSchema* schema, JsonValue row) {
+  if (find(table).columns.empty()) {
     tables_.erase(table);
     create(table, schema, row);
   }
   // Another worker may have created the table with other columns.
-  const std::string changes = changes_for(find(table), schema, row);
-  if (changes.empty()) return is_missing;
-  tables_.erase(table);
-  server_.change_table(fmt::format("ALTER TABLE {} {}", server_.qualify(table), changes));
-  return true;
+  if (const auto wanted = unchecked_fields(find(table), schema, row); !wanted.empty()) provide(table, wanted);
+  return std::exchange(has_read_, false);
 }
 
 }  // namespace sluice::clickhouse_sink

@@ -4,44 +4,53 @@
 #include <chrono>
 #include <functional>
 #include <map>
+#include <span>
 #include <string>
-#include <string_view>
+#include <vector>
 
-#include <sluice/change/table_schema.hpp>
+#include <sluice/change/table.hpp>
+#include <sluice/mirror/column_plan.hpp>
 
 #include "server.hpp"
 
 namespace sluice::clickhouse_sink {
 
-// Creates tables and columns for the rows of insert mode. One thread at a time.
+// Null unless the description gives the field a type.
+[[nodiscard]] const Type* described_type(const TableSchema* schema, std::string_view field);
+
+// Creates the tables of insert mode, and carries out the column planner's steps. One thread at a time.
+//
+// Its functions throw as Server::change_table does, and RecordError for a field that cannot become a column.
 class TableCreator {
  public:
   TableCreator(const Settings& settings, Server& server) : settings_(settings), server_(server) {}
 
-  // Gives the table a column for each field of `row`. Returns true if it has changed the table. Throws as Server::change_table does, and
-  // RecordError for a field that cannot become a column.
-  [[nodiscard]] bool prepare(const std::string& table, const Record& record, JsonValue row);
+  // Gives the table a column for each field of `row`. Returns true if it has read the definition, which may have changed.
+  [[nodiscard]] bool prepare(const std::string& table, const TableSchema* schema, JsonValue row);
+  // Adds, widens or relaxes these columns. An unknown type widens nothing.
+  void provide(const std::string& table, std::span<const mirror::PlanColumn> wanted);
 
  private:
   struct KnownColumn {
-    std::string type{};
-    bool may_widen = false;  // the sink created the table, and the column is outside its key
-    Type checked{};          // the last described type that it was found to hold
+    mirror::PlanColumn found{};
+    Type checked{};  // the last type that the planner was given for it
   };
   struct KnownTable {
     std::map<std::string, KnownColumn, std::less<>> columns{};  // empty if the table is missing
+    bool is_native = false;
     std::chrono::steady_clock::time_point read_at{};
   };
 
   [[nodiscard]] KnownTable& find(const std::string& table);
+  [[nodiscard]] KnownTable& read(const std::string& table);
   void create(const std::string& table, const TableSchema* schema, JsonValue row);
-  // The actions of an ALTER TABLE, separated by commas.
-  [[nodiscard]] std::string changes_for(KnownTable& table, const TableSchema* schema, JsonValue row) const;
+  [[nodiscard]] std::vector<mirror::PlanColumn> unchecked_fields(const KnownTable& table, const TableSchema* schema, JsonValue row) const;
+  [[nodiscard]] static std::vector<std::string> plan_actions(const KnownTable& table, std::span<const mirror::PlanColumn> wanted);
 
   const Settings& settings_;
   Server& server_;
-  TableSchemaReader schemas_;
   std::map<std::string, KnownTable> tables_;
+  bool has_read_ = false;
 };
 
 }  // namespace sluice::clickhouse_sink

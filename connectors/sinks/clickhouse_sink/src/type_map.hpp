@@ -1,25 +1,44 @@
 // SPDX-License-Identifier: Apache-2.0
-// Maps the types of source columns to ClickHouse's.
+// Maps the types of source columns to ClickHouse's. A stored type is the Type that stands for one of ClickHouse's.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <string_view>
 
-#include <sluice/change/table_schema.hpp>
+#include <sluice/change/table.hpp>
+#include <sluice/values/storage.hpp>
 
 namespace sluice::clickhouse_sink {
 
-// The type of a new column. It is String if no other type holds every value exactly.
-[[nodiscard]] std::string new_column_type(const TableColumn& column);
+[[nodiscard]] inline bool is_nested(const Type& type) {
+  return type.kind >= TypeKind::kList;
+}
+[[nodiscard]] bool has_bytes(const Type& type);
+
+// The stored type of a new column. Without `native`, it is a string unless another type holds every value exactly.
+[[nodiscard]] Type stored_type(const TableColumn& column, bool native);
+// A nested type is never Nullable.
+[[nodiscard]] std::string spell_type(const Type& stored, bool nullable);
+// The nearest stored type, or kOther. A String is binary where `source` is.
+[[nodiscard]] Type parse_stored_type(std::string_view text, const Type& source = {});
 // Removes Nullable and LowCardinality.
 [[nodiscard]] std::string_view bare_type(std::string_view type);
+[[nodiscard]] bool is_nullable(std::string_view type);
 
-// The type for a column outside the key that holds both its current values and those of `type`.
-[[nodiscard]] std::string common_column_type(std::string_view current, const Type& type);
+// How to decode values of the type `source` for a column.
+struct StorageOptions {
+  bool has_all_years = false;  // and not only 1900 to 2299
+  bool has_database_text = true;
+};
+[[nodiscard]] values::Storage storage_of(const Type& stored, const Type& source, StorageOptions options);
 
-// The type that a column needs after its source has changed from `before` to `after`. That is `current` if it fits, and nothing if the
-// stored values cannot be converted. `is_own`: the sink has chosen `current`.
-[[nodiscard]] std::optional<std::string> changed_column_type(std::string_view current, const Type& before, const Type& after, bool is_own);
+// The stored type for a column of insert mode that must hold the values of two stored types.
+[[nodiscard]] Type common_stored_type(const Type& has, const Type& needs, bool native);
+
+// The type that a mirror's column needs after its source has changed from `before` to `after`. That is `current` if it fits, and nothing if
+// the stored values cannot be converted. `is_own`: the sink has chosen `current`.
+[[nodiscard]] std::optional<std::string> changed_column_type(std::string_view current, const TableColumn& before, const TableColumn& after,
+                                                             bool is_own, bool native);
 
 }  // namespace sluice::clickhouse_sink

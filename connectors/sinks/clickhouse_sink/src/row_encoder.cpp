@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "row_encoder.hpp"
+
+#include <algorithm>
+
+#include "column_ddl.hpp"
+#include "table_creator.hpp"
+
+namespace sluice::clickhouse_sink {
+namespace {
+
+constexpr std::size_t kCachedStoragesMax = 4096;
+
+bool lacks_value(JsonValue field) {
+  return !field.exists() || field.is_null();
+}
+
+// The server would misread even an undescribed field for such a column, or a missing one.
+bool always_needs_decoding(const Column& column) {
+  return (is_nested(column.stored) || column.stored.kind == TypeKind::kBinary || column.needs_value()) && is_sinks_comment(column.comment);
+}
+
+}  // namespace
+
+std::string& RowEncoder::begin_member(std::string_view name) {
+  if (!members_.empty()) members_ += ',';
+  append_json_string(name, members_);
+  return members_ += ':';
+}
+
+values::Fit RowEncoder::decode(const std::string& name, const Column& column, JsonValue field) {
+  static const Type kUndescribed;
+  const Type* const described = described_type(schema_, name);
+  const Type& source = described != nullptr ? *described : kUndescribed;
+  const bool has_database_text = schema_ != nullptr && schema_->has_database_text;
+  if (storages_.size() >= kCachedStoragesMax) storages_.clear();
+  CachedStorage& cached = storages_[name];
+  if (cached.stored != column.stored || cached.source != source || cached.has_database_text != has_database_text) {
+    cached = {column.stored, source, has_database_text,
+              storage_of(column.stored, source, {.has_all_years = server_.stores_all_years(), .has_database_text = has_database_text})};
+  }
+  return decoder_.decode(field, cached.storage, has_database_text, value_);
+}
+
+void RowEncoder::check(std::string_view name, JsonValue value) {
+  if (table_->check_loss(name, value) == Loss::kNull) defaulted_ = name;
+}
+
+void RowEncoder::add_original(const std::string& name, JsonValue field, values::Fit fit) {
+  const std::string original = values::original_column(name);
+  const bool has_column = table_->columns.contains(original);
+  if (fit != values::Fit::kExact) {
+    misfits_.emplace_back(name, fit);
+    if (!has_column) needs_.push_back({.name = original, .type = {.kind = TypeKind::kString}});
+  }
+  // The source's own original is closer to the truth.
+  if (!has_column || !lacks_value(row_[original])) return;
+  if (fit == values::Fit::kExact) {
+    begin_member(original) += "null";
+    return;
+  }
+  std::string text = field.exists() ? "" : "null";
+  if (field.exists()) values::append_original(field, text);
+  append_json_string(text, begin_member(original));
+}
+
+void RowEncoder::add_native(const std::string& name, const Column& column, JsonValue field) {
+  const values::Fit fit = decode(name, column, field);
+  const bool needs_null = value_.is_null() && !is_nullable(column.type);
+  if ((fit != values::Fit::kExact || needs_null) && column.comment.starts_with(kKeyComment)) throw values::key_misfit(table_->name, name);
+  if (needs_null) needs_.push_back({.name = name});
+  const std::size_t start = begin_member(name).size();
+  values::append_json(value_, values::JsonStyle::kEvent, members_);
+  if (!column.has_usual_type) check(name, document_.parse(std::string_view(members_).substr(start)));
+  // The originals of a nested column can have a default.
+  if (fit != values::Fit::kExact || is_nested(column.stored)) add_original(name, field, fit);
+}
+
+// Converts PostgreSQL's text. The server rejects any that does not fit.
+bool RowEncoder::add_owners_array(const std::string& name, const Column& column, JsonValue field) {
+  if (!settings_.native_types || column.stored.kind != TypeKind::kList || field.kind() != JsonKind::kString) return false;
+  if (decode(name, column, field) != values::Fit::kExact) return false;
+  const std::size_t start = begin_member(name).size();
+  values::append_json(value_, values::JsonStyle::kEvent, members_);
+  check(name, document_.parse(std::string_view(members_).substr(start)));
+  return true;
+}
+
+void RowEncoder::add_field(JsonValue field) {
+  if (field.is_null() && field.key().starts_with(values::kOriginalPrefix)) return;
+  if (const auto found = table_->columns.find(field.key()); found != table_->columns.end()) {
+    const auto& [name, column] = *found;
+    if (is_sinks_comment(column.comment) && column.stored.kind != TypeKind::kOther) {
+      const bool is_special = field.is_null() || is_nested(column.stored) || column.stored.kind == TypeKind::kBinary;
+      if (is_special || described_type(schema_, name) != nullptr) return add_native(name, column, field);
+    } else if (add_owners_array(name, column, field)) {
+      return;
+    }
+  }
+  check(field.key(), field);
+  field.append_json(begin_member(field.key()));
+}
+
+std::vector<mirror::PlanColumn> RowEncoder::encode(const Table& table, const TableSchema* schema, JsonValue row) {
+  table_ = &table;
+  schema_ = schema;
+  row_ = row;
+  members_.clear();
+  defaulted_ = {};
+  needs_.clear();
+  misfits_.clear();
+  const auto is_special = [](const auto& entry) { return always_needs_decoding(entry.second); };
+  if (schema != nullptr ? !table.is_native && !settings_.native_types
+                        : !table.is_native || std::ranges::none_of(table.columns, is_special)) {
+    for (const JsonValue field : row) check(field.key(), field);
+    return {};
+  }
+  for (const JsonValue field : row) add_field(field);
+  for (const auto& [name, column] : table.columns) {
+    if (always_needs_decoding(column) && !row[name].exists()) add_native(name, column, {});
+  }
+  if (!needs_.empty()) return needs_;
+  for (const auto& [name, fit] : misfits_) report_.add(table.name, name, fit);
+  return {};
+}
+
+}  // namespace sluice::clickhouse_sink

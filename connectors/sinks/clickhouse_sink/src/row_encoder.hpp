@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <sluice/mirror/column_plan.hpp>
+#include <sluice/values/decoder.hpp>
+#include <sluice/values/misfit_report.hpp>
+
+#include "server.hpp"
+#include "table.hpp"
+
+namespace sluice::clickhouse_sink {
+
+// Converts the rows of insert mode for columns with native types. One thread at a time.
+class RowEncoder {
+ public:
+  RowEncoder(const Settings& settings, const Context& context, Server& server) : settings_(settings), server_(server), report_(context) {}
+
+  // Returns the columns that must first be added or become Nullable. If there are none, it has reported the values that do not fit.
+  // Throws RecordError.
+  [[nodiscard]] std::vector<mirror::PlanColumn> encode(const Table& table, const TableSchema* schema, JsonValue row);
+  // The row's JSON without its braces. Empty if the row needs no conversion.
+  [[nodiscard]] const std::string& members() const { return members_; }
+  // A column in which the server will store its default instead of a null. Empty if there is none.
+  [[nodiscard]] std::string_view defaulted_column() const { return defaulted_; }
+
+ private:
+  struct CachedStorage {
+    Type stored{};
+    Type source{};
+    bool has_database_text = false;
+    values::Storage storage{};
+  };
+
+  [[nodiscard]] values::Fit decode(const std::string& name, const Column& column, JsonValue field);
+  void check(std::string_view name, JsonValue value);
+  void add_field(JsonValue field);
+  void add_native(const std::string& name, const Column& column, JsonValue field);
+  [[nodiscard]] bool add_owners_array(const std::string& name, const Column& column, JsonValue field);
+  void add_original(const std::string& name, JsonValue field, values::Fit fit);
+  [[nodiscard]] std::string& begin_member(std::string_view name);
+
+  const Settings& settings_;
+  Server& server_;
+  values::MisfitReport report_;
+  values::Decoder decoder_;
+  values::Value value_;
+  JsonDocument document_;
+  std::map<std::string, CachedStorage> storages_;  // by column name
+
+  // Of the current row.
+  const Table* table_ = nullptr;
+  const TableSchema* schema_ = nullptr;
+  JsonValue row_;
+  std::string members_;
+  std::string_view defaulted_;
+  std::vector<mirror::PlanColumn> needs_;
+  std::vector<std::pair<std::string_view, values::Fit>> misfits_;
+};
+
+}  // namespace sluice::clickhouse_sink

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "server.hpp"
+#include "table.hpp"
+
+namespace sluice::clickhouse_sink {
+
+// With `table = "{plain_name}"`, keeps the name that `{topic}` would give working, as a view. One thread at a time.
+class TopicViews {
+ public:
+  TopicViews(const Settings& settings, const Context& context, Server& server) : settings_(settings), context_(context), server_(server) {}
+
+  // Returns `topic` if a table has that name, and otherwise `table`, which then needs a view.
+  [[nodiscard]] std::string choose_name(std::string table, std::string_view topic);
+  // Gives the table's views its current columns.
+  void update(const Table& table);
+  void drop(const std::string& table);
+  [[nodiscard]] bool has_views() const { return uses_plain_names_ && settings_.create_tables; }
+
+ private:
+  struct Views {
+    std::set<std::string> topics{};
+    std::string comment{};  // as last written or read; it identifies the table and its columns
+  };
+
+  // The comments of the table's views by name, with an empty one for each that is missing.
+  [[nodiscard]] std::map<std::string, std::string> list(const std::string& table);
+  void change(const std::string& view, const std::string& statement);
+
+  const Settings& settings_;
+  const Context& context_;
+  Server& server_;
+  const bool uses_plain_names_ = settings_.table == "{plain_name}";
+  std::map<std::string, bool, std::less<>> is_table_;  // by topic
+  std::map<std::string, Views> views_;                 // by table
+};
+
+}  // namespace sluice::clickhouse_sink

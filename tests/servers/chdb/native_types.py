@@ -1,0 +1,236 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The tests of clickhouse_sink in edition 2. adapter.py has their helpers."""
+import json
+import random
+import urllib.error
+import urllib.request
+from urllib.parse import unquote_plus
+
+from tests.servers.tracked_mirror import UNCHANGED, event, reload
+from tests.support.postgres_server import Postgres
+from tests.support.quiet_server import QuietHandler, QuietServer
+from tests.support.seed import choose_seed
+
+EDITION = "edition = 2"
+MIRROR = "_version UInt64, _deleted UInt8) ENGINE = ReplacingMergeTree(_version, _deleted) ORDER BY"
+
+
+def described(schema, **row):
+    return {"payload": json.dumps(row), "headers": [{"name": "sluice.schema", "value": schema}]}
+
+
+def with_columns(record, **columns):
+    return record | {"headers": [h | {"value": json.dumps(columns)} if h["name"] == "postgres.columns" else h for h in record["headers"]]}
+
+
+class NativeTypeTests:
+    def capture(self, script, table="{plain_name}"):
+        postgres = self.enterContext(Postgres())
+        postgres.sql("postgres", script)
+        self.daemon.define("capture", "postgres_cdc_source",
+                           {"connection": postgres.uri("postgres"), "tables": ["public.*"], "mirror_protocol": 3}, EDITION)
+        self.daemon.define(self.name, self.plugin, self.settings(table) | {"mode": "cdc"}, f"{EDITION}\nrequest_snapshots = true",
+                           topics='topic_pattern = "public.*"')
+        self.wait_until_verified()
+
+        def change(statements):
+            postgres.sql("postgres", statements)
+            self.wait_until_verified()
+
+        return change
+
+    def types(self, table="t"):
+        lines = self.server.query(f"SELECT name, type FROM system.columns WHERE database = '{self.name}' AND table = '{table}' FORMAT TSVRaw")
+        return dict(line.split("\t") for line in lines.splitlines() if not line.startswith("_"))
+
+    def subjects(self, code):
+        return {found["subject"] for found in self.status()["conditions"] if found["code"] == code}
+
+    def front(self, rewrite=lambda body: body):
+        """The URL of a proxy, and the list of its requests."""
+        seen, url, opener = [], self.server.url, urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+        class Handler(QuietHandler):
+            def do_POST(self):
+                body = self.read_body().decode()
+                seen.append(unquote_plus(self.path) + body)
+                try:
+                    response = opener.open(urllib.request.Request(url + self.path, rewrite(body).encode(),
+                                                                  {"Authorization": self.headers["Authorization"]}))
+                except urllib.error.HTTPError as error:
+                    response = error
+                with response:
+                    content = response.read()
+                self.send_response(response.status)
+                self.send_header("Content-Length", len(content))
+                self.end_headers()
+                self.wfile.write(content)
+
+        proxy = QuietServer(Handler)
+        self.addCleanup(proxy.stop)
+        return proxy.url.removesuffix("/records"), seen
+
+    def test_native_inserts_keep_their_types_and_each_original(self):
+        schema = "key(b, a) struct<a: int32, b: string, n: decimal, raw: binary, at: timestamptz, doc: json, m: map<list<binary>>, s: struct<{}>{}>"
+        first, second = schema.format("x: int32", ""), schema.format('"y`": binary, x: int64', ", tags: list<string>")
+        self.connect(self.settings() | {"id_column": "_id"}, EDITION)
+        self.deliver([described(first, a=1, b=None, n=n, raw="/wA=", at="2024-01-02T03:04:05+01:00", doc="'\\", m={"k": ["/w=="]}, s={"x": 1})
+                      for n in (1, 9.5)])
+        self.deliver([described(second, a=2, b="b", n="NaN", raw="!", at="infinity", doc={"k": 1}, s={"y`": "/g==", "x": 2**40}, tags=[]),
+                      described(second, a="word", b="b")])
+        self.assertEqual(self.select("a, b, n, hex(raw), toString(at), doc, hex(m['k'][1]), s.1, hex(s.2), tags", "t FINAL ORDER BY a"),
+                         [[1, None, 9.5, "FF00", "2024-01-02 02:04:05.000000", json.dumps("'\\"), "FF", 1, None, []],
+                          [2, "b", None, None, "9999-12-31 23:59:59.999999", '{"k":1}', None, 2**40, "FE", []]])
+        self.assertEqual(self.select(", ".join(f"_sluice_original_{name}" for name in ("n", "raw", "at", "m", "tags")), "t FINAL ORDER BY a"),
+                         [[None, None, None, None, "null"], ["NaN", "!", "infinity", "null", None]])
+        self.assertIn("ORDER BY (b, a)", self.server.query(f"SHOW CREATE {self.name}.t"))
+        self.assertEqual((self.subjects("value.replaced"), self.dead_lettered()), ({"t.n", "t.raw", "t.at"}, 1))
+
+    def test_native_inserts_relax_columns_and_keep_the_topics_name(self):
+        def send(count, **row):
+            header = {"name": "postgres.columns", "value": json.dumps({name: [23, -1, 0, 23, -1, 1, 0] for name in "abc"})}
+            self.daemon.command("produce", "test/page-views", stdin=json.dumps({"payload": json.dumps(row), "headers": [header]}))
+            self.wait(lambda: self.progress() == count, "the row")
+
+        self.daemon.command("topic", "create", "test/page-views")
+        self.daemon.define(self.name, self.plugin, self.settings("{plain_name}"), EDITION, topics='topic = "page-views"')
+        send(1, a=1, b=1, c=1)
+        self.assertEqual(set(self.types("page_views").values()), {"Int32"})
+        send(2, a=2, b=None, d="new")
+        self.assertEqual(self.types("page_views")["a"], "Int32")
+        self.assertEqual((self.select("a, b, c, d", "`page-views` ORDER BY a"), self.conditions()), ([[1, 1, 1, None], [2, None, None, "new"]], {}))
+
+    def test_native_inserts_leave_an_older_table_its_types(self):
+        self.connect(self.settings() | {"create_tables": True})
+        self.deliver([described("struct<n: decimal, raw: binary>", n=1.5, raw="/w==")])
+        self.server.query(f"ALTER TABLE {self.name}.t ADD COLUMN mine Array(UInt8)")
+        self.connect(self.settings(), EDITION)
+        schema = "struct<n: decimal, raw: binary, tags: list<int32>, mine: list<int32>>"
+        self.daemon.produce([described(schema, n=2.5, raw="/w==", tags=[1], mine=mine) for mine in ("{256}", "{7}")])
+        self.wait(lambda: len(self.select("n")) == 2, "the row")
+        self.assertEqual(self.select("n, raw, tags, mine", "t ORDER BY n"), [["1.5", "/w==", None, []], ["2.5", "/w==", "[1]", [7]]])
+
+    def check_odd_values(self, key):
+        change = self.capture(rf"""
+            CREATE TABLE items (id int NOT NULL, raw bytea NOT NULL, price numeric(12, 2) NOT NULL, n numeric, at timestamp, day date, list int[],
+                                reals float8[], raws bytea[], big bytea, code varchar(20));
+            ALTER TABLE items ALTER big SET STORAGE EXTERNAL, {key};
+            INSERT INTO items VALUES (1, '\xff00', 37.37, 9.5, '1800-01-01', '2024-02-29', '{{1,NULL}}', '{{NaN,-Infinity,0.1}}',
+                                      ARRAY['\xfe'::bytea, NULL], decode(repeat('fd', 4000), 'hex'), '202401127');
+            INSERT INTO items (id, raw, price) SELECT n, int4send(n), 73.73 FROM generate_series(10, 1500) n""")
+        self.assertLessEqual({"id": "Int32", "price": "Decimal(12, 2)", "n": "Nullable(Decimal(76, 20))", "list": "Array(Nullable(Int32))"}.items(),
+                             self.types("items").items())
+        change("""INSERT INTO items VALUES (2, '', 'NaN', 1e-30, 'infinity', '0044-03-15 BC', '{{1},{2}}'),
+                                           (3, '', 1, 1e60, '20000-01-01', '-infinity', '[0:0]={5}');
+                  UPDATE items SET n = 100 WHERE id = 1; UPDATE items SET id = id + 3 WHERE id < 4; DELETE FROM items WHERE id = 10""")
+        self.assertEqual(self.select("price, n, toString(day), list, _sluice_original_list", "items FINAL WHERE id < 11 ORDER BY id"),
+                         [[37.37, 100, "2024-02-29", [1, None], None], [None, 0, "0001-01-01", [], "{{1},{2}}"],
+                          [1, None, "0001-01-01", [5], "[0:0]={5}"]])
+        self.assertEqual(self.select("hex(raw), hex(raws[1]), length(big), code", "items FINAL WHERE id = 4"), [["FF00", "FE", 4000, "202401127"]])
+        self.assertEqual(self.subjects("value.replaced"), {f"items.{name}" for name in ("price", "n", "at", "day", "list")})
+        change("ALTER TABLE items ADD tags text[]; ALTER TABLE items RENAME list TO numbers; UPDATE items SET tags = '{}' WHERE id = 4")
+        self.assertEqual(self.select("_sluice_original_tags", "items FINAL WHERE id < 6 ORDER BY id"), [[None], ["null"]])
+        change("ALTER TABLE items ALTER numbers TYPE bigint[]; UPDATE items SET numbers = '{5000000000}' WHERE id = 4")
+        change("ALTER TABLE items ALTER n TYPE text, ALTER big TYPE text; UPDATE items SET n = 'x' WHERE id = 4")
+        self.assertEqual({found["code"] for found in self.status()["conditions"]}, {"value.rounded", "value.replaced"})
+
+    def test_native_mirror_keeps_odd_values(self):
+        self.check_odd_values("ADD PRIMARY KEY (raw, id)")
+        self.assertIn("ORDER BY (raw, id)", self.server.query(f"SHOW CREATE {self.name}.items"))
+
+    def test_native_mirror_keeps_odd_values_without_a_key(self):
+        self.check_odd_values("REPLICA IDENTITY FULL")
+
+    def test_native_mirror_takes_a_null_in_a_composite_key(self):
+        def change(commit, op, key, n, big="a"):
+            record = with_columns(event(commit, op, key, n=n, big=big), id=[20, -1, 1], n=[20, -1, 1], big=[25, -1, 0])
+            return record | {"key": json.dumps({"id": key, "n": n})}
+
+        self.connect(self.settings() | {"mode": "cdc"}, EDITION)
+        self.deliver([change(1, "c", 1, None), change(2, "c", 1, 0), change(3, "c", 2, None), change(4, "c", None, 1)])
+        self.deliver([change(5, "u", 1, None, UNCHANGED), change(6, "d", 2, None), change(7, "u", None, 1, "b")])
+        self.assertEqual((self.select("id, n, big", "t FINAL ORDER BY id, n"), self.conditions()), ([[1, 0, "a"], [1, None, "a"], [None, 1, "b"]], {}))
+
+    def test_native_mirror_moves_rows_in_a_longer_sorting_key(self):
+        choose, rows, commits = random.Random(choose_seed()), {}, iter(range(1, 1000))
+
+        def change():
+            key, n, commit = choose.randint(1, 8), choose.randrange(3), next(commits)
+            if key not in rows:
+                rows[key] = n, str(commit)
+                return event(commit, "c", key, n=n, big=str(commit))
+            if choose.random() < 0.3:
+                del rows[key]
+                return event(commit, "d", key)
+            rows[key] = n, rows[key][1]
+            return event(commit, "u", key, n=n, big=UNCHANGED)
+
+        settings = self.table(f"(id Int64, n Int64, big String, twice MATERIALIZED 2 * n, {MIRROR} (twice, length(big), id) PARTITION BY n")
+        self.connect(settings | {"mode": "cdc", "max_request_size": "1KiB"}, EDITION)
+        for _ in range(4):
+            self.deliver([change() for _ in range(25)])
+            self.assertCountEqual(self.select("id, n, big", "t FINAL"), [[key, *row] for key, row in rows.items()])
+        # An interrupted move leaves a row twice.
+        self.server.query(f"INSERT INTO {self.name}.t VALUES (9, 2, 'old', 1, 0), (9, 1, 'new', 2, 0)")
+        self.deliver([event(1000, "u", 9, n=0, big=UNCHANGED)])
+        self.assertEqual(self.select("n, big", "t FINAL WHERE id = 9"), [[0, "new"]])
+        self.deliver(reload(1001, {9: (1, "last")}))
+        self.assertEqual((self.select("id, n, big", "t FINAL"), self.conditions()), ([[9, 1, "last"]], {}))
+
+    def test_native_mirror_uses_the_owners_table_under_the_topics_name(self):
+        self.table(f"(id Int32, tenant Nullable(Int32), tags Array(String), {MIRROR} (tenant, id) SETTINGS allow_nullable_key = 1", "public.items")
+        change = self.capture("CREATE TABLE items (id int PRIMARY KEY, tenant int, tags text[]);"
+                              "INSERT INTO items SELECT n, nullif(n % 2, 0), ARRAY['a', 'b c'] FROM generate_series(1, 6000) n")
+        change("UPDATE items SET tenant = 7 WHERE id < 3; DELETE FROM items WHERE id = 3; UPDATE items SET id = 0 WHERE id = 2")
+        self.assertEqual(self.select("id, tenant, tags[2]", "`public.items` FINAL WHERE id < 4 ORDER BY id"), [[0, 7, "b c"], [1, 7, "b c"]])
+        self.assertEqual((self.types("items"), self.conditions()), ({}, {}))
+
+    def test_native_mirror_keeps_the_view_and_the_owners_additions_through_migrations(self):
+        change = self.capture("CREATE TABLE items (id int PRIMARY KEY, day date NOT NULL, n int, gone int);"
+                              "INSERT INTO items VALUES (1, '2100-01-01', 1), (2, '2100-01-01', 2)")
+        self.server.query(f"SYSTEM STOP MERGES {self.name}.items")
+        change("ALTER TABLE items ADD note text; UPDATE items SET note = 'x'; DELETE FROM items WHERE id = 2")
+        for final in "", "FINAL":
+            self.assertEqual(self.select("id, note", f"`public.items` {final}"), [[1, "x"]])
+        self.server.query(f"SYSTEM START MERGES {self.name}.items")
+        self.server.query(f"ALTER TABLE {self.name}.items ADD COLUMN mine String DEFAULT ',)', ADD COLUMN bare Nullable(Int32), "
+                          "ADD INDEX by_n n TYPE minmax, ADD INDEX by_gone gone TYPE minmax, MODIFY COLUMN n CODEC(ZSTD(3)), MODIFY TTL toDate(day)")
+        self.restart_daemon()
+        change("ALTER TABLE items DROP CONSTRAINT items_pkey, ALTER id TYPE bigint, ADD PRIMARY KEY (id, day), DROP gone; UPDATE items SET id = 2^40")
+        definition = self.server.query(f"SHOW CREATE {self.name}.items")
+        for kept in "INDEX by_n", "ZSTD(3)", "TTL toDate(day)", "`bare`":
+            self.assertIn(kept, definition)
+        self.assertNotIn("gone", definition)
+        self.assertIn("additions: ADD INDEX by_gone", str(self.conditions()["clickhouse.definition_lost"]))
+        self.assertEqual(self.select("id, mine", "`public.items` FINAL"), [[2**40, ",)"]])
+        change("ALTER TABLE items RENAME TO goods; UPDATE goods SET n = 5")
+        self.assertEqual(self.server.query(f"SHOW TABLES FROM {self.name}").split(), ["goods", "public.goods", "sluice_checkpoints"])
+
+    def test_native_mirror_writes_its_state_once_for_all_tables(self):
+        url, seen = self.front()
+        names = [f"t{n}" for n in range(5)]
+        for name in names:
+            self.daemon.command("topic", "create", f"test/public.{name}")
+        settings = self.settings("{plain_name}") | {"url": url, "mode": "cdc", "insert_interval": "1m", "insert_rows": len(names)}
+        for commit in 1, 2:
+            for name in names:
+                record = event(commit, "c", commit, {"id": name, "name": name}, n=1, big="a")
+                self.daemon.command("produce", f"test/public.{name}", stdin=json.dumps(record))
+            seen.clear()
+            if commit == 1:
+                self.daemon.define(self.name, self.plugin, settings, EDITION, topics='topic_pattern = "public.*"')
+            else:
+                self.daemon.command("connector", "resume", self.name)
+            self.wait(lambda commit=commit: self.progress() == commit * len(names), "the rows")
+            self.daemon.command("connector", "pause", self.name)
+        inserts = [request for request in seen if "INSERT INTO" in request]
+        self.assertEqual(["sluice_checkpoints" in request for request in inserts], [False] * len(names) + [True])
+
+    def test_native_mirror_replicates_its_tables_in_a_replicated_database(self):
+        """The embedded engine has no Keeper, so this checks only the requests."""
+        url, seen = self.front(lambda body: body.replace("= Replicated", "= ").replace("SELECT engine FROM", "SELECT 'Replicated' engine FROM"))
+        self.connect(self.settings() | {"url": url, "mode": "cdc"}, EDITION)
+        self.deliver([event(1, "c", 1, n=1, big="a")])
+        self.assertEqual(["ENGINE = ReplicatedReplacingMergeTree" in request for request in seen if "CREATE TABLE" in request], [True, True])
+        for setting in "select_sequential_consistency=1", "insert_quorum=auto", "insert_quorum_parallel=0":
+            self.assertIn(setting, seen[-1])
