@@ -32,7 +32,6 @@ os.environ["PATH"] = f"{PYTHON.parent}:{os.environ['PATH']}"
 
 class Adapter(Destination):
     plugin = "iceberg_sink"
-    connector_options = {"batching": {"flush_interval": "200ms"}}
     daemon_options = {"plugins": {"python": str(PYTHON)}}
 
     def settings(self):

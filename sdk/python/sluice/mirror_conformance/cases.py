@@ -121,7 +121,9 @@ CASES = (
          _each(_TYPES.format("wall timestamp, moment timestamptz, raw bytea, doc jsonb, uid uuid") + _TYPED_ROWS.format(1, _POSTGRES_BYTES),
                _TYPES.format("wall datetime(6), moment timestamp(6) NULL, raw blob, doc json, uid char(36)") + _TYPED_ROWS.format(1, _MYSQL_BYTES)),
          _each(_TYPED_ROWS.format(2, _POSTGRES_BYTES), _TYPED_ROWS.format(2, _MYSQL_BYTES)), "UPDATE $t SET small = 1, id = id + 100;"),
-    Case("large_event", _BIG, "INSERT INTO $t VALUES (4, repeat('large é ', 120000), 0);", "UPDATE $t SET n = 1, id = 5 WHERE id = 4;"),
+    # A control character takes six bytes in JSON, so the event of row 6 exceeds the limit of 8 MiB.
+    Case("large_event", _BIG, "INSERT INTO $t VALUES (4, repeat('large é ', 120000), 0), (6, repeat(concat('é ', repeat('\x02', 99)), 14200), 0);",
+         "UPDATE $t SET n = 1, id = 5 WHERE id = 4;"),
     Case("crash", _TABLE + _rows(500),
          crashes=[_churn(1000, "v") + "ALTER TABLE $t RENAME COLUMN v TO w;" + _churn(1100, "w"),
                   _churn(1200, "w") + "ALTER TABLE $t ADD active int NOT NULL DEFAULT 7;" + _churn(1300, "w")]),

@@ -36,7 +36,7 @@ class Destination(abc.ABC):
 
     @abc.abstractmethod
     def rows(self, table: str) -> Iterable[Row]:
-        """The rows that a reader sees, without the columns that the sink adds. A null equals a missing field."""
+        """The rows that a reader sees, with no added columns other than `_sluice_original_NAME`. A null equals a missing field."""
 
     @abc.abstractmethod
     def drop(self, table: str) -> None:

@@ -6,6 +6,7 @@ import fcntl
 import http.client
 import json
 import subprocess
+import time
 import tomllib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -16,8 +17,7 @@ from .processes import Process, SuiteError, run
 from .sources import Source
 
 Json = dict[str, Any]
-# The source notices migrations sooner, and splits an event of a megabyte.
-SOURCE_TUNING: Json = {"max_record_bytes": "256KiB", "plugin_config": {"idle_interval": "500ms"}}
+_FLUSH_SECONDS = 1.0
 
 
 @dataclasses.dataclass
@@ -61,12 +61,13 @@ class Job:
     def __init__(self, product: Product, directory: Path, source: Source, database: str, destination: Destination) -> None:
         self.program, self.directory = product.program, directory
         self.process: Process | None = None
+        self.next_flush = 0.0
         run([self.program, "init", "--source", source.plugin, "--sink", destination.plugin, "--dir", directory,
              *(f"--plugin-path={path}" for path in product.plugin_paths)])
         own: Json = {"plugins": {"path": list(product.plugin_paths)}} if product.plugin_paths else {}
         _edit(directory / "sluice.toml", _merged(own | {"http": {"address": "127.0.0.1:0"}}, destination.daemon_options))
         self.files = {tomllib.loads(path.read_text(encoding="utf-8"))["type"]: path for path in directory.glob("connectors.d/*.toml")}
-        self.source_key = _edit(self.files["source"], _merged(SOURCE_TUNING, {"plugin_config": source.settings(database)}))["key"]
+        self.source_key = _edit(self.files["source"], {"plugin_config": source.settings(database)})["key"]
         self.sink_key = self.point_at(destination)
 
     def point_at(self, destination: Destination) -> str:
@@ -89,16 +90,26 @@ class Job:
     def command(self, *words: str) -> "subprocess.CompletedProcess[str]":
         return subprocess.run([self.program, *words], cwd=self.directory, capture_output=True, encoding="utf-8", check=False)
 
+    def flush(self) -> None:
+        """A sink may buffer rows for minutes. Call this while waiting for them."""
+        if time.monotonic() >= self.next_flush:
+            with contextlib.suppress(SuiteError):  # an older daemon lacks the route
+                self.request("POST", f"connectors/{self.sink_key}/flush", "{}")
+            self.next_flush = time.monotonic() + _FLUSH_SECONDS
+
     def get(self, path: str) -> Json:
+        return self.request("GET", path)
+
+    def request(self, method: str, path: str, body: str | None = None) -> Json:
         if self.process:
             self.process.require_running()
         port = (self.directory / "data/http.port").read_text().strip()
         connection = http.client.HTTPConnection("127.0.0.1", int(port or 0), timeout=120)
         try:
-            connection.request("GET", f"/api/v1/{path}")
+            connection.request(method, f"/api/v1/{path}", body, {"Content-Type": "application/json", "X-Sluice-Request": "conformance"})
             response = connection.getresponse()
             if response.status != 200:
-                raise SuiteError(f"GET {path}: {response.status} {response.read()!r}")
+                raise SuiteError(f"{method} {path}: {response.status} {response.read()!r}")
             return dict(json.load(response))
         finally:
             connection.close()

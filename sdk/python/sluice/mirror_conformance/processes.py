@@ -48,7 +48,8 @@ class Process:
                                           start_new_session=True)
 
     def log_tail(self) -> str:
-        return self.log.read_text(errors="replace")[-3000:]
+        lines = self.log.read_text(errors="replace").splitlines(keepends=True)
+        return "".join(line for line in lines if "/flush by " not in line)[-3000:]  # without the suite's own requests
 
     def require_running(self) -> None:
         if self.child.poll() is not None:

@@ -89,6 +89,7 @@ class Run:
         second = Job(self.product, self.directory / "second_job", self.source, self.other_database, self.destination)
 
         def is_settled() -> bool:
+            second.flush()
             has_own_copy = any(self.other_database in name for name in self.destination.tables())
             return has_own_copy or any(_names(text, "second_job") for text in second.status().complaints if text.startswith(second.sink_key))
 
@@ -153,6 +154,7 @@ class Run:
     def kill_while_applying(self, scripts: Sequence[tuple[str, Script]]) -> None:
         """Kills the daemon once the first of the changes has arrived."""
         def rows() -> list[str] | None:
+            self.job.flush()
             with contextlib.suppress(Exception):  # of any client
                 return sorted(str(row) for name, _ in scripts for row in self.rows(name))
             return None
@@ -182,7 +184,7 @@ class Run:
         self.least_rows.pop(name, None)
 
     def copy_of(self, table: str) -> str:
-        for name in self.destination.tables():
+        for name in sorted(self.destination.tables(), key=len):  # a view may have the name with its schema
             if name.split(".")[-1] == table and self.other_database not in name:
                 return name
         raise SuiteError(f"the destination has no table {table}")
@@ -233,6 +235,7 @@ class Run:
 
         def has_advanced() -> bool:
             nonlocal problems
+            self.job.flush()
             self.watch_readers(unequal)
             status = self.job.status()
             for name in [name for name in self.cases if name in self.adapter.cannot_express and self.is_held(name, status)]:

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Compares rows by their values, however a client spells them."""
+import base64
 import collections
 import dataclasses
 import json
@@ -11,6 +12,7 @@ from decimal import Decimal
 from .destination import Row
 
 Canonical = tuple[tuple[str, str], ...]
+_ORIGINAL = "_sluice_original_"
 
 
 def _number(value: object) -> str:
@@ -23,8 +25,8 @@ def _boolean(value: object) -> str:
 
 
 def _bytes(value: object) -> str:
-    if isinstance(value, str) and value.startswith("\\x"):
-        value = bytes.fromhex(value[2:])
+    if isinstance(value, str):
+        value = bytes.fromhex(value[2:]) if value.startswith("\\x") else base64.b64decode(value, validate=True)
     if not isinstance(value, bytes | bytearray | memoryview):
         raise TypeError
     return "\\x" + value.hex()
@@ -52,7 +54,7 @@ _SPELLINGS: dict[str, Callable[[object], str]] = {
     **dict.fromkeys(("json", "jsonb"), _json),
     "double": lambda value: repr(float(str(value))),
     "boolean": _boolean,
-    "uuid": lambda value: str(uuid.UUID(str(value))),
+    "uuid": lambda value: str(uuid.UUID(value.hex() if isinstance(value, bytes) else str(value))),
 }
 
 
@@ -76,7 +78,10 @@ class SourceTable:
                                          for name in sorted(row.keys() | nearest.keys()) if row.get(name) != nearest.get(name))
 
     def _canonical(self, row: Row) -> Canonical:
-        return tuple(sorted((name, self._spell(name, value)) for name, value in row.items() if value is not None))
+        values = {name: value for name, value in row.items() if value is not None}
+        for name in [name for name in values if name.startswith(_ORIGINAL)]:
+            values[name.removeprefix(_ORIGINAL)] = values.pop(name)
+        return tuple(sorted((name, self._spell(name, value)) for name, value in values.items()))
 
     def _spell(self, column: str, value: object) -> str:
         try:
