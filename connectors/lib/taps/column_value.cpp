@@ -35,9 +35,8 @@ values::Storage portable_storage(ValueType type) {
 }
 
 bool is_plain_number(std::string_view text) {
-  if (!values::split_number(text, values::NumberSyntax::kJson)) return values::is_non_finite(text);
-  const std::size_t mark = text.find_first_of("eE");
-  return mark == std::string_view::npos || values::parse_integer(text.substr(text.find_first_not_of("+-", mark + 1))) <= kExponentMax;
+  const auto number = values::split_number(text, values::NumberSyntax::kJson);
+  return number ? std::abs(number->written_exponent.value_or(0)) <= kExponentMax : values::is_non_finite(text);
 }
 
 // The library also reads a database's spellings. In a tap's value they carry information, such as the zeros of 007.

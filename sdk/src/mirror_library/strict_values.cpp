@@ -36,10 +36,9 @@ bool rounds_to(double real, std::string_view text) {
   if (real == 0 || number.count > kDigitsMax) return false;
   std::array<char, 128> buffer{};
   char* const end = std::to_chars(buffer.data(), buffer.data() + buffer.size(), real, std::chars_format::scientific, kDigitsMax).ptr;
-  const bool has_exponent = text.find_first_of("eE") != std::string_view::npos;
   std::string rounded;
   values::append_rounded(values::split_number({buffer.data(), end}).value_or(values::Number()),
-                         has_exponent ? number.scale() : number.written_scale, rounded);
+                         number.written_exponent ? number.scale() : number.written_scale, rounded);
   return number.has_same_magnitude(values::split_number(rounded).value_or(values::Number()));
 }
 
@@ -64,8 +63,8 @@ bool is_strict_scalar(std::string_view text, JsonKind written, const Storage& st
   if (storage.kind == kTime) return is_rfc3339_clock(text);
   if (storage.kind >= kDate) return is_rfc3339_moment(text, storage.kind);
   if (storage.kind < kInt16 || storage.kind > kDecimal || written == JsonKind::kNumber) return storage.kind != kUnknown;
-  if (storage.kind <= kInt64 && text.find_first_of("eE") != std::string_view::npos) return false;
-  return values::is_non_finite(text) || values::split_number(text, values::NumberSyntax::kJson).has_value();
+  const auto number = values::split_number(text, values::NumberSyntax::kJson);
+  return number ? storage.kind > kInt64 || !number->written_exponent : values::is_non_finite(text);
 }
 
 bool is_strict_array(std::string_view text, const Storage& element, Fit fit) {

@@ -135,6 +135,17 @@ POSTGRES_OID = re.compile(r"(?<![\w.'-])(1007|1009|1016|1042|1043|1082|1083|1114
 POSTGRES_OID_FILES = ("sdk/include/sluice/change/postgres_oids.hpp", "sdk/python/sluice/_postgres_types.py", "sdk/src/pure/postgres_types.cpp",
                       "connectors/lib/postgres/", "connectors/sources/postgres_", "connectors/sinks/postgres_")
 PRODUCT = ("core/", "codec/", "sdk/", "runtime/", "connectors/", "templates/")
+# Signs of a second parser or planner: the pattern, an example, the files that may have it, and what to use instead.
+SINGLE_HOMES = [
+    (r'"eE"', 'text.find_first_of("eE")', ("connectors/sinks/mongodb_sink/src/document.cpp",), "values::split_number"),
+    (r"year_month_day(?: \w+)?[({]std::chrono::year\(", "year_month_day day{std::chrono::year(y), m, d}",
+     ("sdk/src/values/", "sdk/src/pure/retry.cpp", "connectors/sources/mysql_cdc_source/src/ddl/partitions.cpp"), "values::parse_moment"),
+    (r'== "NULL"', 'item == "NULL"', ("sdk/src/values/", "sdk/python/sluice/mirror_conformance/", "connectors/lib/mysql/schema_reader.cpp",
+                                      "connectors/sources/postgres_cdc_source/src/catalog/partitions.cpp"), "values::ArrayScanner"),
+    (r"enum class (Family|ColumnKind|ConnectKind)\b", "enum class Family {", (), "TypeKind"),
+    (r"\b(drop_columns|rename_columns|add_columns|retype_columns)\(", "void rename_columns() {", ("sdk/src/mirror/plan/",), "mirror::plan"),
+    (r"\b(DebeziumTables|debezium_tables|MovedRow|moved_row|PartitionNotes)\b", '#include "moved_row.hpp"', (), "sluice/mirror/untracked.hpp"),
+]
 LINES_MAX = 600
 COLUMNS_MAX = 140
 
@@ -169,6 +180,9 @@ def check_change_protocol(path, lines, findings):
             findings.append((path, number, f"use the constant for {name.group(2)} in {HEADER_NAME_FILES[path.endswith('.py')]}"))
         if (oid := POSTGRES_OID.search(line)) and not path.startswith(POSTGRES_OID_FILES) and "style-allow" not in line:
             findings.append((path, number, f"{oid.group(1)} is a PostgreSQL OID: use the SDK's column types"))
+        for pattern, _, homes, instead in SINGLE_HOMES:
+            if (found := re.search(pattern, line)) and not path.startswith(homes):
+                findings.append((path, number, f"{found.group(0)} repeats a shared part: use {instead}"))
         if HEADER_NAMES in line and path.startswith("runtime/") and folder_of(path) not in HEADER_NAME_USERS:
             findings.append((path, number, "ask runtime/changes about a record instead of reading its headers"))
 
@@ -182,6 +196,7 @@ def check_change_rules(findings):
             ("headers.get('postgres.columns')", "sdk/python/sluice/a.py", HEADER_NAME_FILES[1]),
             ("case 1700:", "runtime/transform/a.cpp", "connectors/sinks/postgres_sink/src/a.cpp"),
             ("TYPES = {1114: 'timestamp'}", "connectors/sinks/a/a.py", POSTGRES_OID_FILES[1]),
+            *((example, "connectors/sinks/a/a.cpp", homes[0] + "a.cpp" if homes else "tests/a.cpp") for _, example, homes, _ in SINGLE_HOMES),
             (include, "runtime/pipeline/a.cpp", "runtime/changes/a.cpp"),
             ('fail("the header sluice.table is invalid, 17000 times");', None, "runtime/pipeline/a.cpp")]:
         for path, expected in [(wrong, 1), (right, 0)] if wrong else [(right, 0)]:

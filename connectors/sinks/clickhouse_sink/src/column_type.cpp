@@ -36,8 +36,7 @@ constexpr auto kIntegerLimits =
 // The position of the last digit that is not 0, counted from the decimal point.
 std::int64_t decimal_places(std::string_view text) {
   text = text.substr(0, text.find_first_not_of("0123456789.eE+-"));
-  if (const auto number = values::split_number(text, values::NumberSyntax::kSql)) return number->count > 0 ? number->scale() : 0;
-  return text.find_first_of("eE") == std::string_view::npos ? 0 : INT32_MAX;  // the exponent is out of range
+  return values::split_number(text, values::NumberSyntax::kSql).value_or(values::Number()).scale();
 }
 
 bool overflows_float32(std::string_view number) {

@@ -25,7 +25,7 @@ std::string render_table_name(NameTemplate& pattern, const SourceName& source, s
   abi.flags = SLUICE_RECORD_HAS_PAYLOAD;
   abi.payload = abi_bytes(payload);
   const Record record(abi);
-  const std::string plain = plain_name(source.schema == source.database ? "" : source.schema, source.table);
+  const std::string plain = plain_name(source.schema, source.table);
   std::string name;
   pattern.render({.location = {.stream = source.stream, .topic = source.topic}, .record = &record, .plain_name = plain}, name, forbidden);
   return name;

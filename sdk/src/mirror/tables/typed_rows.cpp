@@ -2,11 +2,22 @@
 #include "typed_rows.hpp"
 
 #include <algorithm>
+#include <list>
 
 #include <sluice/compare/value_form.hpp>
 
 namespace sluice::mirror {
 namespace {
+
+// The original of a list is JSON, unless the event had PostgreSQL's text.
+JsonValue container_of(JsonValue original, JsonDocument& document) {
+  if (!original.text().starts_with('[') && original.text() != "null") return original;
+  try {
+    return document.parse(original.text());
+  } catch (const RecordError&) {
+    return original;
+  }
+}
 
 class OriginalRestorer {
  public:
@@ -14,13 +25,14 @@ class OriginalRestorer {
 
   [[nodiscard]] std::string restore(std::string_view stored) {
     std::map<std::string_view, JsonValue> changes;  // a missing value removes the field
+    std::list<JsonDocument> containers;
     const JsonValue row = row_.parse(stored);
     for (const auto& [name, column] : table_.columns) {
       if (!column.has_originals || column.source_has_originals) continue;
       const JsonValue original = row[column.original];
       changes.emplace(column.original, JsonValue());
       if (original.kind() != JsonKind::kString) continue;
-      const JsonValue value = column.storage.kind >= TypeKind::kList && original.text() == "null" ? null_ : original;
+      const JsonValue value = column.storage.kind >= TypeKind::kList ? container_of(original, containers.emplace_back()) : original;
       if (!checks_ || stored_text(value, column) == stored_text(row[name], column)) changes.emplace(name, value);
     }
     std::vector<Field> fields;
@@ -48,8 +60,6 @@ class OriginalRestorer {
   const TypedTable& table_;
   const bool checks_;
   JsonDocument row_;
-  JsonDocument constant_;
-  const JsonValue null_ = constant_.parse("null");
   values::Decoder decoder_;
   values::Value value_;
 };
