@@ -152,7 +152,9 @@ class PropertyPlanner {
 }  // namespace
 
 const Type& item_type(const Type& type) {
-  return type.kind == TypeKind::kList ? item_type(type.children.at(0)) : type;
+  const Type* item = &type;
+  while (item->kind == TypeKind::kList) item = &item->children.at(0);
+  return *item;
 }
 
 JsonValue find_field(JsonValue parent, std::string_view name) {
