@@ -88,6 +88,11 @@ class Init(unittest.TestCase):
         self.assertNotIn("mirror_protocol", source["plugin_config"])
         self.assertNotIn("request_snapshots", sink)
 
+    def test_the_edition_chooses_the_names_of_tables(self):
+        for edition, table in ("1", "{topic}"), ("2", "{plain_name}"):
+            result = json.loads(self.init("postgres_cdc", "clickhouse", "--edition", edition, "--dir", edition, "--json"))
+            self.assertEqual(tomllib.loads((self.root / result["files"][-1]).read_text())["plugin_config"]["table"], table)
+
     def test_a_mirror_gets_the_settings_that_keep_it_equal(self):
         sources = {"postgres_cdc": {"failover_slot": True}, "mysql_cdc": {"cascades": "snapshot"}}
         sinks = {"postgres": ["create_tables"], "mysql": ["create_tables"], "mongodb": ["follow_migrations"],

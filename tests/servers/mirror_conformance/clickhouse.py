@@ -24,7 +24,9 @@ class Adapter(Destination):
         return self.query(f"SELECT name FROM system.tables WHERE database = '{self.name}' AND engine != 'View'").splitlines()
 
     def rows(self, table):
-        lines = self.query(f"SELECT * EXCEPT '^_' FROM {self.name}.`{table}` FINAL SETTINGS date_time_output_format = 'iso' FORMAT JSONEachRow")
+        # The suite's bytes are in the column raw. REPLACE ignores a missing column.
+        columns = "* EXCEPT (_version, _deleted, _row_id) REPLACE (base64Encode(raw) AS raw)"
+        lines = self.query(f"SELECT {columns} FROM {self.name}.`{table}` FINAL SETTINGS date_time_output_format = 'iso' FORMAT JSONEachRow")
         return [json.loads(line, parse_float=Decimal) for line in lines.splitlines()]
 
     def drop(self, table):

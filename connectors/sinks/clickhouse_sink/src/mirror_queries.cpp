@@ -65,9 +65,12 @@ std::string numbered_object(std::string_view members, std::size_t number) {
   return fmt::format(R"({{{}"_sluice_row":{}}})", members, number);
 }
 
+std::string_view key_settings(const MirrorTable& table) {
+  return has_nullable(table, table.key) ? " SETTINGS transform_null_in = 1" : "";
+}
+
 std::string key_condition(const MirrorTable& table, ColumnNames key, std::string_view objects) {
-  return fmt::format("{0}(({1}), (SELECT {1} FROM {2}))", has_nullable(table, key) ? "nullIn" : "in", quoted_columns(key),
-                     parsed_rows(table, key, objects));
+  return fmt::format("({0}) IN (SELECT {0} FROM {1})", quoted_columns(key), parsed_rows(table, key, objects));
 }
 
 // A comparison of tuples would not use the index. Nulls sort last.
@@ -104,9 +107,9 @@ std::string lookup_query(const MirrorTable& table, std::string_view qualified_na
       has_nullable(table, key) ? "ON " + join_columns(key, equality, " AND ") : fmt::format("USING ({})", quoted_columns(key));
   return fmt::format(
       "SELECT {0}{1}_sluice_row FROM (SELECT {2}{1}{3}, {4} FROM {5} FINAL WHERE {6} AND {7} = 0) AS stored "
-      "INNER JOIN {8} AS wanted {9} ORDER BY {4}",
+      "INNER JOIN {8} AS wanted {9} ORDER BY {4}{10}",
       selected_columns(table, columns), columns.empty() ? "" : ", ", quoted_columns(columns), quoted_columns(key), kVersionColumn,
-      qualified_name, key_condition(table, key, objects), kDeletedColumn, parsed_rows(table, key, objects), join);
+      qualified_name, key_condition(table, key, objects), kDeletedColumn, parsed_rows(table, key, objects), join, key_settings(table));
 }
 
 void append_stored_member(const MirrorTable& table, const std::string& column, JsonValue value, std::string& out) {

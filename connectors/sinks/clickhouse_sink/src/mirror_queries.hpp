@@ -18,6 +18,8 @@ using ColumnNames = std::span<const std::string>;
 // `members` each have a trailing comma.
 [[nodiscard]] std::string numbered_object(std::string_view members, std::size_t number);
 
+// The end of a query that has a key_condition.
+[[nodiscard]] std::string_view key_settings(const MirrorTable& table);
 // Conditions in which a null equals a null. The first two use the primary index.
 [[nodiscard]] std::string key_condition(const MirrorTable& table, ColumnNames key, std::string_view objects);
 [[nodiscard]] std::string after_key_condition(const MirrorTable& table, std::string_view cursor);

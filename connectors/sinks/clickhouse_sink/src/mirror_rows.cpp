@@ -315,7 +315,8 @@ mirror::RowPage MirrorRows::read(const MirrorTable& table, const mirror::Table& 
   JsonValue rows;
   while (!rows.exists()) {
     try {
-      rows = server_.select_by_values(fmt::format("{} ORDER BY {} LIMIT {}", select, quoted_columns(table.key), limit));
+      rows =
+          server_.select_by_values(fmt::format("{} ORDER BY {} LIMIT {}{}", select, quoted_columns(table.key), limit, key_settings(table)));
     } catch (const RecordError&) {
       if (limit <= 1) throw;  // otherwise the result may have been too large
       limit = std::max<std::size_t>(limit / 8, 1);

@@ -73,17 +73,19 @@ TableCreator::KnownTable& TableCreator::read(const std::string& table) {
       fmt::format("SELECT * FROM (SELECT name, type, comment, is_in_sorting_key FROM system.columns WHERE database = {0} AND table = {1}) "
                   "AS c CROSS JOIN (SELECT comment AS table_comment FROM system.tables WHERE database = {0} AND name = {1}) AS t",
                   quote_literal(settings_.database), quote_literal(table)));
+  for (const JsonValue row : rows) known.is_native = known.is_native || is_sinks_comment(row["comment"].text());
   for (const JsonValue row : rows) {
     const std::string name(row["name"].text());
     const std::string_view type = row["type"].text();
-    const bool is_native = is_sinks_comment(row["comment"].text());
-    known.is_native = known.is_native || is_native;
-    known.columns[name].found = {
-        .name = name,
-        .type = parse_stored_type(type, commented_type(row["comment"].text())),
-        .not_null = is_native && !is_nullable(type),
-        .is_fixed = (!is_native && row["table_comment"].text() != kRowTableComment) || row["is_in_sorting_key"].text() == "1",
-        .native = std::string(type)};
+    const Type stored = parse_stored_type(type, commented_type(row["comment"].text()));
+    const bool is_owners_nested = settings_.native_types && is_nested(stored);
+    const bool is_own =
+        known.is_native ? is_sinks_comment(row["comment"].text()) : row["table_comment"].text() == kRowTableComment && !is_owners_nested;
+    known.columns[name].found = {.name = name,
+                                 .type = stored,
+                                 .not_null = known.is_native && !is_nullable(type),
+                                 .is_fixed = !is_own || row["is_in_sorting_key"].text() == "1",
+                                 .native = std::string(type)};
   }
   return tables_[table] = std::move(known);
 }

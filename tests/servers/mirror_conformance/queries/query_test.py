@@ -66,6 +66,10 @@ class Job(unittest.TestCase):
         originals = {name.removeprefix(ORIGINAL): self.copy.texts(name) for name in self.copy.types if name.startswith(ORIGINAL)}
         kept = {(name, key): text for name, texts in originals.items() for key, text in enumerate(texts, 1) if text is not None}
         names = {name for name, _ in kept}
+        for column in self.columns:
+            for key, row in enumerate(HEALTHY_ROWS, 1):
+                if row[column.name] is None and f"null {column.kind}" in self.copy.lacks and kept.pop((column.name, key), None) != "null":
+                    self.faults.append(f"{column.name} of row {key} has lost its null")
         for key, odd in odd_values.items():
             text = kept.pop((odd.column, key), None) or self.copy.texts(odd.column)[key - 1]
             if odd.mark not in str(text).lower():
