@@ -66,7 +66,7 @@ def default_notes(schema: Json) -> dict[str, str]:
                  for fragment in part.get(kind, {}).values()]
     derived = [key for fragment in fragments for key, _ in dotted(fragment.get("plugin_config", {}))]
     notes = dict.fromkeys(derived + declaration.get("unique_names", []), f"{{}}; a [job]({EDITIONS}#job-files) derives it")
-    for entry in reversed(declaration.get("defaults", [])):
+    for entry in sorted(reversed(declaration.get("defaults", [])), key=lambda entry: "edition" in entry and "jobs_only" in entry):
         mode = f" in `{entry['when']['mode']}` mode" if "mode" in entry.get("when", {}) else ""
         for key, value in dotted(entry.get("plugin_config", {})):
             new = f"`{text(value)}`{mode}"

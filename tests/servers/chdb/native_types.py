@@ -113,7 +113,7 @@ class NativeTypeTests:
     def check_odd_values(self, key):
         change = self.capture(rf"""
             CREATE TABLE items (id int NOT NULL, raw bytea NOT NULL, price numeric(12, 2) NOT NULL, n numeric, at timestamp, day date, list int[],
-                                reals float8[], raws bytea[], big bytea, code varchar(20));
+                                reals float8[], raws bytea[], big bytea, code varchar(20), closes time DEFAULT '24:00');
             ALTER TABLE items ALTER big SET STORAGE EXTERNAL, {key};
             INSERT INTO items VALUES (1, '\xff00', 37.37, 9.5, '1800-01-01', '2024-02-29', '{{1,NULL}}', '{{NaN,-Infinity,0.1}}',
                                       ARRAY['\xfe'::bytea, NULL], decode(repeat('fd', 4000), 'hex'), '202401127');

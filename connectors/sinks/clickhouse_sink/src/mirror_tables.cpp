@@ -55,7 +55,8 @@ std::string find_layout_problem(const MirrorTable& table, const std::vector<std:
 bool is_decoded(const MirrorTable& table, const Column& column, const TableColumn& source) {
   using enum TypeKind;
   if (column.stored.kind == kList) return source.type.kind == kList || source.type.kind == kOther;
-  if (!column.has_usual_type || column.stored.kind == kString || is_nested(column.stored)) return false;
+  if (column.stored.kind == kString) return source.type.kind == kTime && table.is_native;
+  if (!column.has_usual_type || is_nested(column.stored)) return false;
   const Type chosen = stored_type(source, /*native=*/true);
   return column.stored == chosen || ((table.is_own || is_sinks_comment(column.comment)) && chosen.kind != kString);
 }
@@ -137,8 +138,9 @@ std::vector<mirror::StoredColumn> MirrorTables::stored_columns(const std::string
     // The originals outlast a change of the setting or of the column's type.
     const bool keeps_originals = has_originals && found->second.has_usual_type;
     if (!keeps_originals && !(decodes && is_decoded(*table, found->second, described))) continue;
+    const bool has_all_years = has_dates(found->second.stored) && server_.stores_all_years();
     stored.push_back({.name = described.name,
-                      .storage = storage_of(found->second.stored, described.type, {.has_all_years = server_.stores_all_years()}),
+                      .storage = storage_of(found->second.stored, described.type, {.has_all_years = has_all_years}),
                       .has_originals = has_originals,
                       .must_fit = described.key});
   }

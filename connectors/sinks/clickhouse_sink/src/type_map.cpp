@@ -165,6 +165,10 @@ bool has_bytes(const Type& type) {
   return type.kind == TypeKind::kBinary || std::ranges::any_of(type.children, has_bytes);
 }
 
+bool has_dates(const Type& stored) {
+  return values::is_time_kind(stored.kind) || std::ranges::any_of(stored.children, has_dates);
+}
+
 Type stored_type(const TableColumn& column, bool native) {
   // A key must fit, and no nested type holds every value.
   return stored_value_type(column.type, native && !(column.key && is_nested(column.type)));
@@ -202,6 +206,8 @@ bool is_nullable(std::string_view type) {
 values::Storage storage_of(const Type& stored, const Type& source, StorageOptions options) {
   using enum TypeKind;
   if (stored.kind == kString && source.kind == kJson && !options.has_database_text) return {.kind = kJson};
+  // Times of day compare correctly as text only if they all lack trailing zeros.
+  if (stored.kind == kString && source.kind == kTime) return {.kind = kTime, .scale = kNanoseconds};
   if (stored.kind == kBinary && source.kind != kBinary && source.kind != kUnknown) return {.adjust = text_as_bytes};
   values::Storage storage{.kind = stored.kind,
                           .precision = stored.kind == kDecimal ? stored.precision : 0,

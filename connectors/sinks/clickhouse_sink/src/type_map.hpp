@@ -15,6 +15,7 @@ namespace sluice::clickhouse_sink {
   return type.kind >= TypeKind::kList;
 }
 [[nodiscard]] bool has_bytes(const Type& type);
+[[nodiscard]] bool has_dates(const Type& stored);
 
 // The stored type of a new column. Without `native`, it is a string unless another type holds every value exactly.
 [[nodiscard]] Type stored_type(const TableColumn& column, bool native);

@@ -20,6 +20,9 @@ class Adapter(SqlQueries):
         super().__init__(end)
         self.table = f"{end.name}.{TABLE}"
         self.types = dict(self.select(f"SELECT [name, type] FROM system.columns WHERE database = '{end.name}' AND table = '{TABLE}'"))
+        if self.types.get("doc", "").startswith("Tuple"):
+            self.lacks = self.lacks | {"null json": "a Tuple cannot be null"}
+            self.conditions = self.conditions | {"member_equal": "{column}.colour = {operand}", "member_greater": "{column}.box.size > {operand}"}
 
     def select(self, query):
         lines = self.end.client.query(f"{query} SETTINGS final = 1, session_timezone = 'UTC' FORMAT JSONCompactEachRow")
