@@ -95,7 +95,8 @@ void check_routing_sink(const Tree& connector, std::string_view plugin_config_js
   const Tree* steps = connector.find("transforms");
   if (steps == nullptr || steps->get<Tree::Array>() == nullptr || string_at(connector, "type") != "sink") return;
   const bool is_mirror = plugin_config_json.contains(R"("mode":"cdc")");
-  if (!is_mirror && (!plugin_config_json.contains("{topic}") || plugin_config_json.contains("{kafka_topic}"))) return;
+  const bool uses_topic = plugin_config_json.contains("{topic}") || plugin_config_json.contains("{plain_name}");
+  if (!is_mirror && (!uses_topic || plugin_config_json.contains("{kafka_topic}"))) return;
   for (const Tree& step : *steps->get<Tree::Array>()) {
     if (!string_at(step, "type").ends_with("Router") && step.find("route.by.field") == nullptr && step.find("route") == nullptr) continue;
     findings.push_back(error_at(step.origin, is_mirror ? "a sink in cdc mode cannot route; route in the source"
