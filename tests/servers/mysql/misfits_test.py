@@ -14,7 +14,7 @@ class Misfits(MysqlCase, VerifyCase):
     def native_job(self, source, **options):
         job = self.job(source, **options)
         job.sink["native_types"] = True
-        job.capture["mirror_protocol"] = 3
+        job.capture |= {"mirror_protocol": 3, "full_schema": True}
         return job
 
     def expect(self, job, columns, rows):
@@ -57,9 +57,10 @@ class Misfits(MysqlCase, VerifyCase):
         job.source("DELETE FROM items WHERE f IS NULL; UPDATE items SET id = 2 WHERE f = 'Infinity'")
         self.expect(job, "id, _sluice_original_f", [[1, "NaN"], [2, "Infinity"]])
 
-    def test_a_key_must_fit(self):
-        job = started(self.native_job("CREATE TABLE items (id date PRIMARY KEY)"), "items")
-        job.source("INSERT INTO items VALUES ('infinity')")
+    def test_a_key_keeps_its_order_and_must_fit(self):
+        job = started(self.native_job("CREATE TABLE items (day date, id int, PRIMARY KEY (id, day))"), "items")
+        self.assertIn("PRIMARY KEY (`id`,`day`)", "".join(job.target("SHOW CREATE TABLE items")))
+        job.source("INSERT INTO items VALUES ('infinity', 1)")
         job.holds("items", "cannot store a value")
 
 
