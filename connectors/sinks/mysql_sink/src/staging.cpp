@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/values/storage.hpp>
+
 #include "schema_plan.hpp"
 #include "table_state.hpp"
 
@@ -70,6 +72,11 @@ void Staging::alter_like(const Table& live, const sql::TargetName& target) {
     if (wanted != nullptr && define_like(*wanted) != define_like(column)) sql::append_item(clauses, "MODIFY " + define_like(*wanted));
     if (wanted != nullptr && wanted->column.originals != nullptr && column.column.originals == nullptr)
       sql::append_item(clauses, "ADD COLUMN " + define_like(*live.definition(wanted->column.originals->name)));
+  }
+  // A source adds a column of originals at the first value that needs it.
+  for (const auto& [lower_name, column] : live.definitions()) {
+    if (lower_name.starts_with(values::kOriginalPrefix) && staged.definition(lower_name) == nullptr)
+      sql::append_item(clauses, "ADD " + define_like(column));
   }
   if (!clauses.empty()) {
     writer_.flush();

@@ -12,6 +12,7 @@
 
 #include <sluice/record_json.hpp>
 
+#include "columns_file.hpp"
 #include "compression.hpp"
 #include "connectors/lib/parquet/envelope.hpp"
 
@@ -27,6 +28,13 @@ constexpr unsigned kEncodingThreadsMax = 4;
 bool has_long_segment(std::string_view directory) {
   for (std::size_t slash = 0; (slash = directory.find('/')) != std::string_view::npos; directory.remove_prefix(slash + 1)) {
     if (slash > kSegmentBytesMax) return true;
+  }
+  return false;
+}
+
+bool has_originals(const parquet::Schema& schema) {
+  for (parquet::ColumnId id = 0; id < schema.size(); ++id) {
+    if (parquet::is_original(schema[id])) return true;
   }
   return false;
 }
@@ -61,6 +69,7 @@ PartitionWriter::PartitionWriter(const SinkSettings& settings, ObjectStore& stor
   }
   if (settings.manages_tables()) table_directory_.emplace(settings, store, context, part, file_stem_);
   if (settings.mode == SinkMode::kUpsert) upserter_.emplace(settings, store, context, *table_directory_);
+  if (upserter_) retry_order_.emplace(store, context, table_directory_->state_key(stem_, "order"));
   recover();
 }
 
@@ -111,7 +120,7 @@ NameTemplate::Input PartitionWriter::input_of(const Batch& batch, const Record& 
 }
 
 void PartitionWriter::claim_directory(const NameTemplate::Input& input, JsonValue payload) {
-  if (table_directory_ && table_directory_->claim(input, payload) && shared_types_) shared_types_->reset(input, payload);
+  if (table_directory_ && table_directory_->claim(input, payload) && shared_types_) shared_types_->begin(input, payload);
 }
 
 bool PartitionWriter::apply_marker(const Batch& batch, const Record& record) {
@@ -124,6 +133,7 @@ bool PartitionWriter::apply_marker(const Batch& batch, const Record& record) {
   claim_directory(input, {});
   upload();
   if (kind == cdc::Marker::Kind::kBegin) {
+    if (retry_order_) retry_order_->forget();
     if (upserter_ ? upserter_->begin_reload(input) : table_directory_->restart(input)) shared_types_->reset(input, {});
     return false;
   }
@@ -172,7 +182,8 @@ void PartitionWriter::select_table(const Batch& batch, const Record& record, std
   const parquet::Tables::Rules rules{
       .follows_schema = !header_or_empty(record, cdc::kTableSchemaHeader).empty() && shared_types_->follows_schemas(input, payload, tables),
       .corrects_schema = !dataset->has_first_layout,
-      .has_whole_rows = settings_.mode != SinkMode::kAppend};
+      .has_whole_rows = settings_.mode != SinkMode::kAppend,
+      .native_types = dataset->native_types};
   entry.target.table = entry.has_row ? rows_.select(index, tables, record, rules) : tables.find(record, payload, rules);
 }
 
@@ -214,6 +225,7 @@ void PartitionWriter::prepare(const Batch& batch, std::uint32_t first, bool ends
       claimed_directory_ = entry.target.directory;
     }
     if (upserter_) set_scope(input_of(batch, record), payload, std::exchange(is_first, false));
+    entry.keyed_row = payload;
     if (is_parquet) {
       if (!is_change_log_ && settings_.mode == SinkMode::kAppend && parquet::is_change_envelope(payload)) note_change_log();
       select_table(batch, record, i, payload);
@@ -223,12 +235,46 @@ void PartitionWriter::prepare(const Batch& batch, std::uint32_t first, bool ends
     entry.object = found == object_index_.end() ? nullptr : found->second;
     if (path_.uses_content() && entry.object == nullptr) check_new_directory(entry.target.directory);
   }
-  if (is_parquet) rows_.convert(completes_envelopes);
+  if (!is_parquet) return;
+  rows_.convert(completes_envelopes);
+  report_misfits();
+}
+
+void PartitionWriter::prepare_upserts(const Batch& batch, std::uint32_t first, bool ends_empty_table, RetryOrder& order) {
+  for (Entry& entry : entries_) entry.keyed_row = {};
+  try {
+    prepare(batch, first, ends_empty_table);
+  } catch (const RecordError&) {
+    for (const Entry& entry : entries_) {
+      if (entry.keyed_row.kind() == JsonKind::kObject) order.reject(batch, batch[first], entry_scope_, entry.keyed_row);
+    }
+    // With open objects, their upload precedes the commit of this offset.
+    if (objects_.empty()) order.save();
+    throw;
+  }
+  for (Entry& entry : entries_) {
+    if (entry.keyed_row.exists()) entry.skipped = !order.admit(batch, batch[first], entry_scope_, entry.keyed_row);
+  }
+}
+
+void PartitionWriter::report_misfits() {
+  const auto for_each_misfit = [&](const auto& visit) {
+    for (std::size_t i = 0; i < entries_.size(); ++i) {
+      const Entry& entry = entries_[i];
+      if (entry.skipped || !entry.has_row) continue;
+      for (const parquet::Misfit& misfit : rows_.row(i).misfits)
+        visit(entry.dataset->table_name(), (*entry.target.table->schema)[misfit.column].name, misfit.fit);
+    }
+  };
+  for_each_misfit([&](std::string_view table, const std::string& column, values::Fit /*fit*/) {
+    if (std::ranges::count(entry_scope_.key, column, &KeyColumn::name) > 0) throw values::key_misfit(table, column);
+  });
+  for_each_misfit([&](std::string_view table, const std::string& column, values::Fit fit) { misfits_.add(table, column, fit); });
 }
 
 bool PartitionWriter::has_space_for_entries() const {
   std::size_t added = 0;
-  for (const auto& [target, skipped, object, dataset, has_row] : entries_) {
+  for (const auto& [target, skipped, object, dataset, has_row, keyed_row] : entries_) {
     if (skipped) continue;
     if (object != nullptr) {
       if (target.table && !object->file->accepts(target.table->schema)) return false;
@@ -273,11 +319,11 @@ void PartitionWriter::count_record(OpenObject& object, std::uint64_t offset, std
             open_records_ == settings_.object_records;
 }
 
-std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
+std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first, PartitionWriter& original) {
   const std::uint64_t offset = batch[first].offset();
   std::uint32_t end = first;
   while (end < batch.size() && batch[end].offset() == offset) ++end;
-  if (uploading_offset_ != offset) named_ ? append_named(batch, first, end) : append_to_directories(batch, first, end);
+  if (uploading_offset_ != offset) named_ ? append_named(batch, first, end) : append_to_directories(batch, first, end, original);
   accepted_next_ = offset + 1;
   // The host repeats a failed write at once, but would repeat the upload of accepted records only at its next flush.
   if (closed_ && (named_ || settings_.object_records > 0)) {
@@ -288,11 +334,11 @@ std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first) {
   return end;
 }
 
-void PartitionWriter::append_to_directories(const Batch& batch, std::uint32_t first, std::uint32_t end) {
+void PartitionWriter::append_to_directories(const Batch& batch, std::uint32_t first, std::uint32_t end, PartitionWriter& original) {
   const std::uint64_t offset = batch[first].offset();
   const bool ends_empty_table = apply_marker(batch, batch[first]);
   entries_.resize(end - first);
-  prepare(batch, first, ends_empty_table);
+  upserter_ ? prepare_upserts(batch, first, ends_empty_table, *original.retry_order_) : prepare(batch, first, ends_empty_table);
   if (closed_ || !has_space_for_entries() || scope_ != entry_scope_) upload();
   if (scope_ != entry_scope_) scope_ = entry_scope_;
   for (std::uint32_t i = 0; i < entries_.size(); ++i) {
@@ -318,6 +364,10 @@ void PartitionWriter::seal(const Target& target, OpenObject& object) const {
     context_.throw_if_cancelled();
     if (target.table && object.file->accepts(target.table->schema)) object.file->extend(target.table->schema);
     object.columns.schema = object.file->schema();
+    if (object.columns.dataset && object.columns.dataset->native_types && has_originals(*object.columns.schema)) {
+      const parquet::FileLayout layout = object.columns.dataset->common_layout();
+      object.columns_body = parquet::FileWriter(settings_.parquet, layout, object.columns.schema, context_.stop()).finish();
+    }
     object.body = object.file->finish();
     object.file.reset();
   }
@@ -389,6 +439,10 @@ void PartitionWriter::announce() {
 
 void PartitionWriter::send(OpenObject& object) {
   if (object.complete) return;
+  if (!object.columns_body.empty()) {
+    store_.complete_upload(store_.create_upload(columns_file_of(object.attempt->key)), object.columns_body);
+    object.columns_body.clear();
+  }
   object.in_doubt = true;
   try {
     store_.complete_upload(*object.attempt, object.body);
@@ -407,6 +461,7 @@ void PartitionWriter::send_all() {
 }
 
 void PartitionWriter::upload_upserts(const std::vector<SharedTypes::File>& files) {
+  retry_order_->save();
   if (!has_last_rows_) {
     std::vector<Upserter::NewFile> added;
     added.reserve(objects_.size());
@@ -422,7 +477,8 @@ void PartitionWriter::upload_upserts(const std::vector<SharedTypes::File>& files
     uploaded[object.attempt->key] = !object.rows.empty();
     done.objects.push_back({{object.attempt->key}, object.offsets});
   }
-  if (upserter_->remove_earlier_rows(scope_, uploaded)) shared_types_->reset(files.front().dataset->name);
+  if (upserter_->remove_earlier_rows(scope_, uploaded))
+    shared_types_->reset(files.front().dataset->name, files.front().dataset->native_types);
   if (shared_types_->exchange(files)) (void)shared_types_->exchange(files);
   store_.put(state_key_, done.encode());
 }

@@ -32,6 +32,19 @@ constexpr std::size_t kCopyMessagesMax = 10;
 constexpr auto kHarmlessCopyWarnings = std::to_array<std::string_view>(
     {"file.polling", "mysql.collation", "mysql.durability", "mysql.replica", "mysql.triggers", "postgres.triggers"});
 
+// The destination keeps the original of such a value, so the copy succeeds and names the column.
+bool is_misfit_condition(const plugin::Condition& condition) {
+  return condition.code == "value.rounded" || condition.code == "value.replaced";
+}
+
+// A resumed copy has the conditions of its earlier runs, which its log lacks.
+void add_misfit_warnings(const ConnectorStatus& status, std::vector<std::string>& warnings) {
+  for (const plugin::Condition& condition : status.conditions | std::views::filter(is_misfit_condition)) {
+    std::erase_if(warnings, [&](const std::string& logged) { return logged.contains(condition.text); });
+    warnings.push_back(fmt::format("{}. {}", condition.text, condition.hint));
+  }
+}
+
 // These can be mere notices, because a daemon expects its input to change.
 constexpr auto kFatalCopyNotices =
     std::to_array<std::string_view>({"file.compressed", "file.no_match", "s3.no_objects", "s3.object_changed"});
@@ -50,7 +63,7 @@ std::string_view copy_side_of(const ConnectorStatus& status) {
 bool fails_copy(const plugin::Condition& condition, bool follows) {
   if (condition.code == pipeline::kSinkBehindCode) return false;
   if (condition.severity == plugin::Severity::kError) return true;
-  if (follows) return false;
+  if (follows || is_misfit_condition(condition)) return false;
   if (std::ranges::count(kFatalCopyNotices, condition.code) > 0) return true;
   return condition.severity == plugin::Severity::kWarning && std::ranges::count(kHarmlessCopyWarnings, condition.code) == 0;
 }
@@ -68,8 +81,7 @@ const pipeline::Problem* retried_problem(const ConnectorStatus& status) {
 // Replaces advice about a daemon's settings and commands with this command's.
 std::string copy_hint(const CopyProblem& problem) {
   if (problem.code == "s3.directory_not_empty") return std::string(error_info(CopyErrc::kNotEmpty).explanation);
-  if (problem.code.ends_with(".unreadable") && !problem.hint.contains("query engine"))
-    return "Correct the file, or describe it with --format or --source-option KEY=VALUE.";
+  if (problem.code.ends_with(".unreadable")) return "Correct the file, or describe it with --format or --source-option KEY=VALUE.";
   if (problem.code == "s3.object_changed") return "Copy it again with --replace.";
   if (problem.code.ends_with(".column_retyped")) return "Copy it again with --replace --source-option csv.infer_types=false.";
   if (problem.code == "clickhouse.missing_column") return "For a table of your own, pass --destination-option id_column= with no value.";
@@ -271,6 +283,7 @@ ExitCode CopyWatch::finish(ExitCode code) {
     if (is_terminal_) fmt::print(stderr, "\r\x1b[K");
     outcome_.warnings = logged_;
   }
+  for (const ConnectorStatus& status : latest_) add_misfit_warnings(status, outcome_.warnings);
   const ExitCode result = finish_(std::move(outcome_));
   return result == ExitCode::kOk || code == ExitCode::kOk ? result : code;
 }
@@ -278,11 +291,12 @@ ExitCode CopyWatch::finish(ExitCode code) {
 void CopyWatch::on_log(logging::Level level, std::string_view connector, std::string_view message) {
   // The daemon's own warnings concern its API and its recovery after a kill.
   if (level < (connector.empty() ? logging::Level::kError : logging::Level::kWarn)) return;
-  if (message.starts_with("the source waits for sink") && !job_.options.follow) return;
+  const auto has_code = [&](std::string_view code) { return message.contains(fmt::format(" [{}]", code)); };
+  if (has_code(pipeline::kSinkBehindCode) && !job_.options.follow) return;
   const std::string text =
       connector.empty() ? std::string(message) : fmt::format("{}: {}", connector.starts_with("source") ? "source" : "destination", message);
   const std::lock_guard lock(mutex_);
-  if (message.contains("skipped a title") && !job_.options.follow) {
+  if (has_code("csv.guessed_header") && !job_.options.follow) {
     guessed_header_ = message;
   } else if (connector.empty() || job_.options.follow) {
     if (is_terminal_) fmt::print(stderr, "\r\x1b[K");

@@ -1,15 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "definitions.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
+
+#include <sluice/change/closest_type.hpp>
 
 #include "migration.hpp"
 
 namespace sluice::mirror {
 namespace {
 
+// A table with native types stores columns such as arrays of enums as the closest type that every target has.
+Wanted with_closest_types(Wanted wanted, const Layout& layout) {
+  if (!layout.native_types) return wanted;
+  for (TrackedColumn& column : wanted.columns) {
+    if (column.exact_type().kind != TypeKind::kOther) continue;
+    // The table keeps its choice if the source's `full_schema` changes.
+    const auto known = std::ranges::find_if(
+        layout.columns, [&](const TrackedColumn& old) { return old.type == column.type && old.modifier == column.modifier; });
+    if (known != layout.columns.end()) {
+      column.base_type = known->base_type;
+      column.base_modifier = known->base_modifier;
+    } else if (const std::uint32_t closest = cdc::closest_type(column.type, column.modifier, column.base_type, column.base_modifier)) {
+      column.base_type = std::to_string(closest);
+      column.base_modifier = "-1";
+    }
+  }
+  return wanted;
+}
+
 Layout with_definition(Layout layout, const Wanted& wanted) {
-  layout.columns = wanted.columns;
+  layout.columns = with_closest_types(wanted, layout).columns;
   if (wanted.source_id.empty()) {
     for (TrackedColumn& column : layout.columns) column.id = 0;
   }
@@ -18,6 +41,17 @@ Layout with_definition(Layout layout, const Wanted& wanted) {
   layout.source = wanted.copy.source;
   layout.topic = wanted.topic;
   return layout;
+}
+
+// Removes the columns that the table's owner has added to its key.
+void narrow_key(TableFacts& facts, const Layout& layout, const Wanted& wanted) {
+  if (!facts.key || !facts.key_may_be_longer || std::ranges::none_of(wanted.columns, &TrackedColumn::key)) return;
+  const auto is_covered = [&](const TrackedColumn& column) { return !column.key || std::ranges::count(*facts.key, column.name) > 0; };
+  if (!std::ranges::all_of(wanted.columns, is_covered)) return;
+  std::erase_if(*facts.key, [&](const std::string& name) {
+    const auto is_key = [&](const TrackedColumn& column) { return column.key && column.name == name; };
+    return std::ranges::none_of(layout.columns, is_key) && std::ranges::none_of(wanted.columns, is_key);
+  });
 }
 
 }  // namespace
@@ -91,8 +125,9 @@ void Definitions::follow(const Wanted& wanted) {
     if (!layout.has_staging) redefine(name);
     facts = work_.inspect(layout.is_outdated ? work_.layouts.staging(name).name : name);
   }
+  if (facts) narrow_key(*facts, layout, wanted);
   try {
-    Migration(work_, wanted, facts.value_or(TableFacts())).run();
+    Migration(work_, with_closest_types(wanted, layout), facts.value_or(TableFacts())).run();
   } catch (const OutcomeError& error) {
     if (error.outcome().scope != OutcomeScope::kRecord) throw;
     // The earlier events must not be held with this one, because they would not fit the table after its migration.

@@ -79,6 +79,7 @@ class Mirror::Impl {
   void assign(std::span<const Assignment> parts);
   void revoke(std::span<const Assignment> parts);
   [[nodiscard]] Accepted accept(const Batch& batch, std::uint32_t begin);
+  [[nodiscard]] std::vector<Accepted> accept_all(std::span<const Batch> batches);
   void checkpoint();
   [[nodiscard]] bool maintain();
   void start_maintenance() {
@@ -160,6 +161,14 @@ Mirror::Accepted Mirror::Impl::accept(const Batch& batch, std::uint32_t begin) {
   return accepted;
 }
 
+std::vector<Mirror::Accepted> Mirror::Impl::accept_all(std::span<const Batch> batches) {
+  std::vector<Accepted> accepted;
+  accepted.reserve(batches.size());
+  for (const Batch& batch : batches) accepted.push_back(batch[0].is_redriven() ? accept(batch, 0) : accept_events(batch, 0));
+  checkpoint();
+  return accepted;
+}
+
 // Halves the records until a rejected one is alone.
 Mirror::Accepted Mirror::Impl::accept_events(const Batch& batch, std::uint32_t begin) {
   work_.origin = {.stream = std::string(batch.stream()),
@@ -221,7 +230,7 @@ bool Mirror::Impl::retry(const std::string& key) {
 
 // A table stops being incomplete when its mark is gone.
 void Mirror::Impl::follow_marks() {
-  if (work_.marks.has_acknowledged()) transact([&] { work_.marks.drop_acknowledged(); });
+  if (!work_.marks.acknowledged().empty()) transact([&] { work_.marks.drop_acknowledged(); });
   const bool has_failed = std::exchange(has_failed_, false);
   if (!work_.marks.take_changed() && !has_failed) return;
   // A commit whose response was lost has changed tables that the status does not show.
@@ -276,6 +285,10 @@ void Mirror::write(const Batch& batch, WriteResult& result) {
 
 Mirror::Accepted Mirror::accept(const Batch& batch, std::uint32_t begin) {
   return impl_->guarded([&] { return impl_->accept(batch, begin); });
+}
+
+std::vector<Mirror::Accepted> Mirror::accept_all(std::span<const Batch> batches) {
+  return impl_->guarded([&] { return impl_->accept_all(batches); });
 }
 
 void Mirror::checkpoint() {

@@ -4,6 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <sluice/change/columns_header.hpp>
+
 #include "tests/unit/sdk/mirror/model_sink.hpp"
 
 namespace sluice::mirror::simulation {
@@ -40,6 +42,18 @@ TEST_F(MirrorTest, ATableIsStreamingOnlyAfterItsSnapshotHasEnded) {
   EXPECT_EQ(sink.host.tables().at(0).state, "snapshot");
   sink.drain();
   EXPECT_EQ(sink.host.tables().at(0).state, "streaming");
+}
+
+TEST_F(MirrorTest, AValueThatDoesNotFitKeepsItsOriginalThroughARename) {
+  sink.drain();
+  db.rounds = true;
+  source.insert(table, "\"v120\"");
+  rename_label();
+  sink.drain();
+  const Row& row = db.tables.at("t1").rows.begin()->second;
+  EXPECT_EQ(row.at("title"), "\"v1\"");
+  EXPECT_EQ(row.at("_sluice_original_title"), "\"v120\"");
+  EXPECT_THAT(sink.conditions(), ElementsAre("value.rounded t1.a", "value.rounded t1.label"));
 }
 
 TEST_F(MirrorTest, WithoutFollowMigrationsARenameKeepsTheDocumentsAndIsReported) {
@@ -165,6 +179,33 @@ TEST_F(MirrorTest, ARejectedDebeziumEventIsDeadLetteredAloneAndReportedUntilAckn
   EXPECT_THAT(sink.conditions(), IsEmpty());
 }
 
+TEST_F(MirrorTest, ADebeziumKeyChangeKeepsAnUnchangedToastValue) {
+  db.has_columns = false;
+  add_debezium_event('c', 1, "long");
+  const std::string end = R"("source":{"schema":"public","table":"d","lsn":7}})";
+  auto& topic = source.topics["debezium"];
+  topic.push_back({.key = R"({"id":1})", .payload = R"({"op":"d",)" + end, .headers = {{cdc::kNewKeyHeader, "2"}}});
+  topic.push_back({.key = R"({"id":1})"});
+  topic.push_back({.key = R"({"id":2})",
+                   .payload = R"({"op":"c","after":{"id":2,"v":"__debezium_unavailable_value"},)" + end,
+                   .headers = {{cdc::kOldKeyHeader, "1"}}});
+  sink.drain();
+  EXPECT_THAT(rows_of(db, "d"), ElementsAre(::testing::AllOf(::testing::HasSubstr("2"), ::testing::HasSubstr("long"))));
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+}
+
+TEST_F(MirrorTest, LostCommitsAreReportedIfTheFirstDebeziumEventAfterAFailoverIsARepeat) {
+  db.has_columns = false;
+  for (const auto& [commit, fork] : {std::pair(2, 0), std::pair(8, 0), std::pair(2, 5)}) {
+    add_debezium_event('c', commit, "v");
+    source.topics["debezium"].back().headers = {
+        {"sluice.position", fmt::format("g-{} {} 0", fork, commit)},
+        {"sluice.capture", fmt::format(R"({{"connector":"c","origin":"o","id":"1","name":"d","phase":"streaming","fork":{}}})", fork)}};
+  }
+  sink.drain();
+  EXPECT_THAT(sink.conditions(), ElementsAre("mirror.incomplete public.d"));
+}
+
 TEST_F(MirrorTest, TheTablesOfAnEarlierVersionContinueWithoutASnapshot) {
   sink.drain();
   sink.stop();
@@ -254,6 +295,23 @@ TEST_F(MirrorTest, TheStateThatACommitWritesDoesNotGrowWithTheTables) {
   large.stop();
   large.drain();
   EXPECT_EQ(large.host.tables().size(), 200);
+}
+
+TEST_F(MirrorTest, ANativeTableGetsTheClosestTypesAndKeepsThemWithoutFullSchema) {
+  const std::vector<cdc::ColumnEntry> columns{{.name = "id", .type = {.type = oid::kOid}, .key = true, .key_position = 1, .not_null = true},
+                                              {.name = "v", .type_name = "public._mood", .is_text_array = true},
+                                              {.name = "boxes", .type = {.type = oid::array_of(oid::kBox)}}};
+  const std::string full = cdc::columns_header(columns);
+  sink.options.native_types = true;
+  for (const std::string& header : {full, cdc::short_columns_header(full)}) {
+    add_debezium_event('c', 1, "{a}");
+    source.topics["debezium"].back().headers = {{cdc::kColumnsHeader, header}};
+    sink.drain();
+    std::vector<std::string> types;
+    for (const TableColumn& column : db.tables.at("d").columns) types.push_back(format_type(column.type));
+    EXPECT_THAT(types, ElementsAre("int64", "list<string>", "other"));
+    EXPECT_THAT(sink.conditions(), IsEmpty());
+  }
 }
 
 }  // namespace
