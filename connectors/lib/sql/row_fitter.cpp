@@ -53,7 +53,9 @@ bool loses_spelling(JsonValue value, TypeKind kind) {
 
 void append_stored_text(const values::Value& value, ValueSyntax syntax, std::string& out) {
   using enum TypeKind;
-  if (value.kind == kBool || values::is_integer_kind(value.kind)) {
+  if (value.kind == kBool && syntax == ValueSyntax::kPostgres) {
+    out += value.integer != 0 ? 't' : 'f';  // as a binary COPY expects it
+  } else if (value.kind == kBool || values::is_integer_kind(value.kind)) {
     out += std::to_string(value.integer);
   } else if (value.kind == kFloat || value.kind == kDouble) {
     fmt::format_to(std::back_inserter(out), "{}", value.real);
