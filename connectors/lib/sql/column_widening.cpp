@@ -33,8 +33,13 @@ std::optional<Type> type_in_comment(std::string_view comment) {
 
 mirror::PlanPolicy load_policy(const SinkSettings& settings, const TableSchema* described) {
   // A file's description comes from its values, but a database declares its types. A key has no other way to keep the row.
-  const auto widen = [described](const mirror::PlanColumn& found, const mirror::PlanColumn& wanted) {
+  const auto widen = [described, &settings](const mirror::PlanColumn& found, const mirror::PlanColumn& wanted) {
     std::optional<Type> type = values::common_type(found.type, wanted.type);
+    const auto [low, high] = std::minmax(found.type.kind, wanted.type.kind);
+    // A date is a midnight, and a time without a zone is in UTC.
+    if (!type && settings.native_types && !found.key && values::is_time_kind(low) && low != TypeKind::kTime && values::is_time_kind(high) &&
+        high != TypeKind::kTime)
+      type = Type{.kind = high, .scale = std::max(found.type.scale, wanted.type.scale)};
     const TableColumn* const declared = type || described == nullptr ? nullptr : described->find(wanted.name);
     if (declared != nullptr && declared->type == wanted.type && (described->has_database_text || found.key))
       type = Type{.kind = TypeKind::kString};

@@ -6,8 +6,11 @@
 #include <fmt/format.h>
 
 #include <sluice/values/bytes.hpp>
+#include <sluice/values/scalars.hpp>
 #include <sluice/values/times.hpp>
 #include <sluice/values/widening.hpp>
+
+#include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
 namespace {
@@ -47,6 +50,22 @@ bool loses_spelling(JsonValue value, TypeKind kind) {
   if (kind == TypeKind::kBool) return text != "true" && text != "false";
   return values::is_number_kind(kind) && value.kind() == JsonKind::kString && !values::is_non_finite(text) &&
          !values::split_number(text, values::NumberSyntax::kJson);
+}
+
+// Rewrites other spellings that the servers accept, such as TRUE, +.5, a UUID without hyphens, or a time that ends with UTC.
+std::string standard_spelling(std::string_view given, TypeKind kind) {
+  given.remove_prefix(std::min(given.find_first_not_of(' '), given.size()));
+  std::string text = lower_case(given.substr(0, given.find_last_not_of(' ') + 1));
+  if (values::is_number_kind(kind)) {
+    if (text.starts_with('+') && !text.starts_with("+-")) text.erase(0, 1);
+    if (text.starts_with('.') || text.starts_with("-.")) text.insert(text.find('.'), 1, '0');
+  } else if (kind == TypeKind::kUuid && text.size() == 32) {
+    for (const std::size_t at : {8U, 13U, 18U, 23U}) text.insert(at, 1, '-');
+  } else if (const std::size_t space = text.rfind(' '); values::is_time_kind(kind) && space != std::string::npos) {
+    if (text.ends_with(" utc") || text.ends_with(" gmt")) text.replace(space + 1, 3, "+00");
+    if (text[space + 1] == '+' || text[space + 1] == '-') text.erase(space, 1);
+  }
+  return text;
 }
 
 }  // namespace
@@ -101,6 +120,10 @@ Fit RowFitter::fit(Field& field, const values::Storage& storage, bool has_databa
   if (!field.value.exists() || field.value.is_null() || (kind == TypeKind::kBinary && has_database_text)) return Fit::kExact;
   if (kind == TypeKind::kInt64 && field.value.as_int64()) return Fit::kExact;
   Fit result = decoder_.decode(field.value, storage, has_database_text, value_);
+  if (value_.is_null() && field.value.kind() == JsonKind::kString && !has_database_text && kind != TypeKind::kBinary &&
+      storage.adjust == nullptr) {
+    result = values::decode_scalar(standard_spelling(field.value.text(), kind), storage, value_);
+  }
   // MySQL stores its own zero dates, and times beyond a day.
   if (value_.is_null() && has_database_text && values::is_time_kind(kind) && syntax_ == ValueSyntax::kMysql) return Fit::kExact;
   if (result == Fit::kExact && !has_database_text && loses_spelling(field.value, kind)) result = Fit::kRounded;

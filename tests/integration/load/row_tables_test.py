@@ -79,6 +79,15 @@ class RowTables:
         self.assertEqual(self.select("column_name", f"information_schema.key_column_usage WHERE table_schema IN ('public', '{self.name}') "
                                      "AND table_name = 't' ORDER BY ordinal_position"), [["k"], ["id"]])
 
+    def test_native_types_read_other_spellings_and_widen_a_date(self):
+        self.deploy_sink(native_types=True)
+        self.deploy_stream("a", "t", "struct<at: date, b: boolean, x: double>", {"at": "2024-01-02", "b": "TRUE", "x": "+.5"})
+        self.run_job()
+        self.deploy_stream("b", "t", "struct<at: timestamptz>", {"at": "2024-01-02 10:00:00 UTC"}, {"at": "2024-01-02 11:00:00 +0100"})
+        self.run_job()
+        self.assertEqual(self.select("count(*)", "t WHERE at = '2024-01-02 10:00:00'"), [["2"]])
+        self.assertEqual(self.select("x", "t WHERE b AND at = '2024-01-02'"), [["0.5"]])
+
     def test_native_types_never_become_text(self):
         self.deploy_sink(native_types=True)
         self.deploy_source("csv", "c", format="csv", **{"csv.infer_types": True})

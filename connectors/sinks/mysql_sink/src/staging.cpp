@@ -70,8 +70,6 @@ void Staging::alter_like(const Table& live, const sql::TargetName& target) {
   for (const auto& [lower_name, column] : staged.definitions()) {
     const Table::Definition* const wanted = live.definition(lower_name);
     if (wanted != nullptr && define_like(*wanted) != define_like(column)) sql::append_item(clauses, "MODIFY " + define_like(*wanted));
-    if (wanted != nullptr && wanted->column.originals != nullptr && column.column.originals == nullptr)
-      sql::append_item(clauses, "ADD COLUMN " + define_like(*live.definition(wanted->column.originals->name)));
   }
   // A source adds a column of originals at the first value that needs it.
   for (const auto& [lower_name, column] : live.definitions()) {

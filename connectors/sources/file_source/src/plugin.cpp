@@ -6,7 +6,7 @@ constexpr sluice::Code kFileSourceCodes[] = {
     {"file.bad_gzip", sluice::CodeKind::kInvalidInput,
      "A gzip or zstd file is incomplete or corrupt. Check it with `gzip -t` or `zstd -t`."},
     {"file.column_retyped", sluice::CodeKind::kConflict,
-     "A new CSV row has turned a column into text, so a table spells its earlier values differently. Run `sluice connector acknowledge`."},
+     "A new CSV row has text in a typed column. Check that column at the destination, then run `sluice connector acknowledge`."},
     {"file.compressed", sluice::CodeKind::kInvalidInput,
      "A matching file is compressed and was skipped. Exclude it, decompress it, or set `compression` for gzip and zstd."},
     {"file.corrupt_state", sluice::CodeKind::kGiveUp,

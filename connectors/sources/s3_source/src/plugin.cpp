@@ -6,7 +6,7 @@
 
 constexpr sluice::Code kS3SourceCodes[] = {
     {"s3.column_retyped", sluice::CodeKind::kConflict,
-     "A new CSV row has turned a column into text, so a table spells its earlier values differently. Run `sluice connector acknowledge`."},
+     "A new CSV row has text in a typed column. Check that column at the destination, then run `sluice connector acknowledge`."},
     {"s3.gap", sluice::CodeKind::kConflict,
      "s3_source could not read data that was deleted, replaced or added too late. Run `sluice connector acknowledge`."},
     {"s3.no_objects", sluice::CodeKind::kRetry, "No object matches the `prefix`, `include` and `exclude` of s3_source."},
