@@ -46,8 +46,8 @@ void CsvColumns::report_retyped(const Context& context, std::string_view code) {
   for (const auto& [name, type] : std::exchange(retyped_, {})) {
     context.raise_condition({.code = std::string(code),
                              .subject = name,
-                             .text = fmt::format("CSV column {:?} has become text, but earlier rows were delivered as {}; a table has them "
-                                                 "in its own spelling, not in the file's",
+                             .text = fmt::format("CSV column {:?} has become text, but earlier rows were delivered as {}; a table keeps "
+                                                 "that type, or has those rows in its own spelling",
                                                  name, type),
                              .hint = "Load the files again if the spelling matters, or run `sluice connector acknowledge`."});
   }

@@ -120,9 +120,9 @@ Fit RowFitter::fit(Field& field, const values::Storage& storage, bool has_databa
   if (!field.value.exists() || field.value.is_null() || (kind == TypeKind::kBinary && has_database_text)) return Fit::kExact;
   if (kind == TypeKind::kInt64 && field.value.as_int64()) return Fit::kExact;
   Fit result = decoder_.decode(field.value, storage, has_database_text, value_);
-  if (value_.is_null() && field.value.kind() == JsonKind::kString && !has_database_text && kind != TypeKind::kBinary &&
-      storage.adjust == nullptr) {
+  if (value_.is_null() && field.value.kind() == JsonKind::kString && !has_database_text && kind != TypeKind::kBinary) {
     result = values::decode_scalar(standard_spelling(field.value.text(), kind), storage, value_);
+    if (storage.adjust != nullptr && !value_.is_null()) result = std::max(result, storage.adjust(value_));
   }
   // MySQL stores its own zero dates, and times beyond a day.
   if (value_.is_null() && has_database_text && values::is_time_kind(kind) && syntax_ == ValueSyntax::kMysql) return Fit::kExact;

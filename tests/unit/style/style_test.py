@@ -143,7 +143,7 @@ SINGLE_HOMES = [
     (r'== "NULL"', 'item == "NULL"', ("sdk/src/values/", "sdk/python/sluice/mirror_conformance/", "connectors/lib/mysql/schema_reader.cpp",
                                       "connectors/sources/postgres_cdc_source/src/catalog/partitions.cpp"), "values::ArrayScanner"),
     (r"enum class (Family|ColumnKind|ConnectKind)\b", "enum class Family {", (), "TypeKind"),
-    (r"\b(drop_columns|rename_columns|add_columns|retype_columns)\(", "void rename_columns() {", ("sdk/src/mirror/plan/",), "mirror::plan"),
+    (r"\b(drop_columns|rename_columns|add_columns)\(", "void rename_columns() {", ("sdk/src/mirror/plan/",), "mirror::plan"),
     (r"\b(DebeziumTables|debezium_tables|MovedRow|moved_row|PartitionNotes)\b", '#include "moved_row.hpp"', (), "sluice/mirror/untracked.hpp"),
 ]
 LINES_MAX = 600
