@@ -78,8 +78,10 @@ Type common_type(const Type& a, const Type& b) {
   return {.kind = is_text(a) && is_text(b) ? TypeKind::kString : TypeKind::kUnknown};
 }
 
-void mark_required(std::vector<TableColumn>& columns, JsonValue schema) {
+void mark_required(std::vector<TableColumn>& columns, JsonValue schema, const KeyFields& key) {
   for (const std::string& name : strings_of(schema["required"])) {
+    // A tap may still send a null there, and some sinks cannot relax a key column.
+    if (key.size() > 1 && std::ranges::count(key, std::vector{name}) > 0) continue;
     const std::vector<std::string> types = strings_of(schema["properties"][name]["type"]);
     const auto column = std::ranges::find(columns, name, &TableColumn::name);
     if (column != columns.end()) column->not_null = !types.empty() && std::ranges::count(types, "null") == 0;
@@ -109,7 +111,7 @@ void describe_feed(Feed& feed, JsonValue schema, bool full_schema) {
   TableSchema table = table_of(named_schema_type("object", schema));
   table.name = feed.name();
   std::erase_if(table.columns, [&](const TableColumn& column) { return feed.excluded.contains(column.name); });
-  if (full_schema && !feed.omits_unchanged) mark_required(table.columns, schema);
+  if (full_schema && !feed.omits_unchanged) mark_required(table.columns, schema, key);
   feed.columns = table.columns;
   ++feed.revision;
   // A nested key field is no column.

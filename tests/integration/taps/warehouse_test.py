@@ -187,13 +187,13 @@ class Warehouse(TapTest):
         self.assertEqual(self.sql("SELECT * FROM older.a"), ["1|[1]|{1,3}|[1,2.5]"])
 
     def test_full_schema_describes_required_fields_and_the_order_of_the_key(self):
-        described = schema(key=["k", "id"], k=TEXT)
-        described["schema"]["required"] = ["id", "k"]
-        taps = [self.tap(records, [described, row(id=1, k="x")], catalog_flag="none", records=records, full_schema=True) for records in ("rows", "changes")]
+        described = schema(key=["k", "id"], k=TEXT, n={"type": "integer"}, t=TEXT)
+        described["schema"]["required"] = ["id", "k", "n", "t"]
+        taps = [self.tap(records, [described, row(id=1, k="x", n=1)], catalog_flag="none", records=records, full_schema=True) for records in ("rows", "changes")]
         self.daemon.start()
         rows, changes = ({each["name"]: each["value"] for each in tap.finished().records("a")[0]["headers"]} for tap in taps)
-        self.assertEqual(rows["sluice.schema"], 'table "a" key("k","id") struct<"id"\t:int64,"k":string>')
-        self.assertEqual(changes["postgres.columns"], '{"id":[20,-1,1,20,-1,1,2],"k":[25,-1,1,25,-1,0,1]}')
+        self.assertEqual(rows["sluice.schema"], 'table "a" key("k","id") struct<"id":int64,"k":string,"n"\t:int64,"t":string>')
+        self.assertEqual(changes["postgres.columns"], '{"id":[20,-1,1,20,-1,0,2],"k":[25,-1,1,25,-1,0,1],"n":[20,-1,0,20,-1,1,0],"t":[25,-1,0,25,-1,0,0]}')
 
     def test_a_stream_that_never_settles_fails_the_run(self):
         tap = self.singer("flapping", [schema(), *rows(1), schema(key=["n"]), row(n=1)])
