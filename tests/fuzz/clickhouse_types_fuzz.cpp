@@ -15,7 +15,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const sluice::Type parsed = parse_stored_type(input);
   std::ignore = storage_of(parsed, {}, {.has_all_years = size % 2 == 0});
   const sluice::Type stored = stored_type({.type = parsed}, /*native=*/true);
-  std::ignore = spell_type(common_stored_type(parsed, stored, /*native=*/true), /*nullable=*/true);
+  std::ignore = spell_type(common_stored_type(parsed, stored, /*native=*/true, /*widens_to_text=*/true), /*nullable=*/true);
   const sluice::Type row{.kind = sluice::TypeKind::kStruct, .children = {{.kind = sluice::TypeKind::kUuid}}, .names = {input + 'x'}};
   for (const sluice::Type& type : {stored, row}) {
     if (parse_stored_type(spell_type(type, /*nullable=*/true)) != type && size < 100) std::abort();  // a longer one can nest too deeply

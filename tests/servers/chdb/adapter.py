@@ -311,6 +311,27 @@ class Sink(NativeTypeTests, TrackedMirrorTests, catalogue.SinkCase):
         self.server.query(f"DROP TABLE {self.name}.t SYNC")
         self.wait_until_verified()
 
+    def test_mirror_without_a_key_finds_a_null_that_became_a_default(self):
+        self.table(f"(id Int32, n Int32, _row_id String, {MIRROR} _row_id")
+        postgres = self.mirror_postgres("CREATE TABLE items (id int, n int); ALTER TABLE items REPLICA IDENTITY FULL; INSERT INTO items VALUES (1), (2)",
+                                        settings={"input_format_null_as_default": "1"})
+        self.wait(lambda: len(self.select("id", "t FINAL")) == 2, "the snapshot")
+        postgres.sql("postgres", "DELETE FROM items WHERE id = 1; UPDATE items SET n = 5")
+        self.wait(lambda: [2, 5] in self.select("id, n", "t FINAL") or self.conditions(), "the changes")
+        self.assertEqual((self.select("id, n", "t FINAL"), self.conditions()), ([[2, 5]], {}))
+
+    def test_mirror_tells_the_owners_plain_column_from_dropped_ones(self):
+        postgres = self.mirror_postgres("CREATE TABLE items (id int PRIMARY KEY, early int); INSERT INTO items VALUES (1)",
+                                        create_tables=True, follow_migrations=True)
+        self.wait_until_verified()
+        postgres.sql("postgres", "ALTER TABLE items ADD late int; UPDATE items SET late = 1")
+        self.wait(lambda: "late" in self.types(), "the column")
+        self.server.query(f"ALTER TABLE {self.name}.t ADD COLUMN mine Nullable(Int32)")
+        postgres.sql("postgres", "ALTER TABLE items DROP id, DROP early, DROP late, ADD k int PRIMARY KEY DEFAULT 1; UPDATE items SET k = 2")
+        self.wait(lambda: self.types().get("k") == "Int32", "the new table")
+        self.assertEqual(self.types(), {"k": "Int32", "mine": "Nullable(Int32)"})
+        self.wait_for_conditions()
+
     def replace_key(self):
         postgres = self.mirror_postgres("CREATE TABLE items (id int PRIMARY KEY, n int); INSERT INTO items VALUES (1, 1), (2, 2)",
                                         create_tables=True, follow_migrations=True)

@@ -6,6 +6,7 @@ import urllib.error
 import urllib.request
 from urllib.parse import unquote_plus
 
+from tests.integration.taps.tap_fixture import Tap
 from tests.servers.tracked_mirror import UNCHANGED, event, reload
 from tests.support.postgres_server import Postgres
 from tests.support.quiet_server import QuietHandler, QuietServer
@@ -24,12 +25,12 @@ def with_columns(record, **columns):
 
 
 class NativeTypeTests:
-    def capture(self, script, table="{plain_name}"):
+    def capture(self, script, table="{plain_name}", **settings):
         postgres = self.enterContext(Postgres())
         postgres.sql("postgres", script)
         self.daemon.define("capture", "postgres_cdc_source",
                            {"connection": postgres.uri("postgres"), "tables": ["public.*"], "mirror_protocol": 3}, EDITION)
-        self.daemon.define(self.name, self.plugin, self.settings(table) | {"mode": "cdc"}, f"{EDITION}\nrequest_snapshots = true",
+        self.daemon.define(self.name, self.plugin, self.settings(table) | {"mode": "cdc"} | settings, f"{EDITION}\nrequest_snapshots = true",
                            topics='topic_pattern = "public.*"')
         self.wait_until_verified()
 
@@ -110,6 +111,68 @@ class NativeTypeTests:
         self.wait(lambda: len(self.select("n")) == 2, "the row")
         self.assertEqual(self.select("n, raw, tags, mine", "t ORDER BY n"), [["1.5", "/w==", None, []], ["2.5", "/w==", "[1]", [7]]])
 
+    def test_native_inserts_store_prices_that_an_unquoted_literal_finds(self):
+        choose = random.Random(choose_seed())
+        prices = [choose.randrange(10**digits) / 100 for digits in range(3, 12) for _ in range(10)]
+        self.connect(self.settings(), EDITION)
+        self.deliver([described("struct<n: decimal, csv: decimal(38,2)>", n=price, csv=price, free=price) for price in [-1, *prices]])
+        for column in "n", "csv", "free":
+            found = self.select(", ".join(f"countIf({column} = {price})" for price in prices))
+            self.assertEqual(found, [[prices.count(price) for price in prices]], column)
+        self.deliver_rows({"free": 0.1 + 0.2})
+        self.assertEqual(self.select("free, _sluice_original_free", "t WHERE n IS NULL"), [[0.3, "0.30000000000000004"]])
+        self.assertEqual(self.subjects("value.rounded"), {"t.free"})
+
+    def test_native_inserts_become_text_only_for_a_database(self):
+        text = "struct<n: string, price: string, day: string, tags: list<string>>"
+        self.connect(self.settings(), EDITION)
+        self.deliver([described("struct<n: int64, price: decimal(38,2), day: date, tags: list<int64>>", n=1, price=1.5, day="2024-01-01", tags=[1])])
+        types = self.types()
+        self.deliver([described(text, n="2", price="n/a", day="2024-01-02", tags=["2"]), described(text, n="n/a", price="3.25", day="n/a", tags=[]),
+                      described("struct<n: date>", n="2024-01-03")])
+        self.assertCountEqual(self.select("n, price, day, tags, _sluice_original_n"),
+                              [[1, 1.5, "2024-01-01", [1], None], [2, None, "2024-01-02", [2], None], [None, 3.25, None, [], "n/a"],
+                               [None, None, None, [], "2024-01-03"]])
+        self.assertEqual((self.types(), self.subjects("value.replaced")), (types, {"t.n", "t.price", "t.day"}))
+        self.deliver([{"payload": '{"n": "x"}', "headers": [{"name": "postgres.columns", "value": '{"n": [25, -1, 0]}'}]}])
+        self.assertEqual(self.types()["n"], "Nullable(String)")
+
+    def test_topics_with_one_plain_name_never_merge_silently(self):
+        def send(*topics):
+            for topic in topics:
+                self.daemon.command("produce", f"test/{topic}", stdin=json.dumps({"payload": json.dumps({"topic": topic})}))
+
+        def expect(table, *topics):
+            self.wait(lambda: self.types(table) and self.select("topic", f"`{table}` ORDER BY topic") == [[topic] for topic in topics], table)
+
+        for topic in "x-a", "x.a", "x_a", "x-b", "x_b", "x-c", "x_c":
+            self.daemon.command("topic", "create", f"test/{topic}")
+        self.table("(topic String) ENGINE = MergeTree ORDER BY topic", "x_c")
+        self.daemon.define(self.name, self.plugin, self.settings("{plain_name}"), EDITION, topics='topic_pattern = "x*"')
+        send("x-a", "x_b")
+        self.wait(lambda: self.progress() == 2, "the rows")
+        self.daemon.command("connector", "restart", self.name)
+        send("x.a", "x-b")
+        for topic in "x.a", "x-b", "x-a", "x_b":
+            expect(topic, topic)
+        self.assertEqual(self.conditions(), {})
+        send("x_a", "x-a")
+        self.wait(lambda: "has the rows of the topic x-a" in str(self.status()), "the error")
+        expect("x_a", "x-a", "x-a")
+        self.daemon.stop()
+        self.server.query(f"DROP VIEW {self.name}.`x-a`; RENAME TABLE {self.name}.x_a TO {self.name}.`x-a`")
+        self.daemon.start()
+        send("x-a", "x-c", "x_c")
+        expect("x_a", "x_a")
+        expect("x-a", "x-a", "x-a", "x-a")
+        self.wait_for_warning("several topics: x-c, x_c")
+
+    def test_native_mirror_stores_null_for_a_dropped_column_in_a_partial_update(self):
+        change = self.capture("CREATE TABLE t (id int PRIMARY KEY, big text NOT NULL, gone int NOT NULL, n int);"
+                              "ALTER TABLE t ALTER big SET STORAGE EXTERNAL; INSERT INTO t VALUES (1, repeat('a', 4000), 7)", follow_migrations=False)
+        change("ALTER TABLE t DROP gone; UPDATE t SET n = 1")
+        self.assertEqual((self.select("length(big), gone, n", "t FINAL"), self.types()["big"]), ([[4000, None, 1]], "String"))
+
     def check_odd_values(self, key):
         change = self.capture(rf"""
             CREATE TABLE items (id int NOT NULL, raw bytea NOT NULL, price numeric(12, 2) NOT NULL, n numeric, at timestamp, day date, list int[],
@@ -118,10 +181,10 @@ class NativeTypeTests:
             INSERT INTO items VALUES (1, '\xff00', 37.37, 9.5, '1800-01-01', '2024-02-29', '{{1,NULL}}', '{{NaN,-Infinity,0.1}}',
                                       ARRAY['\xfe'::bytea, NULL], decode(repeat('fd', 4000), 'hex'), '202401127');
             INSERT INTO items (id, raw, price) SELECT n, int4send(n), 73.73 FROM generate_series(10, 1500) n""")
-        self.assertLessEqual({"id": "Int32", "price": "Decimal(12, 2)", "n": "Nullable(Decimal(76, 20))", "list": "Array(Nullable(Int32))"}.items(),
+        self.assertLessEqual({"id": "Int32", "price": "Decimal(12, 2)", "n": "Nullable(Decimal(76, 9))", "list": "Array(Nullable(Int32))"}.items(),
                              self.types("items").items())
         change("""INSERT INTO items VALUES (2, '', 'NaN', 1e-30, 'infinity', '0044-03-15 BC', '{{1},{2}}'),
-                                           (3, '', 1, 1e60, '20000-01-01', '-infinity', '[0:0]={5}');
+                                           (3, '', 1, 1e70, '20000-01-01', '-infinity', '[0:0]={5}');
                   UPDATE items SET n = 100 WHERE id = 1; UPDATE items SET id = id + 3 WHERE id < 4; DELETE FROM items WHERE id = 10""")
         self.assertEqual(self.select("price, n, toString(day), list, _sluice_original_list", "items FINAL WHERE id < 11 ORDER BY id"),
                          [[37.37, 100, "2024-02-29", [1, None], None], [None, 0, "0001-01-01", [], "{{1},{2}}"],
@@ -150,6 +213,16 @@ class NativeTypeTests:
         self.deliver([change(1, "c", 1, None), change(2, "c", 1, 0), change(3, "c", 2, None), change(4, "c", None, 1)])
         self.deliver([change(5, "u", 1, None, UNCHANGED), change(6, "d", 2, None), change(7, "u", None, 1, "b")])
         self.assertEqual((self.select("id, n, big", "t FINAL ORDER BY id, n"), self.conditions()), ([[1, 0, "a"], [1, None, "a"], [None, 1, "b"]], {}))
+
+    def test_native_mirror_takes_a_null_in_a_required_part_of_a_taps_key(self):
+        schema = {"properties": {name: {"type": "integer"} for name in "ab"}, "required": ["a", "b"]}
+        run = [{"type": "SCHEMA", "stream": "t", "key_properties": ["a", "b"], "schema": schema},
+               *({"type": "RECORD", "stream": "t", "record": {"a": 1, "b": b}} for b in (0, None))]
+        tap = Tap(self.daemon, "tap", "singer_source", [], [run])
+        self.daemon.define("tap", tap.plugin, {"command": tap.command, "catalog_flag": "none", "records": "changes"}, EDITION)
+        self.daemon.define(self.name, self.plugin, self.settings() | {"mode": "cdc"}, EDITION, topics='topic_pattern = "t*"')
+        self.wait(lambda: (self.types() and len(self.select("a", "t FINAL")) == 2) or "mirror.held" in self.conditions(), "the rows")
+        self.assertEqual(self.select("a, b", "t FINAL ORDER BY b"), [[1, 0], [1, None]])
 
     def test_native_mirror_moves_rows_in_a_longer_sorting_key(self):
         choose, rows, commits = random.Random(choose_seed()), {}, iter(range(1, 1000))

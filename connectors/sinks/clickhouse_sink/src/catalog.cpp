@@ -66,6 +66,7 @@ void Catalog::with_table(const Batch& batch, const Record& record, JsonValue row
   const bool is_described = settings_.text_field.empty() && (settings_.create_tables || settings_.native_types);
   const TableSchema* const schema = is_described ? schemas_.read(record) : nullptr;
   try {
+    if (!template_.is_constant() && !failures_.contains(name_)) claim_table(batch.origin_of(record).topic, schema, row);
     if (settings_.create_tables && !failures_.contains(name_) && creator_.prepare(name_, schema, row)) expire();
     use_table(schema, use);
   } catch (const TransientError& error) {
@@ -73,6 +74,22 @@ void Catalog::with_table(const Batch& batch, const Record& record, JsonValue row
     expire();
     throw;
   }
+}
+
+void Catalog::claim_table(std::string_view topic, const TableSchema* schema, JsonValue row) {
+  const std::string_view owner = views_.has_views() ? std::string_view(creator_.claim(name_, topic, schema, row)) : topic;
+  if (!owner.empty() && owner != topic) {
+    if (name_ == topic) {
+      throw TransientError("clickhouse.table",
+                           fmt::format("the topic {0} needs the table {0}, which has the rows of the topic {1}", topic, owner),
+                           {.hint = fmt::format("stop the connector, run DROP VIEW {0} and RENAME TABLE {1} TO {0}, and start it again",
+                                                server_.qualify(std::string(owner)), server_.qualify(name_))});
+    }
+    name_ = topic;
+    require_table_name(name_, /*is_reserved=*/false);
+    views_.keep_name(name_);
+  }
+  views_.add(name_, topic);
 }
 
 void Catalog::expire() {
@@ -89,7 +106,7 @@ void Catalog::use_table(const TableSchema* schema, const Use& use) {
   if (cached.read_at < batch_began_) expire();
   std::vector<mirror::PlanColumn> needs = use(find(name_), schema);
   if (!needs.empty() && settings_.create_tables) {
-    creator_.provide(name_, needs);
+    creator_.provide(name_, schema, needs);
     expire();
     needs = use(find(name_), schema);
   }

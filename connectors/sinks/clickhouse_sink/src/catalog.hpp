@@ -42,6 +42,8 @@ class Catalog {
   void add_column(Table& table, JsonValue row) const;
 
  private:
+  // Changes name_ to the topic's own name if another topic has that table.
+  void claim_table(std::string_view topic, const TableSchema* schema, JsonValue row);
   void use_table(const TableSchema* schema, const Use& use);
   void expire();
   [[nodiscard]] const Table& find(const std::string& name);

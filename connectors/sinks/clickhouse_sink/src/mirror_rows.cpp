@@ -20,8 +20,11 @@ bool has_field(std::span<const mirror::Field> fields, std::string_view name) {
   return std::ranges::find(fields, name, &mirror::Field::name) != fields.end();
 }
 
-bool is_source_column(const mirror::Table& source, const std::string& column) {
-  return source.columns.empty() || std::ranges::count(source.columns, column, &TableColumn::name) > 0;
+// False if the server would reject a null for the column. With the user's consent, it reads a default in both an INSERT and a match.
+bool accepts_null(const Column& column, const Settings& settings) {
+  if (is_nullable(column.type) || column.stored.kind == TypeKind::kOther) return true;
+  const auto setting = settings.settings.find(kNullSetting);
+  return setting != settings.settings.end() && setting->second != "0" && setting->second != "false";
 }
 
 // The columns that mirror `source`, without `key`. The owner's columns get their defaults again with each version of a row.
@@ -293,8 +296,7 @@ std::string MirrorRows::match_condition(const MirrorTable& table, const mirror::
     for (const mirror::Field& field : match) {
       const auto column = table.columns.find(field.name);
       if (column == table.columns.end()) continue;
-      can_match =
-          can_match && (!is_null_field(field) || is_nullable(column->second.type) || column->second.stored.kind == TypeKind::kOther);
+      can_match = can_match && (!is_null_field(field) || accepts_null(column->second, settings_));
       columns.emplace_back(field.name);
       append_field(table, field, members);
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <span>
@@ -13,6 +14,10 @@ namespace sluice::clickhouse_sink {
 
 [[nodiscard]] inline bool is_null_field(const mirror::Field& field) {
   return field.typed != nullptr ? field.typed->is_null() : field.value.is_null();
+}
+
+[[nodiscard]] inline bool is_source_column(const mirror::Table& source, const std::string& column) {
+  return source.columns.empty() || std::ranges::count(source.columns, column, &TableColumn::name) > 0;
 }
 
 // Stores each operation as a new version of its row, and reads the latest versions. One thread at a time.

@@ -196,8 +196,9 @@ void MirrorTables::alter(const MirrorTable& table, const mirror::ColumnChange& c
   const auto run = [&](const std::string& action) { change(fmt::format("ALTER TABLE {} {}", server_.qualify(table.name), action)); };
   const std::string new_name = quote_identifier(after.name);
   if (kind == Kind::kAdd) {
+    const std::string comment = table.is_own && !native ? " COMMENT " + quote_literal(kAddedComment) : "";
     // The existing rows have no value, even if the column is to join the key.
-    if (settings_.create_tables && !table.columns.contains(after.name)) run(add_column_actions(after.name, after.type, native));
+    if (settings_.create_tables && !table.columns.contains(after.name)) run(add_column_actions(after.name, after.type, native) + comment);
     return;
   }
   const auto found = table.columns.find(before.name);

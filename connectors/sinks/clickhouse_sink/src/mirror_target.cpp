@@ -51,8 +51,10 @@ void MirrorTarget::prepare() {
 }
 
 std::string MirrorTarget::name_of(const mirror::SourceName& source) {
-  std::string name = views_.choose_name(mirror::render_table_name(template_, source), own_topic(source));
+  const std::string topic = own_topic(source);
+  std::string name = views_.choose_name(mirror::render_table_name(template_, source), topic);
   require_table_name(name, name == settings_.checkpoint_table || name.starts_with(kStagingPrefix));
+  views_.add(name, topic);
   return name;
 }
 
@@ -194,7 +196,7 @@ std::vector<mirror::StoredColumn> MirrorTarget::stored_columns(const mirror::Tab
   return tables_.stored_columns(locate(table).table, table);
 }
 
-bool MirrorTarget::relax_columns(const MirrorTable& table, const mirror::RowOperation& operation) {
+bool MirrorTarget::relax_columns(const MirrorTable& table, const mirror::Table& source, const mirror::RowOperation& operation) {
   std::vector<std::string> actions;
   const auto relax = [&](const std::string& name, const Column& column) {
     if (std::ranges::count(table.key, name) == 0) actions.push_back(relax_action(name, column.type));
@@ -204,10 +206,12 @@ bool MirrorTarget::relax_columns(const MirrorTable& table, const mirror::RowOper
     if (found == table.columns.end() || is_nullable(found->second.type) || is_nested(found->second.stored)) continue;
     if (table.is_own || is_sinks_comment(found->second.comment)) relax(found->first, found->second);
   }
-  if (operation.kind == mirror::RowOperation::Kind::kPut && operation.values.size() < table.stored.size()) {
+  const bool is_update = operation.kind == mirror::RowOperation::Kind::kUpdate;
+  if ((is_update || operation.kind == mirror::RowOperation::Kind::kPut) && operation.values.size() < table.stored.size()) {
     for (const auto& [name, column] : table.columns) {
-      if (column.needs_value() && is_sinks_comment(column.comment) && std::ranges::count(operation.values, name, &mirror::Field::name) == 0)
-        relax(name, column);
+      if (!column.needs_value() || !is_sinks_comment(column.comment)) continue;
+      const bool keeps_value = is_update && is_source_column(source, name);
+      if (!keeps_value && std::ranges::count(operation.values, name, &mirror::Field::name) == 0) relax(name, column);
     }
   }
   if (actions.empty()) return false;
@@ -221,7 +225,7 @@ void MirrorTarget::write(const mirror::Table& table, const mirror::RowOperation&
   used_.insert(table.staging_for.empty() ? table.name : table.staging_for);
   MirrorTables::Definition found = tables_.get(reload.table, table);
   const bool may_relax = (table.native_types || found->is_native) && settings_.create_tables;
-  if (may_relax && operation.kind != mirror::RowOperation::Kind::kDelete && relax_columns(*found, operation))
+  if (may_relax && operation.kind != mirror::RowOperation::Kind::kDelete && relax_columns(*found, table, operation))
     found = tables_.get(reload.table, table);
   // The clock may have gone back since the reload began.
   if (reload.since != 0) static_cast<void>(rows_.take_versions(*found, 0, reload.since));

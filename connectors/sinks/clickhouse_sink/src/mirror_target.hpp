@@ -61,7 +61,7 @@ class MirrorTarget final : public mirror::TableTarget {
   [[nodiscard]] bool needs_new_definition(const MirrorTable& live, const mirror::Table& staging);
   void create_staging(const mirror::Table& staging);
   // Makes the sink's columns Nullable if the operation leaves them without a value. Returns true if it has changed the table.
-  [[nodiscard]] bool relax_columns(const MirrorTable& table, const mirror::RowOperation& operation);
+  [[nodiscard]] bool relax_columns(const MirrorTable& table, const mirror::Table& source, const mirror::RowOperation& operation);
 
   const Settings& settings_;
   const Context& context_;

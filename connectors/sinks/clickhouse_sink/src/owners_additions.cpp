@@ -10,26 +10,30 @@
 namespace sluice::clickhouse_sink {
 namespace {
 
-// Otherwise the source has dropped or renamed the column. Without native types, only the form of the sink's columns shows that.
-bool is_owners_column(const MirrorTable& table, const std::string& name, const Column& column) {
+// Otherwise the source has dropped or renamed the column. Without native types, the columns that the table was created with have no
+// comment, so only their form and position show that.
+bool is_owners_column(const MirrorTable& table, const std::string& name, const Column& column, bool is_appended) {
   if (table.is_sinks_column(name) || name.starts_with(values::kOriginalPrefix) || is_sinks_comment(column.comment)) return false;
-  if (table.is_native || !column.default_expression.empty()) return true;
+  if (column.comment == kAddedComment) return false;
+  if (table.is_native || is_appended || !column.default_expression.empty()) return true;
   return std::ranges::count(table.key, name) == 0 && !(column.has_usual_type && is_nullable(column.type));
 }
 
 // Empty if the owner has not changed the column.
-std::string column_action(const MirrorTable& old, std::string_view definition, const MirrorTable& replacement) {
+std::string column_action(const MirrorTable& old, std::string_view definition, const MirrorTable& replacement, bool is_appended) {
   std::string_view rest = definition;
   const std::string name = take_element_name(rest);
   const auto before = old.columns.find(name);
   const auto after = replacement.columns.find(name);
   if (before == old.columns.end()) return "";
   const Column& column = before->second;
-  if (after == replacement.columns.end()) return is_owners_column(old, name, column) ? fmt::format("ADD COLUMN {}", definition) : "";
+  if (after == replacement.columns.end())
+    return is_owners_column(old, name, column, is_appended) ? fmt::format("ADD COLUMN {}", definition) : "";
   if (name.starts_with(values::kOriginalPrefix)) return "";
   std::string attributes(rest.substr(std::min(find_outer(rest, " "), rest.size())));
   const std::string comment = " COMMENT " + quote_literal(column.comment);
-  if (const std::size_t at = find_outer(attributes, comment); at != std::string::npos && is_sinks_comment(column.comment))
+  if (const std::size_t at = find_outer(attributes, comment);
+      at != std::string::npos && (is_sinks_comment(column.comment) || column.comment == kAddedComment))
     attributes.erase(at, comment.size());
   const bool keeps_type = column.type.starts_with("LowCardinality(") && bare_type(column.type) == bare_type(after->second.type);
   if (attributes.empty() && !keeps_type) return "";
@@ -40,10 +44,12 @@ std::string column_action(const MirrorTable& old, std::string_view definition, c
 
 OwnersAdditions find_owners_additions(const MirrorTable& old, std::string_view definition, const MirrorTable& replacement) {
   OwnersAdditions additions;
+  bool is_appended = false;
   for (const std::string_view element : arguments_of(definition)) {
     // The others are indexes, constraints and projections.
-    std::string action = element.starts_with('`') ? column_action(old, element, replacement) : fmt::format("ADD {}", element);
+    std::string action = element.starts_with('`') ? column_action(old, element, replacement, is_appended) : fmt::format("ADD {}", element);
     if (!action.empty()) additions.actions.push_back(std::move(action));
+    is_appended = is_appended || element.starts_with(quote_identifier(kDeletedColumn));
   }
   for (const std::string_view keyword : {" SAMPLE BY ", " TTL "}) {
     if (const std::string_view clause = engine_clause(old.engine, keyword); !clause.empty())

@@ -20,6 +20,11 @@ bool always_needs_decoding(const Column& column) {
   return (is_nested(column.stored) || column.stored.kind == TypeKind::kBinary || column.needs_value()) && is_sinks_comment(column.comment);
 }
 
+// The sink has chosen the scale, so even an undescribed number with more places is rounded and not rejected.
+bool is_sinks_decimal(const Column& column) {
+  return column.stored.kind == TypeKind::kDecimal && is_sinks_comment(column.comment);
+}
+
 }  // namespace
 
 std::string& RowEncoder::begin_member(std::string_view name) {
@@ -92,7 +97,8 @@ void RowEncoder::add_field(JsonValue field) {
     const auto& [name, column] = *found;
     if (is_sinks_comment(column.comment) && column.stored.kind != TypeKind::kOther) {
       const bool is_special = field.is_null() || is_nested(column.stored) || column.stored.kind == TypeKind::kBinary;
-      if (is_special || described_type(schema_, name) != nullptr) return add_native(name, column, field);
+      const bool may_round = field.kind() == JsonKind::kNumber && is_sinks_decimal(column);
+      if (is_special || may_round || described_type(schema_, name) != nullptr) return add_native(name, column, field);
     } else if (add_owners_array(name, column, field)) {
       return;
     }
@@ -109,7 +115,7 @@ std::vector<mirror::PlanColumn> RowEncoder::encode(const Table& table, const Tab
   defaulted_ = {};
   needs_.clear();
   misfits_.clear();
-  const auto is_special = [](const auto& entry) { return always_needs_decoding(entry.second); };
+  const auto is_special = [](const auto& entry) { return always_needs_decoding(entry.second) || is_sinks_decimal(entry.second); };
   if (schema != nullptr ? !table.is_native && !settings_.native_types
                         : !table.is_native || std::ranges::none_of(table.columns, is_special)) {
     for (const JsonValue field : row) check(field.key(), field);

@@ -17,6 +17,13 @@ constexpr std::size_t kCreatedColumnsMax = 1000;
 constexpr std::chrono::seconds kKnownTableLifetime{10};
 // It differs from a mirror's comment, because a mirror may replace its own tables.
 constexpr std::string_view kRowTableComment = "Created by Sluice for inserts";
+// The topic follows. A table with the shorter comment belongs to the topic of its own name.
+constexpr std::string_view kTopicTableComment = "Created by Sluice for inserts from ";
+
+std::string_view commented_topic(std::string_view table, std::string_view comment) {
+  if (comment == kRowTableComment) return table;
+  return comment.starts_with(kTopicTableComment) ? comment.substr(kTopicTableComment.size()) : std::string_view();
+}
 
 bool has_fraction(JsonValue value) {
   return value.kind() == JsonKind::kNumber && value.text().find_first_of(".eE") != std::string_view::npos;
@@ -73,14 +80,14 @@ TableCreator::KnownTable& TableCreator::read(const std::string& table) {
       fmt::format("SELECT * FROM (SELECT name, type, comment, is_in_sorting_key FROM system.columns WHERE database = {0} AND table = {1}) "
                   "AS c CROSS JOIN (SELECT comment AS table_comment FROM system.tables WHERE database = {0} AND name = {1}) AS t",
                   quote_literal(settings_.database), quote_literal(table)));
+  if (rows.begin() != rows.end()) known.topic = commented_topic(table, (*rows.begin())["table_comment"].text());
   for (const JsonValue row : rows) known.is_native = known.is_native || is_sinks_comment(row["comment"].text());
   for (const JsonValue row : rows) {
     const std::string name(row["name"].text());
     const std::string_view type = row["type"].text();
     const Type stored = parse_stored_type(type, commented_type(row["comment"].text()));
     const bool is_owners_nested = settings_.native_types && is_nested(stored);
-    const bool is_own =
-        known.is_native ? is_sinks_comment(row["comment"].text()) : row["table_comment"].text() == kRowTableComment && !is_owners_nested;
+    const bool is_own = known.is_native ? is_sinks_comment(row["comment"].text()) : !known.topic.empty() && !is_owners_nested;
     known.columns[name].found = {.name = name,
                                  .type = stored,
                                  .not_null = known.is_native && !is_nullable(type),
@@ -90,7 +97,9 @@ TableCreator::KnownTable& TableCreator::read(const std::string& table) {
   return tables_[table] = std::move(known);
 }
 
-void TableCreator::create(const std::string& table, const TableSchema* schema, JsonValue row) {
+void TableCreator::create_if_missing(const std::string& table, std::string_view topic, const TableSchema* schema, JsonValue row) {
+  if (!find(table).columns.empty()) return;
+  tables_.erase(table);
   const std::vector<std::string> key = described_key(schema, row, settings_.native_types);
   std::vector<TableColumn> columns;
   for (const JsonValue field : row) {
@@ -113,7 +122,14 @@ void TableCreator::create(const std::string& table, const TableSchema* schema, J
   }
   if (parts.key.empty()) parts.settings.emplace_back("non_replicated_deduplication_window = 100");
   const std::string engine = server_.engine(parts.key.empty() ? "MergeTree" : "ReplacingMergeTree");
-  server_.change_table(create_statement(server_.qualify(table), parts, engine, kRowTableComment));
+  const std::string comment = topic == table ? std::string(kRowTableComment) : fmt::format("{}{}", kTopicTableComment, topic);
+  server_.change_table(create_statement(server_.qualify(table), parts, engine, comment));
+}
+
+const std::string& TableCreator::claim(const std::string& table, std::string_view topic, const TableSchema* schema, JsonValue row) {
+  create_if_missing(table, topic, schema, row);
+  // Another worker may have created it first.
+  return find(table).topic;
 }
 
 // They count as not null, because only a null in a row relaxes a column.
@@ -131,18 +147,21 @@ std::vector<mirror::PlanColumn> TableCreator::unchecked_fields(const KnownTable&
     if (const Type* const described = described_type(schema, field.key())) {
       if (*described != column.checked) want(*described);
     } else if (has_fraction(field) && bare_type(column.found.native) == "Int64") {
-      want({.kind = TypeKind::kDecimal, .precision = 38, .scale = 18});  // holds every Int64
+      want({.kind = TypeKind::kDecimal, .precision = 38, .scale = table.is_native ? kOpenDecimalScale : 18});  // holds every Int64
     }
   }
   return wanted;
 }
 
-std::vector<std::string> TableCreator::plan_actions(const KnownTable& table, std::span<const mirror::PlanColumn> wanted) {
+std::vector<std::string> TableCreator::plan_actions(const KnownTable& table, const TableSchema* schema,
+                                                    std::span<const mirror::PlanColumn> wanted) {
   using Kind = mirror::ColumnStep::Kind;
   const bool native = table.is_native;
-  const auto widen = [native](const mirror::PlanColumn& has, const mirror::PlanColumn& needs) {
+  // A file's description comes from its values, but a database declares its types.
+  const bool to_text = !native || (schema != nullptr && schema->has_database_text);
+  const auto widen = [native, to_text](const mirror::PlanColumn& has, const mirror::PlanColumn& needs) {
     return needs.type.kind == TypeKind::kUnknown ? has.type
-                                                 : common_stored_type(has.type, stored_type({.type = needs.type}, native), native);
+                                                 : common_stored_type(has.type, stored_type({.type = needs.type}, native), native, to_text);
   };
   mirror::FoundTable found;
   for (const auto& entry : table.columns) found.columns.push_back(entry.second.found);
@@ -161,25 +180,22 @@ std::vector<std::string> TableCreator::plan_actions(const KnownTable& table, std
   return actions;
 }
 
-void TableCreator::provide(const std::string& table, std::span<const mirror::PlanColumn> wanted) {
+void TableCreator::provide(const std::string& table, const TableSchema* schema, std::span<const mirror::PlanColumn> wanted) {
   KnownTable& known = find(table);
-  if (plan_actions(known, wanted).empty()) {
+  if (plan_actions(known, schema, wanted).empty()) {
     for (const mirror::PlanColumn& column : wanted) known.columns.at(column.name).checked = column.type;
     return;
   }
   // A plan for an old definition could undo another worker's change.
-  const std::vector<std::string> actions = plan_actions(read(table), wanted);
+  const std::vector<std::string> actions = plan_actions(read(table), schema, wanted);
   tables_.erase(table);
   if (!actions.empty()) server_.change_table(fmt::format("ALTER TABLE {} {}", server_.qualify(table), fmt::join(actions, ", ")));
 }
 
 bool TableCreator::prepare(const std::string& table, const TableSchema* schema, JsonValue row) {
-  if (find(table).columns.empty()) {
-    tables_.erase(table);
-    create(table, schema, row);
-  }
+  create_if_missing(table, /*topic=*/table, schema, row);
   // Another worker may have created the table with other columns.
-  if (const auto wanted = unchecked_fields(find(table), schema, row); !wanted.empty()) provide(table, wanted);
+  if (const auto wanted = unchecked_fields(find(table), schema, row); !wanted.empty()) provide(table, schema, wanted);
   return std::exchange(has_read_, false);
 }
 

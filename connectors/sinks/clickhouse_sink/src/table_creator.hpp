@@ -25,10 +25,12 @@ class TableCreator {
  public:
   TableCreator(const Settings& settings, Server& server) : settings_(settings), server_(server) {}
 
+  // Creates the table for `topic` if it is missing. Returns the topic that it was created for, which is empty for the user's own table.
+  [[nodiscard]] const std::string& claim(const std::string& table, std::string_view topic, const TableSchema* schema, JsonValue row);
   // Gives the table a column for each field of `row`. Returns true if it has read the definition, which may have changed.
   [[nodiscard]] bool prepare(const std::string& table, const TableSchema* schema, JsonValue row);
   // Adds, widens or relaxes these columns. An unknown type widens nothing.
-  void provide(const std::string& table, std::span<const mirror::PlanColumn> wanted);
+  void provide(const std::string& table, const TableSchema* schema, std::span<const mirror::PlanColumn> wanted);
 
  private:
   struct KnownColumn {
@@ -38,14 +40,16 @@ class TableCreator {
   struct KnownTable {
     std::map<std::string, KnownColumn, std::less<>> columns{};  // empty if the table is missing
     bool is_native = false;
+    std::string topic{};
     std::chrono::steady_clock::time_point read_at{};
   };
 
   [[nodiscard]] KnownTable& find(const std::string& table);
   [[nodiscard]] KnownTable& read(const std::string& table);
-  void create(const std::string& table, const TableSchema* schema, JsonValue row);
+  void create_if_missing(const std::string& table, std::string_view topic, const TableSchema* schema, JsonValue row);
   [[nodiscard]] std::vector<mirror::PlanColumn> unchecked_fields(const KnownTable& table, const TableSchema* schema, JsonValue row) const;
-  [[nodiscard]] static std::vector<std::string> plan_actions(const KnownTable& table, std::span<const mirror::PlanColumn> wanted);
+  [[nodiscard]] static std::vector<std::string> plan_actions(const KnownTable& table, const TableSchema* schema,
+                                                             std::span<const mirror::PlanColumn> wanted);
 
   const Settings& settings_;
   Server& server_;

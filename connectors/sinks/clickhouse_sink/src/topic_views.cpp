@@ -24,8 +24,21 @@ std::string TopicViews::choose_name(std::string table, std::string_view topic) {
     found = is_table_.emplace(topic, rows.begin() != rows.end()).first;
   }
   if (found->second) return found->first;
-  if (Views& views = views_[table]; views.topics.insert(found->first).second) views.comment.clear();
   return table;
+}
+
+void TopicViews::add(const std::string& table, std::string_view topic) {
+  if (!uses_plain_names_) return;
+  Views& views = views_[table];
+  if (views.topics.contains(topic)) return;
+  views.topics.emplace(topic);
+  views.comment.clear();
+  // The mirror engine has its own check.
+  if (views.topics.size() == 1 || settings_.mode == Mode::kCdc) return;
+  context_.set_condition({.code = "clickhouse.table",
+                          .subject = table,
+                          .text = fmt::format("the table {} receives the rows of several topics: {}", table, fmt::join(views.topics, ", ")),
+                          .hint = R"(set table to "{topic}" to separate them, or to the table's name to merge them)"});
 }
 
 std::map<std::string, std::string> TopicViews::list(const std::string& table) {
@@ -33,6 +46,7 @@ std::map<std::string, std::string> TopicViews::list(const std::string& table) {
   std::map<std::string, std::string> comments;
   std::string condition = fmt::format("startsWith(comment, {})", quote_literal(prefix));
   for (const std::string& topic : views_[table].topics) {
+    if (topic == table) continue;
     comments[topic];
     condition += " OR name = " + quote_literal(topic);
   }

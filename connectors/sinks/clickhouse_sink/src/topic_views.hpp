@@ -15,8 +15,12 @@ class TopicViews {
  public:
   TopicViews(const Settings& settings, const Context& context, Server& server) : settings_(settings), context_(context), server_(server) {}
 
-  // Returns `topic` if a table has that name, and otherwise `table`, which then needs a view.
+  // Returns `topic` if a table has that name, and otherwise `table`.
   [[nodiscard]] std::string choose_name(std::string table, std::string_view topic);
+  // Makes choose_name return `topic` from now on.
+  void keep_name(const std::string& topic) { is_table_[topic] = true; }
+  // Notes that the table has the topic's rows, so that it gets a view if their names differ.
+  void add(const std::string& table, std::string_view topic);
   // Gives the table's views its current columns.
   void update(const Table& table);
   void drop(const std::string& table);
@@ -24,7 +28,7 @@ class TopicViews {
 
  private:
   struct Views {
-    std::set<std::string> topics{};
+    std::set<std::string, std::less<>> topics{};
     std::string comment{};  // as last written or read; it identifies the table and its columns
   };
 

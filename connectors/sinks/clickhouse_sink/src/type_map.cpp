@@ -15,7 +15,6 @@ namespace sluice::clickhouse_sink {
 namespace {
 
 constexpr int kDecimalDigitsMax = 76;
-constexpr int kOpenDecimalScale = 20;
 constexpr int kMicroseconds = 6;
 constexpr int kNanoseconds = 9;
 
@@ -221,12 +220,12 @@ values::Storage storage_of(const Type& stored, const Type& source, StorageOption
   return storage;
 }
 
-Type common_stored_type(const Type& has, const Type& needs, bool native) {
+Type common_stored_type(const Type& has, const Type& needs, bool native, bool widens_to_text) {
   if (native && (is_nested(has) || has.kind == TypeKind::kBinary)) {
     Type common = has;
     for (std::size_t i = 0; has.kind == needs.kind && i < needs.children.size(); ++i) {
       if (const std::size_t at = matching_position(needs, i, has); at < has.children.size()) {
-        common.children[at] = common_stored_type(has.children[at], needs.children[i], native);
+        common.children[at] = common_stored_type(has.children[at], needs.children[i], native, widens_to_text);
       } else {
         common.names.push_back(needs.names[i]);
         common.children.push_back(needs.children[i]);
@@ -234,8 +233,10 @@ Type common_stored_type(const Type& has, const Type& needs, bool native) {
     }
     return common;
   }
+  if (needs.kind == TypeKind::kString && !widens_to_text) return has;
   if (std::optional<Type> widened = widened_type(has, needs, native)) return *std::move(widened);
-  if (!native || !values::is_number_kind(has.kind) || !values::is_number_kind(needs.kind)) return {.kind = TypeKind::kString};
+  if (!native || !values::is_number_kind(has.kind) || !values::is_number_kind(needs.kind))
+    return widens_to_text ? Type{.kind = TypeKind::kString} : has;
   if (!is_exact_number(has)) return {.kind = TypeKind::kDouble};
   return widened_exact_number(has, decimal_type(kDecimalDigitsMax, kOpenDecimalScale), native);
 }

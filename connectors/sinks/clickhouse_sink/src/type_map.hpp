@@ -11,6 +11,10 @@
 
 namespace sluice::clickhouse_sink {
 
+// The scale of a decimal that declares none. The server compares a decimal with a literal such as 37.37 as a float. With 9 places, that
+// conversion is correct for two-place values up to 1e9 and four-place values up to 1e8. With 20, it is wrong for a quarter of them.
+inline constexpr int kOpenDecimalScale = 9;
+
 [[nodiscard]] inline bool is_nested(const Type& type) {
   return type.kind >= TypeKind::kList;
 }
@@ -34,8 +38,9 @@ struct StorageOptions {
 };
 [[nodiscard]] values::Storage storage_of(const Type& stored, const Type& source, StorageOptions options);
 
-// The stored type for a column of insert mode that must hold the values of two stored types.
-[[nodiscard]] Type common_stored_type(const Type& has, const Type& needs, bool native);
+// The stored type for a column of insert mode that must hold the values of two stored types. If only a string holds both, it is
+// `has` unless `widens_to_text`.
+[[nodiscard]] Type common_stored_type(const Type& has, const Type& needs, bool native, bool widens_to_text);
 
 // The type that a mirror's column needs after its source has changed from `before` to `after`. That is `current` if it fits, and nothing if
 // the stored values cannot be converted. `is_own`: the sink has chosen `current`.
