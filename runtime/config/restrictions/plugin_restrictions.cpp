@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <pwd.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <array>
 #include <cctype>
+#include <cstdlib>
+#include <filesystem>
 
 #include <fmt/format.h>
 #include <boost/json.hpp>
@@ -39,6 +44,35 @@ std::vector<std::string> command_words(const Tree& value) {
   return words;
 }
 
+// The files in which the AWS clients look for `credential_process`.
+std::vector<std::filesystem::path> aws_profile_files() {
+  const char* home = std::getenv("HOME");
+  std::array<char, 4096> buffer{};
+  passwd entry{};
+  passwd* user = nullptr;
+  if (home == nullptr) ::getpwuid_r(::getuid(), &entry, buffer.data(), buffer.size(), &user);
+  if (home == nullptr) home = user != nullptr ? user->pw_dir : "";
+  std::vector<std::string> names{"~/.aws/config", "~/.aws/credentials"};
+  for (const char* variable : {"AWS_CONFIG_FILE", "AWS_SHARED_CREDENTIALS_FILE"}) {
+    if (const char* name = std::getenv(variable); name != nullptr && *name != '\0') names.emplace_back(name);
+  }
+  std::vector<std::filesystem::path> found;
+  for (const std::string& name : names) {
+    std::error_code unreadable;
+    found.push_back(std::filesystem::absolute(name.starts_with("~/") ? home + name.substr(1) : name, unreadable));
+  }
+  return found;
+}
+
+// `output` is a file or a directory.
+Denial check_output(const std::filesystem::path& output) {
+  for (const std::filesystem::path& file : aws_profile_files()) {
+    if (is_within(output, file) || is_within(output, file.parent_path()))
+      return fmt::format("the connector could write to `{}`, whose AWS profiles can run commands; use another path", file.string());
+  }
+  return std::nullopt;
+}
+
 class PluginRestrictions {
  public:
   PluginRestrictions(const AllowList& allowed, std::vector<Finding>& findings) : allowed_(allowed), findings_(findings) {}
@@ -57,7 +91,12 @@ class PluginRestrictions {
     } else if (const auto* items = value.get<Tree::Array>()) {
       for (std::size_t i = 0; i < items->size(); ++i) paths((*items)[i], subschema(schema, "items"), item_path(name, i));
     } else if (const auto* path = value.get<std::string>(); path != nullptr && !path->empty()) {
-      if (subschema(schema, "format") == "sluice-path") report(value, name, check_path(allowed_, *path));
+      if (subschema(schema, "format") == "sluice-path") {
+        // A connector only reads these, and runs no command from them.
+        const bool is_input = name.ends_with("aws.file") || name.ends_with("credentials.file");
+        const Denial denial = check_path(allowed_, *path);
+        report(value, name, denial || is_input ? denial : check_output(*path));
+      }
       if (subschema(schema, "format") == "sluice-path-pattern") report(value, name, check_glob(allowed_, *path));
     }
   }

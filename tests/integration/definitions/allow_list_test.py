@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """The allow-list, tried on files that the test creates. Validation opens no connection."""
 import json
+import os
+from unittest import mock
 
 from tests.integration.definitions.definitions_fixture import StandaloneTest, definition, put
 from tests.support.command_line import main
@@ -41,6 +43,16 @@ class AllowList(StandaloneTest):
             self.check(adding(f"${{env:{name}}}"), "allowed_env")
         with self.refuses(400, "allowed_env"):
             self.node.post("preview", definition=adding("${env:TEST_CLOSED}"), records=[{"payload": "{}"}])
+
+    def test_the_aws_profiles_cannot_be_written(self):
+        self.node.stop()
+        with mock.patch.dict(os.environ, HOME=str(self.files), AWS_CONFIG_FILE="~/profiles", AWS_SHARED_CREDENTIALS_FILE=f"{self.files}/keys"):
+            self.start()
+        (self.files / "to-keys").symlink_to("keys")
+        self.addCleanup((self.files / "to-keys").unlink)
+        for name in (".aws/config", ".aws//./credentials", ".aws", "profiles", "keys", "to-keys"):
+            self.check(definition("c", "file_sink", path=f"{self.files}/{name}"), "can run commands")
+        self.check(definition("c", "file_sink", path=f"{self.files}/keys.ndjson"))
 
     def test_paths(self):
         self.check(adding(f"${{file:{self.files}/inner}}"))
