@@ -3,6 +3,7 @@
 import json
 import os
 import random
+import tomllib
 import unittest
 from datetime import datetime
 from decimal import ROUND_HALF_UP, Context
@@ -10,6 +11,7 @@ from decimal import ROUND_HALF_UP, Context
 from bson import Decimal128
 
 from tests.servers.matrix import destinations, origins
+from tests.support.connector_files import toml
 from tests.support.command_line import BUILD, main
 from tests.support.daemon import Daemon
 from tests.support.waiting import wait_for
@@ -135,6 +137,27 @@ class NativeTypes(unittest.TestCase):
         self.drain("ALTER TABLE sales.film RENAME TO movie; INSERT INTO sales.movie VALUES (2)")
         self.verify()
         self.assertEqual(self.kinds(), {"sales.old": "collection", "film": "collection", "sales_movie": "collection", "sales.movie": "view"})
+
+    def test_topics_with_one_plain_name_share_no_collection(self):
+        def send(*topics):
+            for topic in topics:
+                self.daemon.cli("topic", "create", f"names/{topic}")
+                self.daemon.cli("produce", f"names/{topic}", stdin=json.dumps({"payload": json.dumps({"topic": topic})}))
+            self.daemon.stop()
+            self.daemon.deploy("names", f'key = "names"\ntype = "sink"\nplugin = "mongodb_sink"\nplugin_config = {toml(settings)}\n'
+                               + "".join(f'[[streams]]\nstream = "names"\ntopic = "{topic}"\n' for topic in topics))
+            self.daemon.start()
+
+        self.create_job(origins.Csv)
+        settings = tomllib.loads(self.job)["sink"] | {"plugin": None, "collection": "{plain_name}"}
+        self.daemon.start()
+        for topics in ("a-b", "c-d", "c_d", "e_f"), ("a.b", "e-f"):
+            send(*topics)
+            wait_for(lambda topics=topics: all(self.rows(topic) == [{"topic": topic}] for topic in topics), "each topic's document")
+        self.assertEqual([name for name, kind in self.kinds().items() if kind == "view"], ["a-b"])
+        send("a_b")
+        wait_for(lambda: "would share the collection" in str(self.daemon.status("names")), "the topic to be held")
+        self.assertEqual(self.rows("a_b"), [{"topic": "a-b"}])
 
     def test_a_load_keeps_the_types_of_an_older_collection(self):
         def load(key):

@@ -70,7 +70,8 @@ const std::string& Collections::name_for(Client& client, const Batch& batch, con
     name_ = fallback;
   } else {
     template_.render(batch, record, name_);
-    if (plain_names_.applies(name_, fallback)) name_ = plain_names_.choose(client, name_, std::string(fallback));
+    if (settings_.collection == "{plain_name}" && settings_.is_target_name(fallback))
+      name_ = plain_names_.claim(client, name_, std::string(fallback));
   }
   if (!settings_.is_target_name(name_)) reject_record(fmt::format("\"{}\" cannot be a target collection", name_.substr(0, 255)));
   return name_;

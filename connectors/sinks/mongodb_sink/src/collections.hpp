@@ -43,6 +43,7 @@ class Collections {
   [[nodiscard]] bool has_native_types(Client& client, const std::string& name);
   // Checks the collection if it does not depend on the record.
   void check(Client& client);
+  void reserve(std::string_view topic) { plain_names_.reserve(topic); }
   void clear() { cache_.clear(); }
 
  private:

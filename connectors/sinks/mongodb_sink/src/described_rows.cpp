@@ -34,9 +34,4 @@ void DescribedRows::add_fields(Document& document, JsonValue row, const TableSch
   }
 }
 
-bool is_envelope(JsonValue payload, const TableSchema& table) {
-  return payload["op"].exists() && payload["source"]["connector"].exists() &&
-         (table.find("op") == nullptr || table.find("source") == nullptr || (payload["after"].exists() && table.find("after") == nullptr));
-}
-
 }  // namespace sluice::mongodb_sink

@@ -31,7 +31,4 @@ class DescribedRows {
   values::MisfitReport misfits_;
 };
 
-// True for a change event, whose description is that of the rows inside it.
-[[nodiscard]] bool is_envelope(JsonValue payload, const TableSchema& table);
-
 }  // namespace sluice::mongodb_sink

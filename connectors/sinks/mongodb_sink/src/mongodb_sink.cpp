@@ -5,6 +5,7 @@
 #include <bit>
 
 #include "bson_record.hpp"
+#include "connectors/lib/cdc/described_payload.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -29,6 +30,7 @@ std::string MongodbSink::act_detached(const Config& settings, Context& context, 
 }
 
 void MongodbSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) {
+  for (const Assignment& part : parts) collections_.reserve(part.topic());
   if (!mirror_) return;
   mirror_->assign(parts);
   mirror_->start_maintenance();
@@ -89,7 +91,7 @@ Document MongodbSink::document_of(const Batch& batch, const Record& record, cons
   Document document = document_id(batch, record, object["_id"]);
   check_fields(document, object);
   const TableSchema* const table = settings_.native_types ? schemas_.read(record) : nullptr;
-  if (table != nullptr && !is_envelope(object, *table) && collections_.has_native_types(*client_, collection.name)) {
+  if (table != nullptr && !cdc::is_envelope(object, *table) && collections_.has_native_types(*client_, collection.name)) {
     rows_.add_fields(document, object, *table, collection);
     return document;
   }
