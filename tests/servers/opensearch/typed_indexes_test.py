@@ -96,7 +96,7 @@ class Mirror(Case):
         self.verify()
 
     # github.com/zombodb/zombodb/issues/197
-    def test_any_json_is_stored_in_one_field(self):
+    def test_any_json_is_stored(self):
         chance = random.Random(choose_seed())
 
         def tree(depth):
@@ -109,13 +109,66 @@ class Mirror(Case):
         texts = ['{"k": "red"}', '["red", "blue"]', '{"k": 1, "k": 2}', json.dumps({"k": "red", "long": "é" * 17_000, "n" * 33_000: 1}),
                  '{"k": {"k": 0.0001}}', "null", "7", '"text"', '{"k": 1e999}', "[" * 30 + "]" * 30, json.dumps(dict.fromkeys(range(2000), 1)),
                  *(json.dumps(tree(4)) for _ in range(200))]
-        self.mirror("CREATE TABLE t (id int PRIMARY KEY, doc json, docs jsonb[])")
+        texts.append(texts.pop(10))  # the widest comes last, so that the others find room in the mapping
+        self.call("PUT", "t", {"mappings": {"properties": {"flat": {"type": "flat_object"}}}})
+        self.mirror("CREATE TABLE t (id int PRIMARY KEY, doc json, docs jsonb[], flat json)")
         for first in range(0, len(texts), 4):
             values = ",".join(f"({key}, '{text}'::json)" for key, text in enumerate(texts[first:first + 4], first)).replace(r"\u00e9", "é")
-            self.sql(f"INSERT INTO t SELECT *, ARRAY[column2::jsonb, NULL] FROM (VALUES {values}) v")
+            self.sql(f"INSERT INTO t SELECT *, ARRAY[column2::jsonb, NULL], column2 FROM (VALUES {values}) v")
         self.finds(list(range(len(texts))))
-        terms = {"doc.k": "red", "doc._sluice_value": "blue", "docs.k": 2, "doc.k.k": "0.0001"}
+        terms = {"doc.k": "red", "doc._sluice_value": "blue", "flat.k": 2, "flat.k.k": "0.0001"}
         self.assertEqual([self.ids(term={path: value}) for path, value in terms.items()], [[0, 3], [1], [2], [4]])
+        self.assertLess(json.dumps(self.call("GET", "t/_mapping")).count('"type"'), 510)
+        self.verify()
+
+    def test_json_members_have_the_type_of_their_first_value(self):
+        self.mirror("""CREATE TABLE t (id int PRIMARY KEY, doc jsonb); INSERT INTO t VALUES (1, '{"box": {"size": 100}, "day": "2024-05-01"}'),
+                       (2, '{"box": {"size": 9.5}, "day": "soon", "a.b/c": true}'), (3, '{"box": {"size": 20}, "day": null, "tags": []}')""")
+        self.finds([1, 2, 3])
+        self.assertEqual((self.ids(range={"doc.box.size": {"gt": 20}}), self.ids(term={"doc.a.b/c": True})), ([1], [2]))
+        self.assertEqual([row["id"] for row in self.documents(sort=["doc.box.size"])], [2, 3, 1])
+        self.assertEqual(self.call("POST", "t/_search", {"aggs": {"n": {"sum": {"field": "doc.box.size"}}}})["aggregations"]["n"]["value"], 129.5)
+        self.verify()
+        self.assertEqual(self.conditions(), set())
+        self.sql("""INSERT INTO t VALUES (4, '{"box": 1, "day": "x"}')""")
+        self.finds([4], term={"doc.day": "x"})
+        self.assertEqual(self.documents()[3], {"id": 4, "doc": {"box": None, "day": "x"}, "_sluice_original_doc": '{"box":1,"day":"x"}'})
+        self.assertEqual(self.conditions(), {("value.replaced", "doc")})
+        self.verify()
+        self.call("POST", "t/_update/4", {"doc": {"doc": {"day": "changed"}}})
+        self.assertNotEqual(self.daemon.run("mirror", "verify", "capture", self.name)[0], 0)
+
+    def test_json_misfits_survive_updates_renames_and_reloads(self):
+        self.mirror("CREATE TABLE t (id int PRIMARY KEY, doc jsonb, big text); CREATE TABLE bag (LIKE t); ALTER TABLE bag REPLICA IDENTITY FULL")
+        for table in "t", "bag":
+            self.sql(f"""BEGIN; INSERT INTO {table} VALUES (0, '{{"n": 1}}');
+                         INSERT INTO {table} SELECT k, '{{"n": "x", "": 1, "m": 1.50}}', {TOASTED} FROM generate_series(1, 5) k;
+                         UPDATE {table} SET doc = NULL WHERE id = 1; UPDATE {table} SET doc = '{{"n": 2}}' WHERE id = 2;
+                         DELETE FROM {table} WHERE id = 3; UPDATE {table} SET id = 6 WHERE id = 4; COMMIT""")
+            self.finds([5, 6], table, exists={"field": "_sluice_original_doc"})
+        self.verify()
+        for table in "t", "bag":
+            self.sql(f"ALTER TABLE {table} RENAME doc TO body; DELETE FROM {table} WHERE id = 5")
+            self.finds([6], table, exists={"field": "_sluice_original_body"})
+            self.assertEqual(self.ids(table, range={"body.n": {"gt": 1}}), [2])
+        self.verify()
+        self.call("DELETE", "t/_doc/6")
+        self.daemon.command("connector", "snapshot", "capture", "public.t")
+        self.finds([6], exists={"field": "_sluice_original_body"})
+        self.verify()
+
+    def test_an_index_with_the_topics_name_stays_in_use(self):
+        self.mirror("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)", index=self.name + "-{topic}")
+        self.finds([1], "public.t")
+        self.start_mirror()
+        self.sql("INSERT INTO t VALUES (2)")
+        self.finds([1, 2], "public.t")
+        self.assertEqual(list(self.call("GET", "*/_alias")), [f"{self.name}-public.t"])
+        self.verify()
+
+    def test_a_table_may_start_with_an_underscore(self):
+        self.mirror("CREATE TABLE _prisma_migrations (id int PRIMARY KEY); INSERT INTO _prisma_migrations VALUES (1)", index="{plain_name}")
+        self.wait(lambda: "public._prisma_migrations" in request("GET", f"{self.server.url}/t_prisma*/_alias"), "the alias")
         self.verify()
 
     def test_partial_updates_and_keyless_rows_keep_their_values(self):
@@ -205,6 +258,52 @@ class Plain(Case):
         self.finds([1], "web-logs")
         self.assertEqual(list(self.call("GET", "*/_alias")), [f"{self.name}-web_logs"])
 
+    def send(self, *topics, **settings):
+        """Restarts the sink for these new topics."""
+        for topic in topics:
+            self.daemon.command("topic", "create", f"test/{topic}")
+            self.daemon.command("produce", f"test/{topic}", stdin=json.dumps(self.record({"id": 1, "topic": topic})))
+        streams = '\n[[streams]]\nstream = "test"\n'.join(f'topic = "{topic}"' for topic in topics)
+        self.daemon.define(self.name, self.plugin, self.settings(**settings), "edition = 2", streams)
+
+    def test_topics_with_one_plain_name_share_no_index(self):
+        self.call("PUT", "app-logs")
+        for topics in ("a-b", "c-d", "c_d", "e_f", "app-logs"), ("a.b", "e-f"):
+            self.send(*topics)
+            for topic in topics:
+                self.finds([1], topic, term={"topic.keyword": topic})
+        self.assertEqual(self.call("GET", "*/_alias").keys(), {f"{self.name}-{name}" for name in ("a_b", "a.b", "c-d", "c_d", "e-f", "e_f", "app-logs")})
+        self.send("a_b")
+        self.wait_for_error("would share the index")
+        self.assertEqual(self.ids("a_b"), [1])
+
+    def test_a_data_stream_has_the_topics_name(self):
+        request("PUT", f"{self.server.url}/_index_template/{self.name}", json.dumps({"index_patterns": [f"{self.name}-logs-*-*"], "data_stream": {}}))
+        self.send("logs-app-default", mode="data_stream")
+        self.finds([1], "logs-app-default")
+
+    def test_a_stored_event_does_not_get_the_types_of_its_columns(self):
+        self.connect(self.settings(), "edition = 2")
+        event = {"id": 1, "op": "c", "source": {"connector": "postgresql"}, "after": {"op": 1, "source": "2024-05-01"}}
+        self.rows("struct<op: int64, source: date>", event)
+        self.assertEqual((self.documents("data"), self.conditions()), ([event], set()))
+
+    def test_a_column_that_outgrows_its_field_is_a_warning(self):
+        self.connect(self.settings(), "edition = 2")
+        self.rows("struct<id: int64, n: int64>", {"id": 1, "n": 9})
+        self.rows("struct<id: int64, n: double>", {"id": 2, "n": 9.5})
+        self.wait_for_error("maps the field to the new type")
+        self.assertEqual([found["severity"] for found in self.status()["conditions"]], ["warning"])
+
+    def test_json_members_leave_room_in_a_small_mapping(self):
+        self.call("PUT", "data", {"settings": {"index.mapping.total_fields.limit": 20}})
+        self.connect(self.settings(mode="upsert", id="{key}"), "edition = 2")
+        docs = [{"n": 9}, {"n": 100}, {"n": "x"}, dict.fromkeys("abcdefghijklmopqrstuvwxyz", 1), {"n": -2**60 - 1}]
+        self.rows("struct<id: int64, box: struct<doc: json>>", {"id": 2, "box": {"doc": {"n": 50}}},
+                  *({"id": key, "box": {"doc": doc}} for key, doc in enumerate(docs)))
+        self.assertEqual(self.ids("data", range={"box.doc.n": {"gt": 20}}), [1])
+        self.assertEqual([json.loads(row["_sluice_original_box"])["doc"] for row in self.documents("data")[2:]], docs[2:])
+
 
 class Hosted(Case):
     def front(self, intercept):
@@ -273,10 +372,27 @@ class Hosted(Case):
     def test_a_mapping_that_is_forbidden_loses_no_record(self):
         url = self.front(lambda seen, _: seen.path.endswith("/_mapping") and (403, {"error": "security_exception"}))
         self.connect(self.settings(url=url), "edition = 2")
-        self.daemon.produce([self.record({"id": 1}), self.record({"id": 2}) | {"headers": [{"name": "sluice.schema", "value": "struct<id: int64>"}]}])
+        self.daemon.produce([self.record({"id": 2}) | {"headers": [{"name": "sluice.schema", "value": "struct<id: int64>"}]}])
         self.wait_for_error("native_types = false")
         self.connect(self.settings(url=url, native_types=False), "edition = 2")
-        self.finds([1, 2], "data")
+        self.finds([2], "data")
+        self.connect(self.settings(url=url), "edition = 2")
+        self.daemon.produce([self.record({"id": 3}) | {"headers": [{"name": "sluice.schema", "value": "struct<id: int64>"}]}])
+        self.finds([2, 3], "data")
+        self.assertEqual(self.conditions(), set())
+
+    def test_a_user_who_may_only_write_is_not_held(self):
+        self.call("PUT", "data/_doc/old", {"id": 0})
+        url = self.front(lambda seen, _: seen.path != "/" and "/_bulk" not in seen.path and (403, {"error": "security_exception"}))
+        self.connect(self.settings(url=url), "edition = 2")
+        self.rows("struct<id: int64>", {"id": 1})
+        self.assertEqual((self.ids("data"), self.conditions()), ([0, 1], {("elasticsearch.unmapped", f"{self.name}-data")}))
+
+    def test_a_mirror_needs_no_mapping_of_an_index_with_documents(self):
+        self.call("PUT", "t/_doc/1", {"id": 1})
+        url = self.front(lambda seen, _: seen.path.endswith("/_mapping") and (403, {"error": "security_exception"}))
+        self.mirror("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2)", url=url, follow_migrations=False)
+        self.finds([1, 2])
 
 
 if __name__ == "__main__":

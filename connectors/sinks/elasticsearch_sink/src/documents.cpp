@@ -152,10 +152,13 @@ void Documents::clear(const std::string& index) {
   for (auto found = sample(index, kDeletedAtOnce, false); !found.empty(); found = sample(index, kDeletedAtOnce, false)) remove(found);
 }
 
-void Documents::copy(const std::string& from, const std::string& to) {
+void Documents::copy(const std::string& from, const std::string& to, const std::function<void(std::string&)>& change_source) {
   scan(from, [&](const std::vector<Document>& page) {
     std::vector<Document> documents = get(page);
-    for (Document& document : documents) document.index = to;
+    for (Document& document : documents) {
+      document.index = to;
+      change_source(document.source);
+    }
     put(documents);
     return true;
   });

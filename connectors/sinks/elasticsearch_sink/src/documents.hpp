@@ -45,7 +45,7 @@ class Documents {
   void put(std::span<const Document> documents);
   void remove(std::span<const Document> documents);
   void clear(const std::string& index);
-  void copy(const std::string& from, const std::string& to);
+  void copy(const std::string& from, const std::string& to, const std::function<void(std::string&)>& change_source);
 
  private:
   [[nodiscard]] std::vector<Document> hits_of(const HttpResult& response, JsonValue root) const;

@@ -9,6 +9,8 @@
 
 #include <sluice/time/rfc3339.hpp>
 
+#include "connectors/lib/cdc/described_payload.hpp"
+
 namespace sluice::elasticsearch_sink {
 namespace {
 
@@ -35,7 +37,7 @@ ElasticsearchSink::ElasticsearchSink(Config config, Context& context)
       context_(context),
       cluster_(settings_, context),
       api_(settings_, cluster_),
-      index_template_("/index", settings_.index),
+      index_template_("/index", settings_.mode == Mode::kDataStream ? settings_.alias() : settings_.index),
       id_template_("/id", settings_.id),
       payload_(settings_.text_field, "payload_field") {}
 
@@ -79,6 +81,11 @@ void ElasticsearchSink::refuse_shared_indexes(std::span<const Assignment> parts)
 }
 
 void ElasticsearchSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) {
+  for (const Assignment& part : parts) {
+    std::string topic(part.topic());
+    lower_ascii(topic);
+    topics_.insert(std::move(topic));
+  }
   if (!mirror_) return;
   refuse_shared_indexes(parts);
   mirror_->assign(parts);
@@ -92,6 +99,7 @@ void ElasticsearchSink::revoke(std::span<const Assignment> parts) {
 void ElasticsearchSink::write(const Batch& batch, WriteResult& result) {
   if (mirror_) return mirror_->write(batch, result);
   rows_.begin_batch();
+  chosen_.clear();
   body_.write(result, [&] {
     try {
       for (const Record record : batch) body_.add([&](std::string& out) { encode_document(batch, record, out); });
@@ -106,26 +114,22 @@ void ElasticsearchSink::write(const Batch& batch, WriteResult& result) {
 void ElasticsearchSink::select_index(const Batch& batch, const Record& record) {
   if (!index_.empty() && index_template_.is_constant()) return;
   index_template_.render(batch, record, index_);
-  lower_ascii(index_);
+  has_plain_names_ ? normalize_plain_name(index_) : lower_ascii(index_);
   if (!index_template_.is_constant()) check_index_name(settings_, index_);
-  if (has_plain_names_ && settings_.mode != Mode::kDataStream) add_alias(batch, record);
+  if (has_plain_names_) choose_name(batch, record);
 }
 
-void ElasticsearchSink::add_alias(const Batch& batch, const Record& record) {
-  constexpr std::size_t kKnownAliasesMax = 10'000;
+void ElasticsearchSink::choose_name(const Batch& batch, const Record& record) {
   alias_template_.render(batch, record, alias_);
   lower_ascii(alias_);
-  if (const auto known = aliases_.find(index_); known != aliases_.end()) {
-    if (known->second == alias_) return;
-    throw TransientError("elasticsearch.unavailable", fmt::format("{} and {} would share the index {}", known->second, alias_, index_),
-                         {.hint = "use {topic} in index"});
+  std::string& chosen = chosen_[alias_];
+  if (chosen.empty()) {
+    if (is_index_name(alias_)) check_index_name(settings_, alias_);
+    std::string plain = plain_name("", batch.origin_of(record).topic);
+    lower_ascii(plain);
+    chosen = PlainNames(cluster_, indexes_).claim(index_, alias_, /*is_reserved=*/topics_.contains(plain));
   }
-  if (alias_ != index_) {
-    if (!indexes_.identity(index_)) indexes_.create(index_);
-    if (const auto refusal = indexes_.add_alias(index_, alias_)) context_.log(LogLevel::kWarn, *refusal);
-  }
-  if (aliases_.size() >= kKnownAliasesMax) aliases_.clear();
-  aliases_.emplace(index_, alias_);
+  index_ = chosen;
 }
 
 void ElasticsearchSink::begin_item(std::string_view action, std::string& out) const {
@@ -169,7 +173,9 @@ void ElasticsearchSink::encode_tombstone(const Batch& batch, const Record& recor
 void ElasticsearchSink::append_source(const Record& record, JsonValue document, std::string& out) {
   if (settings_.mapping == Mapping::kConnectSchema) return append_connect_document(document["schema"], document["payload"], out);
   const TableSchema* const table = settings_.native_types && settings_.text_field.empty() ? schemas_.read(record) : nullptr;
-  if (table == nullptr || !rows_.append(index_, *table, document, settings_.mode == Mode::kUpsert, out)) payload_.append_to(out);
+  if (table == nullptr || cdc::is_envelope(document, *table) ||
+      !rows_.append(index_, *table, document, settings_.mode == Mode::kUpsert, out))
+    payload_.append_to(out);
 }
 
 void ElasticsearchSink::encode_document(const Batch& batch, const Record& record, std::string& out) {

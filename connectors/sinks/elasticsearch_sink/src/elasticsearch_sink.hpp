@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -49,7 +50,7 @@ class ElasticsearchSink : public Sink {
   [[nodiscard]] bool is_row_without_key(const Record& record);
   void refuse_shared_indexes(std::span<const Assignment> parts);
   void select_index(const Batch& batch, const Record& record);
-  void add_alias(const Batch& batch, const Record& record);
+  void choose_name(const Batch& batch, const Record& record);
   void begin_item(std::string_view action, std::string& out) const;
 
   Settings settings_;
@@ -64,9 +65,10 @@ class ElasticsearchSink : public Sink {
   Documents documents_{cluster_, api_};
   Indexes indexes_{cluster_, api_, documents_};
   DescribedRows rows_{cluster_, indexes_, context_};
-  const bool has_plain_names_ = settings_.alias() != settings_.index;
+  const bool has_plain_names_ = settings_.mode != Mode::kDataStream && settings_.alias() != settings_.index;
   NameTemplate alias_template_{"/index", settings_.alias()};
-  std::map<std::string, std::string> aliases_;  // by index
+  std::map<std::string, std::string> chosen_;  // by full name, in this batch
+  std::set<std::string> topics_;               // the assigned ones, in lower case
   std::string alias_;
   JsonDocument key_;
   BulkBody body_;

@@ -29,6 +29,9 @@ constexpr std::string_view kKeywordSubfield = R"(,"fields":{"keyword":{"type":"k
 // `date` indexes milliseconds, and `date_nanos` only the years 1970 to 2262.
 constexpr std::string_view kNanosSubfield = R"(,"fields":{"nanos":{"type":"date_nanos","ignore_malformed":true}})";
 
+// An object cannot have metadata, so this unused member marks it.
+constexpr std::string_view kJsonMark = "_sluice_json";
+
 constexpr auto kFieldTypes = std::to_array<FieldType>({
     {TypeKind::kBool, "boolean", "boolean", "boolean"},
     {TypeKind::kInt64, "integer", "long", "long"},
@@ -80,10 +83,13 @@ const FieldType& wanted_type(const Type& type) {
   return *std::ranges::find(kFieldTypes, stored_kind(item_type(type)), &FieldType::kind);
 }
 
-// Null if the owner has chosen the mapping. A flat_object cannot have metadata.
+bool is_flat_field(JsonValue field) {
+  return field["type"].text() == "flat_object" || field["type"].text() == "flattened";
+}
+
+// Null if the owner has chosen the mapping, unless that is a flat field, which takes any JSON.
 const FieldType* own_type(JsonValue field) {
-  const std::string_view type = field["type"].text();
-  const std::string_view label = type == "flat_object" || type == "flattened" ? "json" : field["meta"]["sluice_type"].text();
+  const std::string_view label = is_flat_field(field) || is_json_object(field) ? "json" : field["meta"]["sluice_type"].text();
   const auto* const found = std::ranges::find(kFieldTypes, label, &FieldType::label);
   return found == kFieldTypes.end() ? nullptr : found;
 }
@@ -106,7 +112,7 @@ values::Storage time_storage(TypeKind kind, const Type& type) {
 
 values::Storage storage_as(TypeKind kind, const Type& type) {
   using enum TypeKind;
-  if (kind == kJson) return json_storage(/*is_flat=*/true);
+  if (kind == kJson) return json_storage(JsonField::kMembers);
   if (kind == kDouble && type.kind == kDecimal) return decimal_storage();
   if (kind == kDate || kind == kTime || kind == kTimestamp) return time_storage(kind, type);
   return {.kind = kind == kUuid ? kString : kind, .has_non_finite = false};
@@ -114,7 +120,7 @@ values::Storage storage_as(TypeKind kind, const Type& type) {
 
 class PropertyPlanner {
  public:
-  PropertyPlanner(JsonValue templates, std::string_view json_type) : templates_(templates), json_type_(json_type) {}
+  explicit PropertyPlanner(JsonValue templates) : templates_(templates) {}
 
   [[nodiscard]] std::string properties(JsonValue parent, const std::string& prefix, std::span<const TableColumn> columns) const {
     const bool is_closed = (parent["dynamic"].exists() && parent["dynamic"].text() != "true") || parent["enabled"].as_bool() == false;
@@ -135,10 +141,11 @@ class PropertyPlanner {
  private:
   [[nodiscard]] std::string property(JsonValue field, const std::string& path, const Type& type) const {
     const FieldType& wanted = wanted_type(type);
-    if (field.exists() && (wanted.kind != TypeKind::kStruct || field["type"].exists())) return "";
+    if (field.exists() && (wanted.kind != TypeKind::kStruct || field["type"].exists() || is_json_object(field))) return "";
     if (auto chosen = field.exists() ? std::nullopt : apply_dynamic_templates(templates_, path, wanted.detected, wanted.type))
       return *chosen;
-    if (wanted.kind == TypeKind::kJson) return fmt::format(R"({{"type":"{}"}})", json_type_);
+    if (wanted.kind == TypeKind::kJson)
+      return fmt::format(R"({{"dynamic":false,"properties":{{"{}":{}}}}})", kJsonMark, member_mapping("boolean"));
     if (wanted.kind != TypeKind::kStruct)
       return fmt::format(R"({{"type":"{}","meta":{{"sluice_type":"{}"}}{}}})", wanted.type, wanted.label, wanted.options);
     const std::string members = properties(field, path + '.', table_of(type).columns);
@@ -146,7 +153,6 @@ class PropertyPlanner {
   }
 
   JsonValue templates_;
-  std::string_view json_type_;
 };
 
 }  // namespace
@@ -168,6 +174,21 @@ bool is_own_field(JsonValue field) {
   return field["meta"]["sluice_type"].exists();
 }
 
+bool is_json_object(JsonValue field) {
+  return field["properties"][kJsonMark].exists();
+}
+
+bool has_json_members(JsonValue field) {
+  bool found = is_json_object(field);
+  for (const JsonValue member : found ? JsonValue() : field["properties"]) found = found || has_json_members(member);
+  return found;
+}
+
+std::string member_mapping(std::string_view type) {
+  if (type == "object") return R"({"type":"object"})";
+  return fmt::format(R"({{"type":"{}","meta":{{"sluice_type":"member"}}{}}})", type, type == "keyword" ? kKeywordLimit : "");
+}
+
 bool is_outdated_field(JsonValue field, const Type& type) {
   const FieldType* const own = own_type(field);
   return own != nullptr && type.kind != TypeKind::kUnknown && own != &wanted_type(type);
@@ -180,6 +201,7 @@ std::optional<values::Storage> field_storage(JsonValue field, const Type& type) 
   const auto part = [](JsonValue mapping, const Type& child) { return field_storage(mapping, child).value_or(values::Storage::of(child)); };
   if (type.kind == kList && item_type(type).kind != kUnknown)
     return values::Storage{.kind = kList, .nests = true, .children = {part(field, type.children.at(0))}};
+  if (is_flat_field(field)) return json_storage(JsonField::kFlat);
   if (own != nullptr) return storage_as(own->kind, type);
   const FieldType& wanted = wanted_type(type);
   if (wanted.kind == kStruct) {
@@ -191,14 +213,14 @@ std::optional<values::Storage> field_storage(JsonValue field, const Type& type) 
   const std::string_view found = field["type"].text();
   if (wanted.kind == kJson && field.exists()) {
     if (found.ends_with("text") || found.ends_with("keyword") || found == "wildcard") return std::nullopt;
-    return json_storage(/*is_flat=*/false);
+    return json_storage(JsonField::kOther);
   }
   if (field.exists() && (found != wanted.type || field["format"].exists())) return std::nullopt;
   return storage_as(wanted.kind, type);
 }
 
-std::string missing_properties(JsonValue mapping, std::span<const TableColumn> columns, std::string_view json_type) {
-  return PropertyPlanner(mapping["dynamic_templates"], json_type).properties(mapping, "", columns);
+std::string missing_properties(JsonValue mapping, std::span<const TableColumn> columns) {
+  return PropertyPlanner(mapping["dynamic_templates"]).properties(mapping, "", columns);
 }
 
 }  // namespace sluice::elasticsearch_sink

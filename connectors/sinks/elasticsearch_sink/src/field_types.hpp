@@ -19,11 +19,17 @@ namespace sluice::elasticsearch_sink {
 [[nodiscard]] JsonValue find_field(JsonValue parent, std::string_view name);
 // True if the sink has chosen the mapping.
 [[nodiscard]] bool is_own_field(JsonValue field);
-// True if it has chosen the mapping for another type.
+// True for the object of a JSON value whose members the sink maps.
+[[nodiscard]] bool is_json_object(JsonValue field);
+// True if the field is such an object or has one inside.
+[[nodiscard]] bool has_json_members(JsonValue field);
+// `type` is the server's.
+[[nodiscard]] std::string member_mapping(std::string_view type);
+// True if the sink has chosen the mapping for another type.
 [[nodiscard]] bool is_outdated_field(JsonValue field, const Type& type);
 // Nothing if the values are sent as they arrive, because the type is unknown or the owner has chosen another.
 [[nodiscard]] std::optional<values::Storage> field_storage(JsonValue field, const Type& type);
-// The `properties` object of the columns that the index's `mapping` lacks, or "". `json_type` is flat_object or flattened.
-[[nodiscard]] std::string missing_properties(JsonValue mapping, std::span<const TableColumn> columns, std::string_view json_type);
+// The `properties` object of the columns that the index's `mapping` lacks, or "".
+[[nodiscard]] std::string missing_properties(JsonValue mapping, std::span<const TableColumn> columns);
 
 }  // namespace sluice::elasticsearch_sink

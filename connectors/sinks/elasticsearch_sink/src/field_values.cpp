@@ -20,7 +20,7 @@ constexpr std::string_view kWrappedMember = "_sluice_value";
 // A flat field indexes a member's path and value as one term of at most 32,766 bytes, which also has the field's name.
 constexpr std::size_t kFlatTermBytes = 32'000;
 // With a wrapper, this stays within Elasticsearch's depth_limit of 20.
-constexpr std::int64_t kFlatDepth = 18;
+constexpr std::int64_t kJsonDepth = 18;
 
 void set_shortest_decimal(double real, values::Value& value) {
   const std::string shortest = fmt::format("{}", real);
@@ -79,8 +79,9 @@ Fit fit_any_json(values::Value& value) {
   return fit_json_part(value, SIZE_MAX);
 }
 
-Fit fit_flat_json(values::Value& value) {
-  const Fit fit = fit_json_part(value, kFlatTermBytes);
+template <std::size_t kFreeBytes>
+Fit fit_json_object(values::Value& value) {
+  const Fit fit = fit_json_part(value, kFreeBytes);
   if (value.is_null() || (value.kind == TypeKind::kMap && std::ranges::count(value.items(), kWrappedMember, &values::Value::name) == 0))
     return fit;
   values::Value inner;
@@ -103,11 +104,12 @@ values::Storage decimal_storage() {
   return {.kind = TypeKind::kDecimal, .has_non_finite = false, .adjust = round_to_double};
 }
 
-values::Storage json_storage(bool is_flat) {
+values::Storage json_storage(JsonField field) {
+  Fit (*const fit_object)(values::Value&) = field == JsonField::kFlat ? &fit_json_object<kFlatTermBytes> : &fit_json_object<SIZE_MAX>;
   return {.kind = TypeKind::kJson,
-          .max = is_flat ? kFlatDepth : INT64_MAX,
+          .max = field == JsonField::kOther ? INT64_MAX : kJsonDepth,
           .children = {values::Storage{.kind = TypeKind::kDecimal}},
-          .adjust = is_flat ? fit_flat_json : fit_any_json};
+          .adjust = field == JsonField::kOther ? fit_any_json : fit_object};
 }
 
 void append_typed_document(std::span<const mirror::Field> fields, bool is_partial, std::string& out) {
@@ -144,7 +146,7 @@ void EventForm::append_stored(JsonValue stored, const values::Storage& storage, 
     out += ']';
   } else if (storage.kind == TypeKind::kJson && !stored.is_null()) {
     std::string text;
-    (storage.adjust == fit_flat_json && stored[kWrappedMember].exists() ? stored[kWrappedMember] : stored).append_json(text);
+    (storage.adjust != fit_any_json && stored[kWrappedMember].exists() ? stored[kWrappedMember] : stored).append_json(text);
     append_json_string(text, out);
   } else if ((storage.kind == TypeKind::kBinary || storage.kind == TypeKind::kDecimal || storage.kind == TypeKind::kDouble) &&
              decoder_.decode(stored, storage, /*has_database_text=*/false, value_) != Fit::kReplaced) {

@@ -2,6 +2,7 @@
 // The form of decoded values in a document's _source, and the way back to the form of change events.
 #pragma once
 
+#include <cstdint>
 #include <span>
 #include <string>
 
@@ -12,8 +13,10 @@ namespace sluice::elasticsearch_sink {
 
 // A decimal that a double holds. It keeps its spelling, such as 9.50.
 [[nodiscard]] values::Storage decimal_storage();
-// A flat field takes only objects, so any other value becomes the member _sluice_value of one.
-[[nodiscard]] values::Storage json_storage(bool is_flat);
+// The sink chooses the first, and the owner the others.
+enum class JsonField : std::uint8_t { kMembers, kFlat, kOther };
+// The first two take only objects, so any other value becomes the member _sluice_value of one.
+[[nodiscard]] values::Storage json_storage(JsonField field);
 
 // Writes Field::typed where it is set. Only a partial document has originals that are null.
 void append_typed_document(std::span<const mirror::Field> fields, bool is_partial, std::string& out);

@@ -33,6 +33,10 @@ std::string alias_key(const std::string& index) {
   return "alias:" + index;
 }
 
+std::string own_alias_key(const std::string& alias) {
+  return "own alias:" + alias;
+}
+
 std::string in_place_key(const std::string& staging) {
   return "in place:" + staging;
 }
@@ -72,21 +76,32 @@ bool is_object_field(const Field& field) {
 
 std::string IndexTarget::name_of(const mirror::SourceName& source) {
   std::string index = mirror::render_table_name(template_, source);
-  lower_ascii(index);
+  const bool is_plain = settings_.alias() != settings_.index;
+  is_plain ? normalize_plain_name(index) : lower_ascii(index);
   check_index_name(settings_, index);
   if (index.starts_with(staging_prefix_)) throw RecordError("record.invalid_name", index + " is reserved for reloads");
   // A topic that has all tables is named after none of them.
   const bool has_own_topic =
       source.topic.find('.') != std::string_view::npos || plain_name("", source.topic) == plain_name("", source.table);
-  if (has_own_topic && settings_.alias() != settings_.index)
-    lower_ascii(aliases_[index] = mirror::render_table_name(alias_template_, source));
-  return index;
+  if (!has_own_topic || !is_plain) return index;
+  std::string full = mirror::render_table_name(alias_template_, source);
+  lower_ascii(full);
+  std::string& chosen = chosen_[{index, full}];
+  if (chosen.empty()) {
+    const std::string used = PlainNames(cluster_, indexes_).find(index, full).value_or(index);
+    // During a rename, the sink's own alias points to an index with another name.
+    chosen = used == index || state_.read(own_alias_key(full)) ? index : used;
+  }
+  check_index_name(settings_, chosen);
+  aliases_[chosen] = std::move(full);
+  return chosen;
 }
 
 void IndexTarget::add_alias(const std::string& index, const std::string& name) {
   const auto alias = aliases_.find(name);
   if (alias == aliases_.end() || alias->second == name) return;
   state_.write(alias_key(name), alias->second);
+  state_.write(own_alias_key(alias->second), name);
   if (const auto refusal = indexes_.add_alias(index, alias->second)) context_.log(LogLevel::kWarn, *refusal);
 }
 
@@ -186,6 +201,7 @@ void IndexTarget::rename(const mirror::Table& from, const std::string& to) {
   // The aliases move with the index.
   if (const auto alias = state_.read(alias_key(from.name))) {
     indexes_.remove_alias(from.name, *alias);
+    state_.write(own_alias_key(*alias), std::nullopt);
     state_.write(alias_key(from.name), std::nullopt);
   }
   add_alias(from.name, to);
@@ -265,14 +281,36 @@ void IndexTarget::alter(const mirror::Table& table, const ColumnChange& change) 
   written_.erase(table.name);
   if (change.kind == ColumnChange::Kind::kAdd) return;
   if (change.kind == ColumnChange::Kind::kRename) check_ids(table, change);
-  if (change.kind != ColumnChange::Kind::kRetype) rewrite_field(index_of(table), change);
+  if (change.kind != ColumnChange::Kind::kRetype) rewrite_field(table, change);
 }
 
-void IndexTarget::rewrite_field(const std::string& index, const ColumnChange& change) {
+void IndexTarget::fit_json(const mirror::Table& table, std::string& source) {
+  const std::string& live = live_index(table);
+  if (is_typed(table) && index_of(table) == live) members_.fit(live, live, table.columns, source);
+}
+
+std::vector<Document> IndexTarget::restore_json(const mirror::Table& table, std::vector<Document> documents) {
+  if (!is_typed(table) || index_of(table) != live_index(table)) return documents;
+  for (Document& document : documents) members_.restore(live_index(table), table.columns, document.source);
+  return documents;
+}
+
+void IndexTarget::fill(const mirror::Table& staging, const std::string& index) {
+  map_columns(staging, index, staging.columns);
+  documents_.copy(staging.name, index, [&](std::string& source) {
+    if (is_typed(staging)) members_.fit(index, staging.staging_for, staging.columns, source);
+  });
+}
+
+void IndexTarget::rewrite_field(const mirror::Table& table, const ColumnChange& change) {
+  mirror::Table after = table;
+  if (change.kind == ColumnChange::Kind::kRename) after.columns.push_back(change.after);
+  // Originals move before their column. Moving them as they are stored keeps the types of JSON members.
+  const bool is_original = change.before.name.starts_with(values::kOriginalPrefix);
   JsonDocument parsed;
-  documents_.scan(index, [&](const std::vector<Document>& page) {
+  documents_.scan(index_of(table), [&](const std::vector<Document>& page) {
     std::vector<Document> changed;
-    for (Document& document : documents_.get(page)) {
+    for (Document& document : is_original ? documents_.get(page) : restore_json(table, documents_.get(page))) {
       const JsonValue source = parsed.parse(document.source);
       if (!source[change.before.name].exists()) continue;
       std::vector<Field> fields = fields_of(source);
@@ -283,6 +321,7 @@ void IndexTarget::rewrite_field(const std::string& index, const ColumnChange& ch
       }
       document.source.clear();
       mirror::append_json_object(fields, document.source);
+      if (!is_original) fit_json(after, document.source);
       changed.push_back(std::move(document));
     }
     documents_.put(changed);
@@ -297,13 +336,12 @@ void IndexTarget::publish(const mirror::Table& staging, bool redefines) {
   if (!indexes_.identity(live)) create({.name = live, .columns = staging.columns, .native_types = staging.native_types});
   if (redefines && settings_.follow_migrations) {
     if (const std::set<std::string> outdated = find_outdated_mappings(staging); !outdated.empty()) {
-      indexes_.replace(live, staging.name, outdated, [&](const std::string& index) { map_columns(staging, index, staging.columns); });
+      indexes_.replace(live, outdated, [&](const std::string& index) { fill(staging, index); });
       typed_.forget();
       return save_types(live, staging.columns);
     }
   }
-  map_columns(staging, live, staging.columns);
-  documents_.copy(staging.name, live);
+  fill(staging, live);
   documents_.scan(live, [&](std::vector<Document> page) {
     std::vector<Document> wanted = page;
     for (Document& document : wanted) document.index = staging.name;
@@ -327,17 +365,26 @@ void IndexTarget::write(const mirror::Table& table, const mirror::RowOperation& 
   const std::string id = operation.key.empty() ? std::string(operation.row_id) : id_of(table, operation.key);
   check_document_id(id);
   const bool updates = operation.kind == RowKind::kUpdate;
+  // The engine may not know yet that a JSON column has originals, and so would not clear one.
+  const auto may_have_original = [&](const Field& field) {
+    const JsonValue mapping =
+        field.typed != nullptr && typed_.has_json(live_index(table)) ? typed_.mapping(live_index(table)) : JsonValue();
+    return has_json_members(find_field(mapping, field.name)) && find_field(mapping, values::original_column(field.name)).exists();
+  };
   // The server merges objects, so a JSON column would keep the members that the update has removed.
-  if (updates && std::ranges::any_of(operation.values, is_object_field)) {
+  if (updates && (std::ranges::any_of(operation.values, is_object_field) || std::ranges::any_of(operation.values, may_have_original))) {
     return update_by_replacing(table, {.index = index, .id = id}, operation);
   }
+  std::string source;
+  append_typed_document(operation.values, updates, source);
+  fit_json(table, source);
   buffered_ids_.push_back(std::hash<std::string>()(id));
   if (operation.must_exist) must_exist_[body_.size()] = live_index(table);
   body_.add([&](std::string& out) {
     if (operation.kind == RowKind::kDelete) return append_action("delete", index, id, out);
     append_action(updates ? "update" : "index", index, id, out);
     if (updates) out += R"({"doc":)";
-    append_typed_document(operation.values, updates, out);
+    out += source;
     out += updates ? "}\n" : "\n";
   });
 }
@@ -346,7 +393,7 @@ void IndexTarget::update_by_replacing(const mirror::Table& table, const Document
   const std::size_t hash = std::hash<std::string>()(wanted.id);
   if (std::ranges::count(buffered_ids_, hash) > 0) flush();
   buffered_ids_.push_back(hash);
-  const std::vector<Document> found = documents_.get({&wanted, 1});
+  const std::vector<Document> found = restore_json(table, documents_.get({&wanted, 1}));
   if (found.empty()) {
     if (operation.must_exist) report_incomplete(live_index(table), kMissingDocument);
     return;
@@ -355,9 +402,12 @@ void IndexTarget::update_by_replacing(const mirror::Table& table, const Document
   std::vector<Field> fields = fields_of(parsed.parse(found[0].source));
   std::erase_if(fields, [&](const Field& field) { return std::ranges::count(operation.values, field.name, &Field::name) > 0; });
   fields.insert(fields.end(), operation.values.begin(), operation.values.end());
+  std::string source;
+  append_typed_document(fields, /*is_partial=*/false, source);
+  fit_json(table, source);
   body_.add([&](std::string& out) {
     append_action("index", wanted.index, wanted.id, out);
-    append_typed_document(fields, /*is_partial=*/false, out);
+    out += source;
     out += '\n';
   });
 }
@@ -394,12 +444,12 @@ std::vector<Document> IndexTarget::find(const mirror::Table& table, const mirror
   std::vector<Document> found;
   if (query.matches_key) {
     for (const std::vector<Field>& key : query.matches) found.push_back({.index = index, .id = id_of(table, key)});
-    return documents_.get(found);
+    return restore_json(table, documents_.get(found));
   }
-  if (query.matches.empty() && count <= 2) return documents_.sample(index, count, /*with_sources=*/true);
+  if (query.matches.empty() && count <= 2) return restore_json(table, documents_.sample(index, count, /*with_sources=*/true));
   JsonDocument parsed;
   documents_.scan(index, [&](const std::vector<Document>& page) {
-    for (Document& document : documents_.get(page)) {
+    for (Document& document : restore_json(table, documents_.get(page))) {
       const JsonValue source = parsed.parse(document.source);
       const auto matches = [&](const std::vector<Field>& wanted) { return has_values(source, wanted); };
       if (query.matches.empty() || std::ranges::any_of(query.matches, matches)) found.push_back(std::move(document));
@@ -427,7 +477,7 @@ mirror::RowPage IndexTarget::read(const mirror::Table& table, const mirror::RowQ
     do {
       Documents::Page next = documents_.scroll(index, page.cursor, query.limit);
       page.cursor = std::move(next.cursor);
-      found = documents_.get(next.documents);
+      found = restore_json(table, documents_.get(next.documents));
     } while (found.empty() && !page.cursor.empty());
   }
   const auto columns = found.empty() ? std::vector<mirror::StoredColumn>() : stored_columns(table);

@@ -11,6 +11,8 @@
 
 #include "field_values.hpp"
 #include "indexes.hpp"
+#include "json_members.hpp"
+#include "plain_names.hpp"
 #include "state_index.hpp"
 #include "typed_indexes.hpp"
 
@@ -61,7 +63,11 @@ class IndexTarget final : public mirror::TableTarget {
   // These throw an error with the code kValuesLost if the change needs a snapshot.
   void check_mapping(const mirror::Table& table, const mirror::ColumnChange& change);
   void check_ids(const mirror::Table& table, const mirror::ColumnChange& change);
-  void rewrite_field(const std::string& index, const mirror::ColumnChange& change);
+  // The index of a reload has no mapping, so its documents stay whole until `fill` copies them.
+  void fit_json(const mirror::Table& table, std::string& source);
+  [[nodiscard]] std::vector<Document> restore_json(const mirror::Table& table, std::vector<Document> documents);
+  void fill(const mirror::Table& staging, const std::string& index);
+  void rewrite_field(const mirror::Table& table, const mirror::ColumnChange& change);
   void update_by_replacing(const mirror::Table& table, const Document& wanted, const mirror::RowOperation& operation);
   // The documents that match, from the start. A scroll would stay open.
   [[nodiscard]] std::vector<Document> find(const mirror::Table& table, const mirror::RowQuery& query, std::size_t count);
@@ -78,13 +84,15 @@ class IndexTarget final : public mirror::TableTarget {
   Indexes indexes_{cluster_, api_, documents_};
   StateIndex state_{settings_, context_, cluster_};
   TypedIndexes typed_{cluster_};
+  JsonMembers members_{typed_, context_};
   EventForm event_form_;
   BulkBody body_;
-  std::vector<std::size_t> buffered_ids_;                       // the hashes of those in body_
-  std::map<std::string, std::string> aliases_;                  // by index
-  std::map<std::uint32_t, std::string> must_exist_;             // the tables of those rows of body_
-  std::map<std::string, std::optional<std::string>> in_place_;  // by staging index, in this transaction
-  std::map<std::string, std::string> saved_types_;              // by index
+  std::vector<std::size_t> buffered_ids_;                              // the hashes of those in body_
+  std::map<std::string, std::string> aliases_;                         // by index
+  std::map<std::pair<std::string, std::string>, std::string> chosen_;  // by plain and full name
+  std::map<std::uint32_t, std::string> must_exist_;                    // the tables of those rows of body_
+  std::map<std::string, std::optional<std::string>> in_place_;         // by staging index, in this transaction
+  std::map<std::string, std::string> saved_types_;                     // by index
   std::set<std::string> written_;  // the indexes whose types were saved since the transaction began, or a column changed
 };
 

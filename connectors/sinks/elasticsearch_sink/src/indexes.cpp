@@ -95,13 +95,16 @@ void Indexes::create(const std::string& index) {
   throw TransientError("elasticsearch.unavailable", fmt::format("cannot create the index {}: {}", index, reason), {.hint = "Create it."});
 }
 
+std::optional<bool> Indexes::has_documents(const std::string& index) {
+  const HttpResult& response = cluster_.send("GET", index_path(index) + "/_count?terminate_after=1");
+  if (response.status == 403) return std::nullopt;
+  return !is_missing_index(response) && parse_response(response, response_)["count"].as_int64() != 0;
+}
+
 // Only an index that seems empty is refreshed.
 bool Indexes::is_empty(const std::string& index) {
-  const auto finds_none = [&] {
-    const HttpResult& response = cluster_.send("GET", index_path(index) + "/_count?terminate_after=1");
-    return response.status != 403 && parse_response(response, response_)["count"].as_int64() == 0;
-  };
-  return finds_none() && documents_.refresh(index) && finds_none();
+  const auto finds_none = [&] { return !has_documents(index).value_or(true); };
+  return finds_none() && (!documents_.refresh(index) || finds_none());
 }
 
 std::optional<std::string> Indexes::add_alias(const std::string& index, const std::string& alias) {
@@ -227,8 +230,7 @@ std::set<std::string> Indexes::find_conflicts(const std::string& index, std::spa
   return names;
 }
 
-void Indexes::replace(const std::string& index, const std::string& staging, const std::set<std::string>& fields,
-                      const std::function<void(const std::string&)>& map_columns) {
+void Indexes::replace(const std::string& index, const std::set<std::string>& fields, const std::function<void(const std::string&)>& fill) {
   refuse_serverless("change the type of a field of " + index);
   const JsonValue root = call("GET", index_path(index) + "?flat_settings=true");
   std::size_t indexes = 0;
@@ -249,8 +251,7 @@ void Indexes::replace(const std::string& index, const std::string& staging, cons
   drop_staging(name);
   call("PUT", index_path(name),
        fmt::format(R"({{"settings":{},"mappings":{{"properties":{}{}}}}})", object_of(settings), object_of(kept), options));
-  map_columns(name);
-  documents_.copy(staging, name);
+  fill(name);
   documents_.refresh(name);
   hand_over(old_name, name, old_name == index ? index : "");
 }

@@ -22,6 +22,8 @@ class Indexes {
   [[nodiscard]] std::optional<std::string> identity(const std::string& index);
   // Creates the index as a first document would, with the same privileges and templates.
   void create(const std::string& index);
+  // As of the last refresh. Nothing if the user may not read the index.
+  [[nodiscard]] std::optional<bool> has_documents(const std::string& index);
   // False if the user may not read the index.
   [[nodiscard]] bool is_empty(const std::string& index);
   // Does nothing if the name is invalid or taken. Returns the reason if the server refuses.
@@ -37,10 +39,9 @@ class Indexes {
   void map_numbers(const std::string& index, std::span<const TableColumn> columns);
   // The columns whose field has a mapping for another type, from the owner or from dynamic mapping.
   [[nodiscard]] std::set<std::string> find_conflicts(const std::string& index, std::span<const TableColumn> columns);
-  // A mapping cannot change. This copies `staging` into a new index without the mappings of `fields`, and makes `index` an alias of it.
-  // `map_columns` gets the new index's name before the copy.
-  void replace(const std::string& index, const std::string& staging, const std::set<std::string>& fields,
-               const std::function<void(const std::string&)>& map_columns);
+  // A mapping cannot change. This creates a new index without the mappings of `fields`, and makes `index` an alias of it.
+  // `fill` gets the new index's name before that.
+  void replace(const std::string& index, const std::set<std::string>& fields, const std::function<void(const std::string&)>& fill);
 
  private:
   // Throws unless the status is 200. The result is valid until the next call.

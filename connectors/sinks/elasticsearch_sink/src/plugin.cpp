@@ -11,6 +11,8 @@ constexpr sluice::Code kElasticsearchSinkCodes[] = {
     {"elasticsearch.rejected", sluice::CodeKind::kInvalidInput, "The record cannot be applied to the index. The message gives the reason."},
     {"elasticsearch.unavailable", sluice::CodeKind::kRetry,
      "The index is overloaded, blocked, closed or misconfigured. No record is skipped."},
+    {"elasticsearch.unmapped", sluice::CodeKind::kRetry,
+     "The user may not read the index, so the sink writes values without mapping their types."},
     {"elasticsearch.untracked", sluice::CodeKind::kRetry,
      "The sink may not use `checkpoint_index`, so a restart forgets the mirror's state."},
 };

@@ -3,6 +3,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <charconv>
+
 #include <sluice/change/table_info.hpp>
 
 #include "field_types.hpp"
@@ -12,9 +15,9 @@ namespace {
 
 constexpr std::string_view kTypedMark = "sluice_native_types";
 
-[[noreturn]] void throw_cannot_map(const std::string& index, std::string_view reason, const char* remedy) {
+[[noreturn]] void throw_cannot_map(const std::string& index, std::string_view reason) {
   throw TransientError("elasticsearch.unavailable", fmt::format("cannot map the columns of {}: {}", index, reason),
-                       {.hint = fmt::format("{}, or set native_types = false.", remedy)});
+                       {.hint = "Let the user read and change the index's mapping, or set native_types = false."});
 }
 
 // The server replaces the whole _meta object.
@@ -28,21 +31,23 @@ std::string marked_meta(JsonValue meta) {
 
 }  // namespace
 
-const TypedIndexes::Cached& TypedIndexes::load(const std::string& index) {
+TypedIndexes::Cached& TypedIndexes::load(const std::string& index) {
   Cached& cached = cached_[index];
   if (cached.is_loaded) return cached;
   const HttpResult& response = cluster_.send("GET", index_path(index) + "/_mapping");
-  const bool is_hidden = is_missing_index(response) || response.status == 403;
+  cached.is_hidden = response.status == 403;
   // After a rollover, the alias writes to the index with the highest name.
   std::string_view newest;
-  for (const JsonValue each : is_hidden ? JsonValue() : parse_response(response, cached.document)) {
+  for (const JsonValue each : cached.is_hidden || is_missing_index(response) ? JsonValue() : parse_response(response, cached.document)) {
     const JsonValue found = each["mappings"];
     cached.is_typed = cached.is_typed || found["_meta"][kTypedMark].exists();
     for (const JsonValue field : found["properties"]) cached.is_typed = cached.is_typed || is_own_field(field);
+    if (!newest.empty()) cached.newest = std::max(newest, each.key());
     if (each.key() < newest) continue;
     newest = each.key();
     cached.mapping = found;
   }
+  cached.has_json = has_json_members(cached.mapping);
   cached.is_loaded = true;
   return cached;
 }
@@ -55,28 +60,51 @@ bool TypedIndexes::is_typed(const std::string& index) {
   return load(index).is_typed;
 }
 
-void TypedIndexes::extend(const std::string& index, std::span<const TableColumn> columns) {
-  constexpr const char* kGrant = "Let the user read and change the index's mapping";
-  // OpenSearch has the first type, and Elasticsearch the second. The user may lack the privilege to ask for the version.
-  for (const std::string_view json_type : {"flat_object", "flattened"}) {
-    const JsonValue found = mapping(index);
-    if (!found.exists()) throw_cannot_map(index, "its mapping cannot be read", kGrant);
-    const std::string properties = missing_properties(found, columns, json_type);
-    if (properties.empty() && is_typed(index)) return;
-    const std::string body =
-        fmt::format(R"({{"_meta":{},"properties":{}}})", marked_meta(found["_meta"]), properties.empty() ? "{}" : properties);
-    cached_.erase(index);
-    const HttpResult& response = cluster_.send("PUT", index_path(index) + "/_mapping", body);
-    if (response.status == 200) return;
-    if (!is_refusal(response)) throw_http_error(response);
-    const std::string reason = response.body.substr(0, 500);
-    if (response.status != 400) throw_cannot_map(index, reason, kGrant);
-    if (reason.find(fmt::format("type [{}]", json_type)) != std::string::npos) continue;
-    // Another worker may have mapped the field since it was read.
-    if (missing_properties(mapping(index), columns, json_type) != properties) return extend(index, columns);
-    throw RecordError("elasticsearch.rejected", fmt::format("cannot map the columns of {}: {}", index, reason), {.http_status = 400});
+std::int64_t TypedIndexes::field_limit(const std::string& index) {
+  constexpr std::int64_t kDefaultLimit = 1000;
+  const std::string setting = "index.mapping.total_fields.limit";
+  Cached& cached = load(index);
+  if (cached.field_limit > 0) return cached.field_limit;
+  const HttpResult& response =
+      cluster_.send("GET", index_path(cached.newest.empty() ? index : cached.newest) + "/_settings/" + setting + "?flat_settings=true");
+  std::int64_t limit = kDefaultLimit;
+  JsonDocument parsed;
+  for (const JsonValue each : is_refusal(response) ? JsonValue() : parse_response(response, parsed)) {
+    const std::string_view text = each["settings"][setting].text();
+    std::from_chars(text.data(), text.data() + text.size(), limit);
   }
-  throw_cannot_map(index, "the server has neither flat_object nor flattened", "Map the JSON columns yourself");
+  return cached.field_limit = limit;
+}
+
+std::optional<std::string> TypedIndexes::put_mapping(const std::string& index, const std::string& body) {
+  const HttpResult& response = cluster_.send("PUT", index_path(index) + "/_mapping", body);
+  if (response.status == 200) return std::nullopt;
+  if (!is_refusal(response)) throw_http_error(response);
+  std::string reason = response.body.substr(0, 500);
+  if (response.status != 400) throw_cannot_map(index, reason);
+  return reason;
+}
+
+// An older index behind the alias may have other types.
+void TypedIndexes::try_to_map(const std::string& index, const std::string& properties) {
+  const std::string newest = load(index).newest;
+  cached_.erase(index);
+  put_mapping(newest.empty() ? index : newest, R"({"properties":)" + properties + '}');
+}
+
+void TypedIndexes::extend(const std::string& index, std::span<const TableColumn> columns) {
+  const JsonValue found = mapping(index);
+  if (!found.exists()) throw_cannot_map(index, "its mapping cannot be read");
+  const std::string properties = missing_properties(found, columns);
+  if (properties.empty() && is_typed(index)) return;
+  const std::string body =
+      fmt::format(R"({{"_meta":{},"properties":{}}})", marked_meta(found["_meta"]), properties.empty() ? "{}" : properties);
+  cached_.erase(index);
+  const auto reason = put_mapping(index, body);
+  if (!reason) return;
+  // Another worker may have mapped the field since it was read.
+  if (missing_properties(mapping(index), columns) != properties) return extend(index, columns);
+  throw RecordError("elasticsearch.rejected", fmt::format("cannot map the columns of {}: {}", index, *reason), {.http_status = 400});
 }
 
 std::vector<mirror::StoredColumn> TypedIndexes::stored_columns(const std::string& index, std::span<const TableColumn> columns,

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -21,9 +22,16 @@ class TypedIndexes {
 
   // Drops the cached mappings.
   void forget() { cached_.clear(); }
-  // Missing if the index is, or if the user may not read its mapping. Valid until the next call of forget or extend.
+  // Missing if the index is, or if the user may not read its mapping. Valid until the next call of forget, extend or try_to_map.
   [[nodiscard]] JsonValue mapping(const std::string& index);
   [[nodiscard]] bool is_typed(const std::string& index);
+  // True if the user may not read the mapping.
+  [[nodiscard]] bool is_hidden(const std::string& index) { return load(index).is_hidden; }
+  // True if the sink maps the members of a JSON value in the index.
+  [[nodiscard]] bool has_json(const std::string& index) { return load(index).has_json; }
+  [[nodiscard]] std::int64_t field_limit(const std::string& index);
+  // Does nothing if the server rejects one of the fields.
+  void try_to_map(const std::string& index, const std::string& properties);
   // Makes the index typed, and maps the columns that it lacks. Throws RecordError if the server rejects a column.
   void extend(const std::string& index, std::span<const TableColumn> columns);
   // The `replaced` columns are about to lose their mappings.
@@ -34,11 +42,17 @@ class TypedIndexes {
   struct Cached {
     JsonDocument document;
     JsonValue mapping;
+    std::string newest;            // behind an alias of several indexes
+    std::int64_t field_limit = 0;  // until it is read
+    bool is_hidden = false;
+    bool has_json = false;
     bool is_loaded = false;
     bool is_typed = false;
   };
 
-  const Cached& load(const std::string& index);
+  Cached& load(const std::string& index);
+  // Returns the reason if the server rejects a field.
+  std::optional<std::string> put_mapping(const std::string& index, const std::string& body);
 
   Cluster& cluster_;
   std::map<std::string, Cached> cached_;

@@ -12,7 +12,7 @@ class Adapter(Queries):
     destination = destinations.Elasticsearch
     lacks = {"type uuid": "there is no UUID type", "type time": "there is no type for a time of day", "type list": "a list has the type of its items",
              "max string": "max takes only numbers and dates", "max time": "max takes only numbers and dates",
-             "sort bytes": "bytes are indexed as base64", "member_greater json": "a flat field compares its members as text"}
+             "sort bytes": "bytes are indexed as base64"}
     text_types = "text|keyword"
 
     def __init__(self, end):

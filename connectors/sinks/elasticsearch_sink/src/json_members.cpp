@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "json_members.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include <sluice/change/table_info.hpp>
+#include <sluice/values/numbers.hpp>
+
+#include "field_types.hpp"
+#include "field_values.hpp"
+
+namespace sluice::elasticsearch_sink {
+namespace {
+
+using values::Fit;
+using FieldChanges = std::map<std::string, std::string, std::less<>>;  // JSON by name; an empty text removes the field
+
+std::int64_t count_fields(JsonValue mapping) {
+  std::int64_t count = 0;
+  for (const char* const group : {"properties", "fields"}) {
+    for (const JsonValue field : mapping[group]) count += 1 + count_fields(field);
+  }
+  return count;
+}
+
+// The server reads dots as a path, and refuses a blank part.
+bool is_member_name(std::string_view name) {
+  constexpr std::size_t kNameBytesMax = 255;
+  if (name.size() > kNameBytesMax) return false;
+  const std::size_t dot = name.find('.');
+  return std::ranges::any_of(name.substr(0, dot), [](unsigned char c) { return c > ' '; }) &&
+         (dot == std::string_view::npos || is_member_name(name.substr(dot + 1)));
+}
+
+std::string_view member_type(JsonKind kind) {
+  if (kind == JsonKind::kObject) return "object";
+  if (kind == JsonKind::kNumber) return "double";
+  return kind == JsonKind::kBool ? "boolean" : "keyword";
+}
+
+// One pass over a value, which plans at most `room` new fields.
+class MemberWalk {
+ public:
+  explicit MemberWalk(std::int64_t room) : room_(room) {}
+
+  // `is_member` is false until the walk enters JSON, which may be part of a struct.
+  void append(JsonValue value, JsonValue field, const std::string& path, bool is_member) {
+    if (value.kind() == JsonKind::kArray) {
+      json += '[';
+      for (const JsonValue item : value) {
+        if (json.back() != '[') json += ',';
+        append(item, field, path, is_member);
+      }
+      json += ']';
+    } else if (value.is_null() || (is_member ? field["type"].exists() && !is_own_field(field) : !has_json_members(field))) {
+      value.append_json(json);
+    } else if (is_member && !claim(field, path, member_type(value.kind()))) {
+      fit = Fit::kReplaced;
+      json += "null";
+    } else if (value.kind() == JsonKind::kObject) {
+      append_object(value, field, path, is_member || is_json_object(field));
+    } else {
+      constexpr std::int64_t kExactInDouble = std::int64_t{1} << 53U;
+      const std::int64_t integer = value.kind() == JsonKind::kNumber ? value.as_int64().value_or(0) : 0;
+      if (integer > kExactInDouble || integer < -kExactInDouble) fit = std::max(fit, Fit::kRounded);
+      value.append_json(json);
+    }
+  }
+
+  [[nodiscard]] std::string new_properties() const {
+    std::string out;
+    for (const auto& [path, type] : added_)
+      out += fmt::format("{}{}:{}", out.empty() ? '{' : ',', cdc::json_quote(path), member_mapping(type));
+    return out.empty() ? out : out + '}';
+  }
+
+  std::string json;
+  Fit fit = Fit::kExact;
+  bool lacks_room = false;
+
+ private:
+  [[nodiscard]] bool claim(JsonValue field, const std::string& path, std::string_view type) {
+    constexpr int kDotsMax = 18;  // index.mapping.depth.limit is 20
+    if (field.exists()) return type == (field["type"].exists() ? field["type"].text() : "object");
+    if (const auto found = added_.find(path); found != added_.end()) return found->second == type;
+    if (std::ranges::count(path, '.') > kDotsMax) return false;
+    lacks_room = std::ssize(added_) >= room_;
+    if (!lacks_room) added_.emplace(path, type);
+    return !lacks_room;
+  }
+
+  [[nodiscard]] bool claim_parents(JsonValue field, const std::string& path, std::string_view name) {
+    for (std::size_t dot = name.find('.'); dot != std::string_view::npos; dot = name.find('.', dot + 1)) {
+      if (!claim(find_field(field, name.substr(0, dot)), fmt::format("{}.{}", path, name.substr(0, dot)), "object")) return false;
+    }
+    return true;
+  }
+
+  void append_object(JsonValue object, JsonValue field, const std::string& path, bool has_members) {
+    json += '{';
+    for (const JsonValue member : object) {
+      if (has_members && !(is_member_name(member.key()) && claim_parents(field, path, member.key()))) {
+        fit = Fit::kReplaced;
+        continue;
+      }
+      if (json.back() != '{') json += ',';
+      append_json_string(member.key(), json);
+      json += ':';
+      append(member, find_field(field, member.key()), fmt::format("{}.{}", path, member.key()), has_members);
+    }
+    json += '}';
+  }
+
+  std::int64_t room_;
+  std::map<std::string, std::string_view> added_;  // types by path
+};
+
+// True if `stored` is `whole`, apart from members that are null or missing.
+bool is_part_of(JsonValue stored, JsonValue whole) {
+  if (!whole.exists() || stored.is_null()) return whole.exists();
+  if (stored.kind() != whole.kind()) return false;
+  if (stored.kind() == JsonKind::kNumber) return values::parse_double(stored.text()) == values::parse_double(whole.text());
+  if (stored.kind() != JsonKind::kObject && stored.kind() != JsonKind::kArray) return stored.text() == whole.text();
+  auto next = whole.begin();
+  for (const JsonValue part : stored) {
+    if (next == whole.end()) return false;
+    if (!is_part_of(part, (*next).key() == part.key() ? *next : whole[part.key()])) return false;
+    ++next;
+  }
+  return stored.kind() == JsonKind::kObject || next == whole.end();
+}
+
+std::string with_changes(JsonValue document, const FieldChanges& changes) {
+  std::string out = "{";
+  const auto member = [&](std::string_view name) -> std::string& {
+    return out.append(out.size() > 1 ? "," : "").append(cdc::json_quote(name)).append(":");
+  };
+  for (const JsonValue field : document) {
+    if (!changes.contains(field.key())) field.append_json(member(field.key()));
+  }
+  for (const auto& [name, json] : changes) {
+    if (!json.empty()) member(name) += json;
+  }
+  return out + '}';
+}
+
+// The original of a list is JSON, unless the event had PostgreSQL's text.
+JsonValue original_field(JsonValue original, TypeKind kind, JsonDocument& document) {
+  if (kind < TypeKind::kList || (kind == TypeKind::kList && !original.text().starts_with('['))) return original;
+  try {
+    return document.parse(original.text());
+  } catch (const RecordError&) {
+    return original;
+  }
+}
+
+}  // namespace
+
+Fit fit_members(TypedIndexes& typed, const std::string& index, const std::string& column, JsonValue value, std::string& out) {
+  const auto walk_with = [&](std::int64_t room) {
+    MemberWalk walk(room);
+    walk.append(value, find_field(typed.mapping(index), column), column, /*is_member=*/false);
+    return walk;
+  };
+  MemberWalk walk = walk_with(0);
+  // Another worker may map a member first, so only the server's mapping decides what is written.
+  for (std::string tried; walk.lacks_room; walk = walk_with(0)) {
+    // A column gets a quarter of the index's fields, and the last quarter is left for new columns.
+    const std::int64_t quarter = typed.field_limit(index) / 4;
+    const JsonValue mapping = typed.mapping(index);
+    const std::int64_t room = std::min(quarter - count_fields(find_field(mapping, column)), (3 * quarter) - count_fields(mapping));
+    std::string properties = room > 0 ? walk_with(room).new_properties() : "";
+    if (properties.empty() || properties == tried) break;
+    typed.try_to_map(index, properties);
+    tried = std::move(properties);
+  }
+  out += walk.json;
+  return walk.fit;
+}
+
+void JsonMembers::fit(const std::string& index, const std::string& table, std::span<const TableColumn> columns, std::string& source) {
+  if (!typed_.has_json(index)) return;
+  const JsonValue row = document_.parse(source);
+  FieldChanges changes;
+  for (const JsonValue field : row) {
+    if (field.kind() != JsonKind::kObject && field.kind() != JsonKind::kArray) continue;
+    const std::string name(field.key());
+    std::string json;
+    const Fit fit = fit_members(typed_, index, name, field, json);
+    if (fit == Fit::kExact) continue;
+    changes[name] = std::move(json);
+    const TableColumn kept{.name = values::original_column(name)};
+    typed_.extend(index, {&kept, 1});
+    misfits_.add(table, name, fit);
+    if (row[kept.name].kind() == JsonKind::kString) continue;
+    JsonDocument event;
+    std::string text;
+    values::append_original(event.parse(EventForm().row(source, typed_.stored_columns(index, columns)))[name], text);
+    changes[kept.name] = cdc::json_quote(text);
+  }
+  if (!changes.empty()) source = with_changes(row, changes);
+}
+
+void JsonMembers::restore(const std::string& index, std::span<const TableColumn> columns, std::string& source) {
+  if (source.find(values::kOriginalPrefix) == std::string::npos || !typed_.has_json(index)) return;
+  const JsonValue row = document_.parse(source);
+  FieldChanges changes;
+  for (const mirror::StoredColumn& column : typed_.stored_columns(index, columns)) {
+    const std::string kept = values::original_column(column.name);
+    if (row[kept].kind() != JsonKind::kString || row[column.name].is_null() ||
+        !has_json_members(find_field(typed_.mapping(index), column.name)))
+      continue;
+    JsonDocument parsed;
+    values::Value value;
+    const Fit fit =
+        values::Decoder().decode(original_field(row[kept], column.storage.kind, parsed), column.storage, /*has_database_text=*/true, value);
+    std::string whole;
+    values::append_json(value, values::JsonStyle::kNative, whole);
+    if (!is_part_of(row[column.name], parsed.parse(whole))) continue;
+    changes[column.name] = std::move(whole);
+    if (fit == Fit::kExact) changes[kept] = "";
+  }
+  if (!changes.empty()) source = with_changes(row, changes);
+}
+
+}  // namespace sluice::elasticsearch_sink

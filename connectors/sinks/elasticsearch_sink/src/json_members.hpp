@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+// Each member of a JSON column has the type of its first value. What fits therefore depends on the index, which a Storage cannot express.
+// So these functions work on decoded values, just before they enter the index and just after they leave it.
+#pragma once
+
+#include <span>
+#include <string>
+
+#include <sluice/values/misfit_report.hpp>
+
+#include "typed_indexes.hpp"
+
+namespace sluice::elasticsearch_sink {
+
+// Maps the new members of a column's value, and appends the value without those that do not fit.
+[[nodiscard]] values::Fit fit_members(TypedIndexes& typed, const std::string& index, const std::string& column, JsonValue value,
+                                      std::string& out);
+
+// Does that for the documents of a mirror. Its engine sees only whole values.
+class JsonMembers {
+ public:
+  JsonMembers(TypedIndexes& typed, const Context& context) : typed_(typed), misfits_(context) {}
+
+  // Adds the originals, and reports them for `table`.
+  void fit(const std::string& index, const std::string& table, std::span<const TableColumn> columns, std::string& source);
+  // Undoes `fit`, except for a value that contradicts its original.
+  void restore(const std::string& index, std::span<const TableColumn> columns, std::string& source);
+
+ private:
+  TypedIndexes& typed_;
+  values::MisfitReport misfits_;
+  JsonDocument document_;
+};
+
+}  // namespace sluice::elasticsearch_sink

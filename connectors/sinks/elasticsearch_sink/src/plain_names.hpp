@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+
+#include "indexes.hpp"
+
+namespace sluice::elasticsearch_sink {
+
+// Lowercases a name from {plain_name}, and puts a t before a leading underscore, which the server refuses.
+void normalize_plain_name(std::string& index);
+
+// Chooses between an index's name with {plain_name} and its `full` name, which has {topic} instead. The full name becomes an alias, and so
+// records which topic owns the index.
+class PlainNames {
+ public:
+  PlainNames(Cluster& cluster, Indexes& indexes) : cluster_(cluster), indexes_(indexes) {}
+
+  // The name that is in use, or that the user's privileges dictate. Nothing if the full name is free.
+  [[nodiscard]] std::optional<std::string> find(const std::string& plain, const std::string& full);
+  // Outside cdc mode. Takes the plain name unless another topic has it, or it `is_reserved` for one. Throws TransientError if no name is
+  // left.
+  [[nodiscard]] std::string claim(const std::string& plain, const std::string& full, bool is_reserved);
+
+ private:
+  // The indexes behind a name, and their aliases. Nothing if the user may not see them.
+  [[nodiscard]] std::optional<std::set<std::string>> names_of(const std::string& name);
+
+  Cluster& cluster_;
+  Indexes& indexes_;
+};
+
+}  // namespace sluice::elasticsearch_sink
