@@ -108,7 +108,7 @@ class Mirror(Case):
 
         texts = ['{"k": "red"}', '["red", "blue"]', '{"k": 1, "k": 2}', json.dumps({"k": "red", "long": "é" * 17_000, "n" * 33_000: 1}),
                  '{"k": {"k": 0.0001}}', "null", "7", '"text"', '{"k": 1e999}', "[" * 30 + "]" * 30, json.dumps(dict.fromkeys(range(2000), 1)),
-                 *(json.dumps(tree(4)) for _ in range(200))]
+                 *(json.dumps({n % 50: tree(4)} if n % 4 else tree(4)) for n in range(200))]
         texts.append(texts.pop(10))  # the widest comes last, so that the others find room in the mapping
         self.call("PUT", "t", {"mappings": {"properties": {"flat": {"type": "flat_object"}}}})
         self.mirror("CREATE TABLE t (id int PRIMARY KEY, doc json, docs jsonb[], flat json)")
@@ -240,7 +240,7 @@ class Plain(Case):
         self.rows("struct<id: int64, n: string, box: struct<w: decimal(5,2), note: string>, labels: map<string>>",
                   {"id": 2, "n": "many", "box": {"w": "100", "note": "2024-05-01"}, "labels": {"a.": "b"}}, {"id": 3, "box": {"note": "a"}})
         self.assertEqual([(row.get("n"), row.get("_sluice_original_n")) for row in self.documents("data")], [(9.5, None), (None, "many"), (None, None)])
-        self.assertEqual((self.ids("data", range={"box.w": {"gt": 20}}), self.conditions()), ([2], {("value.replaced", "n")}))
+        self.assertEqual((self.ids("data", range={"box.w": {"gt": 20}}), self.conditions()), ([2], {("value.replaced", "n"), ("value.replaced", "labels")}))
 
     def test_only_an_index_without_documents_becomes_typed(self):
         self.call("PUT", "data/_doc/old", {"id": 0})

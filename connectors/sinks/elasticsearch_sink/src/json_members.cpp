@@ -41,6 +41,11 @@ std::string_view member_type(JsonKind kind) {
   return kind == JsonKind::kBool ? "boolean" : "keyword";
 }
 
+// The server omits the type of an object that has members.
+std::string_view mapped_type(JsonValue field) {
+  return field["type"].exists() ? field["type"].text() : "object";
+}
+
 // One pass over a value, which plans at most `room` new fields.
 class MemberWalk {
  public:
@@ -55,7 +60,7 @@ class MemberWalk {
         append(item, field, path, is_member);
       }
       json += ']';
-    } else if (value.is_null() || (is_member ? field["type"].exists() && !is_own_field(field) : !has_json_members(field))) {
+    } else if (value.is_null() || (is_member ? mapped_type(field) != "object" && !is_own_field(field) : !has_json_members(field))) {
       value.append_json(json);
     } else if (is_member && !claim(field, path, member_type(value.kind()))) {
       fit = Fit::kReplaced;
@@ -84,7 +89,7 @@ class MemberWalk {
  private:
   [[nodiscard]] bool claim(JsonValue field, const std::string& path, std::string_view type) {
     constexpr int kDotsMax = 18;  // index.mapping.depth.limit is 20
-    if (field.exists()) return type == (field["type"].exists() ? field["type"].text() : "object");
+    if (field.exists()) return type == mapped_type(field);
     if (const auto found = added_.find(path); found != added_.end()) return found->second == type;
     if (std::ranges::count(path, '.') > kDotsMax) return false;
     lacks_room = std::ssize(added_) >= room_;
