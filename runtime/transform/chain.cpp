@@ -15,6 +15,7 @@
 
 #include "codec/value/json.hpp"
 #include "runtime/changes/records.hpp"
+#include "runtime/transform/columns/originals.hpp"
 #include "runtime/transform/plan.hpp"
 #include "runtime/transform/row_schema.hpp"
 #include "runtime/transform/unchanged.hpp"
@@ -122,6 +123,7 @@ class PlannedChain final : public Chain {
     results_.resize(chunk_.size());
     unchanged_.assign(chunk_.size(), {});
     described_.assign(chunk_.size(), {});
+    originals_.assign(chunk_.size(), {});
     events_.clear();
     emptied_.clear();
     for (const RecordView& record : chunk_) {
@@ -134,6 +136,7 @@ class PlannedChain final : public Chain {
       trace(stage.name);
     }
     for (Event& event : events_) {
+      originals_[index_of(event)].restore(event.value);
       if (event.modified) unchanged_[index_of(event)].update(event.value, arena_);
     }
     return true;
@@ -174,7 +177,18 @@ class PlannedChain final : public Chain {
     if (plan_.connect != nullptr && plan_.marks_database_text) plan_.connect->describe_change(event, arena_);
     if (record.payload && !plan_.is_identity)
       described_[index_of(event)] = plan_.schemas.read(event, plan_.decoder->default_column_types(), arena_);
+    if (!plan_.stages.empty()) fold_originals(event);
     events_.push_back(event);
+  }
+
+  void fold_originals(Event& event) {
+    Originals& originals = originals_[index_of(event)];
+    if (!originals.take(event.value, Originals::Mode::kFold, plan_.steps, arena_)) return;
+    event.modified = true;
+    // No step has seen the column's own value, and only in a table does it follow from the original.
+    const Value& headers = *event.metadata(arena_).find("headers");
+    const std::array descriptions{cdc::kColumnsHeader, cdc::kConnectColumnsHeader, cdc::kTypesHeader, cdc::kTableSchemaHeader};
+    if (std::ranges::none_of(descriptions, [&](std::string_view name) { return headers.find(name) != nullptr; })) originals = {};
   }
 
   bool apply(const Stage& stage) {
@@ -305,6 +319,7 @@ class PlannedChain final : public Chain {
   std::vector<Event*> selected_;
   std::vector<UnchangedList> unchanged_;         // one per record
   std::vector<SchemaCarrier::Input> described_;  // one per record
+  std::vector<Originals> originals_;             // one per record
   std::vector<const RecordView*> emptied_;
   std::vector<Transformed> results_;
   std::vector<Output> outputs_;

@@ -104,6 +104,7 @@ Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions&
   plan.keys = read_key_formats(root, chain, plan.configuration);
   if (const Value* const list = root.find("transforms")) {
     if (!list->is(Kind::kArray)) root.reject("transforms", "\"transforms\" must be a list of tables; write [[transforms]]");
+    plan.steps = *list;
     for (const Value& table : list->items()) {
       if (const auto added = add_stage(plan, table, chain); !added) root.reject(added.error());
     }

@@ -14,6 +14,7 @@ struct Plan {
   std::unique_ptr<Codec> decoder{};
   ConnectCodec* connect = nullptr;  // the decoder, if it reads connect_json
   std::vector<Stage> stages{};
+  Value steps{};  // the configuration of the stages
   std::unique_ptr<Codec> encoder{};
   KeyFormats keys{};
   SchemaCarrier schemas{};

@@ -6,6 +6,7 @@
 #include <stdexcept>
 
 #include "codec/value/json.hpp"
+#include "runtime/transform/columns/originals.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -41,12 +42,6 @@ TableSchema parse_carried_schema(std::string_view text, bool is_from_database) {
     std::from_chars(position.data(), position.data() + position.size(), table.columns.back().key_position);
   }
   return table;
-}
-
-bool is_same_content(const Value& a, const Value& b) {
-  const auto is_same_field = [](const Field& x, const Field& y) { return x.name == y.name && is_same_content(x.value, y.value); };
-  return a.kind() == b.kind() && a.text() == b.text() && std::ranges::equal(a.items(), b.items(), is_same_content) &&
-         std::ranges::equal(a.fields(), b.fields(), is_same_field);
 }
 
 }  // namespace

@@ -73,7 +73,7 @@ INCLUDES.update({
     # Steps and formats write headers, so they need their names.
     "runtime/transform": TRANSFORM + [HEADER_NAMES, "sdk/src/json_reader.hpp", "sdk/src/unavailable_value.hpp", "sdk/src/debezium_records.hpp", "sluice/csv_parser.hpp",
                                       "sdk/src/pure/json_plain.hpp", "sluice/json_document.hpp",
-                                      "sluice/csv_writer.hpp"],
+                                      "sluice/csv_writer.hpp", "sluice/values/storage.hpp"],
     "runtime/transform/jq_worker": TRANSFORM,
     "runtime/config": CLIENT + ["codec/value", "runtime/transform"],
     "runtime/store": ["core/base", "core/client/types.hpp", "core/client/answer.hpp"],

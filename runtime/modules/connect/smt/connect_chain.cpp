@@ -19,6 +19,7 @@
 #include "runtime/modules/connect/smt/smt.hpp"
 #include "runtime/modules/connect/smt/table_row.hpp"
 #include "runtime/modules/formats/framing.hpp"
+#include "runtime/transform/columns/originals.hpp"
 #include "runtime/transform/event.hpp"
 
 namespace sluice::smt {
@@ -107,7 +108,7 @@ class ConnectChain final : public Chain {
   ConnectChain(std::string_view config_json, const transform::ChainOptions& options, const std::vector<std::string>& streams, bool is_sink)
       : is_sink_(is_sink) {
     const Value config = format::from_json(config_json, configuration_);
-    const Value steps = member(config, "transforms");
+    const Value steps = steps_ = member(config, "transforms");
     if (!is_null(steps) && (!steps.is(Kind::kArray) || steps.items().size() > kSmtsMax))
       throw SettingError("/transforms", fmt::format("\"transforms\" must be a list of at most {} tables; write [[transforms]]", kSmtsMax));
     for (const Value& step : steps.items()) add_stage(step);
@@ -264,6 +265,8 @@ class ConnectChain final : public Chain {
     const Datum input = message.value = decode(value_in_, record.payload, message.headers, record.key.value_or(Bytes()));
     step_ = "input_key_format";
     message.key = decode(key_in_, record.key, message.headers);
+    transform::Originals originals;
+    if (!stages_.empty()) originals.take(message.value.value, transform::Originals::Mode::kHide, steps_, arena_);
     if (trace != nullptr) trace->push_back(traced("input_format", message));
     for (const SmtStage& stage : stages_) {
       step_ = stage.name;
@@ -273,6 +276,7 @@ class ConnectChain final : public Chain {
       if (trace != nullptr) trace->push_back(traced(stage.name, message));
       if (message.is_dropped) return;
     }
+    originals.restore(message.value.value);
     if (input.schema != message.value.schema || input.value.fields().data() != message.value.value.fields().data())
       std::erase_if(message.headers, [](const auto& header) { return std::ranges::count(kColumnHeaders, header.first) > 0; });
     step_ = "output_format";
@@ -327,6 +331,7 @@ class ConnectChain final : public Chain {
   }
 
   Arena configuration_;  // the stages point into it
+  Value steps_;
   std::vector<SmtStage> stages_;
   Converter key_in_;
   Converter value_in_;
