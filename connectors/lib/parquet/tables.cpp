@@ -16,9 +16,16 @@ TableSchema table_of_database(std::string_view columns, bool native_types) {
   for (const ColumnDescription& column : describe_columns(columns)) {
     const std::uint32_t closest =
         native_types ? cdc::closest_type(column.native_type, column.native_modifier, column.base_type, column.base_modifier) : 0;
-    table.columns.push_back({.name = column.name, .type = closest != 0 ? type_of_postgres(closest, -1) : type_of(column)});
+    table.columns.push_back(
+        {.name = column.name, .type = closest != 0 ? type_of_postgres(closest, -1) : type_of(column), .key = column.key});
   }
   return table;
+}
+
+// Rounding a key could merge two rows, so a number with more digits than Parquet's decimal stays text.
+Type stored_type_of(const TableColumn& column, bool has_database_text, bool native_types) {
+  if (native_types && column.key) return stored_type(column.type, /*has_database_text=*/true);
+  return stored_type(column.type, has_database_text, native_types);
 }
 
 }  // namespace
@@ -69,7 +76,7 @@ SchemaPtr Tables::build_rows(const TableSchema& table, bool native_types) const 
   declare_configured(*schema, kRoot);
   for (const TableColumn& column : table.columns) {
     const ColumnId id = schema->member(kRoot, column.name);
-    schema->declare(id, stored_type(column.type, /*has_database_text=*/false, native_types), Origin::kDeclared);
+    schema->declare(id, stored_type_of(column, /*has_database_text=*/false, native_types), Origin::kDeclared);
     (*schema)[id].keeps_original = native_types && keeps_original(column);
   }
   return schema;
@@ -84,7 +91,7 @@ SchemaPtr Tables::build(Description kind, const TableSchema& table, JsonValue pa
     schema->set_type(row, TypeKind::kStruct, Origin::kDatabase);
     for (const TableColumn& column : table.columns) {
       const auto configured = settings_.columns.find(column.name);
-      const Type source = stored_type(column.type, /*has_database_text=*/true, native_types);
+      const Type source = stored_type_of(column, /*has_database_text=*/true, native_types);
       const Type type = configured != settings_.columns.end() ? parse_type(configured->second) : source;
       const bool is_json_text = type.kind == TypeKind::kJson && source == type;
       const Origin origin = configured == settings_.columns.end() || is_json_text ? Origin::kDatabase : Origin::kDeclared;

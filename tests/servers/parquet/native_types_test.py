@@ -87,6 +87,12 @@ class NativeTypes(table_test.TableTest):
         self.assertEqual((self.prices(), len(self.files())), ({1: 1, 2: 2}, 2))
         self.assertIn("value.key", self.finish()[1])
 
+    def test_a_described_key_without_a_precision_is_exact(self):
+        for price in (1, 2):
+            self.start(["t"], native_types=True, mode="upsert")
+            self.write("t", {"id": 10**40, "price": price}, headers={"sluice.schema": "key(id) struct<id: decimal, price: decimal>"})
+        self.assertEqual(self.prices(), {str(10**40): 2})
+
     def test_a_directory_keeps_its_types_through_a_full_refresh(self):
         def run(price, *names):
             return [line for name in names for line in (schema(name, price={"type": "number"}), *rows(name, 1, price=price))] + [singer.state({})]
