@@ -176,6 +176,12 @@ void Migration::add(const ColumnStep& step) {
   const bool adds = is_missing || (!facts_.columns && !is_first_ && work_.options.create_tables);
   if (adds) alter({.kind = ChangeKind::kAdd, .after = table_column(wanted)});
   if (step.before == nullptr) {
+    // The live table can have a column that its staging table lacks, such as one of originals.
+    if (!adds && facts_.columns && layout_.has_staging && !wanted_.refills) {
+      save();
+      work_.barrier(name_);
+      work_.target.alter(work_.layouts.staging(name_), {.kind = ChangeKind::kAdd, .after = table_column(wanted)});
+    }
     layout_.columns.push_back(wanted);
     if (!is_traced_) layout_.columns.back().id = 0;
   } else if (adds && step.before->type != step.type) {
