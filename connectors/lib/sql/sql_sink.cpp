@@ -48,14 +48,18 @@ void SqlSink::close() {
   session_.reset();
 }
 
+// It precedes every write, because a cause that is still stored would hide its own recurrence.
+void SqlSink::follow_acknowledgements() {
+  if (!mirror_.has_acknowledgements()) return;
+  auto session = take_session(dialect_.ping);
+  mirror_.follow_acknowledgements(*session);
+  session_ = std::move(session);
+}
+
 bool SqlSink::maintain() {
   mirror::Engine& engine = mirror_.engine();
   engine.refresh_status();
-  if (mirror_.has_acknowledgements()) {
-    auto session = take_session(dialect_.ping);
-    mirror_.follow_acknowledgements(*session);
-    session_ = std::move(session);
-  }
+  follow_acknowledgements();
   bool more = false;
   for (const std::string& key : engine.held_keys()) {
     auto session = take_session("BEGIN");
@@ -79,6 +83,7 @@ void SqlSink::revoke(std::span<const Assignment> parts) {
 
 void SqlSink::write(const Batch& batch, WriteResult& result) {
   const std::scoped_lock lock(mutex_);
+  follow_acknowledgements();
   if (mirror_.has_missed_start(batch)) {
     auto session = take_session(dialect_.ping);
     mirror_.observe(*session, batch);

@@ -49,6 +49,7 @@ class SqlSink : public Sink {
   [[nodiscard]] std::optional<Outcome> transact(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt);
   // The work of `retrier_`.
   [[nodiscard]] bool maintain();
+  void follow_acknowledgements();
 
   const Dialect dialect_;
   const SinkSettings settings_;

@@ -102,6 +102,14 @@ class EitherDatabase:
         second.source("TRUNCATE items")
         has_ids(second)
 
+    def test_a_cause_that_recurs_right_after_its_acknowledgement_is_reported(self):
+        job = self.mirror(THREE_ITEMS)
+        for key in (4, 5, 6):
+            job.target("DROP TABLE items")
+            job.source(f"INSERT INTO items VALUES ({key}, 'd')")
+            job.settle()
+            acknowledge(job, "mirror.incomplete.*was dropped")
+
     def test_acknowledging_ends_the_warnings_that_a_release_stored(self):
         job = self.mirror(THREE_ITEMS)
         with job.down():

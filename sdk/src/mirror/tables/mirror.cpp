@@ -99,6 +99,7 @@ class Mirror::Impl {
   [[nodiscard]] Accepted accept_dead_letters(const Batch& batch, std::uint32_t begin);
   [[nodiscard]] bool retry(const std::string& key);
   void follow_marks();
+  void follow_acknowledgements();
   void publish_topics();
 
   Workspace work_;
@@ -109,6 +110,7 @@ class Mirror::Impl {
   std::string job_;
   std::map<std::string, Origin> assigned_;  // by partition_name
   bool has_failed_ = false;                 // since the marks were last followed
+  std::int64_t followed_acknowledgement_us_ = 0;
   std::mutex timer_mutex_;
   std::jthread thread_;
 };
@@ -171,6 +173,7 @@ std::vector<Mirror::Accepted> Mirror::Impl::accept_all(std::span<const Batch> ba
 
 // Halves the records until a rejected one is alone.
 Mirror::Accepted Mirror::Impl::accept_events(const Batch& batch, std::uint32_t begin) {
+  follow_acknowledgements();
   work_.origin = {.stream = std::string(batch.stream()),
                   .topic = std::string(batch.topic()),
                   .partition = batch.partition(),
@@ -230,9 +233,10 @@ bool Mirror::Impl::retry(const std::string& key) {
 
 // A table stops being incomplete when its mark is gone.
 void Mirror::Impl::follow_marks() {
-  if (!work_.marks.acknowledged().empty()) transact([&] { work_.marks.drop_acknowledged(); });
+  const bool is_acknowledged = !work_.marks.acknowledged().empty();
+  if (is_acknowledged) transact([&] { work_.marks.drop_acknowledged(); });
   const bool has_failed = std::exchange(has_failed_, false);
-  if (!work_.marks.take_changed() && !has_failed) return;
+  if (!work_.marks.take_changed() && !has_failed && !is_acknowledged) return;
   // A commit whose response was lost has changed tables that the status does not show.
   if (has_failed) engine_.assign(store_, job_, {workers_->topics[this].begin(), workers_->topics[this].end()});
   const auto is_settled = [&](const std::string& /*key*/, const TrackedTable& table) {
@@ -241,6 +245,15 @@ void Mirror::Impl::follow_marks() {
   Engine::edit_tables(store_, is_settled, [](TrackedTable& table) { table.incomplete.clear(); });
   show_adopted_tables(work_);
   engine_.show_conditions();
+}
+
+// A cause that is still stored would hide its own recurrence.
+void Mirror::Impl::follow_acknowledgements() {
+  const std::int64_t latest_us = work_.context.lasting_condition(kIncompleteCode).acknowledged_before_us;
+  if (latest_us == followed_acknowledgement_us_) return;
+  transact([] {});
+  follow_marks();
+  followed_acknowledgement_us_ = latest_us;
 }
 
 bool Mirror::Impl::maintain() {

@@ -6,6 +6,7 @@
 
 #include <sluice/change/columns_header.hpp>
 
+#include "sdk/src/mirror/tables/typed_rows.hpp"
 #include "tests/unit/sdk/mirror/model_sink.hpp"
 
 namespace sluice::mirror::simulation {
@@ -54,6 +55,47 @@ TEST_F(MirrorTest, AValueThatDoesNotFitKeepsItsOriginalThroughARename) {
   EXPECT_EQ(row.at("title"), "\"v1\"");
   EXPECT_EQ(row.at("_sluice_original_title"), "\"v120\"");
   EXPECT_THAT(sink.conditions(), ElementsAre("value.rounded t1.a", "value.rounded t1.label"));
+}
+
+TEST_F(MirrorTest, AStagingTableGainsASourceColumnThatTheLiveTableAlreadyHas) {
+  sink.drain();
+  MemoryTarget(db).alter({.name = "t1"}, {.after = {.name = "_sluice_original_label"}});
+  source.request_snapshot("public.t1");
+  source.advance_snapshot(table);
+  sink.drain();
+  ASSERT_EQ(db.tables.size(), 2);
+  table.columns.push_back({.id = ++table.last_column, .name = "_sluice_original_label"});
+  source.finish_snapshots();
+  sink.drain();
+  EXPECT_THAT(sink.conditions(), IsEmpty());
+  EXPECT_EQ(db.tables.size(), 1);
+}
+
+TEST_F(MirrorTest, ACauseThatRecursRightAfterItsAcknowledgementIsReported) {
+  sink.drain();
+  for (int round = 0; round < 2; ++round) {
+    sink.host.acknowledge();
+    sink.stop();
+    db.tables.erase("t1");
+    source.insert(table, "\"new\"");
+    sink.deliver("public.t1", 1);
+    sink.drain();
+    EXPECT_THAT(sink.conditions(), ElementsAre("mirror.incomplete public.t1")) << round;
+  }
+}
+
+TEST(TypedRows, TheOriginalOfAListIsRestoredInItsOwnForm) {
+  const values::Storage list{.kind = TypeKind::kList, .children = {{.kind = TypeKind::kInt64}}};
+  const TypedTable typed({.name = "t"}, {{.name = "a", .storage = list, .has_originals = true}});
+  const auto restored = [&](std::string_view original) {
+    RowPage page;
+    page.rows.emplace_back().values = fmt::format(R"({{"a":[1,3],"_sluice_original_a":"{}"}})", original);
+    restore_originals(typed, /*checks=*/true, page);
+    return page.rows[0].values;
+  };
+  EXPECT_EQ(restored("[1,2.5]"), R"({"a":[1,2.5]})");
+  EXPECT_EQ(restored("[0:1]={1,3}"), R"({"a":"[0:1]={1,3}"})");
+  EXPECT_EQ(restored("[1,7.5]"), R"({"a":[1,3]})");
 }
 
 TEST_F(MirrorTest, WithoutFollowMigrationsARenameKeepsTheDocumentsAndIsReported) {
