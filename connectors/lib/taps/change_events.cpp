@@ -219,6 +219,8 @@ void ChangeEvents::follow_schema(Table& table, const Feed& feed, bool begins) {
     // An array that has been sent as JSON stays JSON.
     const bool has_lists = settings_.full_schema && column.declared.type != oid::kJsonb;
     column.latest = first_type(table, described.name, value_type_of(described.type, has_lists));
+    // A time that has been sent as text stays text.
+    if (settings_.full_schema && column.latest.type == oid::kTime && column.declared == ValueType{}) column.latest = column.declared;
     column.not_null = described.not_null;
     if (column.latest != column.declared && (begins || column.type == kUntyped)) column.type = column.declared = column.latest;
   }
@@ -261,10 +263,10 @@ bool ChangeEvents::encode(Table& table, const Feed& feed, JsonValue data, bool k
     Column& column = table.columns[i];
     const ValueType old = column.type;
     if (old == kUntyped) column.type = first_type(table, column.name, value_type_of(values_[i]));
-    cells_[i] = column_value(column.type, values_[i]);
+    cells_[i] = column_value(column.type, values_[i], settings_.full_schema);
     while (cells_[i].fit != values::Fit::kExact && widens(table, i)) {
       column.type = wider_type(column.type);
-      cells_[i] = column_value(column.type, values_[i]);
+      cells_[i] = column_value(column.type, values_[i], settings_.full_schema);
     }
     if (column.type == old) continue;
     changed(table);
@@ -286,7 +288,7 @@ bool ChangeEvents::widens(const Table& table, std::size_t position) const {
     return column.type.type != oid::kFloat8 || fit != values::Fit::kRounded || values_[position].kind() != JsonKind::kNumber;
   // The schema may have changed since the column got its type. A double that rounds a value still keeps more of it than an integer.
   if (column.latest == column.declared) return false;
-  const values::Fit declared_fit = column_value(column.latest, values_[position]).fit;
+  const values::Fit declared_fit = column_value(column.latest, values_[position], /*reads_offsets=*/true).fit;
   return declared_fit < fit || (declared_fit == values::Fit::kRounded && column.type.type == oid::kInt8);
 }
 

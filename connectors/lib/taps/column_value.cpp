@@ -76,13 +76,26 @@ ColumnValue scalar_value(ValueType type, JsonValue json) {
   return {.text = cell_text(value, given), .fit = has_declared_form(value.kind, json.kind(), given) ? fit : std::max(fit, Fit::kRounded)};
 }
 
-ColumnValue list_value(ValueType element, JsonValue json) {
+ColumnValue zoned_time_value(ValueType type, JsonValue json) {
+  const auto moment = values::parse_moment(fmt::format("1970-01-01T{}", json.text()));
+  if (!moment || !moment->offset) return scalar_value(type, json);
+  constexpr std::int64_t kDayNanoseconds = kDayMicroseconds * 1000;
+  values::Value value;
+  const auto nanoseconds = static_cast<std::int64_t>(((moment->nanoseconds % kDayNanoseconds) + kDayNanoseconds) % kDayNanoseconds);
+  std::string utc;
+  values::append_time(nanoseconds, /*digits=*/9, utc);
+  const Fit fit = values::decode_scalar(utc, portable_storage(type), value);
+  const bool is_same = *moment->offset == 0 && nanoseconds == moment->nanoseconds && !moment->is_rounded;
+  return {.text = cell_text(value, utc), .fit = is_same ? fit : Fit::kRounded};
+}
+
+ColumnValue list_value(ValueType element, JsonValue json, bool reads_offsets) {
   if (json.kind() != JsonKind::kArray) return {.fit = Fit::kReplaced};
   std::string text = "{";
   Fit fit = Fit::kExact;
   for (const JsonValue member : json) {
     if (text.size() > 1) text += ',';
-    const ColumnValue item = column_value(element, member);
+    const ColumnValue item = column_value(element, member, reads_offsets);
     fit = std::max(fit, item.fit);
     if (item.text) {
       values::append_array_item(*item.text, text);
@@ -131,12 +144,13 @@ ValueType wider_type(ValueType type) {
   return {.type = type.type == oid::kDate ? oid::kTimestampTz : oid::kText};
 }
 
-ColumnValue column_value(ValueType type, JsonValue value) {
+ColumnValue column_value(ValueType type, JsonValue value, bool reads_offsets) {
   if (!value.exists() || value.is_null()) return {};
   if (type.type == oid::kText && value.kind() == JsonKind::kString) return {.text = as_payload(std::string(value.text()))};
   if (type.type == oid::kText || type.type == oid::kJsonb) return {.text = as_strict(to_json(value))};
+  if (type.type == oid::kTime && reads_offsets) return zoned_time_value(type, value);
   const ValueType element = element_type(type);
-  return element.type != 0 ? list_value(element, value) : scalar_value(type, value);
+  return element.type != 0 ? list_value(element, value, reads_offsets) : scalar_value(type, value);
 }
 
 }  // namespace sluice::taps

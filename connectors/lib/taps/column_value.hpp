@@ -30,7 +30,7 @@ struct ColumnValue {
   values::Fit fit = values::Fit::kExact;
 };
 
-// The nearest value that the type holds.
-[[nodiscard]] ColumnValue column_value(ValueType type, JsonValue value);
+// The nearest value that the type holds. With `reads_offsets`, a time of day may have an offset, and is then stored in UTC.
+[[nodiscard]] ColumnValue column_value(ValueType type, JsonValue value, bool reads_offsets = false);
 
 }  // namespace sluice::taps

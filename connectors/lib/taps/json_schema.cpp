@@ -15,14 +15,14 @@ constexpr int kWideDecimalDigits = 38;
 constexpr int kStepDigitsMax = 18;  // a smaller step stands for a number without a fixed scale
 constexpr int kMicroseconds = 6;
 
-Type string_schema_type(JsonValue schema) {
+Type string_schema_type(JsonValue schema, bool has_times) {
   const std::string_view format = schema["format"].text();
   const std::string_view refined = schema["airbyte_type"].text();
   if (refined == "timestamp_without_timezone") return {.kind = TypeKind::kTimestamp, .scale = kMicroseconds};
   if (format == "date-time") return {.kind = TypeKind::kTimestampTz, .scale = kMicroseconds};
   if (format == "date") return {.kind = TypeKind::kDate};
-  // JSON Schema's own `time` has an offset.
-  if (refined == "time_without_timezone") return {.kind = TypeKind::kTime, .scale = kMicroseconds};
+  if (refined == "time_without_timezone" || (has_times && format == "time" && refined.empty()))
+    return {.kind = TypeKind::kTime, .scale = kMicroseconds};
   if (format == "uuid") return {.kind = TypeKind::kUuid};
   return {.kind = schema["contentEncoding"].text() == "base64" ? TypeKind::kBinary : TypeKind::kString};
 }
@@ -47,13 +47,13 @@ Type number_schema_type(JsonValue schema) {
 }
 
 // JsonDocument bounds the depth of the recursion.
-Type named_schema_type(std::string_view name, JsonValue schema) {
-  if (name == "string") return string_schema_type(schema);
+Type named_schema_type(std::string_view name, JsonValue schema, bool has_times) {
+  if (name == "string") return string_schema_type(schema, has_times);
   if (name == "integer") return integer_schema_type(schema);
   if (name == "number") return number_schema_type(schema);
   if (name == "boolean") return {.kind = TypeKind::kBool};
   if (name == "array") {
-    Type element = type_of_json_schema(schema["items"]);
+    Type element = type_of_json_schema(schema["items"], has_times);
     if (element.kind == TypeKind::kUnknown) return {.kind = TypeKind::kJson};
     return {.kind = TypeKind::kList, .children = {std::move(element)}};
   }
@@ -62,7 +62,7 @@ Type named_schema_type(std::string_view name, JsonValue schema) {
   if (schema["properties"].kind() != JsonKind::kObject) return {.kind = TypeKind::kJson};
   for (const JsonValue property : schema["properties"]) {
     object.names.emplace_back(property.key());
-    object.children.push_back(type_of_json_schema(property));
+    object.children.push_back(type_of_json_schema(property, has_times));
   }
   return object.children.empty() ? Type{.kind = TypeKind::kJson} : object;
 }
@@ -88,25 +88,28 @@ void mark_required(std::vector<TableColumn>& columns, JsonValue schema) {
 
 }  // namespace
 
-Type type_of_json_schema(JsonValue schema) {
+Type type_of_json_schema(JsonValue schema, bool has_times) {
   std::vector<Type> choices;
   std::vector<std::string> names = strings_of(schema["type"]);
   std::ranges::sort(names);
   names.erase(std::ranges::unique(names).begin(), names.end());
   for (const std::string& name : names) {
-    if (name != "null") choices.push_back(named_schema_type(name, schema));
+    if (name != "null") choices.push_back(named_schema_type(name, schema, has_times));
   }
   for (const JsonValue branch : names.empty() ? schema[schema["anyOf"].exists() ? "anyOf" : "oneOf"] : JsonValue()) {
-    if (strings_of(branch["type"]) != std::vector<std::string>{"null"}) choices.push_back(type_of_json_schema(branch));
+    if (strings_of(branch["type"]) != std::vector<std::string>{"null"}) choices.push_back(type_of_json_schema(branch, has_times));
   }
   Type type = choices.empty() ? Type() : choices.front();
   for (const Type& choice : choices) type = common_type(type, choice);
   return type;
 }
 
-void describe_feed(Feed& feed, JsonValue schema, bool full_schema) {
+void describe_feed(Feed& feed, JsonValue schema, const TapSettings& settings) {
+  const bool full_schema = settings.full_schema;
+  // Only a change event is converted. A row keeps a time's offset, which a sink's time column cannot read.
+  const bool has_times = full_schema && settings.records == Records::kChanges;
   const KeyFields& key = feed.key;
-  TableSchema table = table_of(named_schema_type("object", schema));
+  TableSchema table = table_of(named_schema_type("object", schema, has_times));
   table.name = feed.name();
   std::erase_if(table.columns, [&](const TableColumn& column) { return feed.excluded.contains(column.name); });
   if (full_schema && !feed.omits_unchanged) mark_required(table.columns, schema);

@@ -186,6 +186,26 @@ class Warehouse(TapTest):
         self.assertEqual(self.sql("SELECT * FROM moved.a ORDER BY id"), ["1|1", "2|two"])
         self.assertEqual(self.sql("SELECT * FROM older.a"), ["1|[1]|{1,3}|[1,2.5]"])
 
+    def test_full_schema_stores_new_time_columns_in_utc(self):
+        clock = TEXT | {"format": "time"}
+        texts = ("09:30:00", "09:30:00.5Z", "09:30:00+00:00", "01:00:00+02:00", "23:00:00-05:30")
+        tap = self.singer("clocks", [schema(old=clock), row(id=1, old=texts[3])],
+                          [schema(old=clock, new=clock), *(row(id=key, old=text, new=text) for key, text in enumerate(texts))])
+        self.run_once(tap)
+        tap.configure(records="changes", full_schema=True)
+        self.run_once(tap)
+        self.assertEqual(self.sql("SELECT old FROM clocks.a ORDER BY id"), list(texts))
+        self.assertEqual(self.sql("SELECT new + interval '0', _sluice_original_new FROM clocks.a ORDER BY id"),
+                         ["09:30:00|", "09:30:00.5|", "09:30:00|", f"23:00:00|{texts[3]}", f"04:30:00|{texts[4]}"])
+
+    def test_a_transform_hides_the_original_of_its_column(self):
+        day = TEXT | {"format": "date"}
+        tap = self.singer("hidden", [schema(born=day, seen=day), row(id=1, born="31 May", seen="1 June")])
+        self.daemon.write("hide.py", "def transform(record, settings):\n    (record.value['after'] or {})['born'] = None\n    return record\n")
+        tap.configure(f'transforms = [{{ type = "python", script = "{self.daemon.root}/hide.py" }}]', records="changes", full_schema=True)
+        self.assertEqual(self.run_once(tap), {"hidden": ["value.replaced"]})
+        self.assertEqual(self.sql("SELECT born, _sluice_original_born, seen, _sluice_original_seen FROM hidden.a"), ["|||1 June"])
+
     def test_full_schema_describes_required_fields_and_the_order_of_the_key(self):
         described = schema(key=["k", "id"], k=TEXT)
         described["schema"]["required"] = ["id", "k"]

@@ -136,7 +136,7 @@ void AirbyteProtocol::configure(std::vector<Stream>& streams) {
                                            .extent = stream.extent},
                                   .configured = configured_stream(entry, stream),
                                   .order = index};
-    taps::describe_feed(route.feed, entry["json_schema"], settings_.full_schema);
+    taps::describe_feed(route.feed, entry["json_schema"], settings_);
   }
 }
 

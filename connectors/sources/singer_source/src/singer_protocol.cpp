@@ -227,7 +227,7 @@ void SingerProtocol::read(const taps::Message& message, taps::Listener& listener
   Route& route = route_of(name, listener);
   if (taps::KeyFields key = taps::key_fields_of(message["key_properties"]); !route.has_own_key && !key.empty())
     route.feed.key = std::move(key);
-  taps::describe_feed(route.feed, message["schema"], settings_.full_schema);
+  taps::describe_feed(route.feed, message["schema"], settings_);
 }
 
 // A tap may write only the bookmarks of the streams that it reads.
