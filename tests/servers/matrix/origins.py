@@ -104,7 +104,7 @@ def literal(text):
 
 class PostgresChanges(Origin):
     plugin, dialect, routes, can_edit = "postgres_cdc", "postgres", True, True
-    columns = "id int PRIMARY KEY, text text"
+    prelude, columns = "", "id int PRIMARY KEY, text text"
 
     def sql(self, script):
         return source_server(self.dialect).sql(self.name, script)
@@ -112,7 +112,7 @@ class PostgresChanges(Origin):
     def addresses(self):
         server = source_server(self.dialect)
         server.create(self.name)
-        self.sql(f"CREATE TABLE {TABLE} ({self.columns})")
+        self.sql(f"{self.prelude}CREATE TABLE {TABLE} ({self.columns})")
         return {name: value for name, value in server.settings(self.name).items() if name != "slot"}
 
     def add(self, rows):

@@ -12,7 +12,7 @@ class Queries:
     """Is created when the job has written the table. Columns are given by name."""
 
     destination: type  # of the matrix
-    lacks = {}  # "OPERATION KIND": why the destination has no such operation
+    lacks = {}  # "OPERATION KIND" or "OPERATION COLUMN": why the destination has no such operation
     text_types: str  # a regular expression
     is_mirror = True  # of a source of changes
     types: dict  # the stored type of each column

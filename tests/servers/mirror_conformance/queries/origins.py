@@ -14,7 +14,8 @@ from tests.servers.mirror_conformance.queries.columns import json_text, utc
 class Postgres(origins.PostgresChanges):
     types = {"small": "smallint", "big": "bigint", "single": "real", "ratio": "double precision", "price": "numeric(10, 2)", "wide": "numeric(38, 10)",
              "amount": "numeric", "flag": "boolean", "title": "text", "born": "date", "opens": "time", "seen": "timestamp", "paid": "timestamptz",
-             "token": "uuid", "body": "bytea", "tags": "text[]", "sizes": "int[]", "rates": "numeric[]", "doc": "jsonb"}
+             "token": "uuid", "body": "bytea", "tags": "text[]", "sizes": "int[]", "rates": "numeric[]", "doc": "jsonb", "moods": "mood[]"}
+    prelude = "CREATE TYPE mood AS ENUM ('sad', 'so', 'so so', 'glad');"
 
     @property
     def columns(self):
@@ -34,12 +35,14 @@ class Postgres(origins.PostgresChanges):
 
 
 class Mysql(Postgres):
-    """MariaDB's JSON is text, and its boolean is an integer. Its TIME is an interval, which is described only as text."""
+    """MariaDB's JSON is text, and its boolean is an integer."""
 
     plugin, dialect = "mysql_cdc", "mysql"
     types = {"small": "smallint", "big": "bigint", "single": "float", "ratio": "double", "price": "decimal(10, 2)", "wide": "decimal(38, 10)",
              "amount": "decimal(65, 30)", "title": "varchar(40)", "born": "date", "seen": "datetime(6)", "paid": "timestamp(3) NULL",
-             "body": "varbinary(8)"}
+             "body": "varbinary(8)", "closes": "time"}
+    prelude = ""
+    lacks = {"type time": "TIME is an interval of up to 838 hours, which is described only as text"}
 
     def literal(self, value):
         return f"X'{value.hex()}'" if isinstance(value, bytes) else super().literal(utc(value) if isinstance(value, datetime) else value)

@@ -7,6 +7,7 @@ from tests.servers.mirror_conformance.queries.adapter import SqlQueries
 
 class Adapter(SqlQueries):
     destination = destinations.Postgres
+    lacks = dict.fromkeys(("type moods", "contains moods"), "an array is text unless the target database has its enum")
     text_types = "text|character.*"
     bytes_literal = "decode('{}', 'hex')"
     conditions = SqlQueries.conditions | {"contains": "{operand} = ANY({column})", "member_equal": "{column} ->> 'colour' = {operand}",

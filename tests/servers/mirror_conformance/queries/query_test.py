@@ -54,9 +54,10 @@ class Job(unittest.TestCase):
             return repr(error)[:300]
 
     def compare_answers(self, without=()):
+        lacks = self.copy.lacks | getattr(self.origin, "lacks", {})
         for column in self.columns:
             for operation, operand, expected in column.questions():
-                if operation in without or f"{operation} {column.kind}" in self.copy.lacks:
+                if operation in without or f"{operation} {column.kind}" in lacks or f"{operation} {column.name}" in lacks:
                     continue
                 if (found := self.answer(operation, column, operand)) != expected:
                     self.faults.append(f"{operation} of {column.name} ({self.copy.types.get(column.name)}) gives {found}, not {expected}")
