@@ -7,7 +7,7 @@ from tests.servers.mirror_conformance.queries.adapter import SqlQueries
 
 class Adapter(SqlQueries):
     destination = destinations.Mysql
-    lacks = {"type uuid": "MySQL has no UUID type", "type list": "MariaDB's JSON is text"}
+    lacks = {"type uuid": "MySQL has no UUID type", "type list": "MariaDB's JSON is text", "contains moods": "an array of enums keeps PostgreSQL's text"}
     text_types = ".*(text|char).*"
     as_text = "CAST({} AS CHAR)"
     conditions = SqlQueries.conditions | {"contains": "JSON_CONTAINS({column}, JSON_ARRAY({operand}))",
