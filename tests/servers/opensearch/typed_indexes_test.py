@@ -115,6 +115,8 @@ class Mirror(Case):
         for first in range(0, len(texts), 4):
             values = ",".join(f"({key}, '{text}'::json)" for key, text in enumerate(texts[first:first + 4], first)).replace(r"\u00e9", "é")
             self.sql(f"INSERT INTO t SELECT *, ARRAY[column2::jsonb, NULL], column2 FROM (VALUES {values}) v")
+            if first == 0:
+                self.finds([0, 1, 2, 3])  # these set the types, and later rows could overtake the snapshot
         self.finds(list(range(len(texts))))
         terms = {"doc.k": "red", "doc._sluice_value": "blue", "flat.k": 2, "flat.k.k": "0.0001"}
         self.assertEqual([self.ids(term={path: value}) for path, value in terms.items()], [[0, 3], [1], [2], [4]])
