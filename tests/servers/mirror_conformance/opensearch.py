@@ -25,6 +25,7 @@ def source_value(document, name, field):
 
 class Adapter(Destination):
     plugin = "elasticsearch_sink"
+    misfit_columns = ("types.doc",)  # a field cannot hold both a number and a string
 
     def call(self, method, path, body=None):
         return json.loads(request(method, f"{shared(Server).url}/{path}", json.dumps(body) if body else ""), parse_float=Decimal)

@@ -17,6 +17,7 @@ class Destination(abc.ABC):
     plugin: ClassVar[str]
     # Cases whose change the destination cannot store. The sink must hold their table, and name it in a warning.
     cannot_express: ClassVar[Collection[str]] = ()
+    misfit_columns: ClassVar[tuple[str, ...]] = ()  # TABLE.COLUMN, for which the sink may keep an original and warn with value.replaced
     # Additions to the sink's file outside [plugin_config], and to sluice.toml.
     connector_options: ClassVar[Mapping[str, object]] = {}
     daemon_options: ClassVar[Mapping[str, object]] = {}

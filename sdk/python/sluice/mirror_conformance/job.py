@@ -62,6 +62,7 @@ class Job:
         self.program, self.directory = product.program, directory
         self.process: Process | None = None
         self.next_flush = 0.0
+        self.misfit_columns = destination.misfit_columns
         run([self.program, "init", "--source", source.plugin, "--sink", destination.plugin, "--dir", directory,
              *(f"--plugin-path={path}" for path in product.plugin_paths)])
         own: Json = {"plugins": {"path": list(product.plugin_paths)}} if product.plugin_paths else {}
@@ -120,7 +121,8 @@ class Job:
             status = self.get(f"connectors/{key}")
             states.append({table["name"].split(".")[-1]: table["state"] for table in status.get("tables") or []})
             complaints += [f"{key}: {found['code']} {found.get('subject') or ''}: {found['text']}"
-                           for found in status["conditions"] if found["severity"] != "info"]
+                           for found in status["conditions"] if found["severity"] != "info"
+                           and not (found["code"] == "value.replaced" and found["subject"].endswith(self.misfit_columns))]
             if status["state"] != "running":
                 complaints.append(f"{key} is {status['state']}: {status.get('last_error') or ''}")
         complaints += [f"{topic['name']} has dead letters" for topic in self.get("topics")["topics"]
