@@ -243,17 +243,11 @@ PlannedSink plan_sink(const JobSpec& job, const JobMember& sink, const SinkTerms
 
 // A sink that names its tables after their topics would merge them all if the source writes one topic.
 void name_tables_by_record(PlannedSink& sink, const json::object& chosen, const std::string& table_name) {
-  // A mirror takes {plain_name} from the event's table.
-  const json::object settings = chosen.contains("mode") ? chosen : settings_of(sink.file);
-  const json::value* const mode = settings.if_contains("mode");
-  const bool is_mirror = mode != nullptr && *mode == "cdc";
   const auto rename = [&](const json::value& text) {
-    std::string name = boost::replace_all_copy(std::string(text.get_string()), "{topic}", table_name);
-    if (!is_mirror) boost::replace_all(name, "{plain_name}", table_name);
-    return name;
+    return boost::replace_all_copy(std::string(text.get_string()), "{topic}", table_name);
   };
   for (const auto& setting : settings_of(sink.file)) {
-    if (!setting.value().is_string() || rename(setting.value()) == std::string_view(setting.value().get_string())) continue;
+    if (!setting.value().is_string() || setting.value().get_string().find("{topic}") == json::string::npos) continue;
     sink.file["plugin_config"].as_object()[setting.key()] = rename(setting.value());
     if (const json::value* own = chosen.if_contains(setting.key()); own != nullptr && own->is_string())
       sink.rewritten_settings[setting.key()] = rename(*own);
