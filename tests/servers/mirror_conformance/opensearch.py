@@ -6,10 +6,14 @@ from decimal import Decimal
 
 from sluice.mirror_conformance import Destination
 from tests.servers.mirror_conformance.servers import shared
-from tests.servers.opensearch.adapter import Server
+from tests.servers.opensearch import adapter
 from tests.support.catalogue_http import request
 
 ORIGINAL = "_sluice_original_"
+
+
+class Server(adapter.Server):
+    request_limit = "100mb"  # the default
 
 
 def source_value(document, name, field):

@@ -15,6 +15,8 @@ from tests.support.postgres_server import Postgres
 
 
 class Server(server.Server):
+    request_limit = "6mb"
+
     def prepare(self):
         self.url = f"http://127.0.0.1:{self.port}"
         for name in ("config", "nginx", "tmp"):
@@ -23,7 +25,7 @@ class Server(server.Server):
             "appender.out.type = Console\nappender.out.name = out\nrootLogger.level = warn\nrootLogger.appenderRef.out.ref = out\n")
         (self.directory / "config/opensearch.yml").write_text(json.dumps({
             "network.host": "127.0.0.1", "http.port": self.port, "transport.port": reserve_port(), "discovery.type": "single-node",
-            "path.data": str(self.directory / "data"), "path.logs": str(self.directory / "logs"), "http.max_content_length": "6mb",
+            "path.data": str(self.directory / "data"), "path.logs": str(self.directory / "logs"), "http.max_content_length": self.request_limit,
             "cluster.routing.allocation.disk.threshold_enabled": False, "bootstrap.system_call_filter": False,
             "indices.breaker.total.use_real_memory": False}))
         self.proxy = Nginx(self.directory / "nginx")
