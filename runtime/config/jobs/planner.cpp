@@ -247,7 +247,9 @@ void name_tables_by_record(PlannedSink& sink, const json::object& chosen, const 
     return boost::replace_all_copy(std::string(text.get_string()), "{topic}", table_name);
   };
   for (const auto& setting : settings_of(sink.file)) {
-    if (!setting.value().is_string() || setting.value().get_string().find("{topic}") == json::string::npos) continue;
+    const std::string_view pattern = setting.value().is_string() ? std::string_view(setting.value().get_string()) : "";
+    // {plain_name} needs no change, but the user's own value for that setting may have {topic}.
+    if (!pattern.contains("{topic}") && !pattern.contains("{plain_name}")) continue;
     sink.file["plugin_config"].as_object()[setting.key()] = rename(setting.value());
     if (const json::value* own = chosen.if_contains(setting.key()); own != nullptr && own->is_string())
       sink.rewritten_settings[setting.key()] = rename(*own);

@@ -53,6 +53,7 @@ class Syntax(unittest.TestCase):
     def test_tables_that_share_a_topic_keep_their_own_names(self):
         job = CAPTURE + "whole_transactions = true\n" + CLICKHOUSE
         self.assertEqual(self.expand(job)[1]["plugin_config"]["table"], "{plain_name}")
+        self.assertEqual(self.expand(job + 'table = "a.{topic}"\n')[1]["plugin_config"]["table"], "a.{field.source.schema}.{field.source.table}")
 
     def test_a_sink_that_is_no_mirror_gets_no_bulk_changes(self):
         source, mirror, archive = self.expand(CAPTURE + POSTGRES + FILE)

@@ -85,9 +85,12 @@ class EveryPair(Case):
             self.assertIn("accepts only", sluice("check", bare).stdout)
             return
         expected = self.expand(bare)
-        self.assertEqual(self.expand(folder / "files/sluice.toml"), expected)
         self.assertEqual(sluice(*init, "--dir", folder / "job", "--job", "data").returncode, 0)
         self.assertEqual(self.expand(folder / "job/data.toml"), expected)
+        # The connector files of these sinks keep their released table names.
+        if name := {"iceberg_sink": "table", "mongodb_sink": "collection"}.get(sink):
+            self.assertEqual(expected[1]["plugin_config"].pop(name), "{plain_name}")
+        self.assertEqual(self.expand(folder / "files/sluice.toml"), expected)
 
     def test_init_writes_what_a_bare_job_file_resolves_to(self):
         with ThreadPoolExecutor(2) as pool:
