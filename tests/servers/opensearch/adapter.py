@@ -101,7 +101,12 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
 
     def test_mirrors_postgres(self):
         def documents(table):
-            url = f"{self.server.url}/{self.name}-public.{table}"
+            index = f"{self.name}-public.{table}"
+            url = f"{self.server.url}/{index}"
+            if not json.loads(request("GET", f"{url}?ignore_unavailable=true")):
+                return []
+            # A search fails while the shard of a new index is starting.
+            request("GET", f"{self.server.url}/_cluster/health/{index}?wait_for_active_shards=1&timeout=110s")
             request("POST", f"{url}/_refresh?ignore_unavailable=true")
             return [hit["_source"] for hit in json.loads(request("GET", f"{url}/_search?size=100&ignore_unavailable=true"))["hits"]["hits"]]
 
