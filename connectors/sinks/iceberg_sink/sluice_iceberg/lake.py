@@ -123,16 +123,23 @@ class _Catalog(RestCatalog):
                                       '"client.secret-access-key" to `properties`.')
 
 
+def _http_status(error: Exception) -> int:
+    """0 without a response. The daemon does not reopen a sink whose server responds, so the uploaded files of a commit are kept."""
+    return int(getattr(getattr(error.__cause__, "response", None), "status_code", 0))
+
+
 @contextlib.contextmanager
 def retried_errors() -> Iterator[None]:
     """Turns a failure of the catalog or the storage into an error that the daemon retries."""
     try:
         yield
     except (exceptions.UnauthorizedError, exceptions.ForbiddenError, exceptions.OAuthError, exceptions.AuthorizationExpiredError) as error:
-        raise ConnectorError("iceberg.denied", f"the catalog refused the request: {error}", hint="Check the credentials and their privileges.") from error
+        raise ConnectorError("iceberg.denied", f"the catalog refused the request: {error}", hint="Check the credentials and their privileges.",
+                             http_status=_http_status(error)) from error
     except (requests.RequestException, exceptions.RESTError, exceptions.CommitFailedException, exceptions.NoSuchNamespaceError,
             exceptions.NoSuchTableError, exceptions.TableAlreadyExistsError) as error:
-        raise ConnectorError("iceberg.catalog", f"a request to the catalog failed: {error}", hint="Check `url` and the catalog's log.") from error
+        raise ConnectorError("iceberg.catalog", f"a request to the catalog failed: {error}", hint="Check `url` and the catalog's log.",
+                             http_status=_http_status(error)) from error
     except OSError as error:
         _file_io.cache_clear()  # the client may have guessed its region during an outage
         hint = "Use a warehouse with s3:// locations." if isinstance(error, _LocationError) else "Check the [s3] settings and the bucket."
