@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # What a plugin author installs. It uses nothing of the rest of the tree.
 #   sluice::sdk_abi    the C headers
-#   sluice::sdk_pure   durations, sizes, text, values, retry arithmetic: no I/O, also for the runtime
+#   sluice::sdk_pure   durations, sizes, text, values, row blocks, retry arithmetic: no I/O, also for the runtime
 #   sluice::sdk_http   the HTTP client and its URL parser, also for the runtime; the only user of libcurl
 #   sluice::sdk        what connectors link: the C++ side with configuration and HTTP
 #   sluice::sdk_mirror   the change protocol and the mirror engine
@@ -37,7 +37,7 @@ endfunction()
 
 find_package(ZLIB REQUIRED)
 
-file(GLOB sdk_pure_sources CONFIGURE_DEPENDS src/pure/*.cpp src/values/*.cpp)
+file(GLOB sdk_pure_sources CONFIGURE_DEPENDS src/blocks/*.cpp src/pure/*.cpp src/values/*.cpp)
 sluice_sdk_library(sdk_pure ${sdk_pure_sources})
 target_link_libraries(sluice_sdk_pure PRIVATE ZLIB::ZLIB)
 

@@ -24,6 +24,10 @@ class AppendBatch {
  public:
   // Errors: client::Errc::kRecordTooLarge, kBatchTooLarge (this record does not fit any more); the batch is unchanged then.
   [[nodiscard]] Result<void> add(const RecordView& record) { return builder_.add(record); }
+  // As entry::BatchBuilder::add_block(). Only for a log that accepts row blocks.
+  [[nodiscard]] Result<void> add_block(const blocks::Block& block, U128 first_id) { return builder_.add_block(block, first_id); }
+  [[nodiscard]] bool has_blocks() const { return builder_.has_blocks(); }
+  [[nodiscard]] std::size_t expanded_bytes() const { return builder_.expanded_bytes(); }
   // The source's state after these records, stored in the same entry. `epoch` is that of begin_source(). A batch without records may carry
   // state alone. Errors: kStateTooLarge, and names that are too long; the batch is unchanged then.
   [[nodiscard]] Result<void> set_state(partition::SourceState state, Epoch epoch) {

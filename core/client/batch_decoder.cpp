@@ -11,18 +11,20 @@ namespace {
 
 constexpr std::size_t kLargeBatchBytes = 64U << 10;
 
-// Rounds up, so that batches of similar size can reuse each other's buffers.
-entry::BatchView::Buffer pooled_buffer(std::size_t size) {
+}  // namespace
+
+entry::BatchView::Buffer take_batch_buffer(std::size_t size) {
+  if (size < kLargeBatchBytes) return entry::BatchView::new_buffer(size);
+  // Rounds up, so that batches of similar size can reuse each other's buffers.
   return log::take_read_buffer(round_up(size, std::bit_floor(size) / 4));
 }
 
-}  // namespace
-
 Result<entry::BatchView> BatchDecoder::decode(const entry::EntryView& entry) {
-  if (entry.header().uncompressed_bytes < kLargeBatchBytes) return entry::BatchView::parse(entry);
+  if (entry.header().uncompressed_bytes < kLargeBatchBytes || entry.header().has(entry::flag::kRowBlocks))
+    return entry::BatchView::parse(entry);
   const U128 identity = entry.header().identity;
   if (auto frames = find(identity)) return entry::BatchView::from_inflated(entry, std::move(frames));
-  SLUICE_TRY(entry::BatchView batch, entry::BatchView::parse(entry, pooled_buffer));
+  SLUICE_TRY(entry::BatchView batch, entry::BatchView::parse(entry, take_batch_buffer));
   const std::lock_guard lock(mutex_);
   recent_[identity.low % recent_.size()] = {identity, batch.inflated()};
   return batch;

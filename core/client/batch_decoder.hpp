@@ -10,6 +10,9 @@
 
 namespace sluice::client {
 
+// Returns memory for a batch, from the pool of read buffers if it is large.
+[[nodiscard]] entry::BatchView::Buffer take_batch_buffer(std::size_t size);
+
 // Parses batches for readers. Reads that overlap in time share the decompressed frames of a large batch, so reading it in small parts does
 // not multiply its memory. Thread-safe.
 class BatchDecoder {

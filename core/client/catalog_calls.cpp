@@ -248,6 +248,10 @@ bool Client::accepts_state_patches() const {
   return impl_->node.feature_level() >= metadata::FeatureLevel::kStatePatches;
 }
 
+bool Client::accepts_row_blocks() const {
+  return impl_->node.feature_level() >= metadata::FeatureLevel::kRowBlocks;
+}
+
 Result<void> Client::set_paused(const std::string& connector, bool paused) {
   return Answer<void>::wait(kOperationDeadline,
                             [&](auto done) { impl_->node.propose(metadata::SetPaused{connector, paused}, std::move(done)); });

@@ -111,6 +111,8 @@ class Client {
 
   // Whether the feature level allows a source state that is a patch. Does not block.
   [[nodiscard]] bool accepts_state_patches() const;
+  // The same for row blocks.
+  [[nodiscard]] bool accepts_row_blocks() const;
 
   // Whether the partition is in the catalog, served or not. Does not block.
   [[nodiscard]] bool is_there(PartitionRef partition) const;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/entry/batch.hpp"
+#include "core/entry/row_blocks.hpp"
 #include "core/partition/compacted_block.hpp"
 
 namespace sluice::client {
@@ -36,6 +37,54 @@ Result<ReadResult> from_compacted_prefix(const ReadRequest& request, const node:
   return result;
 }
 
+// Appends the entry's rows from `from` on.
+Result<void> append_blocks(const entry::SharedEntry& entry, Offset from, std::vector<LogBlock>& out) {
+  SLUICE_TRY(entry::BlockEntry parsed, entry::BlockEntry::parse(entry.view, take_batch_buffer));
+  std::shared_ptr<const void> bytes = parsed.inflated ? nullptr : entry.owner;
+  const auto owner = std::make_shared<std::pair<entry::BlockEntry, std::shared_ptr<const void>>>(std::move(parsed), std::move(bytes));
+  Offset offset = entry.header().base_offset;
+  for (const entry::StoredBlock& stored : owner->first.blocks) {
+    LogBlock block{.stored = {owner, &stored}, .offset = offset, .timestamp = entry.header().base_timestamp, .rows = stored.block.rows()};
+    offset = block.next_offset();
+    if (offset <= from) continue;
+    if (block.offset < from) block.drop_front(narrow<std::uint32_t>(from - block.offset));
+    out.push_back(std::move(block));
+  }
+  return {};
+}
+
+// Returns the entries with row blocks at the start of `entries`. A short run before other records is not worth a write of its own.
+std::span<const entry::SharedEntry> leading_blocks(std::span<const entry::SharedEntry> entries) {
+  constexpr std::uint64_t kRowsMin = 1000;
+  std::uint64_t rows = 0;
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    const entry::EntryHeader& header = entries[i].header();
+    if (!header.has(entry::flag::kRowBlocks) && header.next_offset > header.base_offset) return entries.first(rows < kRowsMin ? 0 : i);
+    rows += header.message_count;
+  }
+  return entries;
+}
+
+// Expands the entry's rows from `result.next` on, within the request's limits. `bytes` is the weight of the result so far.
+Result<void> append_rows(const entry::SharedEntry& entry, const ReadRequest& request, std::uint64_t& bytes, ReadResult& result,
+                         std::vector<std::shared_ptr<const void>>& owners) {
+  std::vector<LogBlock> blocks;
+  SLUICE_CHECK(append_blocks(entry, result.next, blocks));
+  const std::size_t records_max = std::max<std::size_t>(request.records_max, 1);
+  for (LogBlock& block : blocks) {
+    const std::size_t before = result.records.size();
+    if (before >= records_max || bytes > request.bytes_max) break;
+    block.rows = narrow<std::uint32_t>(std::min<std::size_t>(block.rows, records_max - before));
+    owners.push_back(block.expand(request.bytes_max - bytes, result.records));
+    for (const LogRecord& added : std::span(result.records).subspan(before)) bytes += entry::record_bytes(added.record);
+    if (bytes > request.bytes_max && result.records.size() > 1 && !request.whole_entries) result.records.pop_back();
+    if (result.records.size() == before) break;
+    result.gap_offsets += block.offset - result.next;
+    result.next = result.records.back().offset.next();
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome outcome, BatchDecoder& decoder) {
@@ -46,7 +95,7 @@ Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome 
   ReadResult result{.next = request.from, .high_watermark = outcome.high_watermark, .owner = owner};
   std::size_t expected = 0;
   for (const entry::SharedEntry& entry : outcome.entries) expected += entry.header().message_count;
-  result.records.reserve(request.whole_entries ? expected : std::min(records_max, expected));
+  if (!request.whole_entries) expected = std::min(records_max, expected);
 
   std::uint64_t bytes = 0;
   for (entry::SharedEntry& entry : outcome.entries) {
@@ -58,6 +107,22 @@ Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome 
       continue;
     }
     if (result.records.size() >= records_max) break;
+    if (header.has(entry::flag::kRowBlocks)) {
+      const auto run = leading_blocks({&entry, request.row_blocks ? std::to_address(outcome.entries.end()) : &entry});
+      if (!run.empty() && header.base_offset <= result.next) {
+        if (result.next > request.from) break;
+        for (const entry::SharedEntry& next : run) {
+          if (next.header().base_offset > result.next) break;
+          if (next.header().message_count > 0) SLUICE_CHECK(append_blocks(next, result.next, result.blocks));
+          result.next = next.header().next_offset;
+        }
+        break;
+      }
+      SLUICE_CHECK(append_rows(entry, request, bytes, result, *owner));
+      if (result.next < header.next_offset) break;
+      continue;
+    }
+    result.records.reserve(expected);
     SLUICE_TRY(const entry::BatchView batch, decoder.decode(entry.view));
     owner->push_back(batch.inflated() ? std::shared_ptr<const void>(batch.inflated()) : std::move(entry.owner));
     for (auto it = batch.from(result.next); it != batch.end(); ++it) {

@@ -17,6 +17,10 @@
 #include "core/entry/record.hpp"
 #include "core/partition/position.hpp"
 
+namespace sluice::entry {
+struct StoredBlock;
+}
+
 namespace sluice::client {
 
 // What callers branch on. Each is the very code that the layer below reports (`error.is(client::Errc::kFenced)` and
@@ -76,8 +80,9 @@ struct ReadRequest {
   std::uint64_t bytes_max = 4ULL << 20;   // of keys and payloads; at least one record is returned even if larger
   std::chrono::milliseconds wait_max{0};  // long poll: completes when a record is there, or empty after this
   // Checks the limits only between stored batches, so that a sequential reader decompresses each batch once. The result can exceed the
-  // limits by one batch.
+  // limits by one batch. Row blocks are still expanded only up to the limits.
   bool whole_entries = false;
+  bool row_blocks = false;  // the result may have blocks instead of records; `records_max` does not limit them
 };
 
 // A committed record as stored. Views point into `ReadResult::owner`.
@@ -85,6 +90,28 @@ struct LogRecord {
   Offset offset;
   TimestampUs timestamp;
   RecordView record;
+};
+
+// Committed rows of one block, with consecutive offsets. It keeps the block alive.
+struct LogBlock {
+  std::shared_ptr<const entry::StoredBlock> stored{};
+  Offset offset{};  // of `first_row`
+  TimestampUs timestamp{};
+  std::uint32_t first_row = 0;
+  std::uint32_t rows = 0;
+
+  [[nodiscard]] Offset next_offset() const { return offset + rows; }
+  [[nodiscard]] Bytes bytes() const;  // of the whole block
+  [[nodiscard]] U128 first_id() const;
+  // The rows' share of the block's expanded keys, payloads and headers.
+  [[nodiscard]] std::uint64_t record_bytes() const;
+  void drop_front(std::uint32_t count) {
+    offset = offset + count;
+    first_row += count;
+    rows -= count;
+  }
+  // Appends the rows to `out`, up to and including the first that exceeds `bytes_max`. Returns the owner of their bytes.
+  [[nodiscard]] std::shared_ptr<const void> expand(std::uint64_t bytes_max, std::vector<LogRecord>& out) const;
 };
 
 struct ReadResult {
@@ -96,6 +123,7 @@ struct ReadResult {
   // If `from` lies in the compacted part of the partition: where that part ends, and how many records it holds from `from` on.
   Offset compacted_end{};
   std::uint64_t compacted_records = 0;
+  std::vector<LogBlock> blocks{};  // if there are any, they cover exactly [from, next)
 };
 // What a read found, as it is stored. To be called once, on the thread that wants the records: the shard's has others to serve.
 using UndecodedRead = std::move_only_function<Result<ReadResult>()>;

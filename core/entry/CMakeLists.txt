@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_library(core_entry DEPS sluice::core_base PRIVATE_DEPS sluice::sdk_pure PkgConfig::lz4 PkgConfig::zstd)
+sluice_library(core_entry DEPS sluice::core_base sluice::sdk_pure PRIVATE_DEPS PkgConfig::lz4 PkgConfig::zstd)

@@ -8,6 +8,7 @@
 #include "core/base/checksum.hpp"
 #include "core/base/mutation.hpp"
 #include "core/entry/frame.hpp"
+#include "core/entry/row_blocks.hpp"
 
 namespace sluice::entry {
 namespace {
@@ -65,7 +66,35 @@ BatchBuilder::BatchBuilder(std::size_t entry_bytes_max) : bytes_max_(std::min(en
 }
 
 Result<void> BatchBuilder::add(const RecordView& record) {
+  if (has_blocks()) SLUICE_CHECK(expand_blocks());
   return add_frame(record, span_);
+}
+
+Result<void> BatchBuilder::add_block(const blocks::Block& block, U128 first_id) {
+  SLUICE_CHECK(check_block(block));
+  const std::size_t expanded = expanded_bytes_ + block.expanded_bytes();
+  const std::size_t limit = std::min<std::size_t>(bytes_max_, blocks::kExpandedBytesMax);
+  if ((!has_blocks() && (count_ != 0 || flags_ != 0)) || kEntryHeaderBytes + expanded > limit ||
+      bytes_.size() + block.bytes().size() > limit)
+    return fail(Errc::kBatchFull, "the row block does not fit into the batch");
+  append_block(bytes_, block, first_id);
+  const TimestampUs origin(block.shape().origin_timestamp_us);
+  first_origin_ = min_origin_ = count_ == 0 ? origin : std::min(min_origin_, origin);
+  span_ = count_ += block.rows();
+  expanded_bytes_ = expanded;
+  flags_ = flag::kRowBlocks;
+  return {};
+}
+
+Result<void> BatchBuilder::expand_blocks() {
+  SLUICE_TRY(const std::vector<StoredBlock> all, parse_blocks(Bytes(bytes_).subspan(kEntryHeaderBytes), count_));
+  BatchBuilder frames(bytes_max_);
+  for (const StoredBlock& stored : all) {
+    BlockRecords records(stored);
+    for (std::uint32_t row = 0; row < stored.block.rows(); ++row) SLUICE_CHECK(frames.add(records.next()));
+  }
+  *this = std::move(frames);
+  return {};
 }
 
 void BatchBuilder::import_at(Offset base, bool origin_time) {
@@ -149,10 +178,33 @@ BatchView::Buffer BatchView::new_buffer(std::size_t size) {
   return std::make_unique_for_overwrite<std::byte[]>(size);
 }
 
+Result<BatchView> BatchView::expand(const EntryView& entry, Buffer (*allocate)(std::size_t)) {
+  SLUICE_TRY(const BlockEntry parsed, BlockEntry::parse(entry));
+  std::size_t size = 0;
+  for (const StoredBlock& stored : parsed.blocks) size += stored.block.expanded_bytes();
+  BatchView batch(entry, nullptr);
+  batch.inflated_ = allocate(size);
+  batch.frames_ = {batch.inflated_.get(), size};
+  std::byte* to = batch.inflated_.get();
+  ByteVector message;
+  std::uint32_t index = 0;
+  for (const StoredBlock& stored : parsed.blocks) {
+    BlockRecords records(stored);
+    for (std::uint32_t row = 0; row < stored.block.rows(); ++row) {
+      const RecordView& record = records.next();
+      message.clear();
+      SLUICE_CHECK(append_message(message, record, {index++, origin_delta(entry.header().min_origin_timestamp, record.origin_timestamp)}));
+      to = frame::put(to, message);
+    }
+  }
+  return batch;
+}
+
 Result<BatchView> BatchView::parse(const EntryView& entry, Buffer (*allocate)(std::size_t)) {
   const EntryHeader& header = entry.header();
   if (header.kind != EntryKind::kMessages)
     return fail(Errc::kBadShape, fmt::format("expected a record batch, found an entry of kind {}", to_string(header.kind)));
+  if (header.has(flag::kRowBlocks)) return expand(entry, allocate);
   Buffer inflated;
   if (header.codec != Codec::kNone) {
     inflated = allocate(header.uncompressed_bytes);

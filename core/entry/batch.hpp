@@ -13,6 +13,10 @@
 #include "core/entry/message.hpp"
 #include "core/entry/record.hpp"
 
+namespace sluice::blocks {
+class Block;
+}
+
 namespace sluice::entry {
 
 // Encodes records straight into the bytes that will be stored. One owner, any thread; used up by finish().
@@ -27,6 +31,11 @@ class BatchBuilder {
   void import_at(Offset base, bool origin_time);
   // As add(). Offsets must ascend from the base. Also fails with entry.batch_full if the batch would span 2^32 offsets.
   [[nodiscard]] Result<void> add_at(Offset offset, const RecordView& record);
+  // Copies a row block. Needs feature level 4, and a batch without frames. A later add() expands the blocks to frames.
+  // Errors: entry.batch_full, and those of check_block(); the batch is unchanged then.
+  [[nodiscard]] Result<void> add_block(const blocks::Block& block, U128 first_id);
+  [[nodiscard]] bool has_blocks() const { return (flags_ & flag::kRowBlocks) != 0; }
+  [[nodiscard]] std::size_t expanded_bytes() const { return has_blocks() ? expanded_bytes_ : bytes(); }
   void reserve(std::size_t bytes) { bytes_.reserve(bytes); }
 
   [[nodiscard]] std::uint32_t count() const { return count_; }
@@ -49,11 +58,13 @@ class BatchBuilder {
 
   [[nodiscard]] Result<void> add_frame(const RecordView& record, std::uint32_t offset_delta);
   void rebase_timestamps();
+  [[nodiscard]] Result<void> expand_blocks();
 
   std::size_t bytes_max_;
   ByteVector bytes_;
   std::uint32_t count_ = 0;
-  std::uint32_t span_ = 0;  // one past the last offset delta
+  std::size_t expanded_bytes_ = 0;  // of the blocks
+  std::uint32_t span_ = 0;          // one past the last offset delta
   std::uint16_t flags_ = 0;
   Offset base_;
   TimestampUs first_origin_;
@@ -87,11 +98,11 @@ class BatchView {
   using Buffer = std::shared_ptr<std::byte[]>;
   [[nodiscard]] static Buffer new_buffer(std::size_t size);
 
-  // Decompresses a compressed entry into memory from `allocate`. Errors: entry.bad_shape, entry.bad_record.
+  // Decompresses the entry and expands its row blocks, into memory from `allocate`. Errors: entry.bad_shape, entry.bad_record.
   [[nodiscard]] static Result<BatchView> parse(const EntryView& entry, Buffer (*allocate)(std::size_t) = new_buffer);
-  // Skips decompression and checks. `inflated` comes from an earlier parse() of the same entry.
+  // Skips decompression and checks. `inflated` comes from an earlier parse() of the same entry, which has no row blocks.
   [[nodiscard]] static BatchView from_inflated(const EntryView& entry, Buffer inflated) { return {entry, std::move(inflated)}; }
-  // The decompressed frames; null for an uncompressed entry.
+  // The decompressed or expanded frames; null if the entry holds them as they are.
   [[nodiscard]] const Buffer& inflated() const { return inflated_; }
 
   [[nodiscard]] Iterator begin() const { return {this, 0, 0}; }
@@ -105,6 +116,7 @@ class BatchView {
 
  private:
   BatchView(const EntryView& entry, Buffer inflated);
+  [[nodiscard]] static Result<BatchView> expand(const EntryView& entry, Buffer (*allocate)(std::size_t));
 
   EntryHeader header_;
   Buffer inflated_;

@@ -134,9 +134,12 @@ Result<void> check_shape(const EntryHeader& h) {
   } else if (!h.has(flag::kHasClient) && (h.client != ClientId{} || h.request.value() != 0))
     return fail(Errc::kBadShape, "the entry has a client or request number but no client flag");
   const std::uint64_t offsets = h.next_offset - h.base_offset;
+  if (h.has(flag::kRowBlocks) && (h.kind != EntryKind::kMessages || h.has(flag::kImported | flag::kOriginTime)))
+    return fail(Errc::kBadShape, "only an ordinary batch can hold row blocks");
   if (h.kind == EntryKind::kMessages) {
+    const std::size_t record_bytes_min = h.has(flag::kRowBlocks) ? 1 : kMessageHeaderBytes;
     const std::size_t frames = h.codec == Codec::kNone ? h.messages_bytes : h.uncompressed_bytes;
-    const bool plausible = h.message_count != 0 && h.messages_bytes <= body && frames / kMessageHeaderBytes >= h.message_count;
+    const bool plausible = h.message_count != 0 && h.messages_bytes <= body && frames / record_bytes_min >= h.message_count;
     const bool covers = h.has(flag::kImported) ? offsets >= h.message_count && offsets <= UINT32_MAX : offsets == h.message_count;
     if (!plausible || !covers) {
       return fail(Errc::kBadShape, fmt::format("inconsistent batch header: {} records in {} of {} bytes over {} offsets", h.message_count,

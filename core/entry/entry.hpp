@@ -35,7 +35,9 @@ inline constexpr std::uint16_t kHasProducer = 1u << 3;     // client and request
 // The next two need feature level 3.
 inline constexpr std::uint16_t kImported = 1u << 4;    // the writer chose the offsets; a batch may skip some before each record
 inline constexpr std::uint16_t kOriginTime = 1u << 5;  // readers get each record's origin timestamp as its log timestamp
-inline constexpr std::uint16_t kAll = kMustSync | kFirstOfSegment | kHasClient | kHasProducer | kImported | kOriginTime;
+// Needs feature level 4. The batch holds row blocks instead of frames.
+inline constexpr std::uint16_t kRowBlocks = 1u << 6;
+inline constexpr std::uint16_t kAll = kMustSync | kFirstOfSegment | kHasClient | kHasProducer | kImported | kOriginTime | kRowBlocks;
 }  // namespace flag
 
 // Identifies a batch of an idempotent Kafka producer. No field is negative.

@@ -13,8 +13,9 @@ enum class FeatureLevel : std::uint16_t {
   kInitial = 1,       // release 0.1, and every catalog that has no level
   kNegotiated = 2,    // release 0.2: the catalog and the member file store a level
   kStatePatches = 3,  // release 0.3: a source state may be a patch to the previous one
+  kRowBlocks = 4,     // release 0.4: a batch may hold row blocks
 };
-inline constexpr FeatureLevel kNewestFeatureLevel = FeatureLevel::kStatePatches;
+inline constexpr FeatureLevel kNewestFeatureLevel = FeatureLevel::kRowBlocks;
 
 [[nodiscard]] constexpr std::uint16_t format_as(FeatureLevel level) {
   return static_cast<std::uint16_t>(level);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <sluice/abi/blocks.h>
 #include <sluice/abi/poll_options.h>
 #include <sluice/abi/record_limit.h>
 
@@ -9,13 +10,14 @@
 
 namespace sluice::plugin {
 
-// The host's side of sluice.poll-options/1 and sluice.record-limit/1: forwards to the running poll. Worker thread. Lives as long as the
-// source instance.
+// The host's side of sluice.poll-options/1, sluice.record-limit/1 and sluice.blocks/1: forwards to the running poll. Worker thread. Lives
+// as long as the source instance.
 class HostPollOptions {
  public:
   explicit HostPollOptions(HostTable& host) {
     host.offer(SLUICE_EXTENSION_POLL_OPTIONS, &table_);
     host.offer(SLUICE_EXTENSION_RECORD_LIMIT, &limit_table_);
+    host.offer(SLUICE_EXTENSION_BLOCKS, &blocks_table_);
   }
   HostPollOptions(const HostPollOptions&) = delete;
   HostPollOptions& operator=(const HostPollOptions&) = delete;
@@ -40,7 +42,17 @@ class HostPollOptions {
     const PollWriter* const poll = static_cast<HostPollOptions*>(self)->poll_;
     return poll == nullptr ? 0 : poll->max_record_bytes();
   }
+  static std::int32_t on_takes_blocks(void* self) noexcept {
+    const PollWriter* const poll = static_cast<HostPollOptions*>(self)->poll_;
+    return poll != nullptr && poll->takes_blocks() ? 1 : 0;
+  }
+  static std::int32_t on_append_block(void* self, sluice_bytes block, std::uint32_t output, std::int32_t partition) noexcept {
+    PollWriter* const poll = static_cast<HostPollOptions*>(self)->poll_;
+    if (poll == nullptr) return SLUICE_APPEND_INVALID;
+    return poll->append_block(block, output, partition);
+  }
 
+  sluice_host_blocks blocks_table_{sizeof(sluice_host_blocks), 0, this, &on_takes_blocks, &on_append_block};
   sluice_host_poll_options table_{.struct_size = sizeof(sluice_host_poll_options),
                                   .reserved = 0,
                                   .host_data = this,

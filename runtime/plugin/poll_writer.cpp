@@ -6,7 +6,9 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <sluice/abi/blocks.h>
 #include <sluice/abi/poll_options.h>
+#include <sluice/blocks/block.hpp>
 
 #include "runtime/base/text.hpp"
 
@@ -129,14 +131,7 @@ std::int32_t PollWriter::append(const sluice_record& record, std::uint32_t outpu
     report_.full = true;
     return SLUICE_APPEND_FULL;
   }
-  if (!topic_.empty()) {
-    auto routed = records_.route(output, topic_);
-    if (!routed) {
-      if (!violation_) violation_ = std::move(routed).error();
-      return SLUICE_APPEND_INVALID;
-    }
-    output = *routed;
-  }
+  if (!route(output)) return SLUICE_APPEND_INVALID;
   std::optional<Outcome> fault = std::exchange(rejection_, std::nullopt);
   headers_.clear();
   for (const sluice_header& header : std::span(record.headers, record.header_count)) {
@@ -169,15 +164,52 @@ std::int32_t PollWriter::append(const sluice_record& record, std::uint32_t outpu
   if (fault) return refuse(view, output, *fault);
 
   const std::uint64_t bytes = record.key.len + record.payload.len + headers_bytes;
-  if (report_.records > 0 && report_.bytes + bytes > request_.bytes_max) {
+  if (report_.records > 0 && held_bytes_ + bytes > request_.bytes_max) {
     report_.full = true;
     return SLUICE_APPEND_FULL;
   }
   std::optional<PartitionIndex> explicit_partition;
   if (partition != SLUICE_ANY_PARTITION) explicit_partition = PartitionIndex(static_cast<std::uint32_t>(partition));
   const std::int32_t answered = answer(records_.append(view, output, explicit_partition), SLUICE_APPEND_OK, output, partition);
-  if (answered == SLUICE_APPEND_OK) report_.bytes += bytes;
+  if (answered != SLUICE_APPEND_OK) return answered;
+  report_.bytes += bytes;
+  held_bytes_ += bytes;
   return answered;
+}
+
+bool PollWriter::route(std::uint32_t& output) {
+  if (topic_.empty()) return true;
+  auto routed = records_.route(output, topic_);
+  if (!routed) {
+    if (!violation_) violation_ = std::move(routed).error();
+    return false;
+  }
+  output = *routed;
+  return true;
+}
+
+std::int32_t PollWriter::append_block(sluice_bytes bytes, std::uint32_t output, std::int32_t partition) noexcept {
+  if (!report_.split) return blame("poll appended a block before calling begin_split");
+  if (has_length_without_bytes(bytes)) return blame("poll appended a block with a length but no bytes");
+  if (partition < SLUICE_ANY_PARTITION) return blame(fmt::format("poll appended to partition {}", partition));
+  const std::uint64_t rows = blocks::row_count(as_text(bytes_of(bytes)));
+  if (!takes_blocks() || rows > request_.records_max || bytes.len > request_.bytes_max) return SLUICE_APPEND_DECLINED;
+  report_.full = report_.full || report_.records + rows > request_.records_max || held_bytes_ + bytes.len > request_.bytes_max;
+  if (report_.full) return SLUICE_APPEND_FULL;
+  blocks::ParseError error{};
+  const auto block = blocks::Block::parse(as_text(bytes_of(bytes)), &error);
+  if (!block && error == blocks::ParseError::kMalformed) return blame("poll appended a malformed row block");
+  if (!block || block->row_bytes_bound() > options_.record_bytes_max) return SLUICE_APPEND_DECLINED;
+  if (!route(output)) return SLUICE_APPEND_INVALID;
+  std::optional<PartitionIndex> explicit_partition;
+  if (partition != SLUICE_ANY_PARTITION) explicit_partition = PartitionIndex(static_cast<std::uint32_t>(partition));
+  const auto appended = records_.append_block(*block, output, explicit_partition);
+  if (!appended) return SLUICE_APPEND_DECLINED;
+  if (*appended != AppendAnswer::kOk) return answer(*appended, SLUICE_APPEND_OK, output, partition);
+  report_.records += block->rows();
+  report_.bytes += block->record_bytes();
+  held_bytes_ += bytes.len;
+  return SLUICE_APPEND_OK;
 }
 
 std::int32_t PollWriter::refuse(const RecordView& record, std::uint32_t output, const Outcome& why) {

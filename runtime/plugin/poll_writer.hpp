@@ -29,6 +29,9 @@ class PollWriter {
   [[nodiscard]] sluice_status set_topic(sluice_text topic) noexcept;
   [[nodiscard]] sluice_status request_result() noexcept;
   [[nodiscard]] std::uint32_t partition_count() const { return request_.partitions; }
+  // The functions of sluice.blocks/1.
+  [[nodiscard]] bool takes_blocks() const { return records_.takes_blocks(); }
+  [[nodiscard]] std::int32_t append_block(sluice_bytes bytes, std::uint32_t output, std::int32_t partition) noexcept;
   // As sluice.record-limit/1 defines it.
   [[nodiscard]] std::uint64_t max_record_bytes() const;
   // Where the next append goes; empty for the output's own topic.
@@ -45,6 +48,8 @@ class PollWriter {
   static void on_fail(void* self, const sluice_outcome* outcome) noexcept;
 
   [[nodiscard]] std::int32_t append(const sluice_record& record, std::uint32_t output, std::int32_t partition);
+  // Replaces `output` with that of the selected topic. A failure fails the poll.
+  [[nodiscard]] bool route(std::uint32_t& output);
   [[nodiscard]] std::int32_t refuse(const RecordView& record, std::uint32_t output, const Outcome& why);
   [[nodiscard]] std::int32_t answer(AppendAnswer answer, std::int32_t if_taken, std::uint32_t output, std::int32_t partition);
   // What is wrong with the record's pointers, lengths and flags, or nothing.
@@ -60,6 +65,7 @@ class PollWriter {
   Headers headers_;
   std::string topic_;
   PollReport report_;
+  std::uint64_t held_bytes_ = 0;  // as report_.bytes, but a block counts with its own size
   std::optional<Outcome> violation_;
   std::optional<Outcome> outcome_;
   std::optional<Outcome> rejection_;  // of the next record

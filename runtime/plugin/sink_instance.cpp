@@ -27,6 +27,8 @@ struct SinkInstance::Core final : InstanceCore {
 
   sluice_sink sink{};                        // a copy: a plugin that overwrites its table changes nothing here
   const sluice_sink_async* async = nullptr;  // null: it has write
+  const sluice_sink_blocks* blocks = nullptr;
+  bool takes_blocks = false;
   OwnedPartitions owned;
   Submissions submissions;
 };
@@ -67,11 +69,16 @@ CallResult<std::unique_ptr<SinkInstance>> SinkInstance::create(std::unique_ptr<C
   core->sink = *table;
   const auto asked = core->simple_call("get_extension", [&](const sluice_outcome_writer*) {
     core->async = static_cast<const sluice_sink_async*>(core->sink.get_extension(core->sink.self, SLUICE_EXTENSION_ASYNC_COMPLETE));
+    if (core->async == nullptr) core->blocks = static_cast<const sluice_sink_blocks*>(core->plugin_extension(SLUICE_EXTENSION_BLOCKS));
     return SLUICE_OK;
   });
   if (!asked) return std::unexpected(asked.error());
   if (core->async != nullptr && (core->async->struct_size < sizeof(sluice_sink_async) || core->async->submit == nullptr)) {
     return std::unexpected(contract_violation("the sink's table for " SLUICE_EXTENSION_ASYNC_COMPLETE " is too short or lacks submit"));
+  }
+  const sluice_sink_blocks* const blocks = core->blocks;
+  if (blocks != nullptr && (blocks->struct_size < sizeof *blocks || blocks->takes_blocks == nullptr || blocks->write_blocks == nullptr)) {
+    return std::unexpected(contract_violation("the sink's table for " SLUICE_EXTENSION_BLOCKS " is too short or lacks a function"));
   }
   return std::unique_ptr<SinkInstance>(new SinkInstance(std::move(core)));
 }
@@ -84,7 +91,9 @@ CallResult<void> SinkInstance::open(std::string_view config_json, const CallOpti
   core.host().tables().clear();
   return core.simple_call("open", [&](const sluice_outcome_writer* failure) {
     const sluice_call abi_call = InstanceCore::call_of(call);
-    return core.sink.open(core.sink.self, &abi_call, {config_json.data(), config_json.size()}, failure);
+    const sluice_status status = core.sink.open(core.sink.self, &abi_call, {config_json.data(), config_json.size()}, failure);
+    core.takes_blocks = status == SLUICE_OK && core.blocks != nullptr && core.blocks->takes_blocks(core.sink.self) != 0;
+    return status;
   });
 }
 
@@ -135,6 +144,25 @@ WriteReport SinkInstance::write(client::PartitionRef partition, const sluice_bat
     return core.sink.write(core.sink.self, &abi_call, &batch, collector.result());
   });
   return collector.finish(std::move(failure));
+}
+
+bool SinkInstance::takes_blocks() const {
+  return core().takes_blocks;
+}
+
+WriteReport SinkInstance::write_blocks(client::PartitionRef partition, const sluice_batch& blocks, std::span<const sluice_row_range> ranges,
+                                       const CallOptions& call) {
+  Core& core = this->core();
+  WriteCollector collector(core.owned, core.owned.at(partition), blocks, core.host().secrets(), ranges);
+  if (core.cancelled()) return collector.nothing(core.cancelled_outcome("write"));
+  std::uint32_t declined_rows = UINT32_MAX;
+  auto failure = core.call("write", collector.outcome(), [&] {
+    const sluice_call abi_call = InstanceCore::call_of(call);
+    return core.blocks->write_blocks(core.sink.self, &abi_call, &blocks, ranges.data(), collector.result(), &declined_rows);
+  });
+  WriteReport report = collector.finish(std::move(failure));
+  report.declined_rows = declined_rows;
+  return report;
 }
 
 bool SinkInstance::completes_later() const {

@@ -4,6 +4,7 @@
 #include <functional>
 #include <span>
 
+#include <sluice/abi/blocks.h>
 #include <sluice/abi/connector.h>
 #include <sluice/abi/record.h>
 
@@ -41,9 +42,10 @@ struct RecordFailure {
 struct WriteReport {
   Offset accepted_next;
   Offset durable_next;
-  std::vector<RecordFailure> failures;  // indexes ascending
-  std::vector<DurableAdvance> others;   // other partitions that became durable meanwhile, each once
-  std::optional<Outcome> failure;       // of the call as a whole: scope connector
+  std::vector<RecordFailure> failures;       // indexes ascending
+  std::vector<DurableAdvance> others;        // other partitions that became durable meanwhile, each once
+  std::optional<Outcome> failure;            // of the call as a whole: scope connector
+  std::uint32_t declined_rows = UINT32_MAX;  // blocks only: how many rows from accepted_next on must come as records
 };
 
 // What a sink that completes later says of the records [first, first + count) of a batch, checked. No failure: they are safe for good.
@@ -84,6 +86,11 @@ class SinkInstance final : public Instance {
   [[nodiscard]] CallResult<std::vector<Offset>> assign(std::span<const Assignment> parts, const CallOptions& call);
   // The batch is the host's own and of `partition`, which is assigned. It must live until the call returns.
   [[nodiscard]] WriteReport write(client::PartitionRef partition, const sluice_batch& batch, const CallOptions& call);
+  // Whether the open sink wants write_blocks().
+  [[nodiscard]] bool takes_blocks() const;
+  // As write(), with the arguments of sluice.blocks/1. The report has no record failures.
+  [[nodiscard]] WriteReport write_blocks(client::PartitionRef partition, const sluice_batch& blocks,
+                                         std::span<const sluice_row_range> ranges, const CallOptions& call);
   // Whether the sink is one of sluice.async-complete/1: then submit() takes the place of write().
   [[nodiscard]] bool completes_later() const;
   // As write(), but returns before the records are done, with a token that completions() will name. `memory` is what the batch lies in; it

@@ -13,6 +13,10 @@
 #include "core/entry/record.hpp"
 #include "runtime/plugin/instance.hpp"
 
+namespace sluice::blocks {
+class Block;
+}
+
 namespace sluice::plugin {
 
 enum class AppendAnswer : std::uint8_t {
@@ -35,6 +39,12 @@ class RecordSink {
   // Returns the output index that append() and refuse() get for records routed to `topic` in the stream of `output`. The name comes from
   // the plugin and only its length is checked. A failure fails the poll. The default rejects every topic.
   [[nodiscard]] virtual CallResult<std::uint32_t> route(std::uint32_t output, std::string_view topic);
+  [[nodiscard]] virtual bool takes_blocks() const { return false; }
+  // As append(), for all rows or none. Without a result the block is declined, and the source appends its rows as records.
+  [[nodiscard]] virtual std::optional<AppendAnswer> append_block(const blocks::Block& /*block*/, std::uint32_t /*output*/,
+                                                                 std::optional<PartitionIndex> /*partition*/) {
+    return std::nullopt;
+  }
 };
 
 // What the log holds of a source.

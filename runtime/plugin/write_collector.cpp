@@ -94,8 +94,8 @@ std::vector<DurableAdvance> DurableReports::apply() {
 }
 
 WriteCollector::WriteCollector(OwnedPartitions& owned, OwnedPartition& partition, const sluice_batch& batch,
-                               const std::vector<std::string>& secrets)
-    : partition_(partition), batch_(batch), secrets_(secrets), durable_(owned) {
+                               const std::vector<std::string>& secrets, std::span<const sluice_row_range> ranges)
+    : partition_(partition), batch_(batch), ranges_(ranges), secrets_(secrets), durable_(owned) {
   result_.struct_size = sizeof result_;
   result_.accepted_next = offset_at(0).value();
   result_.durable_next = partition.durable_next().value();
@@ -112,6 +112,7 @@ Offset WriteCollector::offset_at(std::uint32_t index) const {
 
 void WriteCollector::on_record_failed(void* self, std::uint32_t index, const sluice_outcome* raw) noexcept {
   auto& collector = *static_cast<WriteCollector*>(self);
+  if (!collector.ranges_.empty()) return collector.durable_.blame("write_blocks reported a failed record instead of declining its row");
   if (index >= collector.batch_.record_count) {
     return collector.durable_.blame(
         fmt::format("write reported record {} as failed in a batch of {}", index, collector.batch_.record_count));
@@ -144,7 +145,7 @@ void WriteCollector::on_durable(void* self, const sluice_assignment* partition, 
 
 std::optional<std::string> WriteCollector::offsets_wrong() const {
   const Offset first = offset_at(0);
-  const Offset end = offset_at(batch_.record_count - 1).next();
+  const Offset end = offset_at(batch_.record_count - 1) + (ranges_.empty() ? 1 : ranges_.back().count);
   const Offset accepted(result_.accepted_next);
   if (accepted < first || accepted > end) {
     return fmt::format("write accepted up to {} of a batch of offsets {}..{} of {}", accepted, first, end - 1, partition_.name());

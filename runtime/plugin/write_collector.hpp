@@ -61,7 +61,9 @@ class DurableReports {
 
 class WriteCollector {
  public:
-  WriteCollector(OwnedPartitions& owned, OwnedPartition& partition, const sluice_batch& batch, const std::vector<std::string>& secrets);
+  // With `ranges`, the batch consists of row blocks.
+  WriteCollector(OwnedPartitions& owned, OwnedPartition& partition, const sluice_batch& batch, const std::vector<std::string>& secrets,
+                 std::span<const sluice_row_range> ranges = {});
   WriteCollector(const WriteCollector&) = delete;
   WriteCollector& operator=(const WriteCollector&) = delete;
 
@@ -81,6 +83,7 @@ class WriteCollector {
 
   OwnedPartition& partition_;
   const sluice_batch& batch_;
+  std::span<const sluice_row_range> ranges_;
   const std::vector<std::string>& secrets_;
   sluice_write_result result_{};
   DurableReports durable_;

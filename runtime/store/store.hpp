@@ -71,6 +71,8 @@ class RecordWriter {
 
   // Whether a batch's state may be a patch; see client::AppendBatch::set_state_after(). Once true, it stays true.
   [[nodiscard]] virtual bool accepts_state_patches() const { return false; }
+  // The same for client::AppendBatch::add_block().
+  [[nodiscard]] virtual bool accepts_row_blocks() const { return false; }
 
   [[nodiscard]] virtual bool has_transactions() const { return false; }
   // Stores one source's batches atomically. Only the last may have a state. Several batches require has_transactions().

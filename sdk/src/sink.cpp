@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include <sluice/blocks/batch.hpp>
 #include <sluice/plugin.hpp>
 
 #include "action_thunk.hpp"
@@ -158,6 +159,25 @@ sluice_status sink_write(void* self, const sluice_call* call, const sluice_batch
   return record_failed ? SLUICE_OK : status;
 }
 
+std::int32_t sink_takes_blocks(void* self) noexcept {
+  const SinkInstance& instance = sink_instance(self);
+  return instance.sink != nullptr && instance.sink->takes_blocks() ? 1 : 0;
+}
+
+sluice_status sink_write_blocks(void* self, const sluice_call* call, const sluice_batch* blocks, const sluice_row_range* ranges,
+                                sluice_write_result* abi_result, std::uint32_t* declined_rows) noexcept {
+  SinkInstance& instance = sink_instance(self);
+  BlockResult result(*abi_result, *declined_rows);
+  bool row_failed = false;
+  const auto report = [&](const sluice_outcome& outcome) noexcept {
+    row_failed = outcome.scope == SLUICE_SCOPE_RECORD;
+    if (!row_failed) abi_result->call_failed(abi_result->host_data, &outcome);
+  };
+  const auto body = [&] { instance.intact().write_blocks(BlockBatch(*blocks, ranges), result); };
+  const sluice_status status = instance.run("write", *call, body, report);
+  return row_failed ? SLUICE_OK : status;
+}
+
 sluice_status sink_submit(void* self, const sluice_call* call, const sluice_batch* abi_batch, std::uint64_t token,
                           const sluice_outcome_writer* failure) noexcept {
   SinkInstance& instance = sink_instance(self);
@@ -238,6 +258,8 @@ void sink_cancel(void* self) noexcept {
 
 const void* sink_get_extension(void* self, const char* id) noexcept {
   if (std::string_view(id) == SLUICE_EXTENSION_ACTIONS) return actions_table(sink_instance(self));
+  static constexpr sluice_sink_blocks kBlocks{sizeof(sluice_sink_blocks), 0, sink_takes_blocks, sink_write_blocks};
+  if (sink_instance(self).in_flight == nullptr && std::string_view(id) == SLUICE_EXTENSION_BLOCKS) return &kBlocks;
   static constexpr sluice_sink_async kAsync{.struct_size = sizeof(sluice_sink_async), .reserved = 0, .submit = sink_submit};
   const bool is_async = sink_instance(self).in_flight != nullptr && std::string_view(id) == SLUICE_EXTENSION_ASYNC_COMPLETE;
   return is_async ? &kAsync : nullptr;

@@ -44,6 +44,7 @@ void LaneBatch::clear() {
   owners.clear();
   outputs.clear();
   item_of_part.clear();
+  blocks.clear();
   bytes = 0;
   attempt = 1;
   offered_before = false;
@@ -59,6 +60,7 @@ Lane::Lane(const LaneOptions& options, PartitionProgress progress, Offset resume
 }
 
 Result<void> Lane::add(std::shared_ptr<const client::ReadResult> result, Instant now, Fate hole, std::vector<SharedOutputs> outputs) {
+  if (!result->blocks.empty()) return add_blocks(*result, now);
   const auto& records = result->records;
   const Offset from = progress_.read_next();
   Offset at = from;
@@ -125,6 +127,7 @@ bool Lane::take(Instant now, std::uint64_t records_max, LaneBatch& batch) {
   if (order_broken_ || flying_records_ >= options_.batching.unacked_records_max || flying_bytes_ >= options_.batching.unacked_bytes_max) {
     return false;
   }
+  if (can_offer_block()) return take_blocks(now, records_max, batch);
   records_max =
       std::min({records_max, std::uint64_t{options_.batching.records_max}, options_.batching.unacked_records_max - flying_records_});
   if (take_waiting(now, records_max, batch)) return true;
@@ -159,6 +162,11 @@ bool Lane::take_fresh(Instant now, std::uint64_t records_max, LaneBatch& batch) 
   const bool by_key = options_.ordering == config::Ordering::kKey;
   bool full = false;
   while (!fresh_.empty() && !full) {
+    if (fresh_.front().block) {
+      const std::uint64_t bytes_left = options_.batching.bytes_max - std::min(options_.batching.bytes_max, batch.bytes);
+      if (can_offer_block() || batch.parts() >= records_max || (bytes_left == 0 && !batch.items.empty())) break;
+      expand_block(records_max - batch.parts(), bytes_left);
+    }
     Fresh& front = fresh_.front();
     const auto& records = front.result->records;
     const auto owner = narrow<std::uint32_t>(batch.owners.size());

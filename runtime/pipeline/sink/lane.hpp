@@ -30,6 +30,7 @@ struct LaneOptions {
   bool own_positions = false;
   // Nothing is written while something durable is not committed yet, so that a crash repeats one batch at most.
   bool commit_before_next = true;
+  bool takes_blocks = false;
 };
 
 // Records of one partition on their way into one write call. Views stay valid while the batch lives.
@@ -45,6 +46,7 @@ struct LaneBatch {
   bool offered_before = false;                // items are the lane's waiting records, else fresh ones
   std::vector<SharedOutputs> outputs{};       // with transforms: what the sink gets for each item
   std::vector<std::uint32_t> item_of_part{};  // with transforms: the item of each record that the sink gets
+  std::vector<client::LogBlock> blocks{};     // instead of items
 
   // How many records the sink gets, and the item that one of them belongs to.
   [[nodiscard]] std::size_t parts() const { return outputs.empty() ? items.size() : item_of_part.size(); }
@@ -152,6 +154,7 @@ class Lane {
     std::size_t next = 0;  // first record not taken
     Instant arrived;
     std::vector<SharedOutputs> outputs{};
+    std::optional<client::LogBlock> block{};  // instead of a result
 
     [[nodiscard]] SharedOutputs outputs_at(std::size_t index) const { return outputs.empty() ? nullptr : outputs[index]; }
   };
@@ -176,6 +179,15 @@ class Lane {
   // The status of an offset below the sink's own position.
   [[nodiscard]] Fate resumed_status(Offset offset, const SharedOutputs& outputs) const;
   void settle_filtered(Offset offset);
+
+  [[nodiscard]] Result<void> add_blocks(const client::ReadResult& result, Instant now);
+  [[nodiscard]] bool can_offer_block() const;
+  [[nodiscard]] bool take_blocks(Instant now, std::uint64_t rows_max, LaneBatch& batch);
+  [[nodiscard]] LaneVerdict wrote_blocks(const LaneBatch& batch, const plugin::WriteReport& report, OutcomeWindow& window);
+  // Both apply to the block at the front of fresh_. The first replaces at least one of its rows with records.
+  void expand_block(std::uint64_t rows_max, std::uint64_t bytes_max);
+  void drop_block_rows(std::uint32_t rows);
+  static void call_failed(const plugin::Outcome& failure, std::uint64_t untaken, LaneVerdict& verdict);
 
   // The records of a batch that was offered before leave the waiting list.
   [[nodiscard]] std::vector<Waiting> take_out(const LaneBatch& batch);
@@ -203,6 +215,7 @@ class Lane {
   std::deque<DoomedRecord> doomed_;
   std::optional<PartitionProgress::Commit> commit_;
   Offset durable_reported_;
+  Offset declined_end_;  // the sink gets the rows below it as records
   std::uint64_t unacked_bytes_ = 0;
   std::map<std::uint64_t, Flight> flights_;  // by token
   std::uint64_t flying_records_ = 0;         // not completed

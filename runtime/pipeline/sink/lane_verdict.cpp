@@ -60,6 +60,7 @@ std::vector<Lane::Waiting> Lane::take_out(const LaneBatch& batch) {
 }
 
 LaneVerdict Lane::wrote(const LaneBatch& batch, const plugin::WriteReport& report, OutcomeWindow& window, Instant now, Random& random) {
+  if (!batch.blocks.empty()) return wrote_blocks(batch, report, window);
   LaneVerdict verdict;
   const std::size_t count = batch.items.size();
   std::vector<Waiting> offered = take_out(batch);  // what was not taken comes back below
@@ -100,15 +101,17 @@ LaneVerdict Lane::wrote(const LaneBatch& batch, const plugin::WriteReport& repor
       }
     }
   }
-  if (report.failure && !verdict.stop) {
-    if (stops_connector(*report.failure)) {
-      verdict.stop = report.failure;
-    } else {
-      verdict.connector_failure = report.failure;
-    }
-    if (report.failure->outcome_class == plugin::OutcomeClass::kAmbiguous) verdict.ambiguous += count - verdict.taken;
-  }
+  if (report.failure && !verdict.stop) call_failed(*report.failure, count - verdict.taken, verdict);
   return verdict;
+}
+
+void Lane::call_failed(const plugin::Outcome& failure, std::uint64_t untaken, LaneVerdict& verdict) {
+  if (stops_connector(failure)) {
+    verdict.stop = failure;
+  } else {
+    verdict.connector_failure = failure;
+  }
+  if (failure.outcome_class == plugin::OutcomeClass::kAmbiguous) verdict.ambiguous += untaken;
 }
 
 void Lane::judge(Waiting&& failed, const plugin::Outcome& outcome, OutcomeWindow& window, LaneVerdict& verdict, Instant now,

@@ -21,15 +21,17 @@ constexpr std::uint64_t kRecordOverheadBytes = 64;  // a record in the log, besi
 void PartitionReader::read_ahead(Instant now, std::uint64_t bytes_max, std::chrono::milliseconds wait_max) {
   if (reading_ || retry_.waiting(now)) return;
   const std::uint32_t batch_records = lane_.options().batching.records_max;
-  if (lane_.fresh_records() >= batch_records || lane_.queued_bytes() >= bytes_max) return;
+  if ((lane_.fresh_records() >= batch_records && !reads_blocks_) || lane_.queued_bytes() >= bytes_max) return;
   if (redrive_end_ && lane_.read_next() >= *redrive_end_) return;
   reading_ = true;
   const std::uint64_t wanted_bytes = std::max(batch_records, kReadRecordsMin) * (record_bytes_mean_ + kRecordOverheadBytes);
-  client::ReadRequest request{.from = lane_.read_next(),
-                              .records_max = std::max(batch_records, kReadRecordsMin),
-                              .bytes_max = std::clamp(wanted_bytes, std::min(kReadBytesMin, bytes_max), bytes_max),
-                              .wait_max = retry_.attempts() > 0 ? kReadWaitMax : wait_max,
-                              .whole_entries = session_.transformer() == nullptr && !redrive_end_};
+  client::ReadRequest request{
+      .from = lane_.read_next(),
+      .records_max = std::max(batch_records, kReadRecordsMin),
+      .bytes_max = reads_blocks_ ? bytes_max : std::clamp(wanted_bytes, std::min(kReadBytesMin, bytes_max), bytes_max),
+      .wait_max = retry_.attempts() > 0 ? kReadWaitMax : wait_max,
+      .whole_entries = session_.transformer() == nullptr && !redrive_end_};
+  request.row_blocks = request.whole_entries;
   if (redrive_end_) request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(request.records_max, *redrive_end_ - request.from));
   const auto handle = [this](Result<client::UndecodedRead> found) { on_read(std::move(found)); };
   session_.store().reader.read_async(assignment_.ref, request, session_.on_worker<client::UndecodedRead>(handle));
@@ -52,6 +54,9 @@ void PartitionReader::on_read(Result<client::UndecodedRead> found) {
   for (const client::LogRecord& record : result->records) bytes += record_bytes(record.record);
   if (!result->records.empty()) record_bytes_mean_ = (record_bytes_mean_ + bytes / result->records.size()) / 2;
   if (!result->records.empty()) arrivals_.emplace_back(from, result->records.front().timestamp);
+  for (const client::LogBlock& block : result->blocks) bytes += block.record_bytes();
+  if (!result->blocks.empty()) arrivals_.emplace_back(from, result->blocks.front().timestamp);
+  reads_blocks_ = !result->blocks.empty() && lane_.options().takes_blocks;
   const auto added = lane_.add(std::make_shared<const client::ReadResult>(*std::move(result)), session_.now(),
                                redrive_end_ ? Fate::kSkipped : Fate::kGap, *std::move(outputs));
   if (!added) return session_.fail(to_outcome(added.error()), /*restartable=*/true);

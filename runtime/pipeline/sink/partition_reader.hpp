@@ -69,6 +69,7 @@ class PartitionReader {
   std::optional<std::uint64_t> transform_scope_;
   std::deque<std::pair<Offset, TimestampUs>> arrivals_;  // first offset and timestamp of each read that is not fully committed
   std::uint64_t record_bytes_mean_ = 256;                // of recent reads
+  bool reads_blocks_ = false;                            // the last read returned blocks, and the sink takes them
   bool reading_ = false;
   bool stopped_ = false;
 };

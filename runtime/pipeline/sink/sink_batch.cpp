@@ -20,6 +20,14 @@ const sluice_batch& SinkBatch::fill(const plugin::Assignment& to, const LaneBatc
                                     const std::map<Offset, DeadLetterReason>& origins) {
   records_.clear();
   headers_.clear();
+  ranges_.clear();
+  for (const client::LogBlock& block : batch.blocks) {
+    client::LogRecord carrier{block.offset, block.timestamp, {}};
+    carrier.record.id = block.first_id();
+    carrier.record.payload = block.bytes();
+    add_record(carrier, carrier.record);
+    ranges_.push_back({block.first_row, block.rows});
+  }
   for (std::size_t i = 0; i < batch.items.size(); ++i) {
     const client::LogRecord& from = *batch.items[i].record;
     if (batch.outputs.empty()) {

@@ -20,6 +20,8 @@ class SinkBatch {
   // `origins`: of redriven records, by their offset in the dead letter topic.
   [[nodiscard]] const sluice_batch& fill(const plugin::Assignment& to, const LaneBatch& batch,
                                          const std::map<Offset, DeadLetterReason>& origins);
+  // Empty unless the batch consists of row blocks.
+  [[nodiscard]] std::span<const sluice_row_range> ranges() const { return ranges_; }
 
  private:
   void add_record(const client::LogRecord& from, const RecordView& content, std::string_view routed_topic = {});
@@ -30,6 +32,7 @@ class SinkBatch {
   sluice_batch batch_{};
   std::vector<sluice_record> records_;
   std::vector<sluice_header> headers_;
+  std::vector<sluice_row_range> ranges_;
   std::vector<sluice_origin> origins_;
 };
 

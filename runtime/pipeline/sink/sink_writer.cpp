@@ -91,8 +91,10 @@ void SinkWriter::write(SinkPartition& partition) {
   const sluice_batch& batch = sink_batch_.fill(partition.assignment, batch_, partition.reader.origins());
   const std::uint32_t attempt = std::max(batch_.attempt, retry_.attempts() + 1);
   const Instant before = session_.now();
-  const plugin::WriteReport report =
-      session_.call([&] { return instance_.write(partition.assignment.ref, batch, session_.call_options(attempt)); });
+  const plugin::WriteReport report = session_.call([&] {
+    if (batch_.blocks.empty()) return instance_.write(partition.assignment.ref, batch, session_.call_options(attempt));
+    return instance_.write_blocks(partition.assignment.ref, batch, sink_batch_.ranges(), session_.call_options(attempt));
+  });
   const Instant after = session_.now();
   session_.context().latencies->observe(Stage::kWrite, after - before);
   const LaneVerdict verdict = partition.lane.wrote(batch_, report, window_of(partition), after, session_.random());
@@ -103,12 +105,13 @@ void SinkWriter::write(SinkPartition& partition) {
 }
 
 void SinkWriter::after_write(SinkPartition& partition, const plugin::WriteReport& report, const LaneVerdict& verdict, Instant now) {
-  rate_.take(verdict.taken * batch_.parts() / batch_.items.size());
+  rate_.take(batch_.items.empty() ? verdict.taken : verdict.taken * batch_.parts() / batch_.items.size());
   for (const plugin::DurableAdvance& advance : report.others) {
     if (SinkPartition* const other = find(advance.partition)) other->lane.durable(advance.durable_next);
   }
   if (partition.lane.unflushed()) flush_timer_.accepted(now);
-  apply_result(partition, verdict, now);
+  // A declined block does not show that the back end works.
+  if (batch_.blocks.empty() || verdict.taken > 0 || report.failure) apply_result(partition, verdict, now);
 }
 
 void SinkWriter::submit(SinkPartition& partition) {

@@ -4,6 +4,9 @@
 #include <algorithm>
 #include <utility>
 
+#include <sluice/abi/kafka_topic.h>
+#include <sluice/blocks/block.hpp>
+
 #include "core/base/assert.hpp"
 #include "core/base/clock.hpp"
 #include "core/entry/limits.hpp"
@@ -20,6 +23,9 @@ constexpr std::size_t kEntryRoom = entry::kEntryBytesMax - entry::kStateSectionB
 constexpr std::size_t kRouteErrorBytesMax = 1024;
 constexpr std::size_t kGrownBytesMax = 1536ULL << 10;
 constexpr std::size_t kGrownBytesPerTopic = 32ULL << 20;
+constexpr std::uint32_t kBlockRowsMin = 16;
+// An entry holds either blocks or records. Where they meet, blocks that expand to less than this are not worth an append of their own.
+constexpr std::size_t kOwnEntryBytesMin = 512ULL << 10;
 
 std::size_t stored_bytes(const RecordView& record) {
   return round_up(entry::kMessageHeaderBytes + record.headers.encoded().size() + (record.key ? record.key->size() : 0) +
@@ -125,6 +131,7 @@ plugin::AppendAnswer SourceBatch::append(const RecordView& record, std::uint32_t
   }
   Partition& target = to.partitions[index];
   const bool first = target.batch.count() == 0;
+  if (target.batch.has_blocks() && target.batch.expanded_bytes() >= kOwnEntryBytesMin) return plugin::AppendAnswer::kFull;
   if (!first && target.batch.size_bytes() + stored_bytes(record) > kEntryRoom) return plugin::AppendAnswer::kFull;
   if (target.batch.count() >= ungrown_records_ &&
       target.batch.size_bytes() + stored_bytes(record) > std::min(kGrownBytesMax, kGrownBytesPerTopic / to.partitions.size())) {
@@ -150,6 +157,28 @@ plugin::AppendAnswer SourceBatch::append(const RecordView& record, std::uint32_t
   if (first) used_.push_back(&target);
   target.size_bytes = target.batch.size_bytes();
   ++polled_.records;
+  return plugin::AppendAnswer::kOk;
+}
+
+std::optional<plugin::AppendAnswer> SourceBatch::append_block(const blocks::Block& block, std::uint32_t output,
+                                                              std::optional<PartitionIndex> partition) {
+  const PartitionIndex index = partition.value_or(PartitionIndex(0));
+  if (!has_partition(output, index)) return plugin::AppendAnswer::kInvalid;
+  if (!partition && outputs_[output].partitions.size() > 1) return std::nullopt;
+  // Only the record path keeps a producer from routing with this header.
+  if (std::ranges::count(block.shape().headers, SLUICE_KAFKA_TOPIC_HEADER, &blocks::HeaderPattern::name) > 0) return std::nullopt;
+  Partition& target = outputs_[output].partitions[index.value()];
+  const bool first = target.batch.count() == 0;
+  if (target.batch.has_blocks()) {
+    if (target.batch.size_bytes() + block.bytes().size() > kGrownBytesMax) return plugin::AppendAnswer::kFull;
+  } else if (block.rows() < kBlockRowsMin || (!first && block.expanded_bytes() < kOwnEntryBytesMin)) {
+    return std::nullopt;
+  }
+  if (!target.batch.add_block(block, {last_id_.low + 1, last_id_.high}))
+    return first ? std::nullopt : std::optional(plugin::AppendAnswer::kFull);
+  if (first) used_.push_back(&target);
+  last_id_.low += block.rows();
+  polled_.records += block.rows();
   return plugin::AppendAnswer::kOk;
 }
 

@@ -49,6 +49,7 @@ class SourceBatch final : public plugin::RecordSink {
     std::function<Result<client::TopicInfo>(const client::TopicName& topic, std::uint32_t output)> open_topic{};
     // Returns the topic that a routed name of output 0 stands for, if that is not the topic of this name in the output's stream.
     std::function<std::optional<client::TopicName>(std::string_view topic)> find_copy{};
+    std::function<bool()> accepts_blocks{};  // whether the log does
   };
 
   explicit SourceBatch(Options options) : options_(std::move(options)), last_id_(SeededRandom(options_.seed).next_u128()) {}
@@ -78,6 +79,9 @@ class SourceBatch final : public plugin::RecordSink {
   [[nodiscard]] plugin::AppendAnswer append(const RecordView& record, std::uint32_t output,
                                             std::optional<PartitionIndex> partition) override;
   [[nodiscard]] plugin::AppendAnswer refuse(const RecordView& record, std::uint32_t output, const plugin::Outcome& why) override;
+  [[nodiscard]] bool takes_blocks() const override { return options_.accepts_blocks && options_.accepts_blocks(); }
+  [[nodiscard]] std::optional<plugin::AppendAnswer> append_block(const blocks::Block& block, std::uint32_t output,
+                                                                 std::optional<PartitionIndex> partition) override;
   // A failure also sets PolledRecords::stop.
   [[nodiscard]] plugin::CallResult<std::uint32_t> route(std::uint32_t output, std::string_view topic) override;
   // As route(), but also takes STREAM/TOPIC. Kafka Connect's routers may leave the stream; a plugin may not.

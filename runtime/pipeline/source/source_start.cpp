@@ -72,13 +72,15 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
     if (backlog_) SLUICE_CHECK(backlog_->watch(topic));
     return topic;
   };
-  batch_ = std::make_unique<SourceBatch>(SourceBatch::Options{.connector = config().key,
-                                                              .plugin_version = descriptor_.version,
-                                                              .cluster_id = context_.cluster_id,
-                                                              .refused = config().failure.record,
-                                                              .seed = system_random().next(),
-                                                              .open_topic = open_topic,
-                                                              .find_copy = find_copy});
+  batch_ =
+      std::make_unique<SourceBatch>(SourceBatch::Options{.connector = config().key,
+                                                         .plugin_version = descriptor_.version,
+                                                         .cluster_id = context_.cluster_id,
+                                                         .refused = config().failure.record,
+                                                         .seed = system_random().next(),
+                                                         .open_topic = open_topic,
+                                                         .find_copy = find_copy,
+                                                         .accepts_blocks = [this] { return context_.store->writer.accepts_row_blocks(); }});
   if (transformer_) {
     const std::uint32_t usual_max = context_.store->writer.has_transactions() ? records_max_ : config().batching.records_max;
     transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, std::min(usual_max, records_max_), records_max_);

@@ -68,6 +68,7 @@ class NativeStore final : public TopicAdmin,
     client_.append(partition, std::move(batch), std::move(done));
   }
   [[nodiscard]] bool accepts_state_patches() const override { return client_.accepts_state_patches(); }
+  [[nodiscard]] bool accepts_row_blocks() const override { return client_.accepts_row_blocks(); }
   void compress_ahead(PartitionRef partition, client::AppendBatch& batch) override { batch.compress_ahead(client_.compression(partition)); }
   void send(PartitionRef partition, std::span<const RecordView> records, Completion<client::AppendResult> done) override {
     producers_.of(partition)->send(records, std::move(done));

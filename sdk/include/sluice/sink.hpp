@@ -13,6 +13,9 @@
 
 namespace sluice {
 
+class BlockBatch;
+class BlockResult;
+
 // Where a sink says what became of a batch. Made by the SDK for one call to Sink::write. [worker]
 //
 // The taken records are a prefix of the batch, minus those that failed. A record counts as taken when the sink will make it durable without
@@ -96,6 +99,11 @@ class Sink {
   // Owns these partitions no more and forgets what was accepted but not durable.
   virtual void revoke(std::span<const Assignment> parts);
   virtual void close() {}
+
+  // An optional fast path for rows that the log holds as blocks; see <sluice/blocks/batch.hpp>. The host asks after open.
+  [[nodiscard]] virtual bool takes_blocks() const { return false; }
+  // The rows that it does not accept come to write() as records, also after an error of scope record.
+  virtual void write_blocks(const BlockBatch& /*batch*/, BlockResult& /*result*/) {}
 };
 
 }  // namespace sluice

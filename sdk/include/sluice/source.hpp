@@ -28,6 +28,13 @@ struct SourceRecord {
   std::string_view topic = {};  // a topic in the stream of the route's output (see topic_name.hpp); empty = the output's own topic
 };
 
+// Rows of one shape, from blocks::Builder in <sluice/blocks/builder.hpp>.
+struct SourceBlock {
+  std::string_view bytes = {};
+  std::uint32_t first_row = 0;  // earlier rows were taken before
+  std::string_view topic = {};  // as in SourceRecord
+};
+
 enum class AppendResult : std::int32_t {
   kOk = SLUICE_APPEND_OK,
   kFull = SLUICE_APPEND_FULL,           // not taken: end the poll and hand it out at the next one
@@ -48,6 +55,11 @@ class SourceWriter {
 
   // Throws FatalError if the record is impossible: no such output or partition, or an invalid topic name.
   [[nodiscard]] AppendResult append(const SourceRecord& record, Route route = {});
+  // Acts as append() for each row until the poll is full, and returns how many rows were taken. If rows remain, end the poll.
+  // A block with more than PollRequest::max_records rows is never stored as a block.
+  [[nodiscard]] std::uint32_t append_block(const SourceBlock& block, Route route = {});
+  // False if append_block() would expand every block, for example for a transform. Records are then cheaper.
+  [[nodiscard]] bool takes_blocks() const;
   // The state that holds once all records of this poll are in the log. Throws FatalError if it is longer than state.max_bytes.
   void set_state(std::string_view state);
   // Like set_state, but on_result follows even if the poll has no records. Use it to confirm a position to the origin only once it is

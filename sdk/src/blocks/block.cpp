@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <sluice/blocks/block.hpp>
+
+#include <algorithm>
+
+#include <sluice/blocks/builder.hpp>
+
+#include "format.hpp"
+
+namespace sluice::blocks {
+namespace {
+
+// These limit the memory and time that a template can cost.
+constexpr std::size_t kPiecesMax = 4 * kColumnsMax;
+constexpr std::size_t kRowPiecesMax = 4;
+constexpr std::size_t kTemplateHeadersMax = 1024;
+
+// After a failure, every read returns zero or nothing.
+class BlockReader {
+ public:
+  explicit BlockReader(std::string_view bytes) : rest_(bytes) {}
+
+  void require(bool condition) { is_valid_ = is_valid_ && condition; }
+  [[nodiscard]] bool is_valid() const { return is_valid_; }
+  [[nodiscard]] std::string_view rest() const { return rest_; }
+
+  std::string_view bytes(std::uint64_t size) {
+    require(size <= rest_.size());
+    const std::string_view taken = rest_.substr(0, is_valid_ ? size : 0);
+    rest_.remove_prefix(taken.size());
+    return taken;
+  }
+  template <typename T>
+  T number() {
+    T value = 0;
+    if (const std::string_view taken = bytes(sizeof value); !taken.empty()) std::memcpy(&value, taken.data(), sizeof value);
+    return value;
+  }
+  std::string_view text() { return bytes(number<std::uint32_t>()); }
+  std::size_t count(std::size_t limit) {
+    const auto value = number<std::uint32_t>();
+    require(value <= std::min(limit, rest_.size()));
+    return is_valid_ ? value : 0;
+  }
+
+  Pattern pattern(std::size_t columns) {
+    Pattern pieces(count(pieces_left_));
+    pieces_left_ -= pieces.size();
+    for (Piece& piece : pieces) {
+      piece.kind = static_cast<Piece::Kind>(number<std::uint8_t>());
+      if (piece.kind == Piece::Kind::kLiteral) {
+        piece.text = text();
+        continue;
+      }
+      piece.number = number<std::uint64_t>();
+      require(piece.kind <= Piece::Kind::kCounter && piece.number <= INT64_MAX);
+      if (piece.kind == Piece::Kind::kCell) require(piece.number < columns);
+      if (piece.kind == Piece::Kind::kRow) require(piece.number > 0 && piece.number <= columns && ++row_pieces_ <= kRowPiecesMax);
+    }
+    return pieces;
+  }
+
+ private:
+  std::string_view rest_;
+  std::size_t pieces_left_ = kPiecesMax;
+  std::size_t row_pieces_ = 0;
+  bool is_valid_ = true;
+};
+
+Template read_template(BlockReader& reader) {
+  Template shape;
+  shape.format = reader.number<std::uint16_t>();
+  shape.origin_timestamp_us = reader.number<std::int64_t>();
+  shape.columns.resize(reader.count(kColumnsMax));
+  for (std::string& name : shape.columns) name = reader.text();
+  const auto has_key = reader.number<std::uint8_t>();
+  reader.require(has_key <= 1 && !shape.columns.empty());
+  if (has_key != 0) shape.key = reader.pattern(shape.columns.size());
+  shape.payload = reader.pattern(shape.columns.size());
+  shape.headers.resize(reader.count(kTemplateHeadersMax));
+  for (HeaderPattern& header : shape.headers) {
+    header.name = reader.text();
+    header.value = reader.pattern(shape.columns.size());
+  }
+  return shape;
+}
+
+// Fills in the column's counts. Returns whether its tags are valid and cover exactly its text. The loop has no branch, so it vectorizes.
+template <typename Tag, typename Sum>
+bool survey_tags(Column& column) {
+  Sum length = 0;
+  std::uint32_t nulls = 0;
+  std::uint32_t bare = 0;
+  std::uint32_t quoted = 0;
+  Tag largest = 0;
+  const std::size_t rows = column.tags.size() / sizeof(Tag);
+  for (std::size_t row = 0; row < rows; ++row) {
+    Tag tag = 0;
+    std::memcpy(&tag, column.tags.data() + row * sizeof tag, sizeof tag);
+    length += static_cast<Sum>(tag >> 2);
+    nulls += tag == 0 ? 1U : 0U;
+    bare += (tag & 3) == 1 ? 1U : 0U;
+    quoted += (tag & 3) == 2 ? 1U : 0U;
+    largest = tag > largest ? tag : largest;
+  }
+  column.null_cells = nulls;
+  column.quoted_cells = quoted;
+  column.longest_cell = static_cast<std::uint32_t>(largest >> 2);
+  return length == column.text.size() && nulls + bare + quoted == rows;
+}
+
+Column read_column(BlockReader& reader, std::uint32_t rows) {
+  Column column;
+  reader.require(reader.number<std::uint8_t>() == kTextEncoding);
+  column.tag_bytes = reader.number<std::uint8_t>();
+  column.tags = reader.bytes(std::uint64_t{rows} * column.tag_bytes);
+  column.text = reader.text();
+  reader.require((column.tag_bytes == 1 && survey_tags<std::uint8_t, std::uint32_t>(column)) ||
+                 (column.tag_bytes == 2 && survey_tags<std::uint16_t, std::uint64_t>(column)) ||
+                 (column.tag_bytes == 4 && survey_tags<std::uint32_t, std::uint64_t>(column)));
+  return column;
+}
+
+// The bytes that JSON's escapes add to the text. A chunk's sum fits into a byte, so the inner loop vectorizes well.
+std::uint64_t escape_bytes(std::string_view text) {
+  constexpr std::size_t kChunk = 48;
+  const auto added = [](char c) {
+    const auto byte = static_cast<std::uint8_t>(c);
+    const unsigned is_short =
+        unsigned{byte == '"'} | unsigned{byte == '\\'} | (unsigned{byte >= '\b'} & unsigned{byte <= '\r'} & unsigned{byte != '\v'});
+    const unsigned is_long = unsigned{byte < ' '} & (is_short ^ 1U);
+    return static_cast<std::uint8_t>(is_short + is_long * 5);
+  };
+  std::uint64_t total = 0;
+  for (; text.size() >= kChunk; text.remove_prefix(kChunk)) {
+    const char* const chunk = text.data();
+    std::uint8_t sum = 0;
+    for (std::size_t i = 0; i < kChunk; ++i) sum = static_cast<std::uint8_t>(sum + added(chunk[i]));
+    total += sum;
+  }
+  for (const char c : text) total += added(c);
+  return total;
+}
+
+struct Extent {
+  std::uint64_t total = 0;
+  std::uint64_t row_bound = 0;
+};
+
+Extent expanded_extent(const Column& column, std::uint32_t rows) {
+  std::uint64_t escapes = column.quoted_cells == 0 ? 0 : escape_bytes(column.text);
+  if (escapes > 0 && column.null_cells + column.quoted_cells < rows) {
+    Cursor cursor = column.cursor();
+    for (std::uint32_t row = 0; row < rows; ++row) {
+      if (const Cell cell = cursor.next(); cell.kind == CellKind::kBare) escapes -= escape_bytes(cell.text);
+    }
+  }
+  return {column.text.size() + escapes + column.null_cells * kNullText.size() + column.quoted_cells * std::uint64_t{2},
+          std::min(column.longest_cell + escapes, column.longest_cell * kEscapedByteMax) + kNullText.size()};
+}
+
+// The digits of the numbers [first, first + rows).
+std::uint64_t counter_digits(std::uint64_t first, std::uint32_t rows) {
+  std::uint64_t digits = rows;
+  for (std::uint64_t power = 10; power < first + rows; power *= 10) digits += first + rows - std::max(first, power);
+  return digits;
+}
+
+}  // namespace
+
+std::string_view to_string(ParseError error) {
+  if (error == ParseError::kTooLarge) return "the row block would expand to more than 24 MiB";
+  return error == ParseError::kNewerVersion ? "the row block has a newer format" : "the row block is malformed";
+}
+
+std::uint32_t row_count(std::string_view bytes) {
+  BlockReader reader(bytes);
+  reader.bytes(sizeof kFormatVersion);
+  return reader.number<std::uint32_t>();
+}
+
+Cursor Column::cursor(std::uint32_t row) const {
+  Cursor at(tags.data(), tag_bytes, text.data());
+  for (; row > 0; --row) at.next();
+  return at;
+}
+
+std::vector<Cursor> Block::cursors(std::uint32_t row) const {
+  std::vector<Cursor> all;
+  all.reserve(columns_.size());
+  for (const Column& column : columns_) all.push_back(column.cursor(row));
+  return all;
+}
+
+std::optional<Block> Block::parse(std::string_view bytes, ParseError* error) {
+  const auto refuse = [&](ParseError why) {
+    if (error != nullptr) *error = why;
+    return std::nullopt;
+  };
+  BlockReader reader(bytes);
+  const auto version = reader.number<std::uint8_t>();
+  if (version > kFormatVersion) return refuse(ParseError::kNewerVersion);
+  Block block;
+  block.bytes_ = bytes;
+  const std::uint32_t rows = block.rows_ = reader.number<std::uint32_t>();
+  if (bytes.size() > kExpandedBytesMax || rows > kExpandedBytesMax / kRowOverheadBytes) return refuse(ParseError::kTooLarge);
+  reader.require(version == kFormatVersion && rows > 0);
+  block.shape_ = read_template(reader);
+  block.columns_.resize(block.shape_.columns.size());
+  for (Column& column : block.columns_) column = read_column(reader, rows);
+  if (!reader.is_valid() || reader.rest() != kPadding) return refuse(ParseError::kMalformed);
+
+  std::vector<Extent> columns;
+  columns.reserve(block.columns_.size());
+  for (const Column& column : block.columns_) columns.push_back(expanded_extent(column, rows));
+  std::uint64_t cells = 0;  // an empty cell costs time, but no bytes
+  for_each_part(block.shape_, [&](Piece::Kind kind, std::uint64_t number, std::string_view text) {
+    Extent part{text.size() * rows, text.size()};
+    if (kind == Piece::Kind::kCounter) part = {counter_digits(number, rows), kCounterDigitsMax};
+    if (kind == Piece::Kind::kCell) {
+      part = columns[number];
+      cells += rows;
+    }
+    block.record_bytes_ += part.total;
+    block.row_bytes_bound_ += part.row_bound;
+  });
+  if (std::max(block.expanded_bytes(), cells) > kExpandedBytesMax) return refuse(ParseError::kTooLarge);
+  return block;
+}
+
+}  // namespace sluice::blocks

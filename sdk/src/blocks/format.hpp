@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+// What the encoder, the parser and the expander of row blocks share. The header is not installed.
+#pragma once
+
+#include <bit>
+
+#include <sluice/blocks/block.hpp>
+#include <sluice/json_document.hpp>
+
+namespace sluice::blocks {
+
+static_assert(std::endian::native == std::endian::little);
+
+inline constexpr std::uint8_t kFormatVersion = 1;
+inline constexpr std::uint8_t kTextEncoding = 0;
+inline constexpr std::string_view kPadding{"\0\0\0", 3};
+inline constexpr std::string_view kNullText = "null";
+inline constexpr std::uint64_t kHeaderOverheadBytes = 6;
+inline constexpr std::uint64_t kCounterDigitsMax = 19;
+inline constexpr std::uint64_t kEscapedByteMax = 6;
+
+// Calls visit(kind, number, text) for each literal, cell and counter of the pattern, including those that a row consists of.
+void for_each_part(const Pattern& pattern, const Template& shape, const auto& visit) {
+  std::string label;
+  for (const Piece& piece : pattern) {
+    if (piece.kind != Piece::Kind::kRow) {
+      visit(piece.kind, piece.number, piece.text);
+      continue;
+    }
+    for (std::uint64_t column = 0; column < piece.number; ++column) {
+      label.assign(1, column == 0 ? '{' : ',');
+      append_json_string(shape.columns[column], label);
+      visit(Piece::Kind::kLiteral, 0, label += ':');
+      visit(Piece::Kind::kCell, column, "");
+    }
+    visit(Piece::Kind::kLiteral, 0, "}");
+  }
+}
+
+// The same for the whole template. A header's name and overhead count as literals.
+void for_each_part(const Template& shape, const auto& visit) {
+  if (shape.key) for_each_part(*shape.key, shape, visit);
+  for_each_part(shape.payload, shape, visit);
+  for (const HeaderPattern& header : shape.headers) {
+    visit(Piece::Kind::kLiteral, 0, header.name + std::string(kHeaderOverheadBytes, ' '));
+    for_each_part(header.value, shape, visit);
+  }
+}
+
+}  // namespace sluice::blocks
