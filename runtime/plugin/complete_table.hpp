@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include <sluice/abi/actions.h>
+#include <sluice/abi/blocks.h>
 #include <sluice/abi/sink.h>
 #include <sluice/abi/source.h>
 #include <sluice/abi/splits.h>
@@ -33,5 +34,9 @@ namespace sluice::plugin {
 inline constexpr std::string_view kNoActionsTable =
     "the connector declares actions but has no complete table for " SLUICE_EXTENSION_ACTIONS;
 inline constexpr std::string_view kActionResultRefused = "the action wrote null, or more than the limit, and ignored the error";
+
+[[nodiscard]] inline bool is_complete(const sluice_sink_blocks& table) {
+  return table.struct_size >= sizeof table && table.takes_blocks != nullptr && table.write_blocks != nullptr;
+}
 
 }  // namespace sluice::plugin

@@ -76,8 +76,7 @@ CallResult<std::unique_ptr<SinkInstance>> SinkInstance::create(std::unique_ptr<C
   if (core->async != nullptr && (core->async->struct_size < sizeof(sluice_sink_async) || core->async->submit == nullptr)) {
     return std::unexpected(contract_violation("the sink's table for " SLUICE_EXTENSION_ASYNC_COMPLETE " is too short or lacks submit"));
   }
-  const sluice_sink_blocks* const blocks = core->blocks;
-  if (blocks != nullptr && (blocks->struct_size < sizeof *blocks || blocks->takes_blocks == nullptr || blocks->write_blocks == nullptr)) {
+  if (core->blocks != nullptr && !is_complete(*core->blocks)) {
     return std::unexpected(contract_violation("the sink's table for " SLUICE_EXTENSION_BLOCKS " is too short or lacks a function"));
   }
   return std::unique_ptr<SinkInstance>(new SinkInstance(std::move(core)));

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <thread>
 
+#include <sluice/blocks/block.hpp>
+
 #include "flights.hpp"
 #include "test_batch.hpp"
 
@@ -107,15 +109,37 @@ WriteReport SinkDriver::write(const TestPartition& part, const std::vector<std::
 }
 
 WriteReport SinkDriver::write(const TestPartition& part, const std::vector<TestRecord>& records) {
+  return write(part, records, {});
+}
+
+WriteReport SinkDriver::write_blocks(const TestPartition& part, const std::vector<std::string>& blocks, std::uint32_t first_row) {
+  std::vector<TestRecord> carriers;
+  std::vector<sluice_row_range> ranges;
+  std::uint64_t offset = position(part).next;
+  for (const std::string& block : blocks) {
+    carriers.push_back({.payload = block, .offset = offset});
+    ranges.push_back({first_row, blocks::row_count(block) - first_row});
+    offset += ranges.back().count;
+    first_row = 0;
+  }
+  return write(part, carriers, ranges);
+}
+
+WriteReport SinkDriver::write(const TestPartition& part, const std::vector<TestRecord>& records,
+                              const std::vector<sluice_row_range>& ranges) {
   const CallOrder::Call running(order_, CallOrder::State::kOpen, "write");
   Position* position = find(part.stream, part.topic, part.partition);
   if (position == nullptr) throw ContractViolation("write to a partition that is not assigned");
   if (records.empty()) throw ContractViolation("write of an empty batch");
+  const auto* const block_table =
+      ranges.empty() ? nullptr : static_cast<const sluice_sink_blocks*>(sink_->get_extension(sink_->self, SLUICE_EXTENSION_BLOCKS));
+  if (!ranges.empty() && (block_table == nullptr || block_table->takes_blocks(sink_->self) == 0))
+    throw ContractViolation("the sink does not take blocks");
   const auto memory = std::make_shared<CallMemory>();
   if (keeps_memory_) kept_memory_.push_back(memory);
   const sluice_batch* batch = memory->batch(part, records, position->next);
   if (async_ != nullptr) return submit(*position, *batch, memory);
-  running_ = std::make_unique<Running>(Running{.driver = this, .record_count = batch->record_count});
+  running_ = std::make_unique<Running>(Running{.driver = this, .record_count = ranges.empty() ? batch->record_count : 0});
   sluice_write_result result{};
   result.struct_size = sizeof result;
   result.accepted_next = batch->records->offset;
@@ -124,12 +148,14 @@ WriteReport SinkDriver::write(const TestPartition& part, const std::vector<TestR
   result.record_failed = Running::record_failed;
   result.call_failed = Running::call_failed;
   result.durable = Running::durable;
-  const sluice_status status = sink_->write(sink_->self, &call_, batch, &result);
+  WriteReport report;
+  const sluice_status status = ranges.empty()
+                                   ? sink_->write(sink_->self, &call_, batch, &result)
+                                   : block_table->write_blocks(sink_->self, &call_, batch, ranges.data(), &result, &report.declined_rows);
   running_->active = false;
 
-  WriteReport report;
   report.failure = checked_status(host_, "write", status, std::move(running_->failure), cancelled_);
-  check_positions(*batch, result, *position);
+  check_positions(*batch, ranges.empty() ? 1 : ranges.back().count, result, *position);
   report.failed = std::move(running_->failed);
   report.accepted_next = result.accepted_next;
   report.durable_next = result.durable_next;
@@ -137,13 +163,14 @@ WriteReport SinkDriver::write(const TestPartition& part, const std::vector<TestR
   return report;
 }
 
-void SinkDriver::check_positions(const sluice_batch& batch, const sluice_write_result& result, Position& position) {
+void SinkDriver::check_positions(const sluice_batch& batch, std::uint32_t last_rows, const sluice_write_result& result,
+                                 Position& position) {
   const std::uint64_t first = batch.records->offset;
   const auto record_at = [&batch](std::uint32_t index) {
     return reinterpret_cast<const sluice_record*>(reinterpret_cast<const std::byte*>(batch.records) +
                                                   std::size_t{index} * batch.record_stride);
   };
-  const std::uint64_t end = record_at(batch.record_count - 1)->offset + 1;
+  const std::uint64_t end = record_at(batch.record_count - 1)->offset + last_rows;
   if (result.accepted_next < first || result.accepted_next > end) {
     throw ContractViolation("accepted_next " + std::to_string(result.accepted_next) + " is not within " + std::to_string(first) + " … " +
                             std::to_string(end));

@@ -114,11 +114,25 @@ const void* TestHost::extension(std::string_view id) const {
   if (id == SLUICE_EXTENSION_ONE_OFF) return is_one_off_ ? &one_off_table_ : nullptr;
   if (id == SLUICE_EXTENSION_POLL_OPTIONS) return &poll_options_;
   if (id == SLUICE_EXTENSION_RECORD_LIMIT) return &record_limit_;
+  if (id == SLUICE_EXTENSION_BLOCKS) return &blocks_;
   if (id == SLUICE_EXTENSION_TABLES) return &tables_table_;
   return id == SLUICE_EXTENSION_ASYNC_COMPLETE ? flights_->table() : nullptr;
 }
 
 void TestHost::fill_poll_options_table() {
+  blocks_.struct_size = sizeof blocks_;
+  blocks_.host_data = this;
+  blocks_.takes_blocks = [](void* host_data) -> std::int32_t {
+    const RunningPoll* const poll = self(host_data).running_poll_;
+    return poll != nullptr && poll->limits.takes_blocks ? 1 : 0;
+  };
+  // It declines every block, so that the report has the rows as records.
+  blocks_.append_block = [](void* host_data, sluice_bytes, std::uint32_t, std::int32_t) -> std::int32_t {
+    RunningPoll* const poll = self(host_data).running_poll_;
+    if (poll == nullptr) return SLUICE_APPEND_INVALID;
+    ++poll->report.blocks;
+    return SLUICE_APPEND_DECLINED;
+  };
   poll_options_.struct_size = sizeof poll_options_;
   poll_options_.host_data = this;
   poll_options_.set_topic = [](void* host_data, sluice_text topic) {

@@ -93,6 +93,16 @@ struct CheckedInstance::HostCalls {
     if (!instance.may_call("max_record_bytes", /*worker_only=*/true)) return 0;
     return instance.host_record_limit_->max_record_bytes(instance.host_record_limit_->host_data);
   }
+  static std::int32_t takes_blocks(void* host_data) noexcept {
+    auto& instance = *static_cast<CheckedInstance*>(host_data);
+    if (!instance.may_call("takes_blocks", /*worker_only=*/true)) return 0;
+    return instance.host_blocks_->takes_blocks(instance.host_blocks_->host_data);
+  }
+  static std::int32_t append_block(void* host_data, sluice_bytes block, std::uint32_t output, std::int32_t partition) noexcept {
+    auto& instance = *static_cast<CheckedInstance*>(host_data);
+    if (!instance.may_call("append_block", /*worker_only=*/true)) return SLUICE_APPEND_INVALID;
+    return instance.host_blocks_->append_block(instance.host_blocks_->host_data, block, output, partition);
+  }
   static void set_table(void* host_data, const sluice_table_status* table) noexcept {
     auto& instance = *static_cast<CheckedInstance*>(host_data);
     if (instance.may_call("set_table", /*worker_only=*/false)) instance.host_tables_->set(instance.host_tables_->host_data, table);
@@ -130,6 +140,7 @@ struct CheckedInstance::HostCalls {
     if (wanted == SLUICE_EXTENSION_CONDITIONS && instance.host_conditions_ != nullptr) return &instance.conditions_table_;
     if (wanted == SLUICE_EXTENSION_POLL_OPTIONS && instance.host_poll_options_ != nullptr) return &instance.poll_options_table_;
     if (wanted == SLUICE_EXTENSION_RECORD_LIMIT && instance.host_record_limit_ != nullptr) return &instance.record_limit_table_;
+    if (wanted == SLUICE_EXTENSION_BLOCKS && instance.host_blocks_ != nullptr) return &instance.blocks_table_;
     if (wanted == SLUICE_EXTENSION_TABLES && instance.host_tables_ != nullptr) return &instance.tables_table_;
     if (wanted == SLUICE_EXTENSION_LASTING_CONDITIONS && instance.host_lasting_ != nullptr) return &instance.lasting_table_;
     if (wanted == SLUICE_EXTENSION_ONE_OFF && instance.host_one_off_ != nullptr) return &instance.one_off_table_;
@@ -183,6 +194,8 @@ CheckedInstance::CheckedInstance(const sluice_host& host)
   host_record_limit_ = static_cast<const sluice_host_record_limit*>(host.get_extension(host.host_data, SLUICE_EXTENSION_RECORD_LIMIT));
   record_limit_table_ = {
       .struct_size = sizeof record_limit_table_, .reserved = 0, .host_data = this, .max_record_bytes = &HostCalls::max_record_bytes};
+  host_blocks_ = static_cast<const sluice_host_blocks*>(host.get_extension(host.host_data, SLUICE_EXTENSION_BLOCKS));
+  blocks_table_ = {sizeof blocks_table_, 0, this, &HostCalls::takes_blocks, &HostCalls::append_block};
   host_tables_ = static_cast<const sluice_host_tables*>(host.get_extension(host.host_data, SLUICE_EXTENSION_TABLES));
   tables_table_ = {.struct_size = sizeof tables_table_,
                    .reserved = 0,

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include <sluice/abi/blocks.h>
 #include <sluice/abi/call.h>
 #include <sluice/abi/conditions.h>
 #include <sluice/abi/host.h>
@@ -129,6 +130,8 @@ class CheckedInstance {
   sluice_host_poll_options poll_options_table_{};
   const sluice_host_record_limit* host_record_limit_ = nullptr;
   sluice_host_record_limit record_limit_table_{};
+  const sluice_host_blocks* host_blocks_ = nullptr;
+  sluice_host_blocks blocks_table_{};
   const sluice_host_tables* host_tables_ = nullptr;
   sluice_host_tables tables_table_{};
   const sluice_host_lasting_conditions* host_lasting_ = nullptr;

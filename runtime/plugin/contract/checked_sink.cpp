@@ -77,10 +77,28 @@ struct CheckedSink {
   }
   static sluice_status write(void* self, const sluice_call* call, const sluice_batch* batch, sluice_write_result* result) {
     const sluice_sink& real = of(self).real;
+    return with_result(self, result, [&](Loan& loan, sluice_write_result* lent) {
+      return real.write(real.self, loan.copy(*call), copy_batch(loan, *batch), lent);
+    });
+  }
+  static std::int32_t takes_blocks(void* self) {
+    return of(self).instance.aside([&] { return of(self).blocks->takes_blocks(of(self).real.self); });
+  }
+  static sluice_status write_blocks(void* self, const sluice_call* call, const sluice_batch* batch, const sluice_row_range* ranges,
+                                    sluice_write_result* result, std::uint32_t* declined_rows) {
+    return with_result(self, result, [&](Loan& loan, sluice_write_result* lent) {
+      std::uint32_t* const declined = loan.copy(*declined_rows);
+      const sluice_status status = of(self).blocks->write_blocks(of(self).real.self, loan.copy(*call), copy_batch(loan, *batch),
+                                                                 loan.copy(*ranges, batch->record_count), lent, declined);
+      *declined_rows = *declined;
+      return status;
+    });
+  }
+  static sluice_status with_result(void* self, sluice_write_result* result, const auto& write_lent) {
     const auto body = [&](Loan& loan) {
       sluice_write_result* const lent =
           lend<&sluice_write_result::record_failed, &sluice_write_result::call_failed, &sluice_write_result::durable>(loan, *result);
-      const sluice_status status = real.write(real.self, loan.copy(*call), copy_batch(loan, *batch), lent);
+      const sluice_status status = write_lent(loan, lent);
       result->accepted_next = lent->accepted_next;
       result->durable_next = lent->durable_next;
       return status;
@@ -122,11 +140,17 @@ struct CheckedSink {
     of(self).instance.aside([&] { real.cancel(real.self); });
   }
   static const void* get_extension(void* self, const char* id) {
-    return std::string_view(id) == SLUICE_EXTENSION_ACTIONS ? CheckedActions<CheckedSink>::table(self) : nullptr;
+    static constexpr sluice_sink_blocks kBlocks{sizeof(sluice_sink_blocks), 0, &CheckedSink::takes_blocks, &CheckedSink::write_blocks};
+    if (std::string_view(id) == SLUICE_EXTENSION_ACTIONS) return CheckedActions<CheckedSink>::table(self);
+    if (std::string_view(id) != SLUICE_EXTENSION_BLOCKS) return nullptr;
+    const sluice_sink& real = of(self).real;
+    of(self).blocks = of(self).instance.aside([&] { return static_cast<const sluice_sink_blocks*>(real.get_extension(real.self, id)); });
+    return of(self).blocks != nullptr && plugin::is_complete(*of(self).blocks) ? &kBlocks : of(self).blocks;
   }
 
   CheckedInstance instance;
   std::mutex& control;  // of the library; until destroy
+  const sluice_sink_blocks* blocks = nullptr;
   sluice_sink real{};
   sluice_sink table{};
 };

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include <sluice/abi/async_complete.h>
+#include <sluice/abi/blocks.h>
 #include <sluice/abi/sink.h>
 #include <sluice/plugin.hpp>
 #include <sluice/testing/actions.hpp>
@@ -54,6 +55,7 @@ struct WriteReport {
   std::vector<RecordFailure> failed;
   std::uint64_t accepted_next = 0;
   std::uint64_t durable_next = 0;
+  std::uint32_t declined_rows = UINT32_MAX;  // see BlockResult::decline_only
 };
 
 // Of a sink that completes later.
@@ -95,6 +97,8 @@ class SinkDriver {
   }
   // Just payloads.
   WriteReport write(const TestPartition& part, const std::vector<std::string>& payloads);
+  // Gives the sink encoded row blocks, without the first `first_row` rows of the first. The test writes any declined rows itself.
+  WriteReport write_blocks(const TestPartition& part, const std::vector<std::string>& blocks, std::uint32_t first_row = 0);
   [[nodiscard]] std::optional<Outcome> flush();
   [[nodiscard]] std::optional<Outcome> revoke(const std::vector<TestPartition>& parts);
   // Runs an instance action.
@@ -136,7 +140,8 @@ class SinkDriver {
   void take_completions();
   void settle();
   [[nodiscard]] std::optional<Outcome> wait_for_completions();
-  void check_positions(const sluice_batch& batch, const sluice_write_result& result, Position& position);
+  WriteReport write(const TestPartition& part, const std::vector<TestRecord>& records, const std::vector<sluice_row_range>& ranges);
+  void check_positions(const sluice_batch& batch, std::uint32_t last_rows, const sluice_write_result& result, Position& position);
 
   TestHost& host_;
   std::vector<std::shared_ptr<void>> kept_memory_;  // destroyed after the sink

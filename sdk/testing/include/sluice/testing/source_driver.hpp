@@ -42,6 +42,7 @@ struct PollReport {
   std::uint32_t too_large = 0;       // records that were above max_record_bytes; handed out all the same
   std::optional<Outcome> failure;
   bool result_requested = false;  // by SourceWriter::checkpoint: the poll is in flight even without records
+  std::uint32_t blocks = 0;       // row blocks that the source offered; their rows are among `records`
 };
 
 struct PollLimits {
@@ -52,6 +53,7 @@ struct PollLimits {
   std::uint32_t outputs = 1;     // entries of [[streams]]
   std::uint32_t partitions = 4;  // of each
   Duration wait{0};              // how long a poll may wait for records
+  bool takes_blocks = true;      // what SourceWriter::takes_blocks returns
 };
 
 // Calls a source as a host does and checks both sides: the test (wrong order, overlapping calls) and the source (records after FULL,

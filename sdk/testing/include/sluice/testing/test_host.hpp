@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include <sluice/abi/blocks.h>
 #include <sluice/abi/host.h>
 #include <sluice/abi/one_off.h>
 #include <sluice/abi/poll_options.h>
@@ -161,6 +162,7 @@ class TestHost {
   sluice_host_splits splits_{};
   sluice_host_poll_options poll_options_{};
   sluice_host_record_limit record_limit_{};
+  sluice_host_blocks blocks_{};
   RunningPoll* running_poll_ = nullptr;
   std::atomic<std::uint64_t> split_changes_{0};
 };
