@@ -13,6 +13,7 @@ from pathlib import Path
 
 from tests.compat.upgrade.kafka_load import GroupConsumer, KeyedProducer
 from tests.support import connect_api, kafka_configs, large_state, schema_registry
+from tests.support.block_job import BlockJob, block_entries
 from tests.support.cluster import ClusterTest, eventually
 from tests.support.command_line import main
 from tests.support.connector_files import connector
@@ -102,9 +103,9 @@ class RollingUpgrade(ClusterTest):
 
     def raise_level(self, node):
         def raised():  # an election leaves the outcome unknown
-            return node.post("cluster/upgrade")["feature_level"] == 3
+            return node.post("cluster/upgrade")["feature_level"] == 4
         eventually(raised, "the new feature level")
-        self.await_level(3)
+        self.await_level(4)
 
     def await_level(self, level):
         for node in self.cluster.others(None):
@@ -157,7 +158,7 @@ class FromAeaeaf7(RollingUpgrade):
         refusal = n1.cli("cluster", "upgrade", "--yes", code=1)
         self.assertIn("node 'n2' supports only level 1", refusal)
         self.assertIn("node 'n3' supports only level 1", refusal)
-        self.assertIn("different releases (n1 up to 3, n2 up to 1, n3 up to 1)", status_text(n1))
+        self.assertIn("different releases (n1 up to 4, n2 up to 1, n3 up to 1)", status_text(n1))
         self.assertIn("sluice cluster upgrade", n1.cli("connector", "move", "gen", "n1", code=1))
         self.assertIn("n2: skipped", n1.cli("reload"))
         # A refusal is confirmed whichever release leads the partition.
@@ -176,18 +177,18 @@ class FromAeaeaf7(RollingUpgrade):
         self.assertIn("node 'n3' is unreachable", n1.cli("cluster", "upgrade", "--yes", code=1))
         self.install(n3, NEW)
         self.cluster.start()
-        self.assertIn("feature level 1; `sluice cluster upgrade` raises it to 3", status_text(n3))
+        self.assertIn("feature level 1; `sluice cluster upgrade` raises it to 4", status_text(n3))
         self.assertIn("Nothing was changed", n3.cli("cluster", "upgrade", code=1))
         self.await_level(1)
 
         self.raise_level(n3)
-        self.assertIn("already 3", n3.cli("cluster", "upgrade", "--yes"))
-        self.assertIn("sluice_cluster_feature_level 3", n2.request("GET", "/metrics"))
+        self.assertIn("already 4", n3.cli("cluster", "upgrade", "--yes"))
+        self.assertIn("sluice_cluster_feature_level 4", n2.request("GET", "/metrics"))
         self.cluster.kill_all()
         self.cluster.start()
-        self.await_level(3)
+        self.await_level(4)
         self.roll(n2, NEW, wipe=True)
-        self.await_level(3)
+        self.await_level(4)
 
         self.check_load()
         self.assertEqual(n2.get("connectors/stored")["state"], "paused")
@@ -209,7 +210,7 @@ class FromAeaeaf7(RollingUpgrade):
         n1, n2, n3 = self.nodes
         self.form(NEW)
         n1.produce("s/t", ["kept"])
-        self.await_level(3)
+        self.await_level(4)
 
         n3.stop()
         before = stored_bytes(n3)
@@ -231,7 +232,7 @@ class FromAeaeaf7(RollingUpgrade):
         n3.kill()
         self.install(n3, NEW)
         self.cluster.start()
-        self.await_level(3)
+        self.await_level(4)
         self.assert_everywhere("s/t", ["kept"])
 
         # The level stays with the data when a member becomes a standalone node.
@@ -342,7 +343,7 @@ class ApiCluster(KafkaCluster):
 
 
 class From055c8a1a(From3522de02):
-    """Both releases have feature level 3. They also exchange schemas, Connect's connectors, and source states that are patches."""
+    """The releases also exchange schemas, Connect's connectors, and source states that are patches."""
 
     cluster_type = ApiCluster
     plugins = (*RollingUpgrade.plugins, "file_sink")
@@ -376,8 +377,17 @@ class From055c8a1a(From3522de02):
         large_state.await_records(node, 10)
 
     def finish_upgrade(self):
-        self.await_level(3)
-        eventually(lambda: "already 3" in self.nodes[2].output("cluster", "upgrade", "--yes"), "the unchanged level")
+        """The previous release cannot read row blocks, so they begin with the new level."""
+        n1, _, n3 = self.nodes
+        job = BlockJob(self.cluster)
+        job.write(5000)
+        eventually(lambda: n1.run("reload")[0] == 0, "the reload")
+        job.check()
+        self.assertEqual(block_entries(n1), 0)
+        self.raise_level(n3)
+        job.write(5000)
+        job.check()
+        self.assertGreater(block_entries(n1), 0)
 
     def check_load(self):
         super().check_load()

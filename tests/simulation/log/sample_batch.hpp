@@ -5,11 +5,26 @@
 #include <optional>
 #include <string>
 
+#include <sluice/blocks/builder.hpp>
+
 #include "core/base/checksum.hpp"
 #include "core/base/random.hpp"
 #include "core/entry/batch.hpp"
 
 namespace sluice::sim {
+
+// Adds a record that has a payload as a row block of its own.
+inline Result<void> add_as_block(entry::BatchBuilder& batch, const RecordView& record) {
+  blocks::Template shape{.columns = {""}, .payload = {blocks::Piece::cell(0)}, .origin_timestamp_us = record.origin_timestamp.value()};
+  if (record.key) shape.key = blocks::Pattern{blocks::Piece::literal(as_text(*record.key))};
+  blocks::Builder builder;
+  builder.reset(std::move(shape));
+  builder.add(0, blocks::CellKind::kBare, as_text(*record.payload));
+  builder.end_row();
+  std::string bytes;
+  builder.finish(bytes);
+  return batch.add_block(blocks::Block::parse(bytes).value(), record.id);
+}
 
 // Returns a batch that `text` determines, with one of the three codecs. Each record takes about text.size() stored bytes with any codec,
 // so scenarios can plan their segment rolls.
@@ -18,6 +33,7 @@ inline entry::EntryDraft sample_batch(std::string text, std::uint32_t records = 
   SeededRandom random(xxh3_64(as_bytes(text)));
   const entry::Codec codec = kCodecs.at(random.next() % kCodecs.size());
   const std::string compressible(entry::kCompressBytesMin + text.size() / 4, 'k');
+  const bool as_blocks = random.below(3) == 0;
   entry::BatchBuilder builder;
   for (std::uint32_t i = 0; i < records; ++i) {
     RecordView record;
@@ -27,7 +43,7 @@ inline entry::EntryDraft sample_batch(std::string text, std::uint32_t records = 
       for (std::size_t at = 0; at + 8 <= text.size(); at += 8) store_le(reinterpret_cast<std::byte*>(&text[at]), random.next());
     }
     record.payload = as_bytes(text);
-    const auto added = builder.add(record);
+    const auto added = as_blocks ? add_as_block(builder, record) : builder.add(record);
     SLUICE_ASSERT(added.has_value(), "{}", added.error().to_string());
   }
   entry::EntryDraft draft = std::move(builder).finish(state, codec).value();

@@ -13,6 +13,7 @@
 #include "core/node/compaction/compaction_queue.hpp"
 #include "core/node/group/open_group.hpp"
 #include "core/node/partition/partition_host.hpp"
+#include "tests/simulation/log/sample_batch.hpp"
 #include "tests/simulation/node/several_hosts.hpp"
 
 namespace sluice::sim {
@@ -91,7 +92,8 @@ class CompactedHosts : public SeveralHosts<node::PartitionHost> {
       record.origin_timestamp = written.origin = clock_.wall();
       if (written.key) record.key = as_bytes(*written.key);
       if (written.value) record.payload = as_bytes(*written.value);
-      ASSERT_TRUE(builder.add(record).has_value());
+      const bool as_block = history_.size() % 2 == 0 && written.value && (builder.empty() || builder.has_blocks());
+      ASSERT_TRUE(as_block ? sim::add_as_block(builder, record) : builder.add(record));
     }
     entry::EntryDraft draft = *std::move(builder).finish(std::nullopt, entry::Codec::kLz4);
     draft.set_request(ClientId{7, 7}, request_ = request_.next());

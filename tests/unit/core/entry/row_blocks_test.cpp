@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gtest/gtest.h>
+
+#include "tests/unit/core/entry/random_blocks.hpp"
+
+namespace sluice::entry {
+namespace {
+
+using blocks::CellKind;
+using blocks::Piece;
+
+std::string block_of(const blocks::Template& shape, std::uint32_t rows, std::string_view text) {
+  blocks::Builder builder;
+  builder.reset(shape);
+  for (; rows > 0; --rows, builder.end_row()) builder.add(0, CellKind::kBare, text);
+  std::string bytes;
+  builder.finish(bytes);
+  return bytes;
+}
+
+std::optional<blocks::ParseError> refusal_of(std::string_view bytes) {
+  blocks::ParseError error{};
+  return blocks::Block::parse(bytes, &error) ? std::nullopt : std::optional(error);
+}
+
+SharedEntry stored_blocks(BatchBuilder builder, Codec codec) {
+  EntryStamp stamp{};
+  stamp.op = Op(1);
+  return std::move(builder).finish(as_bytes("state"), codec).value().stamp(stamp);
+}
+
+TEST(RowBlocks, AnEntryExpandsToTheRecordsOfItsBlocks) {
+  SeededRandom random = block_test_random();
+  for (int round = 0; round < 200; ++round) {
+    BatchBuilder builder;
+    std::vector<std::string> expected;
+    for (auto left = 1 + random.below(3); left > 0; --left) {
+      const RandomBlock made(random, static_cast<std::uint32_t>(1 + random.below(40)));
+      const blocks::Block block = made.parsed();
+      std::size_t size = 0;
+      for (const std::string& record : made.records) {
+        size += record.size();
+        ASSERT_LE(record.size() - kMessageHeaderBytes, block.row_bytes_bound());
+        expected.push_back(record);
+      }
+      ASSERT_EQ(block.expanded_bytes(), size);
+      ASSERT_TRUE(builder.add_block(block, made.first_id));
+    }
+    const bool adds_record = random.below(4) == 0;
+    if (adds_record) {
+      ASSERT_TRUE(builder.add({}));
+      expected.push_back(record_text({}));
+    }
+    const SharedEntry entry = stored_blocks(std::move(builder), static_cast<Codec>(1 + random.below(3)));
+    EXPECT_EQ(entry.header().has(flag::kRowBlocks), !adds_record);
+    const BatchView batch = BatchView::parse(EntryView::verify(entry.view.bytes()).value()).value();
+    std::vector<std::string> found;
+    for (const PositionedRecord record : batch) {
+      ASSERT_EQ(record.offset, Offset(found.size()));
+      found.push_back(record_text(record.record));
+    }
+    ASSERT_EQ(found, expected);
+    EXPECT_EQ(as_text(*batch.source_state()), "state");
+  }
+}
+
+TEST(RowBlocks, HaveTheDocumentedBytes) {
+  const std::string bytes =
+      block_of({.columns = {"a"}, .payload = {Piece::row(1)}, .headers = {{"h", {Piece::literal("v")}}}, .format = 1}, 2, "7");
+  std::string hex;
+  for (const char c : bytes) hex += fmt::format("{:02x}", static_cast<unsigned char>(c));
+  EXPECT_EQ(hex,
+            "010200000001000000000000000000"          // version, rows, format, timestamp
+            "010000000100000061"                      // column names
+            "0001000000020100000000000000"            // key and payload
+            "01000000010000006801000000000100000076"  // headers
+            "00010505020000003737000000");            // the column and the padding
+  for (std::size_t size = 0; size < bytes.size(); ++size) EXPECT_EQ(refusal_of(bytes.substr(0, size)), blocks::ParseError::kMalformed);
+  EXPECT_EQ(refusal_of("\x02" + bytes.substr(1)), blocks::ParseError::kNewerVersion);
+}
+
+TEST(RowBlocks, AnOversizedExpansionIsRefused) {
+  const blocks::Template long_literal{.columns = {""}, .payload = {Piece::literal(std::string(1U << 20, 'x'))}};
+  const blocks::Template many_cells{.columns = {""}, .payload = blocks::Pattern(30'000, Piece::cell(0))};
+  EXPECT_EQ(refusal_of(block_of(long_literal, 24, "")), blocks::ParseError::kTooLarge);
+  EXPECT_EQ(refusal_of(block_of(many_cells, 1, std::string(1000, 'x'))), blocks::ParseError::kTooLarge);
+  EXPECT_EQ(refusal_of(block_of(many_cells, 1000, "")), blocks::ParseError::kTooLarge);
+
+  const std::string large_row = block_of(many_cells, 1, std::string(300, 'x'));
+  EXPECT_TRUE(BatchBuilder().add_block(*blocks::Block::parse(large_row), {}).error().is(Errc::kRecordTooLarge));
+
+  // The limit also applies to the blocks of an entry together.
+  const std::string half = block_of(long_literal, 13, "");
+  const blocks::Block block = blocks::Block::parse(half).value();
+  BatchBuilder builder;
+  EXPECT_TRUE(builder.add_block(block, {}));
+  EXPECT_TRUE(builder.add_block(block, {}).error().is(Errc::kBatchFull));
+  ByteVector body;
+  append_block(body, block, {});
+  EXPECT_TRUE(parse_blocks(body, 13));
+  EXPECT_FALSE(parse_blocks(body, 14));
+  append_block(body, block, {});
+  EXPECT_TRUE(parse_blocks(body, 26).error().is(Errc::kBadShape));
+}
+
+TEST(RowBlocks, AFullBuilderStaysWithinTheLimit) {
+  for (const std::size_t size : {std::size_t{0}, std::size_t{120}, blocks::kRowTextBytesMax - 1}) {
+    blocks::Builder builder;
+    builder.reset({.columns = {"a"}, .key = {{Piece::row(1)}}, .payload = {Piece::literal(std::string(1000, 'x')), Piece::row(1)}});
+    for (; !builder.is_full(); builder.end_row()) builder.add(0, CellKind::kQuoted, std::string(size, '\1'));
+    std::string bytes;
+    builder.finish(bytes);
+    EXPECT_EQ(refusal_of(bytes), std::nullopt) << size;
+  }
+}
+
+// Repair bounds a segment's offsets by its size.
+TEST(RowBlocks, EachRowTakesAStoredByte) {
+  const std::string bytes = block_of({.columns = {""}}, 100'000, "");
+  BatchBuilder builder;
+  ASSERT_TRUE(builder.add_block(*blocks::Block::parse(bytes), {}));
+  EXPECT_GE(stored_blocks(std::move(builder), Codec::kZstd).header().messages_bytes, 100'000U);
+}
+
+TEST(RowBlocks, OnlyAnObjectOfDistinctColumnsIsAPlainRow) {
+  const auto shape = [](const char* second, blocks::Pattern payload) {
+    return blocks::Template{.columns = {"a", second}, .payload = std::move(payload)};
+  };
+  EXPECT_TRUE(shape("b", {Piece::row(2)}).is_plain_row());
+  EXPECT_FALSE(shape("a", {Piece::row(2)}).is_plain_row());
+  EXPECT_FALSE(shape("b", {Piece::row(1)}).is_plain_row());
+  EXPECT_TRUE(shape("b", {Piece::literal("["), Piece::row(2), Piece::counter(0)}).has_row_after("["));
+  EXPECT_FALSE(shape("b", {Piece::literal("["), Piece::row(2), Piece::cell(0)}).has_row_after("["));
+}
+
+}  // namespace
+}  // namespace sluice::entry
