@@ -139,7 +139,8 @@ Result<void> check_shape(const EntryHeader& h) {
   if (h.kind == EntryKind::kMessages) {
     const std::size_t record_bytes_min = h.has(flag::kRowBlocks) ? 1 : kMessageHeaderBytes;
     const std::size_t frames = h.codec == Codec::kNone ? h.messages_bytes : h.uncompressed_bytes;
-    const bool plausible = h.message_count != 0 && h.messages_bytes <= body && frames / record_bytes_min >= h.message_count;
+    const bool plausible = h.message_count != 0 && h.message_count <= kEntryBytesMax / kMessageHeaderBytes && h.messages_bytes <= body &&
+                           frames / record_bytes_min >= h.message_count;
     const bool covers = h.has(flag::kImported) ? offsets >= h.message_count && offsets <= UINT32_MAX : offsets == h.message_count;
     if (!plausible || !covers) {
       return fail(Errc::kBadShape, fmt::format("inconsistent batch header: {} records in {} of {} bytes over {} offsets", h.message_count,

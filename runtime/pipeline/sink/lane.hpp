@@ -216,6 +216,7 @@ class Lane {
   std::optional<PartitionProgress::Commit> commit_;
   Offset durable_reported_;
   Offset declined_end_;  // the sink gets the rows below it as records
+  std::uint64_t declined_rows_min_ = 0;
   std::uint64_t unacked_bytes_ = 0;
   std::map<std::uint64_t, Flight> flights_;  // by token
   std::uint64_t flying_records_ = 0;         // not completed

@@ -8,6 +8,12 @@
 #include "runtime/pipeline/sink/lane.hpp"
 
 namespace sluice::pipeline {
+namespace {
+
+// Entering a block costs time in proportion to its size, so that must not happen every few rows.
+constexpr std::uint64_t kBlockStepRowsMin = 256;
+
+}  // namespace
 
 Result<void> Lane::add_blocks(const client::ReadResult& result, Instant now) {
   Offset at = progress_.read_next();
@@ -35,8 +41,9 @@ bool Lane::can_offer_block() const {
 bool Lane::take_blocks(Instant now, std::uint64_t rows_max, LaneBatch& batch) {
   if (lingers(now)) return false;
   const config::BatchingConfig& limits = options_.batching;
-  rows_max =
-      std::min(rows_max, limits.records_is_default ? limits.unacked_records_max - progress_.count(Fate::kAccepted) : limits.records_max);
+  // A sink that can repeat a batch after a crash keeps the default limit too.
+  const bool may_grow = limits.records_is_default && !options_.commit_before_next;
+  rows_max = std::min(rows_max, may_grow ? limits.unacked_records_max - progress_.count(Fate::kAccepted) : limits.records_max);
   for (const Fresh& fresh : fresh_) {
     if (!fresh.block || rows_max == 0) break;
     client::LogBlock block = *fresh.block;
@@ -62,6 +69,7 @@ void Lane::drop_block_rows(std::uint32_t rows) {
 void Lane::expand_block(std::uint64_t rows_max, std::uint64_t bytes_max) {
   client::LogBlock part = *fresh_.front().block;
   const Instant arrived = fresh_.front().arrived;
+  rows_max = std::max(rows_max, kBlockStepRowsMin);
   if (part.offset < declined_end_) rows_max = std::min(rows_max, declined_end_ - part.offset);
   part.rows = static_cast<std::uint32_t>(std::min<std::uint64_t>(part.rows, rows_max));
   auto result = std::make_shared<client::ReadResult>();
@@ -97,7 +105,10 @@ LaneVerdict Lane::wrote_blocks(const LaneBatch& batch, const plugin::WriteReport
 
   // After a failed call the rows also come as records, in case that the failure is peculiar to blocks.
   const std::uint64_t untaken = batch.blocks.back().next_offset() - report.accepted_next;
-  const std::uint64_t declined = std::max<std::uint64_t>(report.declined_rows, verdict.taken == 0 ? 1 : 0);
+  const bool is_stalling = untaken > 0 && verdict.taken < kBlockStepRowsMin;
+  const std::uint64_t declined =
+      std::max<std::uint64_t>(report.declined_rows, is_stalling ? std::max<std::uint64_t>(declined_rows_min_, 1) : 0);
+  declined_rows_min_ = is_stalling ? std::clamp<std::uint64_t>(2 * declined_rows_min_, 1, UINT16_MAX) : 0;
   declined_end_ = report.accepted_next + (report.failure ? untaken : std::min(untaken, declined));
   if (report.failure) call_failed(*report.failure, untaken, verdict);
   return verdict;

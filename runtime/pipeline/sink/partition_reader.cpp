@@ -18,10 +18,30 @@ constexpr std::uint64_t kRecordOverheadBytes = 64;  // a record in the log, besi
 
 }  // namespace
 
+bool PartitionReader::wants_records(Instant now, std::uint64_t bytes_max) const {
+  if (reading_ || retry_.waiting(now) || lane_.queued_bytes() >= bytes_max) return false;
+  return reads_blocks_ || lane_.fresh_records() < lane_.options().batching.records_max;
+}
+
+bool PartitionReader::expand_for_transforms(std::uint64_t bytes_max) {
+  client::LogBlock part = blocks_.front();
+  part.rows = std::min(part.rows, kReadRecordsMin);
+  client::ReadResult result;
+  result.records.reserve(part.rows);
+  result.owner = part.expand(bytes_max, result.records);
+  result.next = part.offset + result.records.size();
+  add_to_lane(std::move(result));
+  blocks_.front().drop_front(narrow<std::uint32_t>(lane_.read_next() - part.offset));
+  if (blocks_.front().rows == 0) blocks_.pop_front();
+  return lane_.read_next() > part.offset;
+}
+
 void PartitionReader::read_ahead(Instant now, std::uint64_t bytes_max, std::chrono::milliseconds wait_max) {
-  if (reading_ || retry_.waiting(now)) return;
+  while (!blocks_.empty()) {
+    if (!wants_records(now, bytes_max) || session_.ending() || !expand_for_transforms(bytes_max)) return;
+  }
+  if (!wants_records(now, bytes_max)) return;
   const std::uint32_t batch_records = lane_.options().batching.records_max;
-  if ((lane_.fresh_records() >= batch_records && !reads_blocks_) || lane_.queued_bytes() >= bytes_max) return;
   if (redrive_end_ && lane_.read_next() >= *redrive_end_) return;
   reading_ = true;
   const std::uint64_t wanted_bytes = std::max(batch_records, kReadRecordsMin) * (record_bytes_mean_ + kRecordOverheadBytes);
@@ -30,8 +50,8 @@ void PartitionReader::read_ahead(Instant now, std::uint64_t bytes_max, std::chro
       .records_max = std::max(batch_records, kReadRecordsMin),
       .bytes_max = reads_blocks_ ? bytes_max : std::clamp(wanted_bytes, std::min(kReadBytesMin, bytes_max), bytes_max),
       .wait_max = retry_.attempts() > 0 ? kReadWaitMax : wait_max,
-      .whole_entries = session_.transformer() == nullptr && !redrive_end_};
-  request.row_blocks = request.whole_entries;
+      .whole_entries = session_.transformer() == nullptr && !redrive_end_,
+      .row_blocks = !redrive_end_};
   if (redrive_end_) request.records_max = narrow<std::uint32_t>(std::min<std::uint64_t>(request.records_max, *redrive_end_ - request.from));
   const auto handle = [this](Result<client::UndecodedRead> found) { on_read(std::move(found)); };
   session_.store().reader.read_async(assignment_.ref, request, session_.on_worker<client::UndecodedRead>(handle));
@@ -45,19 +65,24 @@ void PartitionReader::on_read(Result<client::UndecodedRead> found) {
   if (!result) return on_read_failed(result.error());
   high_watermark_ = std::max(high_watermark_, result->high_watermark);
   if (result->next == lane_.read_next()) return retry_.succeeded();
+  if (session_.transformer() != nullptr && !result->blocks.empty()) return blocks_.assign(result->blocks.begin(), result->blocks.end());
+  add_to_lane(*std::move(result));
+}
+
+void PartitionReader::add_to_lane(client::ReadResult result) {
   const Offset from = lane_.read_next();
-  if (redrive_end_) result = unwrap_dead_letters(*std::move(result), *redrive_end_);
-  auto outputs = apply_transforms(*result);
+  if (redrive_end_) result = unwrap_dead_letters(std::move(result), *redrive_end_);
+  auto outputs = apply_transforms(result);
   if (!outputs) return session_.store_failed(retry_, outputs.error());
   retry_.succeeded();
   std::uint64_t bytes = 0;
-  for (const client::LogRecord& record : result->records) bytes += record_bytes(record.record);
-  if (!result->records.empty()) record_bytes_mean_ = (record_bytes_mean_ + bytes / result->records.size()) / 2;
-  if (!result->records.empty()) arrivals_.emplace_back(from, result->records.front().timestamp);
-  for (const client::LogBlock& block : result->blocks) bytes += block.record_bytes();
-  if (!result->blocks.empty()) arrivals_.emplace_back(from, result->blocks.front().timestamp);
-  reads_blocks_ = !result->blocks.empty() && lane_.options().takes_blocks;
-  const auto added = lane_.add(std::make_shared<const client::ReadResult>(*std::move(result)), session_.now(),
+  for (const client::LogRecord& record : result.records) bytes += record_bytes(record.record);
+  if (!result.records.empty()) record_bytes_mean_ = (record_bytes_mean_ + bytes / result.records.size()) / 2;
+  if (!result.records.empty()) arrivals_.emplace_back(from, result.records.front().timestamp);
+  for (const client::LogBlock& block : result.blocks) bytes += block.record_bytes();
+  if (!result.blocks.empty()) arrivals_.emplace_back(from, result.blocks.front().timestamp);
+  reads_blocks_ = !result.blocks.empty() && lane_.options().takes_blocks;
+  const auto added = lane_.add(std::make_shared<const client::ReadResult>(std::move(result)), session_.now(),
                                redrive_end_ ? Fate::kSkipped : Fate::kGap, *std::move(outputs));
   if (!added) return session_.fail(to_outcome(added.error()), /*restartable=*/true);
   session_.board().update([&](ConnectorStatus& status, StateTracker&, Instant) { status.bytes_in += bytes; });

@@ -53,6 +53,10 @@ class PartitionReader {
 
  private:
   void on_read(Result<client::UndecodedRead> found);
+  [[nodiscard]] bool wants_records(Instant now, std::uint64_t bytes_max) const;
+  // Passes the next rows of `blocks_` through the transforms. Returns false if that made no progress.
+  [[nodiscard]] bool expand_for_transforms(std::uint64_t bytes_max);
+  void add_to_lane(client::ReadResult result);
   void on_read_failed(const Error& error);
   // Shortens `result` if its output is too large to hold. The rest is read again.
   [[nodiscard]] Result<std::vector<SharedOutputs>> apply_transforms(client::ReadResult& result);
@@ -67,6 +71,7 @@ class PartitionReader {
   std::set<Offset> replaced_;
   RedriveOrigins origins_;
   std::optional<std::uint64_t> transform_scope_;
+  std::deque<client::LogBlock> blocks_;                  // read but not transformed yet; they start at the lane's read position
   std::deque<std::pair<Offset, TimestampUs>> arrivals_;  // first offset and timestamp of each read that is not fully committed
   std::uint64_t record_bytes_mean_ = 256;                // of recent reads
   bool reads_blocks_ = false;                            // the last read returned blocks, and the sink takes them

@@ -44,7 +44,7 @@ typedef struct sluice_sink_blocks {
   // log timestamp of the first of those rows. The offsets of all rows are consecutive.
   //
   // accepted_next may lie inside a block. The sink must not call record_failed. Instead, it leaves no effect of the rows from accepted_next
-  // on, and the host gives it the first *declined_rows of them as records. That count is preset to all of them.
+  // on, and the host gives it at least the first *declined_rows of them as records. That count is preset to all of them.
   sluice_status (*write_blocks)(void* self, const sluice_call* call, const sluice_batch* blocks, const sluice_row_range* ranges,
                                 sluice_write_result* result, uint32_t* declined_rows);
 } sluice_sink_blocks;

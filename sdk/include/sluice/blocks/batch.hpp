@@ -71,7 +71,7 @@ class BlockResult {
   }
   void durable_until(std::uint64_t next_offset) { abi_.durable_next = next_offset; }
   void durable_until(const Assignment& partition, std::uint64_t next) { abi_.durable(abi_.host_data, &partition.abi(), next); }
-  // Asks for only the next `rows` rows as records, and for the rest as blocks again. If none was accepted, at least one comes as a record.
+  // Asks for only the next `rows` rows as records, and for the rest as blocks again. The host sends more records if little was accepted.
   void decline_only(std::uint32_t rows) { declined_rows_ = rows; }
 
  private:
