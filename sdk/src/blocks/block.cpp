@@ -53,6 +53,10 @@ class BlockReader {
         continue;
       }
       piece.number = number<std::uint64_t>();
+      if (static_cast<std::uint8_t>(piece.kind) == kSteppedCounter) {
+        piece = Piece::counter(piece.number, number<std::uint8_t>());
+        require(piece.step > 1);
+      }
       require(piece.kind <= Piece::Kind::kCounter && piece.number <= INT64_MAX);
       if (piece.kind == Piece::Kind::kCell) require(piece.number < columns);
       if (piece.kind == Piece::Kind::kRow) require(piece.number > 0 && piece.number <= columns && ++row_pieces_ <= kRowPiecesMax);
@@ -159,10 +163,11 @@ Extent expanded_extent(const Column& column, std::uint32_t rows) {
           std::min(column.longest_cell + escapes, column.longest_cell * kEscapedByteMax) + kNullText.size()};
 }
 
-// The digits of the numbers [first, first + rows).
-std::uint64_t counter_digits(std::uint64_t first, std::uint32_t rows) {
+// The digits of a counter's first `rows` values.
+std::uint64_t counter_digits(std::uint64_t first, std::uint64_t step, std::uint32_t rows) {
+  const std::uint64_t last = first + step * (rows - 1);
   std::uint64_t digits = rows;
-  for (std::uint64_t power = 10; power < first + rows; power *= 10) digits += first + rows - std::max(first, power);
+  for (std::uint64_t power = 10; power <= last; power *= 10) digits += (last - std::max(first, power)) / step + 1;
   return digits;
 }
 
@@ -214,9 +219,9 @@ std::optional<Block> Block::parse(std::string_view bytes, ParseError* error) {
   columns.reserve(block.columns_.size());
   for (const Column& column : block.columns_) columns.push_back(expanded_extent(column, rows));
   std::uint64_t cells = 0;  // an empty cell costs time, but no bytes
-  for_each_part(block.shape_, [&](Piece::Kind kind, std::uint64_t number, std::string_view text) {
+  for_each_part(block.shape_, [&](Piece::Kind kind, std::uint64_t number, std::string_view text, std::uint8_t step = 1) {
     Extent part{text.size() * rows, text.size()};
-    if (kind == Piece::Kind::kCounter) part = {counter_digits(number, rows), kCounterDigitsMax};
+    if (kind == Piece::Kind::kCounter) part = {counter_digits(number, step, rows), kCounterDigitsMax};
     if (kind == Piece::Kind::kCell) {
       part = columns[number];
       cells += rows;

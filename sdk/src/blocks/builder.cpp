@@ -27,11 +27,13 @@ void put_text(std::string_view text, std::string& out) {
 void put_pattern(const Pattern& pattern, std::string& out) {
   put_number<std::uint32_t>(pattern.size(), out);
   for (const Piece& piece : pattern) {
-    out += static_cast<char>(piece.kind);
+    const bool is_stepped = piece.kind == Piece::Kind::kCounter && piece.step != 1;
+    put_number<std::uint8_t>(is_stepped ? kSteppedCounter : static_cast<std::uint8_t>(piece.kind), out);
     if (piece.kind == Piece::Kind::kLiteral) {
       put_text(piece.text, out);
     } else {
       put_number<std::uint64_t>(piece.number, out);
+      if (is_stepped) put_number<std::uint8_t>(piece.step, out);
     }
   }
 }
@@ -82,7 +84,7 @@ void Builder::reset(Template shape) {
   std::uint64_t row_bytes = kRowOverheadBytes + kLiteralGrowthBytes;
   std::vector<std::uint64_t> uses(columns_.size());
   std::uint64_t most_uses = 1;
-  for_each_part(shape_, [&](Piece::Kind kind, std::uint64_t number, std::string_view text) {
+  for_each_part(shape_, [&](Piece::Kind kind, std::uint64_t number, std::string_view text, std::uint8_t /*step*/ = 1) {
     row_bytes += kind == Piece::Kind::kCounter ? kCounterDigitsMax : text.size();
     if (kind != Piece::Kind::kCell) return;
     row_bytes += kNullText.size();

@@ -28,12 +28,12 @@ void Expander::compile(const Pattern& pattern, const Block& block) {
   Output& output = outputs_.emplace_back();
   std::string literal;
   std::uint64_t size_max = 0;
-  for_each_part(pattern, block.shape(), [&](Piece::Kind kind, std::uint64_t number, std::string_view text) {
+  for_each_part(pattern, block.shape(), [&](Piece::Kind kind, std::uint64_t number, std::string_view text, std::uint8_t step = 1) {
     literal += text;
     size_max += text.size();
     if (kind == Piece::Kind::kLiteral) return;
     size_max += kind == Piece::Kind::kCell ? block.columns()[number].longest_cell * kEscapedByteMax + kNullText.size() : kCounterDigitsMax;
-    output.steps.push_back({literal, kind, number});
+    output.steps.push_back({literal, kind, number, step});
     literal.clear();
   });
   if (output.steps.empty()) {
@@ -62,7 +62,7 @@ void Expander::next() {
     for (const Step& step : output.steps) {
       to = write_text(step.literal, to);
       if (step.kind == Piece::Kind::kCell) to = write_cell(cells_[step.number], to);
-      if (step.kind == Piece::Kind::kCounter) to = std::to_chars(to, to + kCounterDigitsMax, step.number + row_).ptr;
+      if (step.kind == Piece::Kind::kCounter) to = std::to_chars(to, to + kCounterDigitsMax, step.number + step.increment * row_).ptr;
     }
     output.size = static_cast<std::size_t>(to - output.text.data());
   }

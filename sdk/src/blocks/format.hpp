@@ -13,6 +13,8 @@ static_assert(std::endian::native == std::endian::little);
 
 inline constexpr std::uint8_t kFormatVersion = 1;
 inline constexpr std::uint8_t kTextEncoding = 0;
+// The stored kind of a counter whose step is above 1. A byte with the step follows its first value.
+inline constexpr std::uint8_t kSteppedCounter = 4;
 inline constexpr std::string_view kPadding{"\0\0\0", 3};
 inline constexpr std::string_view kNullText = "null";
 inline constexpr std::uint64_t kHeaderOverheadBytes = 6;
@@ -20,11 +22,12 @@ inline constexpr std::uint64_t kCounterDigitsMax = 19;
 inline constexpr std::uint64_t kEscapedByteMax = 6;
 
 // Calls visit(kind, number, text) for each literal, cell and counter of the pattern, including those that a row consists of.
+// A counter's step is a fourth argument, which needs a default.
 void for_each_part(const Pattern& pattern, const Template& shape, const auto& visit) {
   std::string label;
   for (const Piece& piece : pattern) {
     if (piece.kind != Piece::Kind::kRow) {
-      visit(piece.kind, piece.number, piece.text);
+      visit(piece.kind, piece.number, piece.text, piece.step);
       continue;
     }
     for (std::uint64_t column = 0; column < piece.number; ++column) {

@@ -34,13 +34,14 @@ struct Piece {
   Kind kind = Kind::kLiteral;
   std::uint64_t number = 0;
   std::string text{};
+  std::uint8_t step = 1;  // of a counter; not 0
 
   [[nodiscard]] static Piece literal(std::string_view bytes) { return {Kind::kLiteral, 0, std::string(bytes)}; }
   [[nodiscard]] static Piece cell(std::size_t column) { return {Kind::kCell, column}; }
   // The first `columns` columns as a compact JSON object.
   [[nodiscard]] static Piece row(std::size_t columns) { return {Kind::kRow, columns}; }
-  // The decimal number `first` plus the row's index. `first` is below 2^63.
-  [[nodiscard]] static Piece counter(std::uint64_t first) { return {Kind::kCounter, first}; }
+  // The decimal number `first` plus `step` times the row's index. `first` is below 2^63.
+  [[nodiscard]] static Piece counter(std::uint64_t first, std::uint8_t step = 1) { return {Kind::kCounter, first, {}, step}; }
 
   friend bool operator==(const Piece&, const Piece&) = default;
 };

@@ -23,6 +23,7 @@ class Expander {
     std::string literal{};
     Piece::Kind kind = Piece::Kind::kLiteral;
     std::uint64_t number = 0;
+    std::uint64_t increment = 0;
   };
   struct Output {
     std::vector<Step> steps{};  // empty if the text is constant

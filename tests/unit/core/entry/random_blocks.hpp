@@ -67,7 +67,8 @@ class RandomBlock {
     blocks::Pattern pieces;
     for (auto left = random_.below(4); left > 0; --left) {
       const std::array choices{blocks::Piece::literal(text(20)), blocks::Piece::cell(random_.below(shape_.columns.size())),
-                               blocks::Piece::counter(random_.below(2) == 0 ? random_.below(100) : INT64_MAX - random_.below(100))};
+                               blocks::Piece::counter(random_.below(2) == 0 ? random_.below(100) : INT64_MAX - random_.below(100),
+                                                      static_cast<std::uint8_t>(1 + random_.below(3)))};
       pieces.push_back(choices.at(random_.below(choices.size())));
     }
     if (random_.below(3) == 0) pieces.push_back(blocks::Piece::row(1 + random_.below(shape_.columns.size())));
@@ -79,7 +80,7 @@ class RandomBlock {
     for (const blocks::Piece& piece : pieces) {
       out += piece.text;
       if (piece.kind == blocks::Piece::Kind::kCell) out += values[piece.number];
-      if (piece.kind == blocks::Piece::Kind::kCounter) out += std::to_string(piece.number + records.size());
+      if (piece.kind == blocks::Piece::Kind::kCounter) out += std::to_string(piece.number + piece.step * records.size());
       if (piece.kind != blocks::Piece::Kind::kRow) continue;
       for (std::size_t i = 0; i < piece.number; ++i) {
         append_json_string(shape_.columns[i], out += i == 0 ? '{' : ',');
