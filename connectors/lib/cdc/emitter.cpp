@@ -22,6 +22,28 @@ bool changes_key(const RowJson& format, const Tuple& before, const Tuple& after)
   return false;
 }
 
+void append_before_index(const Change& change, std::string& out) {
+  out.append(R"(,"source":{)").append(change.source);
+  append_number(out, R"(,"commit_lsn":)", change.commit);
+  out += R"(,"index":)";
+}
+
+void append_after_index(const Change& change, std::string& out) {
+  out.append(R"(},"op":")").push_back(change.op);
+  append_number(out, R"(","ts_ms":)", change.time_us / 1000);
+  out += '}';
+}
+
+blocks::Pattern snapshot_payload(std::size_t columns, const Change& first, std::uint8_t index_step) {
+  using blocks::Piece;
+  Piece before_index;
+  Piece after_index;
+  append_before_index(first, before_index.text);
+  append_after_index(first, after_index.text);
+  return {Piece::literal(R"({"before":null,"after":)"), Piece::row(columns), before_index,
+          Piece::counter(static_cast<std::uint64_t>(first.index), index_step), after_index};
+}
+
 Event event_in_own_envelope(const RowJson& format, const Change& change) {
   constexpr std::size_t kTypicalEventBytes = 640;
   const RowImages& rows = change.rows;
@@ -46,12 +68,9 @@ Event event_in_own_envelope(const RowJson& format, const Change& change) {
     }
     if (!unchanged.empty()) out.append(R"(,"unchanged":[)").append(unchanged, 1).append("]");
   }
-  out.append(R"(,"source":{)").append(change.source);
-  append_number(out, R"(,"commit_lsn":)", change.commit);
-  append_number(out, R"(,"index":)", change.index);
-  out.append(R"(},"op":")").push_back(change.op);
-  append_number(out, R"(","ts_ms":)", change.time_us / 1000);
-  out += '}';
+  append_before_index(change, out);
+  append_number(out, "", change.index);
+  append_after_index(change, out);
   Event event{.payload = std::move(out), .timestamp_us = change.time_us};
   if (const Tuple* row = rows.after != nullptr ? rows.after : rows.before) event.key = format.key(*row);
   return event;
@@ -64,6 +83,11 @@ Emitter::Emitter(const CaptureSettings& settings, const Context& context, Source
       context_(context),
       source_(std::move(source)),
       commits_(std::make_shared<Destination>(Destination{.route = {.partition = 0}})) {}
+
+void Emitter::begin_poll(const PollRequest& request, bool takes_blocks) {
+  limit_records(request.max_record_bytes);
+  block_limits_ = {.rows = takes_blocks ? request.max_records : 0, .bytes = request.max_bytes, .checks_text = source_.checks_text};
+}
 
 void Emitter::describe(EventTable& table, Description description) const {
   TableInfo& info = description.info;
@@ -101,6 +125,28 @@ void Emitter::row(const EventTable& table, const Change& change) {
   if (rows.after == nullptr) return push_delete(table, event(table, change));
   if (rows.before != nullptr && changes_key(table.rows, *rows.before, *rows.after)) return move_row(table, change);
   push(table, event(table, change));
+}
+
+bool Emitter::begin_block(const EventTable& table, const Change& change, std::uint8_t index_step) {
+  constexpr std::uint32_t kUsefulRowsMin = 16;  // the host expands a smaller block
+  end_block();
+  const std::size_t columns = table.rows.columns().size();
+  if (block_limits_.rows < kUsefulRowsMin || table.debezium || columns == 0 || columns > blocks::kColumnsMax) return false;
+  // The model has everything but the values, and the longest index.
+  const Tuple nulls(columns);
+  Change blank = change;
+  blank.rows.after = &nulls;
+  blank.index = INT64_MAX;
+  const Event model = event(table, blank);
+  const std::int64_t spare = spare_bytes(model, record_bytes_max_);
+  if (spare < 0 || !has_valid_text(model)) return false;
+  block_limits_.spare_record_bytes = static_cast<std::uint64_t>(spare);
+  block_.begin(table.rows, model, snapshot_payload(columns, change, index_step), block_limits_);
+  return block_.add(*change.rows.after);
+}
+
+void Emitter::end_block() {
+  if (!block_.empty()) source_.enqueue(block_.finish());
 }
 
 void Emitter::move_row(const EventTable& table, const Change& change) {

@@ -14,6 +14,7 @@
 #include "connectors/lib/cdc/envelope.hpp"
 #include "connectors/lib/cdc/problem.hpp"
 #include "connectors/lib/cdc/row_json.hpp"
+#include "connectors/lib/cdc/snapshot_block.hpp"
 
 namespace sluice::cdc {
 
@@ -71,6 +72,8 @@ class Emitter {
   Emitter(const CaptureSettings& settings, const Context& context, Source source);
 
   void limit_records(std::uint64_t bytes_max) { record_bytes_max_ = bytes_max; }
+  // Takes the limits of records and of row blocks from the poll.
+  void begin_poll(const PollRequest& request, bool takes_blocks);
   // Sets the topic and headers of the table's next records.
   void describe(EventTable& table, Description description) const;
 
@@ -85,6 +88,15 @@ class Emitter {
   void bulk(const EventTable& table, const BulkChange& change, std::int64_t commit, std::int64_t index, std::int64_t time_us);
   // Whether the snapshot needs an end marker, even if the settings have changed since it began.
   [[nodiscard]] bool marks_end_of(const SnapshotProgress& snapshot) const;
+
+  // Starts a row block with a snapshot row, after it has ended the open one. Returns false if the row needs row() instead.
+  // Call end_block() before any other event, and before a state that covers the rows.
+  [[nodiscard]] bool begin_block(const EventTable& table, const Change& change, std::uint8_t index_step = 1);
+  // Adds the table's next row, whose index is one step higher. Returns false if no block is open, or if it cannot take the row.
+  [[nodiscard]] bool extend_block(const Tuple& row) { return block_has_space() && block_.add(row); }
+  [[nodiscard]] bool block_has_space() const { return !block_.empty() && !block_.is_full(); }
+  // Queues the open block, if there is one.
+  void end_block();
 
   // Ends the transaction, if it had a record of an atomic table.
   void commit(std::int64_t position);
@@ -108,6 +120,8 @@ class Emitter {
   const std::shared_ptr<const Destination> commits_;
   std::shared_ptr<const std::string> valid_prefix_;
   std::uint64_t record_bytes_max_ = 0;
+  SnapshotBlock block_;
+  SnapshotBlock::Limits block_limits_;
   bool transaction_open_ = false;
 };
 

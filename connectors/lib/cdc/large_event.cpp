@@ -20,7 +20,20 @@ std::size_t header_bytes(const Headers& headers) {
   return bytes;
 }
 
+std::size_t overhead_bytes(const Event& event) {
+  return (event.key ? event.key->size() : 0) + header_bytes(event.destination->headers) + header_bytes(event.headers);
+}
+
+std::uint64_t record_limit(std::uint64_t configured) {
+  return configured == 0 ? kDefaultRecordBytesMax : configured;
+}
+
 }  // namespace
+
+std::int64_t spare_bytes(const Event& event, std::uint64_t record_bytes_max) {
+  return static_cast<std::int64_t>(record_limit(record_bytes_max)) -
+         static_cast<std::int64_t>(overhead_bytes(event) + event.payload_bytes());
+}
 
 std::string row_name(const Event& event) {
   return event.key && is_utf8(*event.key) ? "the row " + *event.key : "a row";
@@ -28,8 +41,8 @@ std::string row_name(const Event& event) {
 
 std::optional<Refusal> fit_event(Event&& event, std::uint64_t record_bytes_max, const CaptureSettings& settings,
                                  const std::function<void(Event&&)>& push) {
-  const std::uint64_t limit = record_bytes_max == 0 ? kDefaultRecordBytesMax : record_bytes_max;
-  const std::size_t overhead = (event.key ? event.key->size() : 0) + header_bytes(event.destination->headers) + header_bytes(event.headers);
+  const std::uint64_t limit = record_limit(record_bytes_max);
+  const std::size_t overhead = overhead_bytes(event);
   if (overhead + event.payload_bytes() <= limit) {
     push(std::move(event));
     return std::nullopt;

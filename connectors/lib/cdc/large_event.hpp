@@ -21,4 +21,7 @@ struct Refusal {
 // Names the event's row in a message.
 [[nodiscard]] std::string row_name(const Event& event);
 
+// The bytes by which the event can grow and still be one record. Negative if it is too large.
+[[nodiscard]] std::int64_t spare_bytes(const Event& event, std::uint64_t record_bytes_max);
+
 }  // namespace sluice::cdc

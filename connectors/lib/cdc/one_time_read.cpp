@@ -28,7 +28,7 @@ OneTimeRead::OneTimeRead(const CaptureSettings& settings, Context& context, Data
                {.invalid_text_code = invalid_text_code_.c_str(),
                 .large_event_code = large_event_code_.c_str(),
                 .checks_text = true,
-                .enqueue = [this](Event&& event) { outbox_.push(std::move(event), state_); }}) {}
+                .enqueue = [this](Event&& event) { enqueue(std::move(event)); }}) {}
 
 void OneTimeRead::open(std::optional<std::string_view> state) {
   context_.set_finished(false);
@@ -109,8 +109,11 @@ void OneTimeRead::poll(const PollRequest& request, SourceWriter& writer) {
   }
   try {
     if (!view_ && !has_read_all_) connect();
+    emitter_.begin_poll(request, writer.takes_blocks());
     if (view_) fill(request);
+    emitter_.end_block();
   } catch (const std::exception&) {
+    emitter_.end_block();
     disconnect();
     show_status();
     throw;
@@ -125,7 +128,6 @@ void OneTimeRead::poll(const PollRequest& request, SourceWriter& writer) {
 }
 
 void OneTimeRead::fill(const PollRequest& request) {
-  emitter_.limit_records(request.max_record_bytes);
   if (!outbox_.has_unsent() && throttle_.next_read_ns() > context_.monotonic_ns())
     context_.wait_until_ns(std::min(throttle_.next_read_ns(), request.wait_until_ns));
   const std::uint64_t deadline = context_.monotonic_ns() + kFillNsMax;
@@ -143,8 +145,10 @@ void OneTimeRead::step() {
   try {
     read_ ? send_rows() : start_table(due_.front());
   } catch (const RecordError& error) {
+    emitter_.end_block();
     fail_table(error.outcome());
   } catch (const ConnectorError& error) {
+    emitter_.end_block();
     context_.throw_if_cancelled();
     if (++failures_[listing_.tables[due_.front()].id] >= kFailuresBeforeHold) fail_table(error.outcome());
     throw;
@@ -204,31 +208,71 @@ Change OneTimeRead::next_change(char op, const Tuple* row) {
 }
 
 void OneTimeRead::send_rows() {
-  const std::string& id = listing_.tables[read_->table].id;
   const std::int64_t limit = throttle_.limit(kRowsPerStep);
   Tuple row;
   std::int64_t count = 0;
-  for (std::size_t bytes = 0; count < limit && bytes < kBytesPerStep; ++count) {
+  bool continues = true;
+  for (std::size_t bytes = 0; continues && count < limit && bytes < kBytesPerStep; ++count) {
     if (!view_->next(row)) {
       finish_table();
       break;
     }
     for (const Cell& cell : row) bytes += cell.text.size();
-    emitter_.row(read_->events, next_change('r', &row));
-    ++state_.rows;
-    if (!read_->key.empty() && !held_.contains(id)) {
-      auto key = std::make_shared<SnapshotView::Key>();
-      for (const std::size_t column : read_->key) key->emplace_back(row[column].text);
-      state_.cursor = std::move(key);
-      failures_.erase(id);
-    }
-    // Only the last part of a split event gets the new state.
-    outbox_.checkpoint(state_);
+    continues = send_row(row);
   }
   throttle_.count(count, context_.monotonic_ns());
 }
 
+bool OneTimeRead::send_row(const Tuple& row) {
+  const Change change = next_change('r', &row);
+  if (!emitter_.extend_block(row) && !emitter_.begin_block(read_->events, change)) {
+    send_record(change);
+    return true;
+  }
+  for (const std::size_t column : read_->key) block_keys_.bounds.push_back(block_keys_.text.append(row[column].text).size());
+  if (emitter_.block_has_space()) return true;
+  emitter_.end_block();
+  return false;
+}
+
+void OneTimeRead::send_record(const Change& change) {
+  emitter_.row(read_->events, change);
+  ++state_.rows;
+  if (keep_progress()) {
+    auto key = std::make_shared<SnapshotView::Key>();
+    for (const std::size_t column : read_->key) key->emplace_back((*change.rows.after)[column].text);
+    state_.cursor = std::move(key);
+  }
+  // Only the last part of a split event gets the new state.
+  outbox_.checkpoint(state_);
+}
+
+void OneTimeRead::enqueue(Event&& event) {
+  if (event.block_rows == 0) return outbox_.push(std::move(event), state_);
+  const std::size_t width = keep_progress() ? read_->key.size() : 0;
+  auto state_after = [before = state_, keys = std::exchange(block_keys_, {}), width](std::uint32_t rows) {
+    OneTimeState state = before;
+    state.rows += rows;
+    if (width == 0) return state;
+    auto key = std::make_shared<SnapshotView::Key>();
+    for (std::size_t i = (rows - 1) * width; i < rows * width; ++i)
+      key->emplace_back(keys.text, keys.bounds[i], keys.bounds[i + 1] - keys.bounds[i]);
+    state.cursor = std::move(key);
+    return state;
+  };
+  state_ = state_after(event.block_rows);
+  outbox_.push(std::move(event), state_, std::move(state_after));
+}
+
+bool OneTimeRead::keep_progress() {
+  const std::string& id = listing_.tables[read_->table].id;
+  if (read_->key.empty() || held_.contains(id)) return false;
+  failures_.erase(id);
+  return true;
+}
+
 void OneTimeRead::finish_table() {
+  emitter_.end_block();
   const std::string& id = listing_.tables[read_->table].id;
   context_.log(LogLevel::kInfo, fmt::format("the snapshot of {} is complete: {} rows", id, state_.rows));
   if (settings_.emits_markers())

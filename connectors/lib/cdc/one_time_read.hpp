@@ -49,6 +49,12 @@ class OneTimeRead {
     std::int64_t time_us = 0;
   };
 
+  // The keys of the rows in a block.
+  struct BlockKeys {
+    std::string text;
+    std::vector<std::size_t> bounds{0};  // of each value in `text`
+  };
+
   void restore(OneTimeState stored);
   void inspect();
   void connect();
@@ -58,6 +64,12 @@ class OneTimeRead {
   void step();
   void start_table(std::size_t index);
   void send_rows();
+  // Returns false if the row has completed a block.
+  [[nodiscard]] bool send_row(const Tuple& row);
+  void send_record(const Change& change);
+  void enqueue(Event&& event);
+  // Returns whether a new connection can continue after the last row. If so, the table's failures are forgotten.
+  [[nodiscard]] bool keep_progress();
   void finish_table();
   void fail_table(const Outcome& error);
   void leave_table();
@@ -73,12 +85,13 @@ class OneTimeRead {
   Emitter emitter_;
   StatusBoard board_{context_};
   Throttle throttle_{settings_.snapshot_rows_per_second};
-  OneTimeState state_;   // as of the last event read
+  OneTimeState state_;   // as of the last event in the outbox
   OneTimeState stored_;  // as of the last event in the log
   SnapshotView::Listing listing_;
   std::unique_ptr<SnapshotView> view_;
   std::deque<std::size_t> due_;  // indexes in the listing, starting with the current table
   std::optional<Read> read_;
+  BlockKeys block_keys_;                 // of the open block; none is open between polls
   std::map<std::string, Problem> held_;  // by id; not stored, so the next start tries again
   std::map<std::string, int> failures_;  // by id, since the last progress that a new connection keeps
   std::int64_t index_ = 0;

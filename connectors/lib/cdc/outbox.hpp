@@ -5,6 +5,8 @@
 #include <chrono>
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <string>
@@ -33,7 +35,10 @@ struct Event {
   std::int64_t timestamp_us = 0;
   Headers headers = {};  // in addition to the destination's
   Format format = Format::kJson;
+  std::uint32_t block_rows = 0;  // if not 0, `payload` is a row block that stands for this many events
 
+  // The events of a row block.
+  [[nodiscard]] std::vector<Event> expand() const;
   [[nodiscard]] std::size_t payload_bytes() const { return (prefix ? prefix->size() : 0) + (payload ? payload->size() : 0); }
 };
 
@@ -43,9 +48,14 @@ struct Event {
 template <typename State>
 class Outbox {
  public:
-  void push(Event event, State state) {
-    entries_.push_back({std::move(event), std::move(state)});
-    unsent_bytes_ += entries_.back().bytes();
+  // Returns the state after the given number of a block's rows.
+  using StateInBlock = std::function<State(std::uint32_t)>;
+
+  // A poll can end inside a row block. Without `in_block`, `state` must therefore hold after each of its rows.
+  void push(Event event, State state, StateInBlock in_block = {}) {
+    if (event.block_rows > 0 && !in_block) in_block = [state](std::uint32_t /*rows*/) { return state; };
+    entries_.push_back({std::move(event), std::move(state), std::move(in_block)});
+    unsent_.add(entries_.back());
   }
   // Stores `state` together with the last event, or on its own if that has been sent.
   void checkpoint(State state) {
@@ -64,7 +74,7 @@ class Outbox {
   [[nodiscard]] bool in_flight() const { return sent_ > 0; }
   [[nodiscard]] bool has_unsent() const { return sent_ < entries_.size(); }
   [[nodiscard]] bool fills(const PollRequest& request) const {
-    return entries_.size() - sent_ >= request.max_records || unsent_bytes_ >= request.max_bytes;
+    return unsent_.events >= request.max_records || unsent_.bytes >= request.max_bytes;
   }
 
   // Marks the stored state as `at_rest` once no event has been sent for `pause`. The next event then waits until a state without the
@@ -82,7 +92,7 @@ class Outbox {
     if (resting_ || waking_) {
       // None of these events has been sent, so the next instance can read them again.
       const auto first_event = std::ranges::find_if(entries_, &Entry::has_record);
-      for (auto entry = first_event; entry != entries_.end(); ++entry) unsent_bytes_ -= entry->bytes();
+      for (auto entry = first_event; entry != entries_.end(); ++entry) unsent_.remove(*entry);
       entries_.erase(first_event, entries_.end());
       waking_ = false;
     }
@@ -95,17 +105,26 @@ class Outbox {
     if (resting_ && std::ranges::any_of(entries_, &Entry::has_record)) {
       if (in_flight()) return;
       entries_.push_front({{}, *std::exchange(resting_, std::nullopt)});
+      unsent_.add(entries_.front());
       waking_ = true;
     }
     std::size_t end = sent_;
     const auto follows_barrier = [&] { return end > 0 && entries_[end - 1].is_barrier; };
-    while (end < (waking_ ? 1 : entries_.size()) && !follows_barrier() && append(entries_[end].event, writer)) ++end;
+    while (end < (waking_ ? 1 : entries_.size()) && !follows_barrier()) {
+      const std::uint32_t taken = append(entries_[end].event, writer);
+      if (taken < entries_[end].events()) {
+        if (taken > 0) expand_block(end);
+        end += taken;
+        break;
+      }
+      ++end;
+    }
     if (end == sent_) return;
     State state = entries_[end - 1].state;
     if constexpr (requires { state.at_rest; }) state.at_rest = resting_ || (stopping_ && end == entries_.size());
     writer.checkpoint(state.encode());
     batches_.push_back(end - sent_);
-    for (; sent_ < end; ++sent_) unsent_bytes_ -= entries_[sent_].bytes();
+    for (; sent_ < end; ++sent_) unsent_.remove(entries_[sent_]);
   }
 
   // Replaces send() in one poll. The batch has only `event` and no new state, and a nack drops it.
@@ -120,7 +139,7 @@ class Outbox {
   std::optional<State> settle(BatchResult result) {
     if (result == BatchResult::kNacked) {
       // The host nacks all later batches too before it polls again.
-      for (; sent_ > 0; --sent_) unsent_bytes_ += entries_[sent_ - 1].bytes();
+      for (; sent_ > 0; --sent_) unsent_.add(entries_[sent_ - 1]);
       batches_.clear();
       return std::nullopt;
     }
@@ -139,10 +158,41 @@ class Outbox {
   struct Entry {
     Event event;
     State state;
+    StateInBlock in_block = {};
     bool is_barrier = false;
+    [[nodiscard]] std::uint32_t events() const { return std::max(event.block_rows, 1U); }
     [[nodiscard]] std::size_t bytes() const { return event.payload_bytes(); }
     [[nodiscard]] bool has_record() const { return event.destination != nullptr; }
   };
+
+  struct Totals {
+    std::size_t events = 0;
+    std::size_t bytes = 0;
+
+    void add(const Entry& entry) {
+      events += entry.events();
+      bytes += entry.bytes();
+    }
+    void remove(const Entry& entry) {
+      events -= entry.events();
+      bytes -= entry.bytes();
+    }
+  };
+
+  // Replaces an unsent block with an entry for each row, so that a batch can end between them.
+  void expand_block(std::size_t index) {
+    const auto block = entries_.begin() + static_cast<std::ptrdiff_t>(index);
+    std::vector<Entry> rows;
+    rows.reserve(block->events());
+    for (Event& event : block->event.expand()) {
+      rows.push_back({std::move(event), block->in_block(static_cast<std::uint32_t>(rows.size() + 1))});
+      unsent_.add(rows.back());
+    }
+    rows.back().state = std::move(block->state);
+    rows.back().is_barrier = block->is_barrier;
+    unsent_.remove(*block);
+    entries_.insert(entries_.erase(block), std::make_move_iterator(rows.begin()), std::make_move_iterator(rows.end()));
+  }
 
   // The result is valid until the next call.
   std::optional<std::string_view> whole_payload(const Event& event) {
@@ -155,9 +205,12 @@ class Outbox {
     return joined_.append(*event.payload);
   }
 
-  bool append(const Event& event, SourceWriter& writer) {
-    if (!event.destination) return true;
+  // Returns the number of events that the poll took.
+  std::uint32_t append(const Event& event, SourceWriter& writer) {
+    if (!event.destination) return 1;
     sent_event_ = true;
+    if (event.block_rows > 0)
+      return writer.append_block({.bytes = *event.payload, .topic = event.destination->topic}, event.destination->route);
     headers_.clear();
     for (const auto& [name, value] : event.destination->headers) headers_.emplace_back(name, value);
     for (const auto& [name, value] : event.headers) headers_.emplace_back(name, value);
@@ -167,13 +220,13 @@ class Outbox {
                               .origin_timestamp_us = event.timestamp_us,
                               .format = event.format,
                               .topic = event.destination->topic};
-    return writer.append(record, event.destination->route) != AppendResult::kFull;
+    return writer.append(record, event.destination->route) == AppendResult::kFull ? 0 : 1;
   }
 
   std::deque<Entry> entries_;
   std::deque<std::size_t> batches_;  // number of entries in each unacknowledged batch
   std::size_t sent_ = 0;
-  std::size_t unsent_bytes_ = 0;
+  Totals unsent_;
   std::vector<Header> headers_;
   std::string joined_;  // starts with `joined_prefix_`
   std::shared_ptr<const std::string> joined_prefix_;

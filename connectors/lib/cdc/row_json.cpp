@@ -3,24 +3,26 @@
 
 #include <sluice/change/table_info.hpp>
 
+#include "connectors/lib/cdc/value_form.hpp"
+
 namespace sluice::cdc {
 namespace {
 
-constexpr std::size_t kDateLength = 10;
-
 void append_value(ColumnType type, std::string_view text, std::string& out) {
-  // False for NaN, infinity and dates BC.
-  const bool ordinary = !text.empty() && text.back() >= '0' && text.back() <= '9';
-  if (type == ColumnType::kBool) {
-    out += text == "t" ? "true" : "false";
-  } else if (ordinary && (type == ColumnType::kInteger || type == ColumnType::kFloat)) {
-    out += text;
-  } else if (ordinary && (type == ColumnType::kTimestamp || type == ColumnType::kTimestampTz) && text.find(' ') == kDateLength) {
-    const bool utc = text.ends_with("+00");
-    if (utc) text.remove_suffix(3);
-    out.append("\"").append(text.substr(0, kDateLength)).append("T").append(text.substr(kDateLength + 1)).append(utc ? "Z\"" : "\"");
-  } else {
-    append_json_string(text, out);
+  switch (form_of(type, text)) {
+    case ValueForm::kBoolean:
+      out += json_boolean(text);
+      break;
+    case ValueForm::kNumber:
+      out += text;
+      break;
+    case ValueForm::kTimestamp:
+      append_iso_timestamp(text, out += '"');
+      out += '"';
+      break;
+    case ValueForm::kString:
+      append_json_string(text, out);
+      break;
   }
 }
 

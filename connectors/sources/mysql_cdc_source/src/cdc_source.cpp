@@ -51,7 +51,7 @@ void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
   draining_ = draining_ && !progress_.outbox.empty();
   if (!draining_ && !progress_.finished && session_ && heartbeat_.take_turn()) return send_heartbeat(writer);
   try {
-    if (!draining_ && !progress_.finished) session_ ? session_->fill(request) : connect();
+    if (!draining_ && !progress_.finished) session_ ? session_->fill(request, writer.takes_blocks()) : connect();
   } catch (const std::exception&) {
     disconnect();
     throw;

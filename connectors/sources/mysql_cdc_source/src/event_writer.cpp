@@ -107,7 +107,9 @@ void EventWriter::emit(Layout& table, char op, const Stamp& stamp, const cdc::Ro
     if (state_.table(table.name)->is_empty) state_.update(table.name, [](TableState& t) { t.is_empty = false; });
     table.filled_revision = state_.capture->revision;
   }
-  emitter_.row(described(table, stamp), change_of(table, op, stamp, rows));
+  const cdc::EventTable& events = described(table, stamp);
+  const cdc::Change change = change_of(table, op, stamp, rows);
+  if (op != 'r' || !emitter_.begin_block(events, change)) emitter_.row(events, change);
 }
 
 void EventWriter::change(Layout& table, const cdc::Tuple* before, const cdc::Tuple* after, const Stamp& stamp) {
@@ -142,6 +144,11 @@ Stamp EventWriter::next_stamp() {
   ++last_stamp_.index;
   last_stamp_.time_us = parts_.context.wall_us();
   return last_stamp_;
+}
+
+void EventWriter::row(Layout& table, const cdc::Tuple& row) {
+  if (!emitter_.extend_block(row)) return emit(table, 'r', next_stamp(), {.after = &row});
+  ++last_stamp_.index;
 }
 
 void EventWriter::end_snapshot(Layout& table) {

@@ -35,7 +35,7 @@ class EventWriter {
  public:
   explicit EventWriter(const CaptureParts& parts);
 
-  void limit_records(std::uint64_t bytes_max) { emitter_.limit_records(bytes_max); }
+  void begin_poll(const PollRequest& request, bool takes_blocks) { emitter_.begin_poll(request, takes_blocks); }
   // Empty for the connector's own topic.
   [[nodiscard]] std::string topic(const TableName& name) const { return topic_of(parts_.settings, name); }
 
@@ -51,9 +51,11 @@ class EventWriter {
   void commit(const Stamp& stamp) { emitter_.commit(stamp.commit); }
   void resume_transaction() { emitter_.resume_transaction(); }
 
-  // These four are for use between transactions. The stamp follows every event so far, also those of earlier connections.
+  // These five are for use between transactions. The stamp follows every event so far, also those of earlier connections.
   [[nodiscard]] Stamp next_stamp();
-  void row(Layout& table, const cdc::Tuple& row) { emit(table, 'r', next_stamp(), {.after = &row}); }
+  // The rows of a table are collected in blocks. Call end_rows() before any other event, and before the state covers them.
+  void row(Layout& table, const cdc::Tuple& row);
+  void end_rows() { emitter_.end_block(); }
   void absent_row(Layout& table, const cdc::Tuple& key) { emit(table, 'd', next_stamp(), {.before = &key, .before_is_key = true}); }
   void end_snapshot(Layout& table);
 

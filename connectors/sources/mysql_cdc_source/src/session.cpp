@@ -138,8 +138,8 @@ void Session::start() {
   show_status();
 }
 
-void Session::fill(const PollRequest& request) {
-  events_.limit_records(request.max_record_bytes);
+void Session::fill(const PollRequest& request, bool takes_blocks) {
+  events_.begin_poll(request, takes_blocks);
   tracker_.begin_poll();
   const cdc::Outbox<State>& outbox = progress_.outbox;
   // Skipped changes never fill a batch.

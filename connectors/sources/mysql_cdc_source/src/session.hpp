@@ -17,7 +17,7 @@ class Session {
   void inspect();
   // Queues a checkpoint. The log must have it before `fill` is called.
   void start();
-  void fill(const PollRequest& request);
+  void fill(const PollRequest& request, bool takes_blocks);
   void show_status();
   // Returns a number that the stored State::confirmed reaches once the log has every transaction committed so far, provided that the calls
   // go on.

@@ -111,8 +111,8 @@ void CaptureSession::restart_stream() {
   start_stream();
 }
 
-void CaptureSession::fill(const PollRequest& request) {
-  events_.begin_poll(request.max_record_bytes);
+void CaptureSession::fill(const PollRequest& request, bool takes_blocks) {
+  events_.begin_poll(request, takes_blocks);
   const Position before = state_.position;
   try {
     if (!stream_) {

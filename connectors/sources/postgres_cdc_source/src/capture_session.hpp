@@ -30,7 +30,7 @@ class CaptureSession {
   // Sets up the publication and the slot, and queues a checkpoint. The log must have that before `fill` is called.
   CaptureSession(const CdcConfig& config, const Context& context, CaptureProgress& progress, CaptureStatus& status);
 
-  void fill(const PollRequest& request);
+  void fill(const PollRequest& request, bool takes_blocks);
   void on_stored();
   void show_status();
   // Makes the stream reach the present end of the WAL, and returns that LSN.

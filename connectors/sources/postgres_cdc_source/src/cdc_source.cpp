@@ -76,7 +76,7 @@ void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
       session_ = std::make_unique<CaptureSession>(config_, context_, progress_, status_);
       draining_ = true;
     } else if (reads) {
-      session_->fill(request);
+      session_->fill(request, writer.takes_blocks());
       lag_bytes_.set(static_cast<double>(session_->lag_bytes()));
     }
   } catch (const OutcomeError&) {

@@ -12,6 +12,7 @@
 namespace sluice::postgres {
 namespace {
 
+constexpr std::uint8_t kIndexesPerStamp = 2;
 constexpr auto kDebeziumSource = std::to_array<debezium::SourceField>({{"string", "schema"},
                                                                        {"string", "table"},
                                                                        {"int64", "txId", true},
@@ -192,8 +193,19 @@ void EventWriter::bulk(TableLayout& table, const cdc::BulkChange& change, const 
 Stamp EventWriter::next_stamp() {
   const std::uint64_t lsn = state_.position.lsn;
   if (last_stamp_.lsn != lsn - 1) last_stamp_ = {.lsn = lsn - 1, .index = state_.capture->epoch << 32U};
-  last_stamp_.index += 2;
+  last_stamp_.index += kIndexesPerStamp;
   return {.position = last_stamp_, .lsn = lsn, .time_us = context_.wall_us()};
+}
+
+void EventWriter::row(TableLayout& table, const Tuple& row) {
+  if (emitter_.extend_block(row)) {
+    last_stamp_.index += kIndexesPerStamp;
+    return;
+  }
+  const Stamp stamp = next_stamp();
+  const cdc::EventTable& events = described(table, stamp);
+  const cdc::Change change = change_of(table, 'r', stamp, {.after = &row});
+  if (!emitter_.begin_block(events, change, kIndexesPerStamp)) emitter_.row(events, change);
 }
 
 void EventWriter::end_snapshot(TableLayout& table) {

@@ -45,8 +45,8 @@ class EventWriter {
  public:
   EventWriter(const CdcConfig& config, const Context& context, CdcState& state, cdc::Outbox<CdcState>& outbox, Connection& catalog);
 
-  void begin_poll(std::uint64_t record_bytes_max) {
-    emitter_.limit_records(record_bytes_max);
+  void begin_poll(const PollRequest& request, bool takes_blocks) {
+    emitter_.begin_poll(request, takes_blocks);
     warned_.clear();
   }
   // Call before the layout's first change or row. It may query the catalog.
@@ -65,7 +65,9 @@ class EventWriter {
   // Follows every event so far, also those of earlier connections, and precedes the next transaction.
   [[nodiscard]] Stamp next_stamp();
   void begin_snapshot(TableLayout& table) { truncate(table, next_stamp()); }
-  void row(TableLayout& table, const Tuple& row) { emit(table, 'r', next_stamp(), {.after = &row}); }
+  // The rows of a table are collected in blocks. Call end_rows() before any other event, and before the state covers them.
+  void row(TableLayout& table, const Tuple& row);
+  void end_rows() { emitter_.end_block(); }
   void absent_row(TableLayout& table, const Tuple& key) { emit(table, 'd', next_stamp(), {.before = &key, .before_is_key = true}); }
   void end_snapshot(TableLayout& table);
 

@@ -128,6 +128,7 @@ bool Snapshots::step(Location location) {
 }
 
 void Snapshots::fail(const Outcome& error) {
+  events_.end_rows();
   const TableName name = read_->table->name;
   History& history = history_[name];
   if (history.failures > 0) parts_.context.log(LogLevel::kWarn, fmt::format("cannot read table {}: {}", name.sql(), error.text));
@@ -304,6 +305,7 @@ void Snapshots::send_chunk(Read& read) {
     tracker_.keys().observe(read.layout, values);
     events_.row(read.layout, values);
   }
+  events_.end_rows();
   state_.update(known->name, [&](TableState& t) {
     t.keys.erase(t.keys.begin(), t.keys.begin() + static_cast<std::ptrdiff_t>(read.keys));
     t.cursor = read.last;
@@ -327,6 +329,7 @@ bool Snapshots::send_block(Read& read) {
     tracker_.keys().observe(read.layout, values);
     events_.row(read.layout, values);
   }
+  events_.end_rows();
   state_.update(read.table->name, [&](TableState& t) { t.rows += count; });
   // The stream pauses during this read, so the next one waits instead.
   throttle_.count(count, parts_.context.monotonic_ns());

@@ -27,13 +27,13 @@ class RowBlock {
 
  private:
   struct Stored {
-    std::size_t end;
-    cdc::Cell::Kind kind;
+    std::size_t end : 56;
+    cdc::Cell::Kind kind : 8;
   };
 
-  void add_value(std::string_view escaped);
+  void end_cell(std::size_t end, cdc::Cell::Kind kind) { cells_.push_back({.end = end & (SIZE_MAX >> 8U), .kind = kind}); }
 
-  std::string text_;
+  std::string text_;  // a separator follows each cell, so that a line without escapes is copied in one piece
   std::vector<Stored> cells_;
   std::size_t rows_ = 0;
 };

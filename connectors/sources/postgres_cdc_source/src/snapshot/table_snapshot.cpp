@@ -195,6 +195,7 @@ void TableSnapshot::send_range(const Chunk& chunk) {
     // The change that made a row unknown has also queued its key.
     if (overlay.update(row) == Overlaid::kCurrent) parts_.events.row(layout_, row);
   }
+  parts_.events.end_rows();
   parts_.throttle.count(static_cast<std::int64_t>(block.size()), parts_.context.monotonic_ns());
   if (block.size() > 0) {
     const auto configured = static_cast<std::size_t>(parts_.config.snapshot_chunk_rows);
@@ -232,6 +233,7 @@ void TableSnapshot::send_keys(const Chunk& chunk) {
     if (result == Overlaid::kCurrent) parts_.events.row(layout_, row);
     if (result == Overlaid::kUnknown) unknown.push_back(key_of(row, key_));
   }
+  parts_.events.end_rows();
   parts_.state.update(oid_, [&](TableState& t) {
     t.keys.erase(t.keys.begin(), t.keys.begin() + std::ssize(chunk.keys));
     t.keys.insert(t.keys.end(), unknown.begin(), unknown.end());
@@ -253,6 +255,7 @@ TableSnapshot::Progress TableSnapshot::step_keyless() {
     block.read(i, row);
     parts_.events.row(layout_, row);
   }
+  parts_.events.end_rows();
   if (!pauses_stream()) parts_.throttle.count(static_cast<std::int64_t>(block.size()), parts_.context.monotonic_ns());
   parts_.state.update(oid_, [&](TableState& t) { t.rows += block.size(); });
   if (!last) return Progress::kSent;
