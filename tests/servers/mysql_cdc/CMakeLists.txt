@@ -9,7 +9,7 @@ function(mysql_cdc_tests flavor)
 endfunction()
 
 mysql_cdc_tests(mariadb kills_test random_migrations stream_test tables_test values_test access_test columns_test health_test
-                stock_test routine_test percona_test random_cascades verify_test cutover_test snapshot_only_test)
+                stock_test routine_test percona_test random_cascades verify_test cutover_test snapshot_only_test snapshot_blocks_test)
 mysql_cdc_tests(8.4 kills_test stream_test reported_test access_test columns_test health_test stock_test routine_test cascades_test verify_test
                 cutover_test snapshot_only_test)
 mysql_cdc_tests(9 random_migrations tables_test values_test)
