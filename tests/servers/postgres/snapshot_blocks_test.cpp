@@ -73,7 +73,8 @@ class SnapshotBlocks : public ::testing::Test {
   // The key's cells differ from its stored text, and the long rows are records between blocks.
   Client db_ = fresh_database(R"(
       CREATE TABLE t (name text, v text, at timestamptz, PRIMARY KEY (at, name));
-      INSERT INTO t SELECT E'"\t' || n, CASE WHEN n % 211 = 0 THEN repeat('x', 6000) END, to_timestamp(n / 3) FROM generate_series(1, 2000) n)");
+      INSERT INTO t SELECT E'"\t' || n, CASE WHEN n % 211 = 0 THEN repeat('x', 6000) END, to_timestamp(n / 3)
+      FROM generate_series(1, 2000) n)");
   std::mt19937_64 random_{seed()};
   std::optional<testing::SourceOf<CdcSource>> source_;
   Lines expected_;

@@ -106,7 +106,7 @@ class Blocks(BlockCases, MirrorCase):
             ALTER TABLE items REPLICA IDENTITY FULL; INSERT INTO items VALUES {random_rows(columns.values(), chance)}""")
 
     def invalid_text(self, script, row):
-        return self.job(rf"{script}; UPDATE items SET v = E'\xff' WHERE id = {row}", source_options="ENCODING SQL_ASCII LOCALE 'C' TEMPLATE template0")
+        return self.job(rf"{script}; UPDATE items SET v = E'\xff' WHERE id = {row}", source_options="ENCODING SQL_ASCII LOCALE 'C'")
 
 
 if __name__ == "__main__":
