@@ -79,13 +79,15 @@ class CsvDecoder final : public Decoder {
     using enum CsvRows::Step;
     if (row_ == kBadRow && !options_.csv.keep_bad_rows) stop(rows_.problem());
     if ((row_ == kRow || row_ == kBadRow) && !rows_.is_surveying()) {
-      const Record record{.text = rows_.text(),
+      const bool as_cells = row_ == kRow && consumer.takes_cells();
+      const Record record{.text = as_cells ? std::string_view() : rows_.text(),
                           .end_offset = line_end_,
                           .partial = partial,
                           .continued = input_.mid_line(),
                           .json = row_ == kRow,
                           .csv_error = rows_.problem(),
-                          .table_schema = row_ == kRow ? rows_.description() : std::string_view()};
+                          .table_schema = row_ == kRow ? rows_.description() : std::string_view(),
+                          .csv_row = as_cells ? &rows_ : nullptr};
       if (!consumer.consume(record)) return Step::kFull;
     }
     if (row_ != kPending) {

@@ -49,8 +49,13 @@ CsvRows::CsvRows(const CsvOptions& options, CsvTable* table)
   names_ = options.columns;
   if (table != nullptr) table->set_header(names_);
   prepare_members();
-  delimiter_ = delimiters_.front();
-  parser_.emplace(dialect(delimiter_));
+  set_dialect(delimiters_.front(), /*padded=*/false);
+}
+
+void CsvRows::set_dialect(char delimiter, bool padded) {
+  delimiter_ = delimiter;
+  parser_.emplace(dialect(delimiter, padded));
+  scanner_ = CsvScanner(dialect(delimiter, padded));
 }
 
 CsvDialect CsvRows::dialect(char delimiter, bool padded) const {
@@ -67,15 +72,19 @@ CsvRows::Step CsvRows::add_line(std::string_view line, bool crlf) {
     row_.append("\n").append(line);
   } else {
     row_.assign(line);
+    kept_returns_ = 0;
   }
   if (!has_header()) {
     keeps_crlf_ = !crlf;
     return find_header();
   }
-  if (!open_ && split_simple_row()) return convert();
+  if (!open_ && scanner_.split(row_, cells_)) return convert();
   const CsvParser::Row row = parser_->parse(line);
   open_ = row == CsvParser::Row::kOpenQuote;
-  if (open_ && crlf && keeps_crlf_) parser_->keep_return();
+  if (open_ && crlf && keeps_crlf_) {
+    parser_->keep_return();
+    ++kept_returns_;
+  }
   if (open_) return Step::kPending;
   if (parser_->has_too_many_fields()) return reject("has more fields than the limit of 16384");
   if (row == CsvParser::Row::kMalformed) return reject(fmt::format("has a misplaced quote{}", kQuoteAdvice));
@@ -86,34 +95,6 @@ CsvRows::Step CsvRows::add_line(std::string_view line, bool crlf) {
   cells_.clear();
   for (const std::string& field : parser_->fields()) cells_.push_back({.text = field, .is_null = parser_->is_null(cells_.size())});
   return convert();
-}
-
-// Splits a row whose cells need no decoding, without copying them. Returns false for any other row, which the parser then reads.
-bool CsvRows::split_simple_row() {
-  if (padded_ || !options_.escape.empty() || row_.empty()) return false;
-  const std::string_view row = row_;
-  const bool quoting = options_.quoting != Quoting::kNone;
-  cells_.clear();
-  for (std::size_t start = 0; cells_.size() < CsvParser::kFieldsMax;) {
-    // Filling the cell in place is measurably faster than copying one.
-    CsvCell& cell = cells_.emplace_back();
-    std::size_t end = 0;
-    if (quoting && start < row.size() && row[start] == '"') {
-      end = row.find('"', start + 1);
-      if (end == std::string_view::npos) return false;
-      ++end;
-      if (end < row.size() && row[end] != delimiter_) return false;
-      cell.text = row.substr(start + 1, end - start - 2);
-    } else {
-      end = std::min(row.find(delimiter_, start), row.size());
-      const std::string_view text = row.substr(start, end - start);
-      cell.text = text;
-      for (const std::string& marker : null_values_) cell.is_null = cell.is_null || marker == text;
-    }
-    if (end == row.size()) return true;
-    start = end + 1;
-  }
-  return false;
 }
 
 // Databases separate with tabs or vertical bars without quoting. A cell that starts with a quote then swallows the rows up to the next
@@ -182,9 +163,7 @@ CsvRows::Step CsvRows::find_header() {
     throw CsvError(fmt::format("line {} may be the header, or a value with a comma in a single column; set csv.header_line", lines_));
   }
   if (padded && options_.header_line == 0) padded_delimiter_ = {delimiter, ' '};
-  padded_ = padded;
-  delimiter_ = delimiter;
-  parser_.emplace(dialect(delimiter, padded));
+  set_dialect(delimiter, padded);
   if (parser_->parse(row_) != CsvParser::Row::kComplete) throw CsvError(fmt::format("the header in line {} has an open quote", lines_));
   set_header(parser_->fields());
   return Step::kSkip;
@@ -270,27 +249,38 @@ CsvRows::Step CsvRows::convert() {
     return reject(fmt::format("has {} fields, but the header in line {} has {}; if that line is not the header, set csv.header_line",
                               cells_.size(), lines_, names_.size()));
   }
-  if (row_.find(padded_delimiter_) == std::string::npos && has_filled(std::span(cells_).subspan(1))) {
+  if (!padded_delimiter_.empty() && row_.find(padded_delimiter_) == std::string::npos && has_filled(std::span(cells_).subspan(1))) {
     return reject(fmt::format("has no spaces after its delimiters, unlike line {}, which may be a title; set csv.header_line", lines_));
   }
   if (table_ != nullptr) table_->add_row(names_, std::span(cells_).first(names_.size()));
-  if (!is_surveying()) write_json();
   return Step::kRow;
 }
 
-void CsvRows::write_json() {
+inline blocks::Cell CsvRows::json_cell(std::size_t index) const {
+  const CsvCell& cell = cells_[index];
+  if (table_ != nullptr) return table_->column(index).json_cell(cell);
+  return cell.is_null ? blocks::Cell{} : blocks::Cell{blocks::CellKind::kQuoted, cell.text};
+}
+
+void CsvRows::add_cells(blocks::Builder& builder) const {
+  for (std::size_t i = 0, count = names_.size(); i < count; ++i) {
+    const blocks::Cell cell = json_cell(i);
+    builder.add(i, cell.kind, cell.text);
+  }
+}
+
+std::string_view CsvRows::text() {
+  if (!problem_.empty()) return row_;
   json_ = '{';
   for (std::size_t i = 0; i < names_.size(); ++i) {
     json_ += members_[i];
-    if (table_ != nullptr) {
-      table_->column(i).append_json(cells_[i], json_);
-    } else if (cells_[i].is_null) {
-      json_ += "null";
+    if (const blocks::Cell cell = json_cell(i); cell.kind == blocks::CellKind::kQuoted) {
+      append_json_string(cell.text, json_);
     } else {
-      append_json_string(cells_[i].text, json_);
+      json_ += cell.kind == blocks::CellKind::kNull ? "null" : cell.text;
     }
   }
-  json_ += '}';
+  return json_ += '}';
 }
 
 CsvRows::Step CsvRows::abandon_row() {

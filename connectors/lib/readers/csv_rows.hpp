@@ -7,8 +7,10 @@
 #include <string_view>
 #include <vector>
 
+#include <sluice/blocks/builder.hpp>
 #include <sluice/csv_parser.hpp>
 
+#include "connectors/lib/readers/csv_scanner.hpp"
 #include "connectors/lib/readers/csv_table.hpp"
 #include "connectors/lib/readers/reader.hpp"
 
@@ -45,7 +47,11 @@ class CsvRows {
   [[nodiscard]] std::uint64_t last_title_line() const { return last_title_line_; }
   [[nodiscard]] std::size_t open_row_bytes() const { return open_ ? row_.size() : 0; }
   // After kRow, the JSON object. After kBadRow, the row as it was written.
-  [[nodiscard]] std::string_view text() const { return problem_.empty() ? json_ : row_; }
+  [[nodiscard]] std::string_view text();
+  // After kRow, adds one cell for each of names(). They expand to text(), and have at most row_bytes() of text.
+  void add_cells(blocks::Builder& builder) const;
+  [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
+  [[nodiscard]] std::size_t row_bytes() const { return row_.size() + kept_returns_; }
   // After kRow, the value of cdc::kTableSchemaHeader. Empty without a table.
   [[nodiscard]] std::string_view description() const { return table_ != nullptr ? table_->description(names_) : std::string_view(); }
   [[nodiscard]] bool is_surveying() const { return table_ != nullptr && table_->is_surveying; }
@@ -56,14 +62,14 @@ class CsvRows {
   [[nodiscard]] CsvDialect dialect(char delimiter, bool padded = false) const;
   [[nodiscard]] bool is_empty_row() const;
   [[nodiscard]] bool is_repeated_header() const;
-  [[nodiscard]] bool split_simple_row();
   [[nodiscard]] bool may_be_several_rows() const;
+  void set_dialect(char delimiter, bool padded);
   void skip_title();
   void set_header(const std::vector<std::string>& cells);
   void rename_duplicates();
   void prepare_members();
   [[nodiscard]] Step convert();
-  void write_json();
+  [[nodiscard]] blocks::Cell json_cell(std::size_t index) const;
   [[nodiscard]] Step reject(std::string problem);
 
   const CsvOptions& options_;
@@ -72,18 +78,19 @@ class CsvRows {
   std::string delimiters_;  // the candidates
   char delimiter_ = ',';
   std::optional<CsvParser> parser_;
+  CsvScanner scanner_;
   std::vector<std::string> header_cells_;
   std::vector<std::string> names_;
   std::vector<std::string> members_;  // the JSON before each value
-  std::vector<CsvCell> cells_;        // point into row_ or the parser
+  std::vector<CsvCell> cells_;        // point into row_, the scanner or the parser
   std::string row_;
+  std::size_t kept_returns_ = 0;  // in the cells, but not in row_
   std::string json_;
   std::string problem_;
   std::uint64_t lines_ = 0;
   std::uint32_t lines_searched_ = 0;
   bool open_ = false;
   bool keeps_crlf_ = true;  // inside cells; false if the header shows that CRLF is the file's line end
-  bool padded_ = false;
   std::uint64_t last_title_line_ = 0;
   bool title_has_comma_ = false;
   std::string padded_delimiter_;  // set if a detected header has a space after each delimiter

@@ -64,6 +64,7 @@ void CsvTable::add_row(std::span<const std::string> names, std::span<const CsvCe
   if (is_surveying && is_at_open_end) return;
   for (std::size_t i = 0; i < cells.size(); ++i) {
     CsvColumns::Entry& entry = *entries_[i];
+    if (entry.column.kind() == TypeKind::kString) continue;
     const CsvColumn before = entry.column;
     if (entry.column.add(cells[i])) {
       ++columns_.version_;

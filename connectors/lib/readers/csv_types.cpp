@@ -3,12 +3,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdlib>
+#include <chrono>
 #include <optional>
 #include <utility>
-
-#include <sluice/json_document.hpp>
-#include <sluice/values/times.hpp>
 
 namespace sluice::readers {
 namespace {
@@ -28,30 +25,69 @@ struct PlainNumber {
   bool is_int64 = false;
 };
 
+// Each cell is classified in both passes. These functions only check its spelling, which is several times faster than parsing its value.
+
+unsigned csv_digit(char c) {
+  return static_cast<unsigned char>(c) - unsigned{'0'};
+}
+
+std::size_t end_of_csv_digits(std::string_view text, std::size_t at) {
+  while (at < text.size() && csv_digit(text[at]) <= 9) ++at;
+  return at;
+}
+
+// Returns 100 unless both characters are digits.
+unsigned two_csv_digits(std::string_view text, std::size_t at) {
+  const unsigned tens = csv_digit(text[at]);
+  const unsigned ones = csv_digit(text[at + 1]);
+  return tens <= 9 && ones <= 9 ? tens * 10 + ones : 100;
+}
+
 // Accepts only the spellings that a database prints back unchanged, so not 007, +1, .5, 1e5 or -0.
 std::optional<PlainNumber> read_plain_number(std::string_view text) {
-  constexpr std::size_t kInt64Digits = 19;
-  const auto number = values::split_number(text, values::NumberSyntax::kJson);
-  if (!number || number->written_exponent || (number->negative && number->count == 0)) return std::nullopt;
-  const auto whole = static_cast<std::size_t>(std::max<std::int64_t>(number->whole_digits(), 1));
-  const auto scale = static_cast<std::size_t>(number->written_scale);
-  const bool is_int64 = scale == 0 && (whole < kInt64Digits || values::parse_integer(text.substr(number->negative ? 1 : 0)));
-  return PlainNumber{.whole_digits = whole, .scale = scale, .is_int64 = is_int64};
+  constexpr std::string_view kInt64Max = "9223372036854775807";
+  const bool negative = text.starts_with('-');
+  if (negative) text.remove_prefix(1);
+  const std::size_t whole = end_of_csv_digits(text, 0);
+  if (whole == 0) return std::nullopt;
+  if (text[0] == '0' && (whole > 1 || (negative && text.find_first_not_of("0.") == std::string_view::npos))) return std::nullopt;
+  if (whole == text.size())
+    return PlainNumber{.whole_digits = whole, .is_int64 = whole < kInt64Max.size() || (whole == kInt64Max.size() && text <= kInt64Max)};
+  if (text[whole] != '.' || whole + 1 == text.size() || end_of_csv_digits(text, whole + 1) < text.size()) return std::nullopt;
+  return PlainNumber{.whole_digits = whole, .scale = text.size() - whole - 1};
+}
+
+bool starts_with_csv_date(std::string_view text) {
+  if (text.size() < 10 || text[4] != '-' || text[7] != '-') return false;
+  const unsigned century = two_csv_digits(text, 0);
+  const unsigned year = two_csv_digits(text, 2);
+  const std::chrono::year_month_day date(std::chrono::year(static_cast<int>(century * 100 + year)),
+                                         std::chrono::month(two_csv_digits(text, 5)), std::chrono::day(two_csv_digits(text, 8)));
+  return century <= 99 && year <= 99 && century + year > 0 && date.ok();
+}
+
+// Z, +01, +0130 or +01:30.
+bool is_csv_offset(std::string_view text) {
+  if (text.size() < 3) return text == "Z";
+  if ((text[0] != '+' && text[0] != '-') || two_csv_digits(text, 1) > kCsvOffsetHoursMax) return false;
+  return text.size() == 3 || (text.size() == (text[3] == ':' ? 6U : 5U) && two_csv_digits(text, text.size() - 2) <= 59);
 }
 
 // kString unless the text is an ISO 8601 date of the years 1 to 9999, or a timestamp with seconds and at most microseconds.
 TypeKind kind_of_time(std::string_view text) {
   constexpr std::size_t kSecondsEnd = 19;
-  constexpr std::size_t kOffsetSizeMax = 6;
-  if (text.size() < 10 || text[4] != '-' || text.starts_with("0000") || text.back() == 'C' || text.back() == 'z') return TypeKind::kString;
-  const auto moment = values::parse_moment(text);
-  if (!moment) return TypeKind::kString;
-  if (!moment->has_clock) return TypeKind::kDate;
-  if (text.size() < kSecondsEnd || text[10] == 't' || text[16] != ':' || text.substr(11, 2) == "24") return TypeKind::kString;
-  const std::size_t zone = moment->offset ? text.find_last_of("Z+-") : text.size();
-  if (zone > kSecondsEnd + 1 + kCsvSecondDigits || text.size() - zone > kOffsetSizeMax) return TypeKind::kString;
-  if (!moment->offset) return TypeKind::kTimestamp;
-  return std::abs(*moment->offset) / 3600 <= kCsvOffsetHoursMax ? TypeKind::kTimestampTz : TypeKind::kString;
+  if (!starts_with_csv_date(text)) return TypeKind::kString;
+  if (text.size() == 10) return TypeKind::kDate;
+  if (text.size() < kSecondsEnd || (text[10] != 'T' && text[10] != ' ') || text[13] != ':' || text[16] != ':') return TypeKind::kString;
+  if (two_csv_digits(text, 11) > 23 || two_csv_digits(text, 14) > 59 || two_csv_digits(text, 17) > 59) return TypeKind::kString;
+  text.remove_prefix(kSecondsEnd);
+  if (text.starts_with('.')) {
+    const std::size_t end = end_of_csv_digits(text, 1);
+    if (end == 1 || end > 1 + kCsvSecondDigits) return TypeKind::kString;
+    text.remove_prefix(end);
+  }
+  if (text.empty()) return TypeKind::kTimestamp;
+  return is_csv_offset(text) ? TypeKind::kTimestampTz : TypeKind::kString;
 }
 
 bool is_boolean_word(std::string_view text) {
@@ -88,22 +124,6 @@ bool CsvColumn::add(const CsvCell& cell) {
     kind_ = widened_by(cell.text);
   }
   return kind_ != kind || scale_ != scale;
-}
-
-void CsvColumn::append_json(const CsvCell& cell, std::string& out) const {
-  if (cell.is_null || (cell.text.empty() && kind_ != TypeKind::kString)) {
-    out += "null";
-  } else if (kind_ == TypeKind::kInt64 || kind_ == TypeKind::kDecimal) {
-    out += cell.text;
-  } else if (kind_ == TypeKind::kBool) {
-    out += cell.text.size() == 4 ? "true" : "false";
-  } else if (kind_ == TypeKind::kString) {
-    append_json_string(cell.text, out);
-  } else {
-    out += '"';
-    out += cell.text;
-    out += '"';
-  }
 }
 
 Type CsvColumn::type() const {

@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include <sluice/blocks/block.hpp>
 #include <sluice/change/type.hpp>
 
 namespace sluice::readers {
@@ -20,7 +21,12 @@ class CsvColumn {
   // Returns true if type() has changed.
   bool add(const CsvCell& cell);
   // `cell` must have been added.
-  void append_json(const CsvCell& cell, std::string& out) const;
+  [[nodiscard]] blocks::Cell json_cell(const CsvCell& cell) const {
+    using enum blocks::CellKind;
+    if (cell.is_null || (cell.text.empty() && kind_ != TypeKind::kString)) return {};
+    if (kind_ == TypeKind::kBool) return {kBare, {cell.text.size() == 4 ? "true" : "false", cell.text.size()}};
+    return {kind_ == TypeKind::kInt64 || kind_ == TypeKind::kDecimal ? kBare : kQuoted, cell.text};
+  }
   [[nodiscard]] Type type() const;
   [[nodiscard]] TypeKind kind() const { return kind_; }
   // The stored form. Any number unpacks to a valid column.

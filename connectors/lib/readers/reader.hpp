@@ -73,6 +73,8 @@ struct Position {
 // In an unfinished Parquet file it is 0.
 [[nodiscard]] std::uint64_t resume_offset(const Position& position);
 
+class CsvRows;
+
 struct Record {
   std::string_view text = {};
   std::uint64_t end_offset = 0;
@@ -82,6 +84,7 @@ struct Record {
   bool json = false;
   std::string_view csv_error = {};
   std::string_view table_schema = {};  // the value of cdc::kTableSchemaHeader, if the file knows its types
+  CsvRows* csv_row = nullptr;          // replaces `text` if the consumer takes_cells()
 };
 
 class Consumer {
@@ -89,6 +92,7 @@ class Consumer {
   virtual ~Consumer() = default;
   // Returns false if the batch is full. The record is then offered again.
   [[nodiscard]] virtual bool consume(const Record& record) = 0;
+  [[nodiscard]] virtual bool takes_cells() const { return false; }
   virtual void line_skipped() {}
   virtual void warn(std::string_view /*text*/) {}
 };

@@ -19,12 +19,13 @@ constexpr int kOverrunRounds = 3;
 
 }  // namespace
 
-FileReader::FileReader(std::string folder, FileSetOptions options, const SourceState& positions, Context& context, SharedWatch& watch)
+FileReader::FileReader(std::string folder, FileSetOptions options, const SourceState& positions, Context& context, SharedWatch& watch,
+                       BlockWriter& blocks)
     : folder_(std::move(folder)),
       context_(context),
       watch_(watch),
       files_(std::move(options), positions, context),
-      batches_(files_, context) {
+      batches_(files_, blocks, context) {
   watch_.set_finished(folder_, false);
   look_for_files();
 }

@@ -17,7 +17,8 @@ namespace sluice::file_source {
 class FileReader final : public SplitReader {
  public:
   // `folder` is empty if the reader has all files.
-  FileReader(std::string folder, FileSetOptions options, const SourceState& positions, Context& context, SharedWatch& watch);
+  FileReader(std::string folder, FileSetOptions options, const SourceState& positions, Context& context, SharedWatch& watch,
+             BlockWriter& blocks);
   ~FileReader() override;
 
   void poll(const PollRequest& request, SourceWriter& writer) override;

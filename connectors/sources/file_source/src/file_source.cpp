@@ -215,7 +215,7 @@ std::unique_ptr<SplitReader> FileSource::read_split(const Split& split) {
   }
   // A folder that was never read by itself goes on where all files together were.
   return std::make_unique<FileReader>(std::move(folder), std::move(options), split.state ? read_state(*split.state) : before_, context_,
-                                      watch_);
+                                      watch_, blocks_);
 }
 
 void FileSource::idle(std::uint64_t wait_until_ns) {

@@ -18,6 +18,7 @@
 
 #include "all_folders.hpp"
 #include "file_set.hpp"
+#include "reading/block_writer.hpp"
 #include "shared_watch.hpp"
 
 namespace sluice::file_source {
@@ -81,6 +82,7 @@ class FileSource final : public SplitSource {
   Context& context_;
   AllFolders all_;
   SharedWatch watch_;
+  BlockWriter blocks_;
   std::stop_callback<std::function<void()>> on_cancel_;
   SourceState before_;  // from when all files were one whole
   Folders folders_;

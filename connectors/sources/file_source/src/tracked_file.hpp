@@ -72,6 +72,9 @@ class TrackedFile {
   void verify();
   void retry();
   void retire();
+  // After the host has refused a part of a block, the file yields only records. Rereading it for each block would be slow.
+  void avoid_blocks() { avoids_blocks_ = true; }
+  [[nodiscard]] bool avoids_blocks() const { return avoids_blocks_; }
 
   // A pattern matches the file under this name.
   void set_path(const std::string& path, const Now& now);
@@ -139,6 +142,7 @@ class TrackedFile {
   State state_ = State::kReadable;
   bool matched_;
   bool renamed_ = false;
+  bool avoids_blocks_ = false;
   bool stopped_ = false;  // has not changed since bad_content_ was found
   bool unread_ = true;
   bool read_after_growth_ = false;  // the last scan reached the end, and has_stopped_growing() was true

@@ -9,6 +9,8 @@
 #include <sluice/change/headers.hpp>
 #include <sluice/utf8.hpp>
 
+#include "connectors/lib/readers/csv_rows.hpp"
+
 namespace sluice::file_source {
 namespace {
 
@@ -29,16 +31,33 @@ std::int32_t partition_of(const std::string& key, std::uint32_t partitions) {
   throw ConnectorError("file.line_too_long", text, {.hint = hint});
 }
 
+// Moves a rewound file past the records that the host has taken.
+void skip_records(TrackedFile& file, std::uint32_t count, const Now& now) {
+  struct Skipper final : readers::Consumer {
+    std::uint32_t left = 0;
+    bool consume(const readers::Record& /*record*/) override {
+      if (left == 0) return false;
+      --left;
+      return true;
+    }
+  } skipper;
+  skipper.left = count;
+  for (bool more = true; more && skipper.left > 0;) more = file.read(now, skipper) == ScanResult::kMore && !file.needs_survey();
+  if (skipper.left > 0) throw ConnectorError("file.unreadable", fmt::format("{} changed while it was read", file.path()));
+}
+
 }  // namespace
 
-BatchReader::BatchReader(FileSet& files, const Context& context)
+BatchReader::BatchReader(FileSet& files, BlockWriter& blocks, const Context& context)
     : files_(files),
+      blocks_(blocks),
       context_(context),
       cut_lines_(context.counter("cut_lines_total", "Lines truncated to max_line_bytes")),
       skipped_lines_(context.counter("skipped_lines_total", "Lines skipped because they exceed max_line_bytes")) {}
 
 BatchReader::Result BatchReader::fill(const PollRequest& request, SourceWriter& writer, const Now& now) {
   writer_ = &writer;
+  blocks_.begin_poll(request, writer);
   Undo undo;
   try {
     if (!survey_files(now)) return {.more = true};
@@ -52,7 +71,7 @@ BatchReader::Result BatchReader::fill(const PollRequest& request, SourceWriter& 
     return result;
   } catch (...) {
     // The host drops the records of a failed poll. Without records, only skipped lines were passed.
-    if (writer.handed_out() > 0) rewind(undo);
+    if (writer.handed_out() > 0 || blocks_.has_added_rows()) rewind(undo);
     throw;
   }
 }
@@ -91,9 +110,7 @@ BatchReader::Result BatchReader::read_round(const PollRequest& request, const No
     }
     route_.partition = partition;
     const Point before = file->position().point;
-    undo.emplace_back(file, before);
-    if (const TrackedFilePtr successor = file->successor()) undo.emplace_back(successor, successor->position().point);
-    const ScanResult scanned = read_file(file, now);
+    const ScanResult scanned = read_file(file, now, undo);
     // The next round starts after this batch's first file, so that files of other partitions get their turn.
     // A file keeps its turn within an Avro block, which it would otherwise decode again for every batch.
     const bool within_block = scanned == ScanResult::kFull && !file->is_line_based() && file->position().point.offset == before.offset;
@@ -117,12 +134,25 @@ bool BatchReader::is_blocked(const TrackedFilePtr& file) const {
   return other && other != file && other->is_decompressing();
 }
 
-ScanResult BatchReader::read_file(const TrackedFilePtr& file, const Now& now) {
+ScanResult BatchReader::read_file(const TrackedFilePtr& file, const Now& now, Undo& undo) {
   context_.throw_if_cancelled();
+  const std::size_t first_undo = undo.size();
+  undo.emplace_back(file, file->position().point);
+  if (const TrackedFilePtr successor = file->successor()) undo.emplace_back(successor, successor->position().point);
   file_ = file.get();
   headers_.assign(1, Header("file.path", file->path()));
   const bool was_open = file->content().is_open();
-  const ScanResult result = file->read(now, *this);
+  if (file->avoids_blocks()) blocks_.deactivate();
+  if (blocks_.is_active()) blocks_.begin_file(envelope(), route_);
+  const std::uint32_t taken_before = writer_->handed_out();
+  ScanResult result = file->read(now, *this);
+  if (!blocks_.flush()) {
+    for (const auto& [moved, point] : std::span(undo).subspan(first_undo)) moved->rewind(point);
+    file->avoid_blocks();
+    file->retry();  // a bad row may follow the refused ones
+    skip_records(*file, writer_->handed_out() - taken_before, now);
+    result = ScanResult::kFull;
+  }
   if (!was_open) files_.open_files().add(file, now);
   if (file->content().is_compressed()) last_compressed_ = file;
   if (result == ScanResult::kFull) {
@@ -133,6 +163,18 @@ ScanResult BatchReader::read_file(const TrackedFilePtr& file, const Now& now) {
 }
 
 bool BatchReader::consume(const readers::Record& record) {
+  const BlockWriter::Added added = blocks_.is_active() ? blocks_.add(record) : BlockWriter::Added::kNeedsRecord;
+  return added == BlockWriter::Added::kNeedsRecord ? append_record(record) : added == BlockWriter::Added::kYes;
+}
+
+SourceRecord BatchReader::envelope() const {
+  const bool has_metadata = files_.options().include_metadata;
+  return {.key = has_metadata ? std::optional<std::string_view>(file_->key()) : std::nullopt,
+          .headers = std::span(headers_).subspan(has_metadata ? 0 : 1),
+          .origin_timestamp_us = files_.options().include_timestamp ? context_.wall_us() : 0};
+}
+
+bool BatchReader::append_record(const readers::Record& record) {
   std::string uncut_bytes;
   if (record.uncut_bytes > 0) {
     uncut_bytes = std::to_string(record.uncut_bytes);
@@ -142,14 +184,11 @@ bool BatchReader::consume(const readers::Record& record) {
   if (record.continued) headers_.emplace_back("file.continued", "true");
   if (!record.csv_error.empty()) headers_.emplace_back("file.csv_error", record.csv_error);
   if (!record.table_schema.empty()) headers_.emplace_back(cdc::kTableSchemaHeader, record.table_schema);
-  Format format = Format::kJson;
-  if (!record.json) format = is_utf8(record.text) ? Format::kText : Format::kRaw;
-  const bool has_metadata = files_.options().include_metadata;
-  const auto key = has_metadata ? std::optional<std::string_view>(file_->key()) : std::nullopt;
-  const std::span<const Header> headers = std::span(headers_).subspan(has_metadata ? 0 : 1);
-  const std::int64_t time_us = files_.options().include_timestamp ? context_.wall_us() : 0;
-  const AppendResult result =
-      writer_->append({.key = key, .payload = record.text, .headers = headers, .origin_timestamp_us = time_us, .format = format}, route_);
+  SourceRecord out = envelope();
+  out.payload = record.csv_row != nullptr ? record.csv_row->text() : record.text;
+  out.format = Format::kJson;
+  if (!record.json) out.format = is_utf8(record.text) ? Format::kText : Format::kRaw;
+  const AppendResult result = writer_->append(out, route_);
   while (headers_.size() > 1) headers_.pop_back();
   if (record.uncut_bytes > 0 && result == AppendResult::kOk) cut_lines_.add();
   if (record.continued && files_.options().tail.is_one_off) {

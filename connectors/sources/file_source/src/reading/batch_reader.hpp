@@ -9,6 +9,7 @@
 #include <sluice/source.hpp>
 
 #include "file_set.hpp"
+#include "reading/block_writer.hpp"
 
 namespace sluice::file_source {
 
@@ -26,7 +27,7 @@ class BatchReader final : private readers::Consumer {
     bool needs_rescan = false;  // a file has moved or was truncated
   };
 
-  BatchReader(FileSet& files, const Context& context);
+  BatchReader(FileSet& files, BlockWriter& blocks, const Context& context);
 
   // If it throws, nothing has moved. Otherwise a batch is in flight if `writer` has records.
   [[nodiscard]] Result fill(const PollRequest& request, SourceWriter& writer, const Now& now);
@@ -41,13 +42,18 @@ class BatchReader final : private readers::Consumer {
   [[nodiscard]] bool survey_files(const Now& now);
   [[nodiscard]] Result read_round(const PollRequest& request, const Now& now, Undo& undo);
   [[nodiscard]] bool is_blocked(const TrackedFilePtr& file) const;
-  [[nodiscard]] ScanResult read_file(const TrackedFilePtr& file, const Now& now);
+  [[nodiscard]] ScanResult read_file(const TrackedFilePtr& file, const Now& now, Undo& undo);
   [[nodiscard]] bool consume(const readers::Record& record) override;
+  [[nodiscard]] bool takes_cells() const override { return true; }
+  // The key, headers and timestamp of the next record.
+  [[nodiscard]] SourceRecord envelope() const;
+  [[nodiscard]] bool append_record(const readers::Record& record);
   void line_skipped() override;
   void warn(std::string_view text) override;
   static void rewind(Undo& undo);
 
   FileSet& files_;
+  BlockWriter& blocks_;
   const Context& context_;
   Counter cut_lines_;
   Counter skipped_lines_;

@@ -1,0 +1,116 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/csv_scanner.hpp"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cstring>
+#include <utility>
+
+namespace sluice::readers {
+namespace {
+
+// Yields the positions of two characters in a line. The compiler's vector type becomes SSE2 or NEON.
+class CsvMarks {
+ public:
+  CsvMarks(std::string_view line, char first, char second) : line_(line), first_(first), second_(second), bits_(window_bits()) {}
+
+  // Returns the size of the line after the last mark.
+  std::size_t next() {
+    while (bits_ == 0) {
+      window_ += kWindowBytes;
+      if (window_ >= line_.size()) return line_.size();
+      bits_ = window_bits();
+    }
+    const auto bit = static_cast<std::size_t>(std::countr_zero(bits_));
+    bits_ &= bits_ - 1;
+    return window_ + bit;
+  }
+
+ private:
+  using Vector = char __attribute__((vector_size(16)));
+  static constexpr std::size_t kWindowBytes = 64;
+  static_assert(std::endian::native == std::endian::little);
+
+  // Bit i is set if byte i is a mark.
+  [[nodiscard]] std::uint64_t vector_bits(const char* from, std::size_t size = sizeof(Vector)) const {
+    Vector bytes{};
+    std::memcpy(&bytes, from, size);
+    const auto halves = std::bit_cast<std::array<std::uint64_t, 2>>((bytes == first_) | (bytes == second_));
+    // Each byte keeps a different bit, and the product adds them up in the highest byte.
+    const auto gather = [](std::uint64_t half) { return (half & 0x8040201008040201) * 0x0101010101010101 >> 56; };
+    return gather(halves[0]) | gather(halves[1]) << 8;
+  }
+
+  [[nodiscard]] std::uint64_t window_bits() const {
+    if (line_.size() < sizeof(Vector)) return vector_bits(line_.data(), line_.size());
+    std::uint64_t bits = 0;
+    for (std::size_t at = window_; at < std::min(window_ + kWindowBytes, line_.size()); at += sizeof(Vector)) {
+      // The last vector overlaps the previous one, so nothing is read beyond the line.
+      const std::size_t from = std::min(at, line_.size() - sizeof(Vector));
+      bits |= vector_bits(line_.data() + from) >> (at - from) << (at - window_);
+    }
+    return bits;
+  }
+
+  std::string_view line_;
+  char first_;
+  char second_;
+  std::size_t window_ = 0;
+  std::uint64_t bits_;
+};
+
+}  // namespace
+
+CsvScanner::CsvScanner(CsvDialect dialect) : dialect_(std::move(dialect)) {
+  for (const std::string& marker : dialect_.null_values) null_bytes_max_ = std::max(null_bytes_max_, marker.size());
+}
+
+bool CsvScanner::split(std::string_view line, std::vector<CsvCell>& cells) {
+  if (dialect_.trim_spaces || line.empty() || (dialect_.escape != '\0' && line.find(dialect_.escape) != std::string_view::npos))
+    return false;
+  cells.clear();
+  undoubled_.clear();
+  CsvMarks marks(line, dialect_.delimiter, dialect_.quoting ? '"' : dialect_.delimiter);
+  const auto is_quote = [line](std::size_t at) { return at < line.size() && line[at] == '"'; };
+  for (std::size_t start = 0, count = 0; count < CsvParser::kFieldsMax; ++count) {
+    // Filling the cell in place is measurably faster than copying one.
+    CsvCell& cell = cells.emplace_back();
+    std::size_t end = marks.next();
+    if (is_quote(end) && end == start) {
+      // A doubled quote ends one quoted part and starts the next.
+      std::size_t parts = 0;
+      for (; is_quote(end); ++parts) {
+        std::size_t closing = marks.next();
+        while (closing < line.size() && !is_quote(closing)) closing = marks.next();
+        end = marks.next();
+        if (end != closing + 1) return false;
+      }
+      cell.text = {line.data() + start + 1, end - start - 2};
+      if (parts > 1) {
+        undoubled_.reserve(line.size());  // so that earlier cells never move
+        cell.text = undouble_quotes(cell.text);
+      }
+    } else {
+      while (is_quote(end)) end = marks.next();
+      const std::string_view text(line.data() + start, end - start);
+      cell.text = text;
+      cell.is_null = text.size() <= null_bytes_max_ && std::ranges::count(dialect_.null_values, text) > 0;
+    }
+    if (end == line.size()) return true;
+    start = end + 1;
+  }
+  return false;
+}
+
+std::string_view CsvScanner::undouble_quotes(std::string_view text) {
+  const std::size_t start = undoubled_.size();
+  for (std::size_t quote = text.find('"'); quote != std::string_view::npos; quote = text.find('"')) {
+    undoubled_ += text.substr(0, quote + 1);
+    text.remove_prefix(quote + 2);
+  }
+  undoubled_ += text;
+  return std::string_view(undoubled_).substr(start);
+}
+
+}  // namespace sluice::readers
