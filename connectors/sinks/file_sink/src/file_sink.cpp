@@ -12,6 +12,8 @@
 #include <filesystem>
 #include <system_error>
 
+#include <sluice/blocks/batch.hpp>
+#include <sluice/blocks/expander.hpp>
 #include <sluice/csv_writer.hpp>
 #include <sluice/name_template.hpp>
 #include <sluice/record_json.hpp>
@@ -59,6 +61,29 @@ auto with_output_errors(F&& work) {
 
 std::uint64_t to_ns(Duration duration) {
   return static_cast<std::uint64_t>(std::chrono::nanoseconds(duration).count());
+}
+
+void append_payload_lines(const BlockRows& rows, std::string& out) {
+  const blocks::Column& column = rows.block.columns().front();
+  if (rows.block.shape().payload == blocks::Pattern{blocks::Piece::cell(0)} && column.null_cells + column.quoted_cells == 0) {
+    blocks::Cursor cursor = column.cursor(rows.first);
+    for (std::uint32_t row = 0; row < rows.count; ++row) out.append(cursor.next().text).push_back('\n');
+    return;
+  }
+  blocks::Expander expander(rows.block, rows.first);
+  for (std::uint32_t row = 0; row < rows.count; ++row) {
+    expander.next();
+    out.append(expander.payload()).push_back('\n');
+  }
+}
+
+// Appends at least one block, and stops once `out` has `bytes_max`. Returns the next offset.
+std::uint64_t append_payload_lines(const BlockBatch& batch, std::size_t bytes_max, std::string& out) {
+  for (const BlockRows& rows : batch) {
+    append_payload_lines(rows, out);
+    if (out.size() >= bytes_max) return rows.next_offset();
+  }
+  return batch.next_offset();
 }
 
 }  // namespace
@@ -158,6 +183,7 @@ std::uint64_t FileSink::take_over(const Assignment& part) {
 
 void FileSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {
   context_.throw_if_cancelled();
+  finish_background_flush();
   with_output_errors([&] {
     if (!output_) {
       const auto interval_us = std::chrono::microseconds(config_.rotate.interval).count();
@@ -209,8 +235,13 @@ void FileSink::flush_output() {
   flushed_ns_ = context_.monotonic_ns();
 }
 
+void FileSink::finish_background_flush() {
+  if (background_flush_.valid()) with_output_errors([&] { background_flush_.get(); });
+}
+
 void FileSink::write(const Batch& batch, WriteResult& result) {
   context_.throw_if_cancelled();
+  finish_background_flush();
   // What an earlier flush could not store comes first, so that memory stays bounded.
   if (output_->pending().size() >= config_.flush_bytes.bytes) flush_output();
 
@@ -237,6 +268,37 @@ void FileSink::write(const Batch& batch, WriteResult& result) {
   }
   if (!flush_due()) return;
   flush_output();
+  report_durable(batch, result);
+}
+
+void FileSink::write_blocks(const BlockBatch& batch, BlockResult& result) {
+  context_.throw_if_cancelled();
+  const bool was_flushing = background_flush_.valid();
+  next_lines_.clear();
+  const std::uint64_t encoded_next = was_flushing ? append_payload_lines(batch, config_.flush_bytes.bytes, next_lines_) : 0;
+  finish_background_flush();
+  if (output_->pending().size() >= config_.flush_bytes.bytes) flush_output();
+
+  const Batch& firsts = batch.first_records();
+  PartitionPosition& position = position_of(firsts.stream(), firsts.topic(), firsts.partition());
+  // write() skips the rows that the output already has.
+  if (batch[0].offset < position.next) return;
+  if (was_flushing) {
+    report_durable(firsts, result);
+    output_->pending().swap(next_lines_);
+    position.next = encoded_next;
+  } else {
+    position.next = append_payload_lines(batch, config_.flush_bytes.bytes, output_->pending());
+  }
+  result.accept_until(position.next);
+  result.decline_only(0);
+  if (!flush_due()) return;
+  with_output_errors([&] { background_flush_ = std::async(std::launch::async, [this] { output_->flush(context_.wall_us()); }); });
+  flushed_ns_ = context_.monotonic_ns();
+}
+
+template <typename Result>
+void FileSink::report_durable(const Batch& batch, Result& result) {
   for (const auto& [key, owned] : owned_) {
     const Assignment part(owned.abi);
     const std::uint64_t next = position_of(part.stream(), part.topic(), part.partition()).next;
@@ -250,6 +312,7 @@ void FileSink::write(const Batch& batch, WriteResult& result) {
 
 void FileSink::flush(FlushResult& /*result*/) {
   context_.throw_if_cancelled();
+  finish_background_flush();
   if (output_) flush_output();
 }
 
@@ -259,6 +322,7 @@ void FileSink::revoke(std::span<const Assignment> parts) {
 }
 
 void FileSink::close() {
+  background_flush_ = {};
   output_.reset();
 }
 

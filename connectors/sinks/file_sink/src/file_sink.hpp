@@ -3,6 +3,7 @@
 
 #include <array>
 #include <cstdint>
+#include <future>
 #include <map>
 #include <optional>
 #include <string>
@@ -57,6 +58,9 @@ class FileSink final : public Sink {
   void open() override;
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
   void write(const Batch& batch, WriteResult& result) override;
+  [[nodiscard]] bool takes_blocks() const override { return config_.format == LineFormat::kRaw; }
+  // A flush that becomes due runs in the background, while the next batch is read and encoded. The next call reports its result.
+  void write_blocks(const BlockBatch& batch, BlockResult& result) override;
   void flush(FlushResult& result) override;
   void revoke(std::span<const Assignment> parts) override;
   void close() override;
@@ -76,12 +80,19 @@ class FileSink final : public Sink {
   void encode(const Batch& batch, const Record& record, std::string& out) const;
   [[nodiscard]] bool flush_due();
   void flush_output();
+  // Waits for the background flush, if any, and throws its error.
+  void finish_background_flush();
+  // Requires that everything accepted is flushed.
+  template <typename Result>
+  void report_durable(const Batch& batch, Result& result);
 
   Config config_;
   Context& context_;
   std::optional<Output> output_;
   std::map<PartitionKey, Owned> owned_;
   std::uint64_t flushed_ns_ = 0;
+  std::string next_lines_;              // encoded during the background flush
+  std::future<void> background_flush_;  // has sole use of output_ while it is valid; its destructor waits
 };
 
 }  // namespace sluice::file_sink

@@ -35,7 +35,8 @@ struct OutputMismatch : std::runtime_error {
 // off.
 //
 // Rotation: the position file first says "active file empty, inode X is to be renamed", then X is renamed, then the new file is made. A
-// crash at any point is finished by the next start. Throws std::system_error, OutputMismatch. Owned by the sink, used on its worker only.
+// crash at any point is finished by the next start. Throws std::system_error, OutputMismatch. Owned by the sink, used by one thread at a
+// time.
 class Output {
  public:
   // Takes up what is there, or makes both files anew for that cluster.
