@@ -10,10 +10,12 @@
 namespace sluice::readers {
 namespace {
 
-// Yields the positions of two characters in a line. The compiler's vector type becomes SSE2 or NEON.
+// Yields the positions of two characters in a line.
 class CsvMarks {
  public:
-  CsvMarks(std::string_view line, char first, char second) : line_(line), first_(first), second_(second), bits_(window_bits()) {}
+  using Vector = CsvScanner::Vector;
+
+  CsvMarks(std::string_view line, Vector first, Vector second) : line_(line), first_(first), second_(second), bits_(window_bits()) {}
 
   // Returns the size of the line after the last mark.
   std::size_t next() {
@@ -28,7 +30,6 @@ class CsvMarks {
   }
 
  private:
-  using Vector = char __attribute__((vector_size(16)));
   static constexpr std::size_t kWindowBytes = 64;
   static_assert(std::endian::native == std::endian::little);
 
@@ -54,15 +55,16 @@ class CsvMarks {
   }
 
   std::string_view line_;
-  char first_;
-  char second_;
+  Vector first_;
+  Vector second_;
   std::size_t window_ = 0;
   std::uint64_t bits_;
 };
 
 }  // namespace
 
-CsvScanner::CsvScanner(CsvDialect dialect) : dialect_(std::move(dialect)) {
+CsvScanner::CsvScanner(CsvDialect dialect)
+    : dialect_(std::move(dialect)), delimiters_(Vector{} + dialect_.delimiter), quotes_(dialect_.quoting ? Vector{} + '"' : delimiters_) {
   for (const std::string& marker : dialect_.null_values) null_bytes_max_ = std::max(null_bytes_max_, marker.size());
 }
 
@@ -71,7 +73,7 @@ bool CsvScanner::split(std::string_view line, std::vector<CsvCell>& cells) {
     return false;
   cells.clear();
   undoubled_.clear();
-  CsvMarks marks(line, dialect_.delimiter, dialect_.quoting ? '"' : dialect_.delimiter);
+  CsvMarks marks(line, delimiters_, quotes_);
   const auto is_quote = [line](std::size_t at) { return at < line.size() && line[at] == '"'; };
   for (std::size_t start = 0, count = 0; count < CsvParser::kFieldsMax; ++count) {
     // Filling the cell in place is measurably faster than copying one.

@@ -14,6 +14,9 @@ namespace sluice::readers {
 // Splits ordinary CSV rows, 16 bytes at a time. Its cells equal the fields of CsvParser, which reads all other rows.
 class CsvScanner {
  public:
+  // The compiler maps it to SSE2 or NEON.
+  using Vector = char __attribute__((vector_size(16)));
+
   explicit CsvScanner(CsvDialect dialect = {});
 
   // Returns false if the line needs the parser. `line` has no LF. The cells are valid as long as it is, and until the next call.
@@ -23,6 +26,8 @@ class CsvScanner {
   [[nodiscard]] std::string_view undouble_quotes(std::string_view text);
 
   CsvDialect dialect_;
+  Vector delimiters_;
+  Vector quotes_;  // delimiters if there is no quoting
   std::size_t null_bytes_max_ = 0;
   std::string undoubled_;
 };
