@@ -3,9 +3,10 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <optional>
 #include <utility>
+
+#include <sluice/values/times.hpp>
 
 namespace sluice::readers {
 namespace {
@@ -61,9 +62,10 @@ bool starts_with_csv_date(std::string_view text) {
   if (text.size() < 10 || text[4] != '-' || text[7] != '-') return false;
   const unsigned century = two_csv_digits(text, 0);
   const unsigned year = two_csv_digits(text, 2);
-  const std::chrono::year_month_day date(std::chrono::year(static_cast<int>(century * 100 + year)),
-                                         std::chrono::month(two_csv_digits(text, 5)), std::chrono::day(two_csv_digits(text, 8)));
-  return century <= 99 && year <= 99 && century + year > 0 && date.ok();
+  const unsigned month = two_csv_digits(text, 5);
+  const unsigned day = two_csv_digits(text, 8);
+  if (century > 99 || year > 99 || century + year == 0 || month == 0 || month > 12 || day == 0) return false;
+  return day <= 28 || values::parse_moment(text.substr(0, 10)).has_value();
 }
 
 // Z, +01, +0130 or +01:30.
