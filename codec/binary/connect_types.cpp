@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 
 #include <sluice/base64.hpp>
+#include <sluice/values/calendar.hpp>
 
 #include "codec/binary/unscaled.hpp"
 #include "codec/value/json.hpp"
@@ -49,7 +49,6 @@ constexpr std::int64_t kDebeziumMinusInfiniteDay = -2'147'472'691;
 // PostgreSQL's dates run from 4714 BC to 5874897 AD.
 constexpr std::int64_t kFirstDatabaseDay = -2'440'588;
 constexpr std::int64_t kLastDatabaseDay = 2'145'042'905;
-constexpr std::int64_t kDaysIn400Years = 146'097;
 // The length that Debezium gives a `bit varying` column without a limit.
 constexpr std::int64_t kUnlimitedBits = INT32_MAX;
 constexpr std::int64_t kPaddedBitsMax = 1 << 20;
@@ -84,11 +83,10 @@ class ConnectClock {
   // `time` follows the date.
   static std::string date(std::int64_t days, std::string_view time) {
     if (days < kFirstDatabaseDay || days > kLastDatabaseDay) throw FormatError("the date is outside the years 4714 BC to 5874897");
-    // std::chrono::year ends at 32767, and the calendar repeats every 400 years.
-    const std::chrono::year_month_day civil{std::chrono::sys_days(std::chrono::days(days % kDaysIn400Years))};
-    const std::int64_t year = static_cast<int>(civil.year()) + days / kDaysIn400Years * 400;
-    return fmt::format("{:04}-{:02}-{:02}{}{}", year > 0 ? year : 1 - year, static_cast<unsigned>(civil.month()),
-                       static_cast<unsigned>(civil.day()), time, year > 0 ? "" : " BC");
+    std::string text;
+    values::append_finite_date(days, text);
+    values::use_database_year(text.append(time));
+    return text;
   }
   // MySQL's TIME may be negative or longer than a day.
   [[nodiscard]] std::string time(std::int64_t ticks) const {

@@ -5,10 +5,11 @@
 
 #include <algorithm>
 #include <array>
-#include <chrono>
 #include <cstdlib>
 #include <cstring>
 #include <utility>
+
+#include <sluice/values/calendar.hpp>
 
 #include "codec/binary/exact_time.hpp"
 #include "codec/binary/postgres_text.hpp"
@@ -97,15 +98,7 @@ std::int64_t ticks_per_second(const AvroType& type) {
   return ticks;
 }
 
-// A year outside 0 to 9999 has a sign, as in ISO 8601's expanded form.
-std::string write_avro_date(std::int64_t days) {
-  const std::chrono::year_month_day date{std::chrono::sys_days(std::chrono::days(days % kCalendarCycleDays))};
-  const std::int64_t year = static_cast<int>(date.year()) + days / kCalendarCycleDays * kCalendarCycleYears;
-  return fmt::format("{}-{:02}-{:02}", year >= 0 && year <= 9999 ? fmt::format("{:04}", year) : fmt::format("{:+05}", year),
-                     static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()));
-}
-
-// Reads text that starts with a date as write_avro_date() gives it. `read` takes only the years 1 to 9999.
+// Reads text that starts with a date as append_finite_date() gives it. `read` takes only the years 1 to 9999.
 std::optional<UnixTime> read_in_any_year(std::string_view text, std::optional<UnixTime> (*read)(std::string_view)) {
   const bool has_sign = text.starts_with('+') || text.starts_with('-');
   if (!has_sign && !text.starts_with("0000-")) return read(text);
@@ -189,7 +182,8 @@ std::optional<std::string> encode_binary(const AvroType& type, const Value& valu
 Value decode_temporal(const AvroType& type, std::int64_t number, Arena& arena) {
   if (type.logical == AvroLogical::kTime) return Value::string(arena.copy(write_avro_time(type, number)));
   const std::int64_t day = type.logical == AvroLogical::kDate ? 1 : ticks_per_second(type) * kDaySeconds;
-  std::string text = write_avro_date(number / day - (number % day < 0 ? 1 : 0));
+  std::string text;
+  values::append_finite_date(number / day - (number % day < 0 ? 1 : 0), text);
   if (type.logical != AvroLogical::kDate) text += 'T' + write_avro_time(type, (number % day + day) % day);
   if (type.logical == AvroLogical::kTimestamp) text += 'Z';
   return Value::string(arena.copy(text));

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <sluice/utf8.hpp>
+#include <sluice/values/bytes.hpp>
 #include "connectors/lib/cutover/tokens.hpp"
 #include "connectors/lib/sql/text.hpp"
 
@@ -156,7 +157,7 @@ std::string quoted_name(std::string_view name, Dialect dialect) {
 
 std::string hex_of(std::string_view bytes) {
   std::string hex;
-  sql::append_hex(bytes, hex);
+  values::append_hex(bytes, hex);
   return hex;
 }
 

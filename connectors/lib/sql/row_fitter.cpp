@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <sluice/values/bytes.hpp>
+#include <sluice/values/calendar.hpp>
 #include <sluice/values/scalars.hpp>
 #include <sluice/values/times.hpp>
 #include <sluice/values/widening.hpp>
@@ -21,11 +22,7 @@ void append_stored_moment(const values::Value& value, bool has_zone, std::string
   const std::size_t start = out.size();
   value.kind == TypeKind::kDate ? values::append_date(value.integer, out)
                                 : values::append_timestamp(value.integer, value.scale, has_zone, out);
-  if (out[start] == '+') out.erase(start, 1);
-  if (out.ends_with("infinity") || (out[start] != '-' && out.compare(start, 4, "0000") != 0)) return;
-  // ISO 8601 calls 1 BC the year 0.
-  const std::size_t size = out.find('-', start + 1) - start;
-  out.replace(start, size, fmt::format("{:04}", 1 - std::stoll(out.substr(start, size)))).append(" BC");
+  values::use_database_year(out, start);
 }
 
 void append_stored_array(const values::Value& list, std::string& out) {

@@ -20,14 +20,6 @@ inline void append_item(std::string& list, std::string_view item, std::string_vi
   list.append(list.empty() ? "" : separator).append(item);
 }
 
-inline void append_hex(std::string_view bytes, std::string& out) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  for (const char c : bytes) {
-    out += kDigits[static_cast<unsigned char>(c) / 16U];
-    out += kDigits[static_cast<unsigned char>(c) % 16U];
-  }
-}
-
 // `hex` has only hexadecimal digits.
 [[nodiscard]] inline std::string bytes_of_hex(std::string_view hex) {
   const auto nibble = [](char c) { return (static_cast<unsigned>(c) & 15U) + (c > '9' ? 9 : 0); };

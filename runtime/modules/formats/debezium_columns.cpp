@@ -8,6 +8,7 @@
 #include <charconv>
 #include <map>
 #include <sluice/change/postgres_oids.hpp>
+#include <sluice/values/calendar.hpp>
 
 namespace sluice::format {
 namespace {
@@ -111,14 +112,10 @@ std::string geometry_text(std::string_view name, const Value& value, DebeziumSou
   return srid == 0 ? std::string(wkb.substr(2)) : fmt::format("SRID={};{}", srid, wkb.substr(2));
 }
 
-// ISO 8601 gives a sign to the years outside 0 to 9999, and its year 0 is 1 BC.
 Value with_database_year(const Value& time, Arena& arena) {
-  const std::string_view text = time.text();
-  if (text.starts_with('+')) return Value::string(text.substr(1));
-  int year = 1;
-  const char* const rest = std::from_chars(text.data(), text.data() + text.size(), year).ptr;
-  if (year > 0) return time;
-  return Value::string(arena.copy(fmt::format("{:04}{} BC", std::int64_t{1} - year, std::string_view(rest, text.data() + text.size()))));
+  std::string text(time.text());
+  values::use_database_year(text);
+  return text == time.text() ? time : Value::string(arena.copy(text));
 }
 
 std::string mysql_vector_text(const Value& vector) {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <sluice/values/calendar.hpp>
 #include <sluice/values/times.hpp>
 
 #include <array>
@@ -102,6 +103,8 @@ void append_padded(std::uint64_t number, int width, std::string& out) {
   out.append(digits.data(), end);
 }
 
+}  // namespace
+
 void append_finite_date(std::int64_t days, std::string& out) {
   const std::chrono::year_month_day date(std::chrono::sys_days(std::chrono::days(days % kCycleDays)));
   const std::int64_t year = static_cast<int>(date.year()) + (days / kCycleDays * kCycleYears);
@@ -111,7 +114,16 @@ void append_finite_date(std::int64_t days, std::string& out) {
   append_padded(static_cast<unsigned>(date.day()), 2, out += '-');
 }
 
-}  // namespace
+void use_database_year(std::string& text, std::size_t start) {
+  int year = 1;
+  const char* const first = text.data() + start;
+  const auto size = static_cast<std::size_t>(std::from_chars(first, first + (text.size() - start), year).ptr - first);
+  if (text[start] == '+') text.erase(start, 1);
+  if (year > 0) return;
+  std::string digits;
+  append_padded(static_cast<std::uint64_t>(std::int64_t{1} - year), 4, digits);
+  text.replace(start, size, digits).append(" BC");
+}
 
 std::int64_t counts_per_second(int digits) {
   std::int64_t counts = 1;

@@ -158,9 +158,7 @@ void MirrorRows::write(const MirrorTables::Definition& table, const mirror::Tabl
   if (const auto found = buffers_.find(table->name); found != buffers_.end() && !has_same_key(found->second)) flush();
   Buffer& buffer = buffers_[table->name];
   if (!buffer.table) {
-    buffer = {.table = table,
-              .live_name = source.staging_for.empty() ? source.name : source.staging_for,
-              .key = key_columns(*table, operation.key)};
+    buffer = {.table = table, .live_name = source.live_name(), .key = key_columns(*table, operation.key)};
     buffer.kept = value_columns(*table, source, buffer.key);
   }
   buffer.rows.push_back(std::move(row));

@@ -222,7 +222,7 @@ bool MirrorTarget::relax_columns(const MirrorTable& table, const mirror::Table& 
 
 void MirrorTarget::write(const mirror::Table& table, const mirror::RowOperation& operation) {
   const Reload reload = locate(table);
-  used_.insert(table.staging_for.empty() ? table.name : table.staging_for);
+  used_.insert(table.live_name());
   MirrorTables::Definition found = tables_.get(reload.table, table);
   const bool may_relax = (table.native_types || found->is_native) && settings_.create_tables;
   if (may_relax && operation.kind != mirror::RowOperation::Kind::kDelete && relax_columns(*found, table, operation))

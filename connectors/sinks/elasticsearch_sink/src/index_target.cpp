@@ -21,10 +21,6 @@ using RowKind = mirror::RowOperation::Kind;
 
 constexpr const char* kMissingDocument = "an update with unchanged TOAST values found no document";
 
-const std::string& live_index(const mirror::Table& table) {
-  return table.staging_for.empty() ? table.name : table.staging_for;
-}
-
 std::string types_key(const std::string& index) {
   return "types:" + index;
 }
@@ -107,7 +103,7 @@ void IndexTarget::add_alias(const std::string& index, const std::string& name) {
 
 bool IndexTarget::is_typed(const mirror::Table& table) {
   if (!settings_.native_types && !table.native_types) return false;
-  const std::string& live = live_index(table);
+  const std::string& live = table.live_name();
   // A privilege that was revoked must not change the form of the documents.
   return typed_.mapping(live).exists() ? typed_.is_typed(live) : settings_.native_types && table.native_types;
 }
@@ -115,7 +111,7 @@ bool IndexTarget::is_typed(const mirror::Table& table) {
 bool IndexTarget::wants_types(const mirror::Table& table) {
   if (is_typed(table)) return true;
   if (only_reads_ || !settings_.native_types || !table.native_types || table.columns.empty()) return false;
-  return !typed_.mapping(live_index(table))["properties"].exists() || indexes_.is_empty(live_index(table));
+  return !typed_.mapping(table.live_name())["properties"].exists() || indexes_.is_empty(table.live_name());
 }
 
 void IndexTarget::map_columns(const mirror::Table& table, const std::string& index, std::span<const TableColumn> columns) {
@@ -126,7 +122,7 @@ void IndexTarget::map_columns(const mirror::Table& table, const std::string& ind
 // A reload's documents have the form that the table's own index needs.
 std::vector<mirror::StoredColumn> IndexTarget::stored_columns(const mirror::Table& table) {
   if (!wants_types(table)) return {};
-  const std::string& live = live_index(table);
+  const std::string& live = table.live_name();
   if (!typed_.mapping(live).exists() && !indexes_.identity(live)) return typed_.stored_columns(live, table.columns);
   // The owner may have created the index, or a crash may have interrupted `create`.
   if (!only_reads_ && !typed_.is_typed(live)) add_alias(live, live);
@@ -225,7 +221,7 @@ std::set<std::string> IndexTarget::find_conflicts(const mirror::Table& table, st
   if (is_typed(table)) {
     for (TableColumn& column : columns) column.type = Type(item_type(column.type));
   }
-  return indexes_.find_conflicts(live_index(table), columns);
+  return indexes_.find_conflicts(table.live_name(), columns);
 }
 
 // A mapping that did not have its column's earlier type either is the owner's choice, such as `date` for a text.
@@ -276,7 +272,7 @@ void IndexTarget::alter(const mirror::Table& table, const ColumnChange& change) 
   if (change.kind != ColumnChange::Kind::kDrop) {
     const bool is_original = change.after.name.starts_with(values::kOriginalPrefix);
     if (!is_original && table.staging_for.empty() && settings_.follow_migrations) check_mapping(table, change);
-    if (is_original || table.staging_for.empty()) map_columns(table, live_index(table), {&change.after, 1});
+    if (is_original || table.staging_for.empty()) map_columns(table, table.live_name(), {&change.after, 1});
   }
   written_.erase(table.name);
   if (change.kind == ColumnChange::Kind::kAdd) return;
@@ -285,13 +281,13 @@ void IndexTarget::alter(const mirror::Table& table, const ColumnChange& change) 
 }
 
 void IndexTarget::fit_json(const mirror::Table& table, std::string& source) {
-  const std::string& live = live_index(table);
+  const std::string& live = table.live_name();
   if (is_typed(table) && index_of(table) == live) members_.fit(live, live, table.columns, source);
 }
 
 std::vector<Document> IndexTarget::restore_json(const mirror::Table& table, std::vector<Document> documents) {
-  if (!is_typed(table) || index_of(table) != live_index(table)) return documents;
-  for (Document& document : documents) members_.restore(live_index(table), table.columns, document.source);
+  if (!is_typed(table) || index_of(table) != table.live_name()) return documents;
+  for (Document& document : documents) members_.restore(table.live_name(), table.columns, document.source);
   return documents;
 }
 
@@ -368,7 +364,7 @@ void IndexTarget::write(const mirror::Table& table, const mirror::RowOperation& 
   // The engine may not know yet that a JSON column has originals, and so would not clear one.
   const auto may_have_original = [&](const Field& field) {
     const JsonValue mapping =
-        field.typed != nullptr && typed_.has_json(live_index(table)) ? typed_.mapping(live_index(table)) : JsonValue();
+        field.typed != nullptr && typed_.has_json(table.live_name()) ? typed_.mapping(table.live_name()) : JsonValue();
     return has_json_members(find_field(mapping, field.name)) && find_field(mapping, values::original_column(field.name)).exists();
   };
   // The server merges objects, so a JSON column would keep the members that the update has removed.
@@ -379,7 +375,7 @@ void IndexTarget::write(const mirror::Table& table, const mirror::RowOperation& 
   append_typed_document(operation.values, updates, source);
   fit_json(table, source);
   buffered_ids_.push_back(std::hash<std::string>()(id));
-  if (operation.must_exist) must_exist_[body_.size()] = live_index(table);
+  if (operation.must_exist) must_exist_[body_.size()] = table.live_name();
   body_.add([&](std::string& out) {
     if (operation.kind == RowKind::kDelete) return append_action("delete", index, id, out);
     append_action(updates ? "update" : "index", index, id, out);
@@ -395,7 +391,7 @@ void IndexTarget::update_by_replacing(const mirror::Table& table, const Document
   buffered_ids_.push_back(hash);
   const std::vector<Document> found = restore_json(table, documents_.get({&wanted, 1}));
   if (found.empty()) {
-    if (operation.must_exist) report_incomplete(live_index(table), kMissingDocument);
+    if (operation.must_exist) report_incomplete(table.live_name(), kMissingDocument);
     return;
   }
   JsonDocument parsed;

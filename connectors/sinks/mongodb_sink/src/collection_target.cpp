@@ -273,7 +273,7 @@ void CollectionTarget::write(const mirror::Table& table, const mirror::RowOperat
     next.action = operation.change != nullptr && operation.change->expect_new ? Action::kInsert : Action::kReplace;
   }
   Buffer& buffer = buffers_[table.name];
-  buffer.table = table.staging_for.empty() ? table.name : table.staging_for;
+  buffer.table = table.live_name();
   buffer.operations.push_back(std::move(next));
 }
 

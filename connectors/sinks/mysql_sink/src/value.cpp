@@ -8,6 +8,7 @@
 
 #include <sluice/time/time_parser.hpp>
 #include <sluice/utf8.hpp>
+#include <sluice/values/bytes.hpp>
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/sql/binary_values.hpp"
@@ -53,7 +54,7 @@ void append_binary(bool from_postgres, std::string_view text, std::string& sql) 
   if (from_postgres && sql::is_bytea_text(text)) {
     sql += text.substr(2);
   } else {
-    sql::append_hex(text, sql);
+    values::append_hex(text, sql);
   }
   sql += '\'';
 }

@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/values/bytes.hpp>
+
 #include "bulk_writer.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "cures.hpp"
@@ -112,7 +114,7 @@ bool MirrorTables::prepare_tracking() {
 
 std::string MirrorTables::bytes_literal(std::string_view bytes) const {
   std::string out = "'\\x";
-  sql::append_hex(bytes, out);
+  values::append_hex(bytes, out);
   return out + '\'';
 }
 

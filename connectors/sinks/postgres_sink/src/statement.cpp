@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/values/bytes.hpp>
+
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/binary_values.hpp"
 
@@ -41,7 +43,7 @@ std::string_view bytes_as_text(std::string_view bytes, TypeKind kind, std::strin
   if (kind == TypeKind::kJson && bytes.starts_with(kByteOrderMark)) bytes.remove_prefix(kByteOrderMark.size());
   if (kind != TypeKind::kBinary) return bytes;
   scratch = "\\x";
-  sql::append_hex(bytes, scratch);
+  values::append_hex(bytes, scratch);
   return scratch;
 }
 

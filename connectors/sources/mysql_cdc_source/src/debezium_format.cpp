@@ -3,6 +3,8 @@
 
 #include <bit>
 
+#include <sluice/values/bytes.hpp>
+
 #include "connectors/lib/debezium/shared_topics.hpp"
 #include "connectors/lib/sql/text.hpp"
 
@@ -65,7 +67,7 @@ std::string default_as_value(const Column& column, const std::string& text) {
   if (!column.holds_bytes()) return text;
   std::string bytes = "\\x";
   if (text.starts_with("0x")) return bytes + lower_case(text.substr(2));
-  sql::append_hex(text, bytes);
+  values::append_hex(text, bytes);
   return bytes;
 }
 

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <sluice/change/postgres_oids.hpp>
+#include <sluice/values/bytes.hpp>
 
 namespace sluice::mysql_source {
 namespace {
@@ -83,7 +84,7 @@ cdc::Cell Column::cell(std::string_view text, const Settings& settings, std::str
   if (settings.zero_dates_as_null && is_point_in_time() && sql::is_zero_date(text)) return {};
   if (is_binary_) {
     scratch = "\\x";
-    sql::append_hex(text, scratch);
+    values::append_hex(text, scratch);
     text = scratch;
   } else if (type_ == MYSQL_TYPE_YEAR && for_connect) {
     text = scratch = fmt::format("{}-01-01", text);

@@ -144,10 +144,10 @@ void ColumnFollower::find_or_add(Link& link) {
 
 // DDL without quotes, such as pgloader's, turns firstName into firstname.
 bool ColumnFollower::adopt_other_case(Link& link) {
-  const std::string name = ColumnNames::folded(link.name);
+  const std::string name = ascii_folded(link.name);
   int matches = 0;
   for (const PlanColumn& column : found_.columns) {
-    if (ColumnNames::folded(column.name) != name || std::ranges::count(wanted_, column.name, &PlanColumn::name) > 0 || is_held(&column) ||
+    if (ascii_folded(column.name) != name || std::ranges::count(wanted_, column.name, &PlanColumn::name) > 0 || is_held(&column) ||
         std::ranges::count(links_, &column, &Link::origin) > 0)
       continue;
     ++matches;
@@ -157,8 +157,7 @@ bool ColumnFollower::adopt_other_case(Link& link) {
   if (matches == 0) return false;
   const auto competes = [&](const PlanColumn& other) {
     const auto known = std::ranges::find(links_, &other, &Link::wanted);
-    return ColumnNames::folded(other.name) == name && names_.find(other.name) == nullptr &&
-           (known == links_.end() || known->holder == nullptr);
+    return ascii_folded(other.name) == name && names_.find(other.name) == nullptr && (known == links_.end() || known->holder == nullptr);
   };
   add_step(Kind::kAdopt, link).is_refused = matches > 1 || std::ranges::any_of(wanted_, competes);
   return true;

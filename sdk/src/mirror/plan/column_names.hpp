@@ -8,6 +8,11 @@
 
 namespace sluice::mirror {
 
+[[nodiscard]] inline std::string ascii_folded(std::string text) {
+  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return text;
+}
+
 // The existing columns by the names that they have after the steps so far.
 class ColumnNames {
  public:
@@ -15,11 +20,7 @@ class ColumnNames {
     for (const PlanColumn& column : table.columns) set(column.name, &column);
   }
 
-  [[nodiscard]] static std::string folded(std::string name) {
-    for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    return name;
-  }
-  [[nodiscard]] std::string spelling(const std::string& name) const { return ignores_case_ ? folded(name) : name; }
+  [[nodiscard]] std::string spelling(const std::string& name) const { return ignores_case_ ? ascii_folded(name) : name; }
   // Null if there is none.
   [[nodiscard]] const PlanColumn* find(const std::string& name) const {
     const auto found = columns_.find(spelling(name));

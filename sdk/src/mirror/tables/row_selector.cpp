@@ -9,6 +9,8 @@
 
 #include <sluice/time/time_parser.hpp>
 
+#include "../plan/column_names.hpp"
+
 namespace sluice::mirror {
 namespace {
 
@@ -16,11 +18,6 @@ using BulkTerm = cdc::BulkChange::Term;
 
 constexpr std::size_t kSelectedPageRows = 1000;
 constexpr std::size_t kMatchesPerRead = 100;
-
-std::string ascii_folded(std::string text) {
-  for (char& c : text) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return text;
-}
 
 // Orders integers of any size, or dates and times. A time without a zone counts as UTC.
 struct Rank {

@@ -23,10 +23,6 @@ OperationKind kind_of(ChangeOperation operation) {
   }
 }
 
-const std::string& live_name(const Table& table) {
-  return table.staging_for.empty() ? table.name : table.staging_for;
-}
-
 }  // namespace
 
 const std::string& RowWriter::event_id(const RowChange& change) {
@@ -53,7 +49,7 @@ void RowWriter::write(const Table& table, const RowChange& change) {
   if (operation.kind == OperationKind::kUpdate && !change.changes_key && !change.match_whole_row) {
     // The second half of a key change, whose old row is gone.
     if (change.is_partial && change.expect_new) {
-      work_.target.report_incomplete(live_name(table),
+      work_.target.report_incomplete(table.live_name(),
                                      "a row lacks TOAST columns after a change of its primary key. REPLICA IDENTITY FULL prevents that");
     }
     if (!change.is_partial || change.expect_new) operation.kind = OperationKind::kPut;
@@ -111,12 +107,12 @@ void RowWriter::move(const Table& table, const RowChange& change, RowOperation o
 std::optional<StoredRow> RowWriter::find_old_row(const Table& table, const RowChange& change) {
   const std::string name = (table.staging_for.empty() ? "live:" : "staged:") + event_id(change);
   // A plus sign and the row's id or values, or a minus sign.
-  const std::string pin = work_.pinned(live_name(table), name, [&] {
+  const std::string pin = work_.pinned(table.live_name(), name, [&] {
     const RowPage page = work_.target.read(table, {.matches = {&change.match, 1}, .matches_key = !change.match_whole_row});
     return page.rows.empty() ? "-" : '+' + (change.match_whole_row ? page.rows[0].id : page.rows[0].values);
   });
   if (pin.starts_with('+')) return change.match_whole_row ? StoredRow{.id = pin.substr(1)} : StoredRow{.values = pin.substr(1)};
-  if (!change.row_may_be_missing) work_.target.report_incomplete(live_name(table), "the old row of a change is missing");
+  if (!change.row_may_be_missing) work_.target.report_incomplete(table.live_name(), "the old row of a change is missing");
   return std::nullopt;
 }
 

@@ -11,10 +11,6 @@ TableColumn originals_of(const std::string& column) {
   return {.name = values::original_column(column), .type = {.kind = TypeKind::kString}};
 }
 
-const std::string& published_name(const Table& table) {
-  return table.staging_for.empty() ? table.name : table.staging_for;
-}
-
 }  // namespace
 
 TableTarget& TypedTarget::uncached() {
@@ -72,13 +68,12 @@ void TypedTarget::publish(const Table& staging, bool redefines) {
   uncached().publish(complete, redefines);
 }
 
-std::optional<std::string> TypedTarget::decode(const Table& table, const RowOperation& operation) {
-  const TypedTable& found = typed(table);
+std::optional<std::string> TypedTarget::decode(const TypedTable& found, const RowOperation& operation) {
   key_.decode(found, operation.key, decoder_);
   values_.decode(found, operation.values, decoder_);
   for (const TypedFields* const fields : {&key_, &values_}) {
     for (const TypedFields::Misfit& misfit : fields->misfits()) {
-      if (misfit.column->must_fit) throw values::key_misfit(published_name(table), misfit.column->name);
+      if (misfit.column->must_fit) throw values::key_misfit(found.table.live_name(), misfit.column->name);
       if (!misfit.column->has_originals) return misfit.column->name;
     }
   }
@@ -86,15 +81,19 @@ std::optional<std::string> TypedTarget::decode(const Table& table, const RowOper
 }
 
 void TypedTarget::write(const Table& table, const RowOperation& operation) {
-  if (typed(table).columns.empty()) return target_.write(table, operation);
-  while (const auto column = decode(table, operation)) add_originals(table, *column);
-  for (const TypedFields::Misfit& misfit : values_.misfits()) misfits_.add(published_name(table), misfit.column->name, misfit.fit);
+  const TypedTable* found = &typed(table);
+  if (found->columns.empty()) return target_.write(table, operation);
+  while (const auto column = decode(*found, operation)) {
+    add_originals(table, *column);
+    found = &typed(table);
+  }
+  for (const TypedFields::Misfit& misfit : values_.misfits()) misfits_.add(table.live_name(), misfit.column->name, misfit.fit);
   if (operation.key_is_whole_row) key_.add_originals();
   values_.add_originals();
   RowOperation decoded = operation;
   decoded.key = key_.fields();
   decoded.values = values_.fields();
-  target_.write(typed(table).table, decoded);
+  target_.write(found->table, decoded);
 }
 
 RowPage TypedTarget::read(const Table& table, const RowQuery& query) {

@@ -49,7 +49,7 @@ class TypedTarget final : public TableTarget {
   [[nodiscard]] TableTarget& uncached();
   void add_originals(const Table& table, const std::string& column);
   // Returns a column that needs a column of originals and lacks it.
-  [[nodiscard]] std::optional<std::string> decode(const Table& table, const RowOperation& operation);
+  [[nodiscard]] std::optional<std::string> decode(const TypedTable& found, const RowOperation& operation);
 
   TableTarget& target_;
   values::MisfitReport misfits_;

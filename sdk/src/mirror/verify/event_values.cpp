@@ -7,6 +7,7 @@
 
 #include <sluice/change/table_info.hpp>
 #include <sluice/values/bytes.hpp>
+#include <sluice/values/calendar.hpp>
 #include <sluice/values/numbers.hpp>
 
 #include "sha256.hpp"
@@ -125,12 +126,9 @@ void ArrayJson::append(const values::Value& value) {
   values::append_json(value, value.kind == TypeKind::kBinary ? values::JsonStyle::kEvent : values::JsonStyle::kNative, text_);
   if (value.kind < TypeKind::kDate || value.kind == TypeKind::kTime || text_.ends_with("infinity\"")) return;
   if (value.kind == TypeKind::kTimestampTz) text_.replace(text_.size() - 2, 1, "+00:00");
-  if (text_[start] == '+') text_.erase(start, 1);
-  const std::size_t year_size = text_.find('-', start + 1) - start;
-  const std::int64_t year = values::parse_integer(std::string_view(text_).substr(start, year_size)).value_or(1);
-  if (year > 0) return;
-  text_.replace(start, year_size, fmt::format("{:04}", 1 - year));
-  text_.insert(text_.size() - 1, " BC");
+  text_.pop_back();
+  values::use_database_year(text_, start);
+  text_ += '"';
 }
 
 }  // namespace sluice::compare

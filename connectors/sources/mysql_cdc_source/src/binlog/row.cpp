@@ -5,10 +5,11 @@
 
 #include <fmt/format.h>
 
+#include <sluice/values/bytes.hpp>
+
 #include "binlog/binary_json.hpp"
 #include "binlog/compression.hpp"
 #include "binlog/value_text.hpp"
-#include "connectors/lib/sql/text.hpp"
 
 namespace sluice::mysql_cdc {
 namespace {
@@ -55,7 +56,7 @@ void append_string(const Column& column, const Encoding& encoding, std::string_v
     copy.resize(column.length);  // the log omits the padding
     bytes = copy;
   }
-  if (column.holds_bytes()) return sql::append_hex(bytes, out += "\\x");
+  if (column.holds_bytes()) return values::append_hex(bytes, out += "\\x");
   if (column.type == Type::kJson) return append_binary_json(bytes, out);
   if (column.type == Type::kUuid) return append_uuid(bytes, out);
   if (column.type >= Type::kInet4) return append_address(bytes, out);

@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "connectors/lib/sql/text.hpp"
+#include <sluice/values/bytes.hpp>
 
 namespace sluice::mysql_cdc {
 namespace {
@@ -33,8 +33,8 @@ void append_clock(std::uint64_t hour, std::uint64_t minute, std::uint64_t second
 
 void append_uuid(std::string_view bytes, std::string& out) {
   ByteReader in(bytes);
-  sql::append_hex(in.take(4), out);
-  for (const unsigned count : {2U, 2U, 2U, 6U}) sql::append_hex(in.take(count), out += '-');
+  values::append_hex(in.take(4), out);
+  for (const unsigned count : {2U, 2U, 2U, 6U}) values::append_hex(in.take(count), out += '-');
 }
 
 // Unlike inet_ntop, the server also abbreviates a single zero group.

@@ -7,6 +7,7 @@
 #include <limits>
 
 #include <sluice/utf8.hpp>
+#include <sluice/values/bytes.hpp>
 
 #include "binlog/bytes.hpp"
 #include "binlog/value_text.hpp"
@@ -138,7 +139,7 @@ StoredValue bytes_value(const DeclaredColumn& column, const Literal& literal) {
   if (bytes.size() > length_max(column)) return std::nullopt;
   if (column.type == Type::kBinary) bytes.resize(std::min(column.length, 255U));
   std::string out = "\\x";
-  sql::append_hex(bytes, out);
+  values::append_hex(bytes, out);
   return out;
 }
 

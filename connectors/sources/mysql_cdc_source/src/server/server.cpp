@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 #include <mysqld_error.h>
 
+#include <sluice/values/bytes.hpp>
+
 #include "binlog/bytes.hpp"
 #include "server/binlog_stream.hpp"
 #include "server/setup.hpp"
@@ -15,7 +17,7 @@ constexpr std::size_t kRecentXidsMax = 64;
 
 std::string hex_of(std::string_view bytes) {
   std::string out;
-  sql::append_hex(bytes, out);
+  values::append_hex(bytes, out);
   return out;
 }
 

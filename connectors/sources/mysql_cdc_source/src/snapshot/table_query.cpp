@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/values/bytes.hpp>
+
 #include "binlog/value_text.hpp"
 
 namespace sluice::mysql_cdc {
@@ -19,7 +21,7 @@ std::string_view without_zeros(std::string_view text) {
 }
 
 void append_selected_value(const Column& column, std::string_view text, std::string& out) {
-  if (column.holds_bytes()) return sql::append_hex(text, out += "\\x");
+  if (column.holds_bytes()) return values::append_hex(text, out += "\\x");
   if (column.type == Type::kBit) return append_bits(parse_number(text).value_or(0), column.length, out);
   if (column.type == Type::kFloat || column.type == Type::kDouble)
     return append_real(parse_number<double>(text).value_or(0), column.type == Type::kFloat, out);
