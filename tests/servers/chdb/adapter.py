@@ -326,10 +326,10 @@ class Sink(NativeTypeTests, TrackedMirrorTests, catalogue.SinkCase):
         self.wait_until_verified()
         postgres.sql("postgres", "ALTER TABLE items ADD late int; UPDATE items SET late = 1")
         self.wait(lambda: "late" in self.types(), "the column")
-        self.server.query(f"ALTER TABLE {self.name}.t ADD COLUMN mine Nullable(Int32)")
+        self.server.query(f"ALTER TABLE {self.name}.t ADD COLUMN mine Nullable(Int32), ADD COLUMN amid Nullable(Int32) AFTER id")
         postgres.sql("postgres", "ALTER TABLE items DROP id, DROP early, DROP late, ADD k int PRIMARY KEY DEFAULT 1; UPDATE items SET k = 2")
         self.wait(lambda: self.types().get("k") == "Int32", "the new table")
-        self.assertEqual(self.types(), {"k": "Int32", "mine": "Nullable(Int32)"})
+        self.assertEqual(self.types(), {"k": "Int32", "mine": "Nullable(Int32)", "amid": "Nullable(Int32)"})
         self.wait_for_conditions()
 
     def replace_key(self):

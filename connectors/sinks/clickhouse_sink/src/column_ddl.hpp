@@ -13,8 +13,6 @@ namespace sluice::clickhouse_sink {
 // The comments of columns with native types. If a column has bytes, a colon and its stored type follow.
 inline constexpr std::string_view kValueComment = "Type chosen by Sluice";
 inline constexpr std::string_view kKeyComment = "Key chosen by Sluice";
-// The comment of a column that a mirror without native types has added to its table.
-inline constexpr std::string_view kAddedComment = "Added by Sluice";
 
 [[nodiscard]] inline bool is_sinks_comment(std::string_view comment) {
   return comment.starts_with(kValueComment) || comment.starts_with(kKeyComment);

@@ -165,18 +165,18 @@ void MirrorTables::create(const mirror::Table& table, const MirrorTable* replace
   }
   const std::string engine = server_.engine(fmt::format("ReplacingMergeTree({}, {})", kVersionColumn, kDeletedColumn));
   change(create_statement(server_.qualify(table.name), parts, engine, kOwnTableComment));
-  if (replaced != nullptr) copy_additions(*replaced, table.name);
+  if (replaced != nullptr) copy_additions(*replaced, table);
 }
 
-void MirrorTables::copy_additions(const MirrorTable& from, const std::string& to) {
+void MirrorTables::copy_additions(const MirrorTable& from, const mirror::Table& to) {
   std::string definition;
   for (const JsonValue row : server_.select(fmt::format("SELECT create_table_query FROM system.tables WHERE database = {} AND name = {}",
                                                         quote_literal(settings_.database), quote_literal(from.name))))
     definition = row["create_table_query"].text();
-  OwnersAdditions additions = find_owners_additions(from, definition, *get(to));
+  OwnersAdditions additions = find_owners_additions(from, definition, *get(to.name), to);
   for (const std::string& action : additions.actions) {
     try {
-      change(fmt::format("ALTER TABLE {} {}", server_.qualify(to), action));
+      change(fmt::format("ALTER TABLE {} {}", server_.qualify(to.name), action));
     } catch (const TransientError&) {
       additions.lost.push_back(action);
     }
@@ -196,9 +196,8 @@ void MirrorTables::alter(const MirrorTable& table, const mirror::ColumnChange& c
   const auto run = [&](const std::string& action) { change(fmt::format("ALTER TABLE {} {}", server_.qualify(table.name), action)); };
   const std::string new_name = quote_identifier(after.name);
   if (kind == Kind::kAdd) {
-    const std::string comment = table.is_own && !native ? " COMMENT " + quote_literal(kAddedComment) : "";
     // The existing rows have no value, even if the column is to join the key.
-    if (settings_.create_tables && !table.columns.contains(after.name)) run(add_column_actions(after.name, after.type, native) + comment);
+    if (settings_.create_tables && !table.columns.contains(after.name)) run(add_column_actions(after.name, after.type, native));
     return;
   }
   const auto found = table.columns.find(before.name);

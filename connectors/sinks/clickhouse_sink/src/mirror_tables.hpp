@@ -62,7 +62,7 @@ class MirrorTables {
 
  private:
   [[nodiscard]] Definition describe(const std::string& name);
-  void copy_additions(const MirrorTable& from, const std::string& to);
+  void copy_additions(const MirrorTable& from, const mirror::Table& to);
 
   const Settings& settings_;
   const Context& context_;

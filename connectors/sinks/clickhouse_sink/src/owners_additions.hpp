@@ -15,6 +15,7 @@ struct OwnersAdditions {
 };
 
 // `definition` is the CREATE TABLE statement of `old`, as the server prints it.
-[[nodiscard]] OwnersAdditions find_owners_additions(const MirrorTable& old, std::string_view definition, const MirrorTable& replacement);
+[[nodiscard]] OwnersAdditions find_owners_additions(const MirrorTable& old, std::string_view definition, const MirrorTable& replacement,
+                                                    const mirror::Table& source);
 
 }  // namespace sluice::clickhouse_sink

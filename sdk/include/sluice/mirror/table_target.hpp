@@ -33,6 +33,8 @@ struct Table {
   std::string staging_for = {};           // the table that this one will replace; empty for an ordinary table
   bool redefines = false;                 // that table cannot be altered to these columns and key, so publish will redefine it
   bool native_types = false;              // the table was new or empty when a sink with MirrorOptions::native_types first saw it
+  // With `redefines`: the columns that the replaced table got from its source. Empty if they are unknown.
+  std::vector<std::string> former_columns = {};
 
   [[nodiscard]] const std::string& live_name() const { return staging_for.empty() ? name : staging_for; }
 };

@@ -84,6 +84,7 @@ void Definitions::swap_in_staging(const std::string& table) {
   if (work_.inspect(staging.name)) work_.target.publish(staging, layout.is_outdated);
   work_.target.drop(staging);
   layout.has_staging = layout.is_outdated = false;
+  layout.former_columns.clear();
   layout.swapped_identity = work_.inspect(table).value_or(TableFacts()).identity;
   work_.layouts.save(table, layout);
 }
@@ -117,6 +118,7 @@ void Definitions::follow(const Wanted& wanted) {
   const auto replace_later = [&] {
     work_.barrier(name);
     Layout next = with_definition(layout, wanted);
+    if (!layout.is_outdated) next.former_columns = layout.columns;
     next.is_outdated = true;
     work_.layouts.save(name, next);
   };

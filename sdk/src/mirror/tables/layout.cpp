@@ -31,7 +31,8 @@ Layout decode_layout(const std::string& key, std::string_view text) {
                 .moved_to = std::string(root["moved_to"].text()),
                 .identity = std::string(root["identity"].text()),
                 .swapped_identity = std::string(root["swapped_identity"].text()),
-                .native_types = root["native_types"].as_bool().value_or(false)};
+                .native_types = root["native_types"].as_bool().value_or(false),
+                .former_columns = decode_columns(root["former_columns"])};
   for (const JsonValue claim : root["claims"]) layout.claims.emplace(claim.key(), claim.text());
   return layout;
 }
@@ -45,10 +46,11 @@ std::string Layout::encode() const {
     members += fmt::format("{}{}:{}", members.empty() ? "" : ",", json_quote(holder), json_quote(state));
   return fmt::format(R"({{"columns":{},"known":{},"source_id":{},"source":{},"topic":{},"staging":{},"staging_identity":{},)"
                      R"("outdated":{},"moves_from":{},"moved_to":{},)"
-                     R"("identity":{},"swapped_identity":{},"claims":{{{}}}{}}})",
+                     R"("identity":{},"swapped_identity":{},"claims":{{{}}}{}{}}})",
                      encode_columns(columns), is_known, json_quote(source_id), json_quote(source), json_quote(topic), has_staging,
                      json_quote(staging_identity), is_outdated, json_quote(moves_from), json_quote(moved_to), json_quote(identity),
-                     json_quote(swapped_identity), members, native_types ? R"(,"native_types":true)" : "");
+                     json_quote(swapped_identity), members, native_types ? R"(,"native_types":true)" : "",
+                     former_columns.empty() ? "" : R"(,"former_columns":)" + encode_columns(former_columns));
 }
 
 TableColumn table_column(const TrackedColumn& column) {
@@ -85,6 +87,7 @@ Layouts::Cached& Layouts::remember(const std::string& table, Layout layout) {
                 .staging_for = table,
                 .redefines = layout.is_outdated,
                 .native_types = layout.native_types};
+  for (const TrackedColumn& column : layout.former_columns) staging.former_columns.push_back(column.name);
   return cached_[table] = {.layout = std::move(layout), .live = std::move(live), .staging = std::move(staging)};
 }
 

@@ -27,6 +27,7 @@ struct Layout {
   std::string swapped_identity = {};
   std::map<std::string, std::string> claims = {};  // the TrackedTable of each writer, without columns
   bool native_types = false;
+  std::vector<TrackedColumn> former_columns = {};  // of the table itself, while it is outdated
 
   [[nodiscard]] std::string encode() const;
 };
