@@ -86,7 +86,10 @@ void Tracking::follow(const TrackedTable& before, const TrackedTable& after) {
   const auto old = mark_of(before);
   const auto mark = mark_of(after);
   const bool has_snapshot = after.version != before.version && !after.id.empty() && !after.refused;
-  if (old && mark && old->text == mark->text && old->copy.target == mark->copy.target && !has_snapshot) return;
+  if (old && mark && old->text == mark->text && old->copy.target == mark->copy.target && !has_snapshot) {
+    if (after.recurrences != before.recurrences) marks.add(*mark);
+    return;
+  }
   if (old) marks.clear(old->copy);
   // The daemon may still show the condition of an earlier target.
   if (has_snapshot) marks.clear(marked_copy(after));

@@ -92,7 +92,8 @@ class Marks {
   const Context& context_;
   const bool apply_truncates_;
   Subjects cleared_;
-  Subjects unconfirmed_;  // raised or resolved since the marks were last read
+  Subjects unconfirmed_;                             // raised or resolved since the marks were last read
+  std::map<std::string, std::int64_t> unraised_us_;  // by key: the times of the marks that the operator cannot have seen
   bool has_new_ = false;
   std::optional<Notes::Entries> last_taken_;
 };

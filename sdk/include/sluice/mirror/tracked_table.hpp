@@ -87,7 +87,10 @@ struct TrackedTable {
   std::string held = {};          // the error for which its events wait in the queue
   std::string hint = {};          // the cure for `held`
   std::int64_t queued_bytes = 0;  // since it was held; -1 once its queue has been discarded
+  std::int64_t recurrences = 0;   // the losses since it became incomplete
 
+  // Sets `incomplete`. The same reason counts as a new loss, because the operator may have just acknowledged the earlier one.
+  void note_loss(std::string_view reason);
   [[nodiscard]] bool needs_another_reload() const { return incomplete == kLostInFailover || incomplete == kMissedBulkChange; }
   [[nodiscard]] bool is_foreign_to(std::string_view own_job) const { return !job.empty() && job != own_job; }
   [[nodiscard]] std::string encode() const;

@@ -54,7 +54,8 @@ std::vector<std::pair<std::string, Mark>> Marks::list(const std::string& prefix)
 void Marks::add(Mark mark, bool at_once) {
   using cdc::json_quote;
   const std::string key = key_of_mark(mark);
-  if (mark.found_us == 0) mark.found_us = std::max(context_.wall_us(), context_.lasting_condition(mark.code).acknowledged_before_us);
+  if (mark.found_us == 0)
+    unraised_us_[key] = mark.found_us = std::max(context_.wall_us(), context_.lasting_condition(mark.code).acknowledged_before_us);
   for (const auto& [same_key, open] : list(key)) {
     if (!is_acknowledged(open)) mark.text = open.text;
   }
@@ -162,7 +163,10 @@ void Marks::raise() {
   while (has_new_) {
     Subjects open;
     for (const auto& [key, mark] : list("mark/")) {
-      context_.raise_condition(condition_of(mark), {.found_us = mark.found_us});
+      // The acknowledgement of another worker's later mark also covers this one's time.
+      const auto unraised = unraised_us_.extract(key);
+      const bool is_hidden = !unraised.empty() && unraised.mapped() == mark.found_us && is_acknowledged(mark);
+      context_.raise_condition(condition_of(mark), {.found_us = is_hidden ? 0 : mark.found_us});
       open.emplace(mark.code, mark.copy.source);
     }
     for (const auto& [code, subject] : unconfirmed_) {

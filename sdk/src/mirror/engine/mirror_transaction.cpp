@@ -180,10 +180,10 @@ void MirrorTransaction::decode(const Record& record, const EventSource* source, 
 // The tables of a topic share one position, so any of them may have a lost change.
 void MirrorTransaction::note_failover(const cdc::TableInfo& info, std::string_view topic) {
   TrackedTable& table = tables_.lock(key_of(target_.name_of(source_name(info, topic)), info));
-  if (!table.is_foreign_to(parts_.job)) table.incomplete = kLostInFailover;
+  if (!table.is_foreign_to(parts_.job)) table.note_loss(kLostInFailover);
   for (const auto& [key, other] : tables_.current("")) {
     if (other.is_foreign_to(parts_.job)) continue;
-    if (other.topic == topic && !other.retired && !other.refused) tables_.lock(key).incomplete = kLostInFailover;
+    if (other.topic == topic && !other.retired && !other.refused) tables_.lock(key).note_loss(kLostInFailover);
   }
 }
 
@@ -322,7 +322,7 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
     return false;
   }
   if (!vacant && !begins && mirror_.replaces(info) && (!same || info.version > table.version)) {
-    table.incomplete = "the sink did not receive the start of its last snapshot";
+    table.note_loss("the sink did not receive the start of its last snapshot");
   }
   if (!same) match_columns_by_name(table.columns, event.source.columns);
   table.target = target;

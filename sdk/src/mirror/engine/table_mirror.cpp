@@ -18,7 +18,7 @@ void track_orphans(TrackedTable& table, const std::vector<TrackedColumn>& before
   }
   for (const TrackedColumn& column : after) {
     if (std::erase(table.orphans, column.number) == 0 || refills) continue;
-    table.incomplete = fmt::format("the new column {} has the old values of a dropped column", column.name);
+    table.note_loss(fmt::format("the new column {} has the old values of a dropped column", column.name));
   }
 }
 
@@ -82,8 +82,8 @@ void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const
     if (!options_.apply_truncates) target_.note_ignored_truncate(table, offset);
     const bool repeats =
         previous.version != 0 && std::ranges::none_of(source.columns, &TrackedColumn::key) && !target_.is_empty(table.target);
-    table.incomplete =
-        repeats ? "it has no key and `apply_truncates` is off, so the last snapshot repeated its rows; empty the target first" : "";
+    table.note_loss(repeats ? "it has no key and `apply_truncates` is off, so the last snapshot repeated its rows; empty the target first"
+                            : "");
     return;
   }
   take_over_old_name(table, source.info.swapped);
@@ -133,14 +133,14 @@ void TableMirror::note_phase(TrackedTable& table, const cdc::TableInfo& info) {
   if (info.phase == Phase::kStreaming && (table.frozen || table.reloading)) {
     stop_staging(table);
     table.frozen = false;
-    table.incomplete = "the sink did not receive the end of its last snapshot";
+    table.note_loss("the sink did not receive the end of its last snapshot");
   }
 }
 
 void TableMirror::apply_bulk(TrackedTable& table, const EventSource& source, BulkEvent event) {
   note_phase(table, source.info);
   if (write_bulk(table, source, std::move(event)) || source.info.phase == Phase::kPending) return;
-  table.incomplete = kMissedBulkChange;
+  table.note_loss(kMissedBulkChange);
   target_.note_missed_change(table);
 }
 
@@ -266,12 +266,12 @@ void TableMirror::follow_columns(TrackedTable& table, const EventSource& source,
                                            .has_column_ids = source.info.has_column_ids,
                                            .initial_values = initial_values});
   target_.check_is_not_source(table.target, source.info);
-  if (!lost.empty() && !refills) table.incomplete = lost;
+  if (!lost.empty() && !refills) table.note_loss(lost);
   if (replaced && !refills && !table.identity.empty() && target_.is_empty(table.target)) {
-    table.incomplete = "the target table was dropped";
+    table.note_loss("the target table was dropped");
   } else if ((replaced || state.identity.empty()) && !refills && source.info.version != 0 && replaces(source.info) &&
              !target_.was_loaded(table) && target_.is_empty(table.target)) {
-    table.incomplete = "the sink did not receive its snapshot";
+    table.note_loss("the sink did not receive its snapshot");
   }
   if (replaced) table.orphans.clear();
   if (options_.keeps_dropped_columns || !replaces(source.info)) track_orphans(table, before, after, refills);

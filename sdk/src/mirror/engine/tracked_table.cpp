@@ -95,6 +95,11 @@ std::vector<TrackedColumn> decode_columns(JsonValue array) {
   return columns;
 }
 
+void TrackedTable::note_loss(std::string_view reason) {
+  if (!incomplete.empty() && recurrences < INT64_MAX) ++recurrences;
+  incomplete = reason;
+}
+
 std::string TrackedTable::encode() const {
   std::string out = fmt::format(R"({{"schema":{},"table":{},"version":{},"columns":{})", json_quote(target.schema),
                                 json_quote(target.table), version, encode_columns(columns));
@@ -107,6 +112,7 @@ std::string TrackedTable::encode() const {
   if (!orphans.empty()) out += fmt::format(R"(,"orphans":[{}])", fmt::join(orphans, ","));
   for (const std::string& name : unsent) out += (name == *unsent.begin() ? R"(,"unsent":[)" : ",") + json_quote(name);
   if (!unsent.empty()) out += ']';
+  if (recurrences != 0 && !incomplete.empty()) out += fmt::format(R"(,"recurrences":{})", recurrences);
   if (queued_bytes != 0) out += fmt::format(R"(,"queued_bytes":{})", queued_bytes);
   return out + '}';
 }
@@ -118,6 +124,7 @@ TrackedTable TrackedTable::decode(std::string_view text) {
                      .version = root["version"].as_int64().value_or(0)};
   for (const auto& [name, member] : kTrackedTexts) table.*member = root[name].text();
   for (const auto& [name, member] : kTrackedFlags) table.*member = root[name].as_bool().value_or(false);
+  table.recurrences = root["recurrences"].as_int64().value_or(0);
   table.queued_bytes = root["queued_bytes"].as_int64().value_or(0);
   for (const JsonValue number : root["orphans"]) table.orphans.push_back(number.as_int64().value_or(0));
   for (const JsonValue name : root["unsent"]) table.unsent.emplace(name.text());

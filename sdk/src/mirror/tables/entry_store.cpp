@@ -68,7 +68,7 @@ void EntryStore::save_table(const std::string& key, const std::optional<std::str
   if (table.id.empty()) return;
   if (state) work_.state.set(tables_with(table.id) + key, "");
   // A snapshot may have ended the same problem earlier in the transaction.
-  const bool is_new = table.incomplete != before.incomplete || table.version != before.version;
+  const bool is_new = table.incomplete != before.incomplete || table.recurrences != before.recurrences || table.version != before.version;
   if (is_new && !table.incomplete.empty() && !table.refused) {
     work_.marks.add(Marks::incomplete(copy_of(table), table.incomplete));
   }

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <sluice/change/columns_header.hpp>
+#include <sluice/mirror/marks.hpp>
 
 #include "sdk/src/mirror/tables/typed_rows.hpp"
 #include "tests/unit/sdk/mirror/model_sink.hpp"
@@ -81,6 +82,44 @@ TEST_F(MirrorTest, ACauseThatRecursRightAfterItsAcknowledgementIsReported) {
     sink.deliver("public.t1", 1);
     sink.drain();
     EXPECT_THAT(sink.conditions(), ElementsAre("mirror.incomplete public.t1")) << round;
+  }
+}
+
+TEST_F(MirrorTest, AnAcknowledgementDuringABatchDoesNotCoverItsLoss) {
+  sink.drain();
+  for (int round = 0; round < 2; ++round) {
+    sink.stop();
+    sink.deliver("public.t1", 0);
+    db.tables.erase("t1");
+    source.insert(table, "\"new\"");
+    bool is_acknowledged = false;
+    db.fault_point = [&] {
+      if (db.tables.contains("t1") && !std::exchange(is_acknowledged, true)) sink.host.acknowledge();
+    };
+    sink.deliver("public.t1", 1);
+    db.fault_point = [] {};
+    sink.drain();
+    EXPECT_TRUE(is_acknowledged);
+    EXPECT_THAT(sink.conditions(), ElementsAre("mirror.incomplete public.t1")) << round;
+  }
+}
+
+TEST(Marks, AnAcknowledgementOfALaterMarkDoesNotCoverAnUncommittedOne) {
+  struct OneNote final : Notes {
+    [[nodiscard]] Entries list(const std::string& /*key_prefix*/) const override { return entries; }
+    void set(const std::string& key, std::optional<std::string> value) override { entries[key] = value.value_or(""); }
+    Entries entries;
+  } notes;
+  testing::TestHost host;
+  const Context context(host.table());
+  Marks marks(notes, context, /*apply_truncates=*/true);
+  marks.add(Marks::incomplete({.source = "a"}, "a row is missing"));
+  context.raise_condition({.code = kIncompleteCode, .subject = "b", .text = "from another worker"});
+  for (const bool is_open : {true, false}) {
+    host.acknowledge();
+    marks.raise_all_later();
+    marks.raise();
+    EXPECT_EQ(context.lasting_condition(kIncompleteCode, "a").is_open(), is_open);
   }
 }
 
