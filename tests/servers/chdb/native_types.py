@@ -101,6 +101,11 @@ class NativeTypeTests:
         self.assertEqual(self.types("page_views")["a"], "Int32")
         self.assertEqual((self.select("a, b, c, d", "`page-views` ORDER BY a"), self.conditions()), ([[1, 1, 1, None], [2, None, None, "new"]], {}))
 
+    def test_native_inserts_keep_the_text_of_a_redeclared_number(self):
+        self.connect(self.settings(), EDITION)
+        self.deliver([described("struct<n: int64>", n=1), *(described("struct<n: string>", n=n) for n in ("2", "007", "1e3", "x"))])
+        self.assertEqual(self.select("toString(n), _sluice_original_n", "t ORDER BY n"), [["1", None], ["2", None], ["7", "007"], ["1000", "1e3"], [None, "x"]])
+
     def test_native_inserts_leave_an_older_table_its_types(self):
         self.connect(self.settings() | {"create_tables": True})
         self.deliver([described("struct<n: decimal, raw: binary>", n=1.5, raw="/w==")])

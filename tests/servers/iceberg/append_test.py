@@ -420,6 +420,16 @@ class Setup(SinkCase):
         self.assertEqual((self.table.values("n"), self.conditions()), ([0], {}))
 
 
+class Redeclared(SinkCase):
+    def test_a_number_column_keeps_the_text(self):
+        self.start(native_types=True)
+        records = ({"payload": json.dumps({"n": n}), "headers": [{"name": "sluice.schema", "value": f"struct<n: {'int64' if n == 1 else 'string'}>"}]}
+                   for n in (1, "2", "007", "1e3", "x"))
+        self.daemon.command("produce", "db/events", stdin="\n".join(map(json.dumps, records)))
+        self.settle()
+        self.assertEqual({row["n"]: row["_sluice_original_n"] for row in self.table.rows()}, {1: None, 2: None, 7: "007", 1000: "1e3", None: "x"})
+
+
 class Upserts(SinkCase):
     def test_a_row_replaces_the_one_with_its_key(self):
         def start(key, **settings):

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include <sluice/values/spelling.hpp>
+
 #include "column_ddl.hpp"
 #include "table_creator.hpp"
 
@@ -44,7 +46,8 @@ values::Fit RowEncoder::decode(const std::string& name, const Column& column, Js
     cached = {column.stored, source, has_database_text,
               storage_of(column.stored, source, {.has_all_years = server_.stores_all_years(), .has_database_text = has_database_text})};
   }
-  return decoder_.decode(field, cached.storage, has_database_text, value_);
+  const values::Fit fit = decoder_.decode(field, cached.storage, has_database_text, value_);
+  return source.kind == TypeKind::kString && values::loses_text(field, value_.kind) ? std::max(fit, values::Fit::kRounded) : fit;
 }
 
 void RowEncoder::check(std::string_view name, JsonValue value) {

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include <sluice/change/table_info.hpp>
+#include <sluice/values/spelling.hpp>
 
 #include "field_types.hpp"
 #include "json_members.hpp"
@@ -107,7 +108,9 @@ bool DescribedRows::append(const std::string& index, const TableSchema& table, J
       field.append_json(member(field.key()));
     } else {
       mirror::StoredColumn& column = found->second;
-      const values::Fit decoded = decoder_.decode(field, column.storage, table.has_database_text, value_);
+      values::Fit decoded = decoder_.decode(field, column.storage, table.has_database_text, value_);
+      if (values::loses_text(field, value_.kind) && table.find(column.name)->type.kind == TypeKind::kString)
+        decoded = std::max(decoded, values::Fit::kRounded);
       const values::Fit fit = std::max(decoded, append_value(index, column.name, member(field.key())));
       if (is_partial && column.has_originals) originals.try_emplace(values::original_column(column.name));
       if (fit == values::Fit::kExact) continue;

@@ -119,7 +119,7 @@ class Appender(Target):
             self._followed |= set(names) - self._format.strict
             line, misfits = self._format.decode(message, later)
         self._format.check(message, misfits)
-        if misfits:
+        if misfits := self._format.with_lost_texts(message, misfits):
             if missing := [name for misfit in misfits if (name := original_column(misfit.column)) not in self._format.fields]:
                 self._follow(header, source, fields | dict.fromkeys(missing, ""), later)
                 return Appender.prepare(self, message, later)
@@ -144,6 +144,7 @@ class Appender(Target):
         lenient = (self._format.lenient - set(self._key)) | needs.lenient
         if (self._format.schema.fields, self._format.lenient) != (self.table.schema().fields, lenient):
             self._format = RowFormat(self.table.schema(), lenient)
+        self._format.describe(needs.described)
         self._layout = (self.table.metadata.current_schema_id, header, source)
 
     def _report_misfits(self, misfits: Sequence[Misfit]) -> None:

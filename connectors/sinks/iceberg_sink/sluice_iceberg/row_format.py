@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Decodes the records of `append` and `upsert` mode for one schema, many at a time."""
+import re
 from collections.abc import Sequence
 
 from pyiceberg.schema import Schema
@@ -7,11 +8,14 @@ from sluice import RecordError
 from sluice.mirror.plain import Misfit, RowDecoder, original_column
 
 from .bulk import BulkReader
+from .column_types import CHOSEN
 from .json_value import to_text
 from .message import Later, Message
 from .values import Column, misfit_error, stored_column
 
 _HINT = "Convert the field with a transform, or give the column another type in `columns` and run `sluice dlq retry`."
+# The texts that a column gives back unchanged, as in <sluice/values/spelling.hpp>.
+_KEPT_TEXTS = dict.fromkeys(("int", "long", "float", "double", "decimal"), re.compile("0|-?[1-9][0-9]*")) | {"boolean": re.compile("true|false")}
 
 
 class RowFormat:
@@ -25,6 +29,18 @@ class RowFormat:
         self.strict = {column.name for column in stored if column.is_strict}
         self._decoder = RowDecoder(stored)
         self._required = [field for field in schema.fields if field.required]
+        self._kept_texts: dict[str, re.Pattern[str]] = {}
+
+    def describe(self, kinds: dict[str, str]) -> None:
+        """Finds the columns of numbers and booleans that the source now describes as text."""
+        self._kept_texts = {name: kept for name, field in self.fields.items() if kinds.get(name) == "string" and field.doc == CHOSEN
+                            and name not in self.strict and (kept := _KEPT_TEXTS.get(str(field.field_type).partition("(")[0]))}
+
+    def with_lost_texts(self, message: Message, misfits: Sequence[Misfit]) -> Sequence[Misfit]:
+        for name, kept in self._kept_texts.items():
+            if type(text := message.fields.get(name)) is str and not kept.fullmatch(text) and all(misfit.column != name for misfit in misfits):
+                misfits = [*misfits, Misfit(name, True, text)]
+        return misfits
 
     def _can_keep_originals(self, name: str) -> bool:
         originals = self.fields.get(original_column(name))
