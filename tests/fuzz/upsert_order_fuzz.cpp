@@ -8,7 +8,7 @@
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   sluice::mirror::UpsertOrder order({reinterpret_cast<const char*>(data), size});
   order.reject({.key = "a"});
-  (void)order.admit({.key = "a", .has_sibling_partitions = true});
+  (void)order.admit({.key = "a", .is_retried = true});
   if (sluice::mirror::UpsertOrder(order.encode()).encode() != order.encode()) std::abort();
   return 0;
 }

@@ -18,9 +18,8 @@ SLUICE_UPSERT_CALL void sluice_upsert_close(void* order) {
 }
 
 SLUICE_UPSERT_CALL int sluice_upsert_admit(void* order, const char* key, const char* log, std::uint32_t partition, std::uint64_t offset,
-                                           std::int64_t time_us, bool is_retried, bool has_sibling_partitions) {
-  return static_cast<int>(
-      static_cast<UpsertOrder*>(order)->admit({key, log, partition, offset, time_us, is_retried, has_sibling_partitions}));
+                                           bool is_retried) {
+  return static_cast<int>(static_cast<UpsertOrder*>(order)->admit({key, log, partition, offset, is_retried}));
 }
 
 SLUICE_UPSERT_CALL void sluice_upsert_reject(void* order, const char* key, const char* log, std::uint32_t partition, std::uint64_t offset) {

@@ -471,6 +471,49 @@ class Upserts(SinkCase):
         self.wait(lambda: 1 << 41 in self.table.values("n"), "the retried records")
         self.assertEqual((self.table.values("n"), self.conditions()), ([3, 1 << 41], {}))
 
+    def test_the_newest_row_wins_in_any_order_of_partitions(self):
+        seed = str(choose_seed())
+        done = subprocess.run([PYTHON, "-m", "tests.servers.iceberg.key_log_inputs", seed], capture_output=True, text=True, cwd=SOURCE,
+                              env={"PYTHONPATH": f"{SOURCE}/connectors/sinks/iceberg_sink"})
+        self.assertEqual(done.returncode, 0, f"seed {seed}\n{done.stderr}")
+
+    def test_a_rare_key_that_moved_is_ordered_after_a_restart(self):
+        def start(partition, kind="int"):
+            """Starts a sink that reads the records of this partition for the first time."""
+            self.start(f'{QUICK}\ntransforms = [{{ type = "add_fields", fields = {{ "$headers.sluice.schema" = "key(id) struct<id: auto>" }} }}]',
+                       mode="upsert", columns__n=kind)
+            self.daemon.command("connector", "pause", "lake")
+            if partition is not None:
+                self.daemon.command("connector", "seek", "lake", "--partition", str(partition), "--offset", "earliest")
+
+        def resume():
+            self.daemon.command("connector", "resume", "lake")
+            self.wait(lambda: sum(each["committed_next"] for each in self.status()["partitions"]) == 2005, "the sink to commit")
+
+        self.daemon.start()
+        self.daemon.http_post("/api/v1/topics", '{"name": "db/events", "partitions": 3}')
+        start(None)
+        for partition, rows in (2, {9: 1}), (1, {7: 1, -1: 1, 8: 1 << 40, -2: 1}), (0, dict.fromkeys(range(2000), 2)):
+            self.daemon.command("produce", "--lines", "--partition", str(partition), "db/events",
+                                stdin="".join(f'{{"id": {key}, "n": {n}}}\n' for key, n in rows.items()))
+            if partition:
+                self.daemon.command("connector", "seek", "lake", "--partition", str(partition), "--offset", "latest")
+        resume()
+        start(1)
+        resume()
+        self.assertEqual((self.table.values("n"), self.conditions(), list(self.table.columns())), ([1] * 2 + [2] * 2000, {}, ["id", "n"]))
+        start(None, "long")
+        resume()
+        self.wait(lambda: self.daemon.run("dlq", "retry", "lake")[0] == 0, "the retry to start")
+        self.wait(lambda: 1 << 40 in self.table.values("n"), "the retried record")
+        self.acknowledge("iceberg.key_order")
+        s3 = shared_catalog().minio.s3
+        for entry in s3.list_objects_v2(Bucket="lake", Prefix=f"{self.namespace}/events/metadata/sluice-keys-")["Contents"]:
+            s3.delete_object(Bucket="lake", Key=entry["Key"])
+        start(2, "long")
+        resume()
+        self.assertIn("another partition", self.conditions()["iceberg.key_order"]["text"])
+
     def test_partitions_are_ordered_by_time_and_a_second_topic_is_reported(self):
         settings = shared_catalog().settings(self.namespace) | {"mode": "upsert"}
         options = f'{QUICK}\ntransforms = [{{ type = "add_fields", fields = {{ "$headers.sluice.schema" = "key(id) struct<id: auto>" }} }}]'

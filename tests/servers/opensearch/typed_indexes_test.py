@@ -240,8 +240,8 @@ class Plain(Case):
         self.connect(self.settings(mode="upsert", id="{key}"), "edition = 2")
         self.rows("struct<id: int64, n: decimal, box: struct<w: decimal(5,2)>>", {"id": 1, "n": "NaN", "box": {"w": "9.50"}}, {"id": 1, "n": "9.5"})
         self.rows("struct<id: int64, n: string, box: struct<w: decimal(5,2), note: string>, labels: map<string>>",
-                  {"id": 2, "n": "many", "box": {"w": "100", "note": "2024-05-01"}, "labels": {"a.": "b"}}, {"id": 3, "box": {"note": "a"}})
-        self.assertEqual([(row.get("n"), row.get("_sluice_original_n")) for row in self.documents("data")], [(9.5, None), (None, "many"), (None, None)])
+                  {"id": 2, "n": "many", "box": {"w": "100", "note": "2024-05-01"}, "labels": {"a.": "b"}}, {"id": 3, "n": "007", "box": {"note": "a"}})
+        self.assertEqual([(row.get("n"), row.get("_sluice_original_n")) for row in self.documents("data")], [(9.5, None), (None, "many"), (7, "007")])
         self.assertEqual((self.ids("data", range={"box.w": {"gt": 20}}), self.conditions()), ([2], {("value.replaced", "n"), ("value.replaced", "labels")}))
 
     def test_only_an_index_without_documents_becomes_typed(self):

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tables that keep one row per key."""
+import contextlib
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import pyarrow as pa
 from pyiceberg.schema import Schema
+from pyiceberg.table import update as rest
 from sluice import FatalError, RecordError
 from sluice.mirror.upsert_order import Decision, UpsertOrder
 from sluice.table_schema import read_table_schema
@@ -13,19 +15,19 @@ from sluice.table_schema import read_table_schema
 from .appender import Appender, is_envelope
 from .arrays import storage_of
 from .data_files import read_file
+from .key_log import KeyLog, Write, digest_of
 from .manifests import plan_files
-from .merge import ChangeBuffer
+from .merge import ChangeBuffer, Key, Matcher
 from .message import Later, Message
 from .row_format import RowFormat
 from .snapshot import FileChanges
-from .target import Session
+from .target import Attempt, Session
+from .values import Column
 
-_KEY_OVERHEAD = 200  # of a tuple in a dict, during the commit
+_KEY_OVERHEAD = 400  # of its Write, and of its tuple and digest in dicts, during the commit
 _ONE_SPELLING = ("string", "int", "long", "boolean", "date")
-_UNORDERED = {
-    Decision.UNORDERED_KEY: ("gets the records of one key from several partitions, so an older row may have replaced a newer one",
-                             "Use a topic with one partition, or with the row's key as the record's key."),
-    Decision.UNORDERED_RETRY: ("got a retried dead letter, which may have replaced a newer row", "Send the current rows of the retried keys again.")}
+_ONE_DIGEST = ("string", "int", "long", "double", "decimal")
+_UNCHECKED_REJECTIONS_MAX = 1000
 
 
 def _changes_values(old: str, new: str) -> bool:
@@ -46,6 +48,10 @@ def _key_of(message: Message, fields: dict[str, Any]) -> tuple[str, ...]:
     return table.key
 
 
+def _write_of(message: Message) -> Write:
+    return Write(~message.origin.partition if message.record.redriven_from else message.origin.partition, message.record.timestamp_us)
+
+
 class Upserter(Appender):
     """A record replaces the row with its key. The rows of a table that is described without a key are appended."""
 
@@ -53,8 +59,11 @@ class Upserter(Appender):
         super().__init__(session, name)
         self._order_property = f"sluice.order.{session.context.connector_key}"
         self._has_rejected = False  # since the last flush
-        self._needs_order = False  # even for the records of a single partition
-        self._siblings = (0, False)  # the number of assigned partitions, and whether several are of the table's topic
+        self._needs_order = False  # even for records that are not retried
+        self._rejected: list[tuple[object, bytes, Write]] = []  # not yet compared with the other partitions
+        self._keys_property = f"sluice.keys.{session.context.connector_key}"
+        self._key_update: list[rest.TableUpdate] = []  # belongs to the snapshot of the last write_files()
+        self._key_paths: set[str] = set()  # the files that the next commit may make obsolete
 
     @functools.cached_property
     def _order(self) -> UpsertOrder:
@@ -68,6 +77,7 @@ class Upserter(Appender):
 
     def flush(self) -> None:
         """A rejected record changes the order without a row."""
+        self._check_rejections()
         self.commit()
         if self.is_claimed() and self._has_rejected and self.changed_properties():
             self.retry(lambda: self._send(self.refresh(), []))
@@ -75,26 +85,32 @@ class Upserter(Appender):
 
     def clear_buffer(self) -> None:
         super().clear_buffer()
-        self._key_bytes = 0
+        self._writes: list[Write] = []  # one for each keyed row
 
     def buffered_bytes(self) -> int:
-        return super().buffered_bytes() + self._key_bytes
+        return super().buffered_bytes() + _KEY_OVERHEAD * len(self._writes)
 
     def prepare(self, message: Message, later: Later) -> Callable[[], None] | None:
         fields = message.fields
         if (key := _key_of(message, fields)) != self._key:
-            self.commit()
+            self.flush()
             self._key = key
         topic = f"{message.origin.stream}/{message.origin.topic}"
         if key and self.state.topic not in ("", topic):
             raise FatalError("iceberg.shared_table", f"the topics {self.state.topic} and {topic} would replace each other's rows in table {self.label}",
                              hint='Set table = "{stream}_{topic}", or read them with two sinks.')
+        if message.record.redriven_from or len(self._rejected) >= _UNCHECKED_REJECTIONS_MAX:
+            self._check_rejections()
         try:
             action = super().prepare(message, later)
         except RecordError:
             if key and not message.record.redriven_from:
                 self._order.reject(*self._event(message))
                 self._has_rejected = self._needs_order = True
+                with contextlib.suppress(KeyError, RecordError):  # no row has a key that does not fit
+                    columns = {field.name: field for field in self.table.schema().fields} if self.exists() else {}
+                    digest = digest_of(Column(columns[name]).convert(fields[name]) for name in key)
+                    self._rejected.append((self._event(message)[0], digest, _write_of(message)))
             raise
         for name in key if action else ():
             kind = self._format.fields[name].field_type
@@ -111,19 +127,36 @@ class Upserter(Appender):
         return ([message.fields[name] for name in self._key], f"{origin.cluster_id}.{origin.incarnation}", origin.partition,
                 retried[1] if retried else message.offset)
 
-    def _has_siblings(self) -> bool:
-        logs = self.session.logs
-        if len(logs) != self._siblings[0]:
-            self._siblings = len(logs), self._siblings[1] or sum(log.name.rpartition("/")[0] == self.state.topic for log in logs.values()) > 1
-        return self._siblings[1]
+    def _key_log(self) -> KeyLog:
+        kinds = {field.name: str(field.field_type) for field in self.table.schema().fields if not str(field.field_type).startswith(_ONE_DIGEST)}
+        return KeyLog(self.table.io, self.table.location_provider().new_metadata_location("sluice-keys-"),
+                      self.table.properties.get(self._keys_property, ""), ",".join(f"{name}:{kinds.get(name, '')}" for name in self._key))
+
+    def _partitions(self, log: KeyLog) -> set[int]:
+        names = (each.name.rpartition("/") for each in self.session.logs.values())
+        assigned = {int(number) for topic, _, number in names if topic == self.state.topic}
+        return {0} | assigned | log.partitions() | {write.partition for write in self._writes if write.partition >= 0}
+
+    def _check_rejections(self) -> None:
+        """If another partition has a newer record of a rejected key, that counts as a write from another log, so the retry warns."""
+        if self._rejected and len(self._partitions(log := self._key_log())) > 1:
+            events, digests, writes = zip(*self._rejected, strict=True)
+            keys = self._keys_of(*self._pieces())
+            choice = log.choose([*map(digest_of, keys), *digests], [*self._writes, *writes])
+            known = set() if choice.has_tie else set(choice.rows.values()).difference(choice.unknown)
+            for event, digest in zip(events, digests, strict=True):
+                if (number := choice.rows.get(digest, -1)) < len(keys) or number not in known:
+                    self._order.admit(event, "", 0, 0, is_retried=False)
+        self._rejected = []
 
     def _is_outdated(self, message: Message) -> bool:
-        order, is_retried, has_siblings = self._order, bool(message.record.redriven_from), self._has_siblings()
-        if not (self._needs_order or is_retried or has_siblings):
+        order, is_retried = self._order, bool(message.record.redriven_from)
+        if not (self._needs_order or is_retried):
             return False
-        decision = order.admit(*self._event(message), message.record.timestamp_us, is_retried=is_retried, has_sibling_partitions=has_siblings)
-        if decision in _UNORDERED:
-            self.report("iceberg.key_order", f"table {self.label} {_UNORDERED[decision][0]}", _UNORDERED[decision][1])
+        decision = order.admit(*self._event(message), is_retried=is_retried)
+        if decision == Decision.UNORDERED_RETRY:
+            self.report("iceberg.key_order", f"table {self.label} got a retried dead letter, which may have replaced a newer row",
+                        "Send the current rows of the retried keys again.")
         return decision == Decision.SKIP
 
     def _check_key(self, key: dict[str, str]) -> None:
@@ -157,23 +190,69 @@ class Upserter(Appender):
             self.advance(message)
             return
         super()._add(message, line, row_format)
-        self._key_bytes += _KEY_OVERHEAD if self._key else 0
+        if self._key:
+            self._writes.append(_write_of(message))
 
     def _check_restore(self, message: Message) -> None:
         if not self._key:
             super()._check_restore(message)
 
-    def write_files(self) -> FileChanges:
-        if not self._key:
-            return super().write_files()
+    def _pieces(self) -> tuple[tuple[int, ...], list[dict[int, pa.Array]]]:
+        """Returns the ids of the key's columns, and the buffered rows."""
         self._seal()
         ids = {field.name: field.field_id for field in self.table.schema().fields}
         pieces = [columns | self._for_successors(columns, schema) for columns, _, schema in self._sealed]
         if not all(ids.get(name) in columns for name in self._key for columns in pieces):
             raise FatalError("iceberg.migration", f"another writer has dropped or renamed a key column of table {self.label}",
                              hint="Restore the column, and restart the connector.")
+        return tuple(ids[name] for name in self._key), pieces
+
+    @staticmethod
+    def _keys_of(ids: tuple[int, ...], pieces: list[dict[int, pa.Array]]) -> list[Key]:
+        return [key for columns in pieces for key in zip(*(storage_of(columns[each]).to_pylist() for each in ids), strict=True)]
+
+    def _has_any(self, ids: tuple[int, ...], keys: set[Key]) -> bool:
+        matcher = Matcher(self.table, ids, keys)
+        tasks = filter(matcher.may_match, plan_files(self.table))
+        return any(any(matcher.matches(piece)) for task in tasks for piece in read_file(self.table, task, matcher.schema))
+
+    def _keep_newest(self, log: KeyLog, ids: tuple[int, ...], pieces: list[dict[int, pa.Array]]) -> dict[bytes, int]:
+        """Removes the outdated rows from `pieces`, and returns Choice.rows."""
+        keys = self._keys_of(ids, pieces)
+        choice = log.choose([*map(digest_of, keys)], self._writes)
+        if choice.has_tie or (choice.unknown and self._has_any(ids, {keys[number] for number in choice.unknown})):
+            self.report("iceberg.key_order", f"table {self.label} got a record that may have replaced a newer row from another partition",
+                        "If a row's records can be in several partitions, send the current rows again, with the row's key as the record's key.")
+        kept, end = set(choice.rows.values()), 0
+        for columns in pieces if len(kept) < len(keys) else ():
+            start, end = end, end + len(columns[ids[0]])
+            mask = pa.array([number in kept for number in range(start, end)])
+            columns.update({each: column.filter(mask) for each, column in columns.items()})
+        return choice.rows
+
+    def write_files(self) -> FileChanges:
+        if not self._key:
+            return super().write_files()
+        self._check_rejections()
+        (ids, pieces), log = self._pieces(), self._key_log()
+        partitions = self._partitions(log)
+        log.add(self._writes, self._keep_newest(log, ids, pieces) if len(partitions) > 1 else None, partitions)
+        self._key_paths |= log.paths
         changes = ChangeBuffer(lambda _reason: None)  # only a partial update can miss its row
-        changes.use_key(tuple(ids[name] for name in self._key), has_key=True)
+        changes.use_key(ids, has_key=True)
         for columns in pieces:
             changes.put_all(columns)
-        return changes.write(self.table)
+        files = changes.write(self.table)
+        self._key_update = [rest.SetPropertiesUpdate(updates={self._keys_property: log.encode()})]
+        return files
+
+    def send_snapshot(self, changes: FileChanges, attempts: list[Attempt], schema_id: int | None = None, updates: Sequence[rest.TableUpdate] = ()) -> None:
+        updates, self._key_update = [*updates, *self._key_update], []
+        super().send_snapshot(changes, attempts, schema_id, updates)
+
+    def note_committed(self) -> None:
+        super().note_committed()
+        for path in self._key_paths - self._key_log().paths:
+            with contextlib.suppress(OSError):
+                self.table.io.delete(path)
+        self._key_paths = set()

@@ -5,14 +5,13 @@
 #include <map>
 #include <string>
 #include <string_view>
-#include <unordered_map>
 
 namespace sluice::mirror {
 
-// Keeps an older record from replacing a newer row in one table of keyed upserts. It does no I/O.
+// Keeps a retried dead letter from replacing a newer row in one table of keyed upserts. It does no I/O.
 //
-// A retried dead letter is ordered by its original offset, for the last 1000 rejected rows. A key's records in several partitions are
-// ordered by their log time. That needs the recent keys, of which a sample is stored, so a rare move of a key can go unnoticed.
+// A retried dead letter is ordered by its original offset, for the last 1000 rejected rows. The caller orders a key's records in
+// several partitions.
 class UpsertOrder {
  public:
   // For a retried dead letter, `log`, `partition` and `offset` are the original's.
@@ -21,15 +20,12 @@ class UpsertOrder {
     std::string_view log{};  // identifies the cluster and the topic's incarnation
     std::uint32_t partition = 0;
     std::uint64_t offset = 0;
-    std::int64_t time_us = 0;
     bool is_retried = false;
-    bool has_sibling_partitions = false;  // this object also gets the records of other partitions
   };
   enum class Decision : std::uint8_t {
     kWrite,
     kSkip,            // the table has a newer row
     kUnorderedRetry,  // write it, and warn that a retried dead letter may have replaced a newer row
-    kUnorderedKey,    // write it, and warn that keys arrive in several partitions
   };
 
   // `stored` is a result of encode(). Any other text counts as empty.
@@ -39,7 +35,7 @@ class UpsertOrder {
   [[nodiscard]] Decision admit(const Event& event);
   void reject(const Event& event);
 
-  // If false, only retried records and those with sibling partitions need admit().
+  // If false, only retried records need admit().
   [[nodiscard]] bool has_rejections() const { return !rejections_.empty(); }
   // Store it before or with the admitted rows. It is ASCII, and empty if there is nothing to store.
   [[nodiscard]] std::string encode() const;
@@ -51,24 +47,12 @@ class UpsertOrder {
     std::uint64_t first = 0;   // the row's writes are known from this offset on
     std::uint64_t written = 0;
   };
-  struct Write {
-    std::uint32_t partition = 0;
-    std::int64_t time_us = 0;
-  };
 
   [[nodiscard]] bool decode(std::string_view stored);
   [[nodiscard]] Decision admit_retried(std::uint64_t row, const Event& event);
-  [[nodiscard]] Decision order_partitions(std::uint64_t row, const Event& event);
-  void forget_recent_rows();
 
-  std::map<std::uint64_t, Rejection> rejections_;  // these three are by the hash of the key
-  std::unordered_map<std::uint64_t, Write> recent_;
-  std::map<std::uint64_t, Write> sample_;               // the lowest hashes
-  std::map<std::uint32_t, std::int64_t> latest_us_;     // by partition
-  std::map<std::uint32_t, std::int64_t> forgotten_us_;  // the same, of the rows that recent_ lacks
+  std::map<std::uint64_t, Rejection> rejections_;  // by the hash of the key
   std::uint64_t rejection_count_ = 0;
-  bool has_moved_key_ = false;
-  bool has_unchecked_write_ = false;  // since the last kUnorderedKey; it is harmless unless keys move
 };
 
 }  // namespace sluice::mirror

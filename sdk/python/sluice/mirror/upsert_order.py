@@ -12,7 +12,6 @@ class Decision(enum.Enum):
     WRITE = 0
     SKIP = 1  # the table has a newer row
     UNORDERED_RETRY = 2  # write it, and warn that a retried dead letter may have replaced a newer row
-    UNORDERED_KEY = 3  # write it, and warn that keys arrive in several partitions
 
 
 @functools.cache
@@ -21,7 +20,7 @@ def _calls() -> ctypes.CDLL:
     event = (handle, text, text, ctypes.c_uint32, ctypes.c_uint64)
     library.sluice_upsert_open.argtypes, library.sluice_upsert_open.restype = (text,), handle
     library.sluice_upsert_close.argtypes, library.sluice_upsert_close.restype = (handle,), None
-    library.sluice_upsert_admit.argtypes = (*event, ctypes.c_int64, ctypes.c_bool, ctypes.c_bool)
+    library.sluice_upsert_admit.argtypes = (*event, ctypes.c_bool)
     library.sluice_upsert_reject.argtypes, library.sluice_upsert_reject.restype = event, None
     library.sluice_upsert_encode.argtypes, library.sluice_upsert_encode.restype = (handle,), text
     return library
@@ -34,10 +33,9 @@ class UpsertOrder:
         self._order = _calls().sluice_upsert_open(stored.encode(errors="replace"))
         weakref.finalize(self, _calls().sluice_upsert_close, self._order)
 
-    def admit(self, key: object, log: str, partition: int, offset: int, time_us: int, *, is_retried: bool, has_sibling_partitions: bool) -> Decision:
+    def admit(self, key: object, log: str, partition: int, offset: int, *, is_retried: bool) -> Decision:
         """Call it when the record can no longer be rejected. A retried dead letter passes its original's log, partition and offset."""
-        return Decision(_calls().sluice_upsert_admit(self._order, ascii(key).encode(), log.encode(), partition, offset, time_us, is_retried,
-                                                     has_sibling_partitions))
+        return Decision(_calls().sluice_upsert_admit(self._order, ascii(key).encode(), log.encode(), partition, offset, is_retried))
 
     def reject(self, key: object, log: str, partition: int, offset: int) -> None:
         """Call it for a record that becomes a dead letter, unless it is a retried one."""
