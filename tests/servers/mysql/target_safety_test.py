@@ -110,6 +110,15 @@ class EitherDatabase:
             job.settle()
             acknowledge(job, "mirror.incomplete.*was dropped")
 
+    def test_each_recurrence_needs_its_own_acknowledgement(self):
+        job = self.mirror(THREE_ITEMS)
+        for count in (1, 2):
+            job.target("DROP TABLE items")
+            job.source(f"INSERT INTO items VALUES ({3 + count}, 'd')")
+            job.settle()
+            job.wait(lambda count=count: [each.get("count") for each in job.daemon.status(job.sink_key)["conditions"]] == [count], "the occurrence")
+        acknowledge(job, "mirror.incomplete.*was dropped")
+
     def test_acknowledging_ends_the_warnings_that_a_release_stored(self):
         job = self.mirror(THREE_ITEMS)
         with job.down():

@@ -26,7 +26,7 @@ CORE = {
     "core/node": ["core/base", "core/entry", "core/storage", "core/log", "core/metadata", "core/partition", "core/vsr", "core/bus"],
     "core/client": ["core/base", "core/entry", "core/log", "core/metadata", "core/partition", "core/node", "core/bus"],
 }
-PURE_SDK = ["sluice/values/array_text.hpp", "sluice/values/bytes.hpp", "sluice/values/numbers.hpp", "sluice/values/times.hpp",
+PURE_SDK = ["sluice/values/array_text.hpp", "sluice/values/bytes.hpp", "sluice/values/calendar.hpp", "sluice/values/numbers.hpp", "sluice/values/times.hpp",
             "sluice/abi/", "sluice/base64.hpp", "sluice/duration.hpp", "sluice/outcome_class.hpp", "sluice/retry.hpp", "sluice/size.hpp",
             "sluice/split_name.hpp", "sluice/utf8.hpp", "sluice/line_decoder.hpp", "sluice/gzip.hpp", "sluice/edit_distance.hpp",
             "sluice/os/file_descriptor.hpp", "sluice/http_request_head.hpp", "sluice/json_pointer.hpp", "sluice/time/rfc3339.hpp",
