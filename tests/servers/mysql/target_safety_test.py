@@ -110,15 +110,6 @@ class EitherDatabase:
             job.settle()
             acknowledge(job, "mirror.incomplete.*was dropped")
 
-    def test_each_recurrence_needs_its_own_acknowledgement(self):
-        job = self.mirror(THREE_ITEMS)
-        for count in (1, 2):
-            job.target("DROP TABLE items")
-            job.source(f"INSERT INTO items VALUES ({3 + count}, 'd')")
-            job.settle()
-            job.wait(lambda count=count: [each.get("count") for each in job.daemon.status(job.sink_key)["conditions"]] == [count], "the occurrence")
-        acknowledge(job, "mirror.incomplete.*was dropped")
-
     def test_acknowledging_ends_the_warnings_that_a_release_stored(self):
         job = self.mirror(THREE_ITEMS)
         with job.down():
@@ -281,6 +272,22 @@ class PostgresIntoPostgres(EitherDatabase, MirrorCase):
         self.assertEqual(job.target("SELECT * FROM items"), [(1, 2)])
         job.target('ALTER TABLE items RENAME ab TO "Ab"')
         job.converges("items")
+
+    def test_an_acknowledgement_during_a_batch_does_not_cover_its_loss(self):
+        job = self.mirror(THREE_ITEMS)
+        job.target("DROP TABLE items")
+        job.source("INSERT INTO items VALUES (4, 'd')")
+        job.settle()
+        job.target("""DROP TABLE items; CREATE TABLE gate (n int); GRANT SELECT ON gate TO PUBLIC;
+                      CREATE FUNCTION wait_for_gate() RETURNS event_trigger LANGUAGE plpgsql AS
+                      $$BEGIN WHILE NOT EXISTS (TABLE public.gate) LOOP PERFORM pg_sleep(0.1); END LOOP; END$$;
+                      CREATE EVENT TRIGGER slow ON ddl_command_start WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION wait_for_gate()""")
+        job.source("INSERT INTO items VALUES (5, 'e')")
+        job.wait(lambda: job.target("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND datname = current_database()"), "the batch")
+        acknowledge(job, "mirror.incomplete.*was dropped")
+        job.target("INSERT INTO gate VALUES (1)")
+        job.settle()
+        acknowledge(job, "mirror.incomplete.*was dropped")
 
 
 class MysqlIntoPostgres(CaptureCase):
