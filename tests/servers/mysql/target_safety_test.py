@@ -281,7 +281,8 @@ class PostgresIntoPostgres(EitherDatabase, MirrorCase):
         job.target("""DROP TABLE items; CREATE TABLE gate (n int); GRANT SELECT ON gate TO PUBLIC;
                       CREATE FUNCTION wait_for_gate() RETURNS event_trigger LANGUAGE plpgsql AS
                       $$BEGIN WHILE NOT EXISTS (TABLE public.gate) LOOP PERFORM pg_sleep(0.1); END LOOP; END$$;
-                      CREATE EVENT TRIGGER slow ON ddl_command_start WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION wait_for_gate()""")
+                      CREATE EVENT TRIGGER slow ON ddl_command_start WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION wait_for_gate();
+                      ALTER EVENT TRIGGER slow ENABLE ALWAYS""")
         job.source("INSERT INTO items VALUES (5, 'e')")
         job.wait(lambda: job.target("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND datname = current_database()"), "the batch")
         acknowledge(job, "mirror.incomplete.*was dropped")
