@@ -8,6 +8,7 @@
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/calendar.hpp>
 #include <sluice/values/scalars.hpp>
+#include <sluice/values/spelling.hpp>
 #include <sluice/values/times.hpp>
 #include <sluice/values/widening.hpp>
 
@@ -49,6 +50,11 @@ bool loses_spelling(JsonValue value, TypeKind kind) {
          !values::split_number(text, values::NumberSyntax::kJson);
 }
 
+bool loses_described_text(const Field& field, TypeKind kind, const TableSchema* described) {
+  const TableColumn* const column = described != nullptr && values::loses_text(field.value, kind) ? described->find(field.name) : nullptr;
+  return column != nullptr && column->type.kind == TypeKind::kString;
+}
+
 // Rewrites other spellings that the servers accept, such as TRUE, +.5, a UUID without hyphens, or a time that ends with UTC.
 std::string standard_spelling(std::string_view given, TypeKind kind) {
   given.remove_prefix(std::min(given.find_first_not_of(' '), given.size()));
@@ -86,12 +92,13 @@ void append_stored_text(const values::Value& value, ValueSyntax syntax, std::str
   }
 }
 
-std::vector<std::string> RowFitter::fit_row(RowChange& change, bool has_database_text) {
+std::vector<std::string> RowFitter::fit_row(RowChange& change, bool has_database_text, const TableSchema* described) {
   start_row(change.table);
   for (std::vector<Field>* const fields : {&change.match, &change.values}) {
     for (Field& field : *fields) {
       const Column* const column = field.column;
-      if (column == nullptr || !column->chosen || !settings_.fits_values() || fit(field, column->storage, has_database_text) == Fit::kExact)
+      if (column == nullptr || !column->chosen || !settings_.fits_values() ||
+          fit(field, column->storage, has_database_text, described) == Fit::kExact)
         continue;
       if (column->is_key || fields == &change.match) throw values::key_misfit(table_, column->name);
     }
@@ -112,7 +119,7 @@ std::string& RowFitter::next_text() {
   return text;
 }
 
-Fit RowFitter::fit(Field& field, const values::Storage& storage, bool has_database_text) {
+Fit RowFitter::fit(Field& field, const values::Storage& storage, bool has_database_text, const TableSchema* described) {
   const TypeKind kind = storage.kind;
   if (!field.value.exists() || field.value.is_null() || (kind == TypeKind::kBinary && has_database_text)) return Fit::kExact;
   if (kind == TypeKind::kInt64 && field.value.as_int64()) return Fit::kExact;
@@ -123,7 +130,8 @@ Fit RowFitter::fit(Field& field, const values::Storage& storage, bool has_databa
   }
   // MySQL stores its own zero dates, and times beyond a day.
   if (value_.is_null() && has_database_text && values::is_time_kind(kind) && syntax_ == ValueSyntax::kMysql) return Fit::kExact;
-  if (result == Fit::kExact && !has_database_text && loses_spelling(field.value, kind)) result = Fit::kRounded;
+  if (result == Fit::kExact && !has_database_text && (loses_spelling(field.value, kind) || loses_described_text(field, kind, described)))
+    result = Fit::kRounded;
   if (result == Fit::kExact && (kind == TypeKind::kDecimal || kind == TypeKind::kDouble)) return result;
   if (result != Fit::kExact) note_misfit(field, result);
   field.value = value_.is_null() ? null_ : JsonValue();

@@ -29,11 +29,11 @@ class RowFitter {
       : settings_(settings), syntax_(syntax), report_(context) {}
 
   // Fits a row outside `cdc` mode to the columns whose type the sink chose. Returns as add_originals does. Throws RecordError.
-  [[nodiscard]] std::vector<std::string> fit_row(RowChange& change, bool has_database_text);
+  [[nodiscard]] std::vector<std::string> fit_row(RowChange& change, bool has_database_text, const TableSchema* described);
 
   void start_row(std::string_view table);
   // Gives the field the nearest value that `storage` holds.
-  values::Fit fit(Field& field, const values::Storage& storage, bool has_database_text);
+  values::Fit fit(Field& field, const values::Storage& storage, bool has_database_text, const TableSchema* described = nullptr);
   // Call before replacing the field's value in another way.
   void note_misfit(const Field& field, values::Fit fit) { misfits_.push_back({.column = field.column, .value = field.value, .fit = fit}); }
   // Adds and reports the originals since the last call, and a null for the other fields' columns of originals. Returns the columns that the

@@ -100,6 +100,15 @@ class RowTables:
         self.assertEqual(self.select("max(n), max(_sluice_original_n), max(id)", "c"), [["10", "n/a", "2.5"]])
         self.assertEqual(self.select("b, _sluice_original_b, n, _sluice_original_n", "t WHERE id = 2.5"), [[None, "yes", "7", "007"]])
 
+    def test_a_redeclared_number_keeps_its_text(self):
+        self.deploy_sink(native_types=True)
+        self.deploy_stream("old", "t", "struct<id: int64, n: int64, x: double>", {"id": 1, "n": 1, "x": "1.50"})
+        self.run_job()
+        self.deploy_stream("new", "t", "struct<id: int64, n: string, x: string>", {"id": 2, "n": "2", "x": "2"}, {"id": 3, "n": "1e3", "x": "1.10"})
+        self.run_job()
+        self.assertEqual(self.select("n, _sluice_original_n, x, _sluice_original_x", "t ORDER BY id"),
+                         [["1", None, "1.5", None], ["2", None, "2", None], ["1000", "1e3", "1.1", "1.10"]])
+
     def test_an_existing_column_rounds_nothing(self):
         self.sql(f"CREATE TABLE t (x decimal(5,1), n int, at {self.seconds})")
         self.deploy_sink()

@@ -98,9 +98,9 @@ void ChangeWriter::add_originals(const Table& table, const std::vector<std::stri
   throw sql::RepeatTransaction("mysql.setup", fmt::format("table {} was altered, so the batch is written again", quote_name(name)));
 }
 
-void ChangeWriter::write(const Table& table, RowChange& change) {
+void ChangeWriter::write(const Table& table, RowChange& change, const TableSchema* described) {
   if (settings_.mode != Mode::kCdc)
-    add_originals(table, fitter_.fit_row(change, change.has_postgres_text || !change.source_columns.empty()));
+    add_originals(table, fitter_.fit_row(change, change.has_postgres_text || !change.source_columns.empty(), described));
   for (const Field& field : change.values) {
     if (field.column->kind == TypeKind::kBinary && !change.has_postgres_text && change.source_columns.empty())
       base64_.check(table.quoted(), field);

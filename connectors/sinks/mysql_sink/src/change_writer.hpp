@@ -30,7 +30,7 @@ class ChangeWriter {
   // Looks up the column of each field, drops the fields that are not written, and converts the values of a PostgreSQL event.
   // Both functions throw sql::RepeatTransaction after they have rolled back to add a column of originals.
   void prepare(const Table& table, RowChange& change);
-  void write(const Table& table, RowChange& change);
+  void write(const Table& table, RowChange& change, const TableSchema* described = nullptr);
   void flush() { rows_.flush(); }
   void discard() { rows_.discard(); }
   // No rows may be buffered.

@@ -243,6 +243,7 @@ const Table* RowTables::adapt(const Record& record, RowChange& change) {
   const bool is_envelope = header_or_empty(record, cdc::kTableSchemaHeader).empty() && has_field("op") && has_field("source");
   const TableSchema* described = is_envelope || !settings_.payload_column.empty() ? nullptr : schemas_.read(record);
   described = names_.rename(change, described, {.is_possible = is_possible_name});
+  description_ = described;
   if (change.operation == ChangeOperation::kDelete)
     return settings_.may_create_table() && !exists(change.table) ? nullptr : &writer_.table(change.table);
   if (!statement(change, described).empty()) run_ddl(change, described);

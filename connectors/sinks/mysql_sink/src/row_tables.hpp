@@ -21,6 +21,8 @@ class RowTables {
   // its stream has no key. DDL would commit the transaction, so if the table needs any, this rolls back, runs it, and throws
   // sql::RepeatTransaction.
   [[nodiscard]] const Table* adapt(const Record& record, RowChange& change);
+  // Of the last adapted record, with the stored names. It may be null.
+  [[nodiscard]] const TableSchema* description() const { return description_; }
   // Call whenever the writer forgets its tables.
   void forget() { tables_.clear(); }
 
@@ -39,6 +41,7 @@ class RowTables {
   ChangeWriter& writer_;
   TableSchemaReader schemas_;
   sql::StoredNames names_;
+  const TableSchema* description_ = nullptr;
   std::set<std::string, std::less<>> tables_;  // that exist
 };
 

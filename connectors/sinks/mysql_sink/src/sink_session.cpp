@@ -108,7 +108,7 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   }
   writer_.prepare(*table, *change);
   if (settings_.mode == Mode::kUpsert && change->operation != ChangeOperation::kInsert) add_upsert_key(*table, record);
-  writer_.write(*table, *change);
+  writer_.write(*table, *change, row_tables_.description());
 }
 
 void SinkSession::apply_described(const Record& record, RowChange& change) {
@@ -122,7 +122,7 @@ void SinkSession::apply_described(const Record& record, RowChange& change) {
     const Column& column = table->require(described.name);
     decoder_.add_key(record, column.name, /*is_whole_key=*/false, &column);
   }
-  writer_.write(*table, change);
+  writer_.write(*table, change, row_tables_.description());
 }
 
 void SinkSession::add_upsert_key(const Table& table, const Record& record) {

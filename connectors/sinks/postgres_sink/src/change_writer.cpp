@@ -84,7 +84,7 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     return;
   }
   const Cached* cached = &statement(change, options, "");
-  if (config_.mode != Mode::kCdc && fit_values(*cached->table, change)) cached = &statement(change, options, "");
+  if (config_.mode != Mode::kCdc && fit_values(*cached->table, change, options.described)) cached = &statement(change, options, "");
   const bool finds_row = change.operation == ChangeOperation::kUpdate || change.operation == ChangeOperation::kDelete;
   RowLocators::Locator* locator = nullptr;
   if (options.locates && change.match_whole_row && finds_row) {
@@ -113,13 +113,13 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
   writer_.write(chosen, row_, is_new, needs_row, locator == nullptr ? nullptr : &locator->scans);
 }
 
-bool ChangeWriter::fit_values(const TargetTable& target, RowChange& change) {
+bool ChangeWriter::fit_values(const TargetTable& target, RowChange& change, const TableSchema* described) {
   if (!target.needs_fitting()) return false;
   for (Field& field : change.values) field.column = target.column(field.name);
   for (Field& field : change.match) field.column = target.column(field.name);
   const std::size_t count = change.values.size();
   // The new statement adds the missing columns.
-  static_cast<void>(fitter_.fit_row(change, change.has_postgres_text || !change.source_columns.empty()));
+  static_cast<void>(fitter_.fit_row(change, change.has_postgres_text || !change.source_columns.empty(), described));
   return change.values.size() != count;
 }
 

@@ -54,7 +54,7 @@ class ChangeWriter {
   };
 
   // Returns true if the change has gained fields.
-  [[nodiscard]] bool fit_values(const TargetTable& target, RowChange& change);
+  [[nodiscard]] bool fit_values(const TargetTable& target, RowChange& change, const TableSchema* described);
   [[nodiscard]] const Cached& statement(const RowChange& change, const Options& options, std::string_view locator);
 
   Connection& sql_;
