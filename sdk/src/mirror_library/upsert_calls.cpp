@@ -3,6 +3,9 @@
 // Only an allocation can fail, which ends the process.
 #include <memory>
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include <sluice/mirror/upsert_order.hpp>
 
 using sluice::mirror::UpsertOrder;
@@ -24,6 +27,10 @@ SLUICE_UPSERT_CALL int sluice_upsert_admit(void* order, const char* key, const c
 
 SLUICE_UPSERT_CALL void sluice_upsert_reject(void* order, const char* key, const char* log, std::uint32_t partition, std::uint64_t offset) {
   static_cast<UpsertOrder*>(order)->reject({.key = key, .log = log, .partition = partition, .offset = offset});
+}
+
+SLUICE_UPSERT_CALL std::uint64_t sluice_upsert_xxh3(const char* key, std::size_t size) {
+  return XXH3_64bits(key, size);
 }
 
 // The result is valid until the thread's next call.

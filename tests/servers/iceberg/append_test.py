@@ -474,45 +474,92 @@ class Upserts(SinkCase):
     def test_the_newest_row_wins_in_any_order_of_partitions(self):
         seed = str(choose_seed())
         done = subprocess.run([PYTHON, "-m", "tests.servers.iceberg.key_log_inputs", seed], capture_output=True, text=True, cwd=SOURCE,
-                              env={"PYTHONPATH": f"{SOURCE}/connectors/sinks/iceberg_sink"})
+                              env={"PATH": f"{BUILD}/bin", "PYTHONPATH": f"{SOURCE}/sdk/python:{SOURCE}/connectors/sinks/iceberg_sink"})
         self.assertEqual(done.returncode, 0, f"seed {seed}\n{done.stderr}")
 
+    def start_paused(self, partition, kind="int", offset="earliest", options=QUICK):
+        """Starts a sink that reads the records of this partition for the first time."""
+        self.start(f'{options}\ntransforms = [{{ type = "add_fields", fields = {{ "$headers.sluice.schema" = "key(id) struct<id: auto>" }} }}]',
+                   mode="upsert", columns__n=kind)
+        self.daemon.command("connector", "pause", "lake")
+        if partition is not None:
+            self.daemon.command("connector", "seek", "lake", "--partition", str(partition), "--offset", offset)
+
+    def resume(self, records):
+        self.daemon.command("connector", "resume", "lake")
+        self.wait(lambda: sum(each["committed_next"] for each in self.status()["partitions"]) == records, "the sink to commit")
+
+    def remove_key_files(self):
+        s3 = shared_catalog().minio.s3
+        for entry in s3.list_objects_v2(Bucket="lake", Prefix=f"{self.namespace}/events/metadata/sluice-keys-")["Contents"]:
+            s3.delete_object(Bucket="lake", Key=entry["Key"])
+
     def test_a_rare_key_that_moved_is_ordered_after_a_restart(self):
-        def start(partition, kind="int"):
-            """Starts a sink that reads the records of this partition for the first time."""
-            self.start(f'{QUICK}\ntransforms = [{{ type = "add_fields", fields = {{ "$headers.sluice.schema" = "key(id) struct<id: auto>" }} }}]',
-                       mode="upsert", columns__n=kind)
-            self.daemon.command("connector", "pause", "lake")
-            if partition is not None:
-                self.daemon.command("connector", "seek", "lake", "--partition", str(partition), "--offset", "earliest")
-
-        def resume():
-            self.daemon.command("connector", "resume", "lake")
-            self.wait(lambda: sum(each["committed_next"] for each in self.status()["partitions"]) == 2005, "the sink to commit")
-
         self.daemon.start()
         self.daemon.http_post("/api/v1/topics", '{"name": "db/events", "partitions": 3}')
-        start(None)
+        self.start_paused(None)
         for partition, rows in (2, {9: 1}), (1, {7: 1, -1: 1, 8: 1 << 40, -2: 1}), (0, dict.fromkeys(range(2000), 2)):
             self.daemon.command("produce", "--lines", "--partition", str(partition), "db/events",
                                 stdin="".join(f'{{"id": {key}, "n": {n}}}\n' for key, n in rows.items()))
             if partition:
                 self.daemon.command("connector", "seek", "lake", "--partition", str(partition), "--offset", "latest")
-        resume()
-        start(1)
-        resume()
+        self.resume(2005)
+        self.start_paused(1)
+        self.resume(2005)
         self.assertEqual((self.table.values("n"), self.conditions(), list(self.table.columns())), ([1] * 2 + [2] * 2000, {}, ["id", "n"]))
-        start(None, "long")
-        resume()
+        self.start_paused(None, "long")
+        self.resume(2005)
         self.wait(lambda: self.daemon.run("dlq", "retry", "lake")[0] == 0, "the retry to start")
         self.wait(lambda: 1 << 40 in self.table.values("n"), "the retried record")
         self.acknowledge("iceberg.key_order")
-        s3 = shared_catalog().minio.s3
-        for entry in s3.list_objects_v2(Bucket="lake", Prefix=f"{self.namespace}/events/metadata/sluice-keys-")["Contents"]:
-            s3.delete_object(Bucket="lake", Key=entry["Key"])
-        start(2, "long")
-        resume()
+        self.remove_key_files()
+        self.start_paused(2, "long")
+        self.resume(2005)
         self.assertIn("another partition", self.conditions()["iceberg.key_order"]["text"])
+
+    def test_a_later_rejection_does_not_hide_an_outdated_one(self):
+        self.daemon.start()
+        self.daemon.http_post("/api/v1/topics", '{"name": "db/events", "partitions": 2}')
+        self.start_paused(None)
+        for partition, key, n in (1, 7, 1 << 40), (0, 7, 1), (1, 7, "never"), (1, 8, 1):
+            self.daemon.command("produce", "--lines", "--partition", str(partition), "db/events", stdin=json.dumps({"id": key, "n": n}) + "\n")
+        self.daemon.command("connector", "seek", "lake", "--partition", "1", "--offset", "latest")
+        self.resume(4)
+        self.start_paused(1, options='batching.flush_interval = "2s"')
+        self.resume(4)
+        self.start_paused(None, "long")
+        self.resume(4)
+        self.wait(lambda: self.daemon.run("dlq", "retry", "lake")[0] == 0, "the retry to start")
+        self.wait(lambda: 1 << 40 in self.table.values("n"), "the retried record")
+        self.assertIn("retried dead letter", self.conditions()["iceberg.key_order"]["text"])
+
+    def check_late_updates_need_no_key_files(self, partitioner, record_key):
+        def produce(n, keys):
+            records = ({"key": record_key % key, "payload": json.dumps({"id": key, "n": n})} for key in keys)
+            self.daemon.command("produce", "db/events", stdin="\n".join(map(json.dumps, records)))
+
+        self.daemon.start()
+        self.daemon.http_post("/api/v1/topics", json.dumps({"name": "db/events", "partitions": 3, "partitioner": partitioner}))
+        self.start_paused(None)
+        produce(1, range(200))
+        self.resume(200)
+        self.daemon.command("connector", "pause", "lake")
+        [offset] = (each["committed_next"] for each in self.status()["partitions"] if each["partition"] == 1)
+        produce(2, range(100))
+        produce(2, range(100, 200))
+        self.daemon.command("connector", "seek", "lake", "--partition", "1", "--offset", "latest")
+        self.resume(400)
+        self.assertIn(1, self.table.values("n"))
+        self.remove_key_files()
+        self.start_paused(1, offset=str(offset))
+        self.resume(400)
+        self.assertEqual((self.table.values("n"), self.conditions()), ([2] * 200, {}))
+
+    def test_keys_that_sluice_placed_give_no_warning(self):
+        self.check_late_updates_need_no_key_files("xxh3", '{"id":%d}')
+
+    def test_keys_that_kafka_placed_give_no_warning(self):
+        self.check_late_updates_need_no_key_files("murmur2", "order-%d")
 
     def test_partitions_are_ordered_by_time_and_a_second_topic_is_reported(self):
         settings = shared_catalog().settings(self.namespace) | {"mode": "upsert"}

@@ -2,11 +2,11 @@
 """Orders the records of one key across the partitions of a topic, by their time in the log.
 
 Each commit lists its keys in a Parquet file, which a table property names. The file is needed until every partition has passed its
-records, and only a record that is behind another partition is looked up.
+records. A record is looked up only if it is behind another partition, and no Route shows that its key has stayed in its own.
 """
 import dataclasses
-import decimal
 import hashlib
+import itertools
 import json
 import uuid
 from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -16,6 +16,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.parquet as pq
 from pyiceberg.io import FileIO
+
+from .key_routes import Route, text_of
 
 _FILES_MAX = 16
 _IDLE_COMMITS = 256  # how long a file waits for a partition without records
@@ -48,16 +50,8 @@ class Choice:
     unknown: list[int] = dataclasses.field(default_factory=list)  # the rows whose stored version, if there is one, may be newer
 
 
-def _spelling(value: Any) -> str:
-    if not isinstance(value, float | decimal.Decimal):
-        return str(value)
-    text = format(decimal.Decimal(str(value)), "f")
-    return text.rstrip("0").rstrip(".") if "." in text else text
-
-
 def digest_of(key: Iterable[Any]) -> bytes:
-    """It stays the same when a column changes between the types of numbers and text."""
-    return hashlib.blake2b(ascii([*map(_spelling, key)]).encode(), digest_size=16).digest()
+    return hashlib.blake2b(ascii([*map(text_of, key)]).encode(), digest_size=16).digest()
 
 
 class KeyLog:
@@ -72,23 +66,30 @@ class KeyLog:
             self._latest_us = {int(partition): int(time_us) for partition, time_us in state["latest_us"]}
             self._unlisted_us = int(state["unlisted_us"])  # of the newest write that no file has
             self._commits = int(state["commits"])
+            self._routes = set(map(str, state["routes"]))  # each explains all writes after _unrouted_us; empty before the first
+            self._unrouted_us = int(state["unrouted_us"])
             is_comparable = state["form"] == form
         except (ValueError, TypeError, KeyError, OverflowError):
             self._files, self._latest_us, self._unlisted_us, self._commits, is_comparable = [], {}, 0, 0, True
+            self._forget_routes()
         self.paths = {self._path(file.name) for file in self._files}  # also of the files that it writes or forgets
-        self._forget([] if is_comparable else self._files)
+        if not is_comparable:
+            self._forget(self._files)
+            self._forget_routes()
 
     def encode(self) -> str:
         return json.dumps({"form": self._form, "commits": self._commits, "latest_us": sorted(self._latest_us.items()),
+                           "routes": sorted(self._routes), "unrouted_us": self._unrouted_us,
                            "unlisted_us": self._unlisted_us, "files": self._files}, separators=(",", ":"))
 
     def partitions(self) -> set[int]:
         return {partition for partition in self._latest_us if partition >= 0}
 
-    def choose(self, keys: Sequence[bytes], writes: Sequence[Write]) -> Choice:
+    def choose(self, keys: Sequence[Sequence[Any]], writes: Sequence[Write], routes: Iterable[Route]) -> Choice:
         """Finds the newest row of each key, unless the table has a newer one. The rows are in the order of their arrival."""
+        self._check_routes(keys, writes, routes)
         choice, ties = Choice({}), set()
-        for number, (key, write) in enumerate(zip(keys, writes, strict=True)):
+        for number, (key, write) in enumerate(zip(map(digest_of, keys), writes, strict=True)):
             last = writes[choice.rows.get(key, number)]
             if not last.beats(write):
                 choice.rows[key] = number
@@ -96,7 +97,8 @@ class KeyLog:
                     ties.add(key)
         ahead_us = {own: max((time_us for other, time_us in self._latest_us.items() if own not in (other, ~other)), default=-1)
                     for own in {write.partition for write in writes} if own >= 0}
-        late = {key: write for key, number in choice.rows.items() if (write := writes[number]).time_us <= ahead_us.get(write.partition, -1)}
+        late = {key: write for key, number in choice.rows.items()
+                if (write := writes[number]).time_us <= self._unrouted_us and write.time_us <= ahead_us.get(write.partition, -1)}
         for key, stored in self._find(late) if late else ():
             if stored.beats(late[key]):
                 choice.rows.pop(key, None)
@@ -113,6 +115,7 @@ class KeyLog:
             self._latest_us[partition] = max(self._latest_us.get(partition, 0), time_us)
         if rows is None:
             self._unlisted_us = max(self._latest_us.values(), default=0)
+            self._forget_routes()
             return
         active = {write.partition for write in writes if write.partition >= 0}
         all_us, active_us = (min((self._latest_us.get(each, 0) for each in group), default=0) for group in (partitions, active))
@@ -122,13 +125,26 @@ class KeyLog:
             name = self._write([pa.record_batch([list(rows), list(numbers), list(times_us)], schema=_SCHEMA)])
             self._files.append(_File(name, len(rows), max(times_us), self._commits))
         if len(self._files) > _FILES_MAX:
-            self._merge_smallest_neighbours()
+            self._merge_similar_files()
 
-    def _merge_smallest_neighbours(self) -> None:
-        at = min(range(len(self._files) - 1), key=lambda at: self._files[at].rows + self._files[at + 1].rows)
-        before, (old, new), after = self._files[:at], self._files[at:at + 2], self._files[at + 2:]
-        name = self._write(batch for file in (old, new) for batch in self._read(file))
-        self._files = [*before, _File(name, old.rows + new.rows, max(old.newest_us, new.newest_us), new.commit), *after]
+    def _check_routes(self, keys: Sequence[Sequence[Any]], writes: Sequence[Write], routes: Iterable[Route]) -> None:
+        rows = [(key, max(partition, ~partition)) for key, (partition, time_us) in zip(keys, writes, strict=True) if time_us > self._unrouted_us]
+        if rows:
+            self._routes = {route.name() for route in routes if (not self._routes or route.name() in self._routes) and route.explains(rows)}
+            if not self._routes:
+                self._forget_routes(max(write.time_us for write in writes))
+
+    def _forget_routes(self, time_us: int = -1) -> None:
+        """Later writes may follow another route, as when the topic has gained partitions."""
+        self._routes, self._unrouted_us = set(), max([time_us, *self._latest_us.values()])
+
+    def _merge_similar_files(self) -> None:
+        """A key's file grows by a factor with each merge, so the key is copied only a few times."""
+        pairs = itertools.pairwise(sorted(self._files, key=lambda file: file.rows))
+        small, large = pair = min(pairs, key=lambda pair: max(pair[1].rows / max(pair[0].rows, 1), 2))
+        name = self._write(batch for file in pair for batch in self._read(file))
+        merged = _File(name, small.rows + large.rows, max(small.newest_us, large.newest_us), max(small.commit, large.commit))
+        self._files = [*(file for file in self._files if file not in pair), merged]
 
     def _find(self, late: dict[bytes, Write]) -> Iterator[tuple[bytes, Write]]:
         wanted, oldest_us = pa.array(list(late), pa.binary(16)), min(write.time_us for write in late.values())
@@ -154,7 +170,7 @@ class KeyLog:
     def _write(self, batches: Iterable[pa.RecordBatch]) -> str:
         name = uuid.uuid4().hex
         self.paths.add(self._path(name))
-        with self._io.new_output(self._path(name)).create(overwrite=True) as stream, pq.ParquetWriter(stream, _SCHEMA) as writer:
+        with self._io.new_output(self._path(name)).create(overwrite=True) as stream, pq.ParquetWriter(stream, _SCHEMA, use_dictionary=["partition"]) as writer:
             for batch in batches:
                 writer.write_batch(batch)
         return name

@@ -3,7 +3,7 @@
 import contextlib
 import functools
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import pyarrow as pa
 from pyiceberg.schema import Schema
@@ -16,6 +16,7 @@ from .appender import Appender, is_envelope
 from .arrays import storage_of
 from .data_files import read_file
 from .key_log import KeyLog, Write, digest_of
+from .key_routes import guess_routes
 from .manifests import plan_files
 from .merge import ChangeBuffer, Key, Matcher
 from .message import Later, Message
@@ -28,6 +29,13 @@ _KEY_OVERHEAD = 400  # of its Write, and of its tuple and digest in dicts, durin
 _ONE_SPELLING = ("string", "int", "long", "boolean", "date")
 _ONE_DIGEST = ("string", "int", "long", "double", "decimal")
 _UNCHECKED_REJECTIONS_MAX = 1000
+
+
+class _Rejection(NamedTuple):
+    spelled_key: object  # for UpsertOrder
+    key: Key
+    record_key: bytes | None
+    write: Write
 
 
 def _changes_values(old: str, new: str) -> bool:
@@ -60,7 +68,7 @@ class Upserter(Appender):
         self._order_property = f"sluice.order.{session.context.connector_key}"
         self._has_rejected = False  # since the last flush
         self._needs_order = False  # even for records that are not retried
-        self._rejected: list[tuple[object, bytes, Write]] = []  # not yet compared with the other partitions
+        self._rejected: list[_Rejection] = []  # not yet compared with the other partitions
         self._keys_property = f"sluice.keys.{session.context.connector_key}"
         self._key_update: list[rest.TableUpdate] = []  # belongs to the snapshot of the last write_files()
         self._key_paths: set[str] = set()  # the files that the next commit may make obsolete
@@ -86,6 +94,7 @@ class Upserter(Appender):
     def clear_buffer(self) -> None:
         super().clear_buffer()
         self._writes: list[Write] = []  # one for each keyed row
+        self._first_record_key: bytes | None = None
 
     def buffered_bytes(self) -> int:
         return super().buffered_bytes() + _KEY_OVERHEAD * len(self._writes)
@@ -109,8 +118,8 @@ class Upserter(Appender):
                 self._has_rejected = self._needs_order = True
                 with contextlib.suppress(KeyError, RecordError):  # no row has a key that does not fit
                     columns = {field.name: field for field in self.table.schema().fields} if self.exists() else {}
-                    digest = digest_of(Column(columns[name]).convert(fields[name]) for name in key)
-                    self._rejected.append((self._event(message)[0], digest, _write_of(message)))
+                    stored = tuple(Column(columns[name]).convert(fields[name]) for name in key)
+                    self._rejected.append(_Rejection(self._event(message)[0], stored, message.record.key, _write_of(message)))
             raise
         for name in key if action else ():
             kind = self._format.fields[name].field_type
@@ -139,15 +148,22 @@ class Upserter(Appender):
 
     def _check_rejections(self) -> None:
         """If another partition has a newer record of a rejected key, that counts as a write from another log, so the retry warns."""
-        if self._rejected and len(self._partitions(log := self._key_log())) > 1:
-            events, digests, writes = zip(*self._rejected, strict=True)
-            keys = self._keys_of(*self._pieces())
-            choice = log.choose([*map(digest_of, keys), *digests], [*self._writes, *writes])
-            known = set() if choice.has_tie else set(choice.rows.values()).difference(choice.unknown)
-            for event, digest in zip(events, digests, strict=True):
-                if (number := choice.rows.get(digest, -1)) < len(keys) or number not in known:
-                    self._order.admit(event, "", 0, 0, is_retried=False)
+        if self._rejected and len(self._partitions(self._key_log())) > 1:
+            buffered = [(digest_of(key), key, write) for key, write in zip(self._keys_of(*self._pieces()), self._writes, strict=True)]
+            for partition in {each.write.partition for each in self._rejected}:
+                self._check_partition([each for each in self._rejected if each.write.partition == partition], buffered)
         self._rejected = []
+
+    def _check_partition(self, rejected: list[_Rejection], buffered: list[tuple[bytes, Key, Write]]) -> None:
+        """Any rejection of a key can be retried alone, so the oldest one decides."""
+        oldest = {digest_of(each.key): (each.key, each.write) for each in sorted(rejected, key=lambda each: -each.write.time_us)}
+        written, log = [(key, write) for digest, key, write in buffered if digest in oldest], self._key_log()
+        keys, writes = zip(*written, *oldest.values(), strict=True)
+        choice = log.choose(keys, writes, guess_routes(rejected[0].record_key, rejected[0].key, max(self._partitions(log)) + 1))
+        known = set() if choice.has_tie else set(range(len(written), len(keys))).difference(choice.unknown)
+        for each in rejected:
+            if choice.rows.get(digest_of(each.key)) not in known:
+                self._order.admit(each.spelled_key, "", 0, 0, is_retried=False)
 
     def _is_outdated(self, message: Message) -> bool:
         order, is_retried = self._order, bool(message.record.redriven_from)
@@ -191,6 +207,8 @@ class Upserter(Appender):
             return
         super()._add(message, line, row_format)
         if self._key:
+            if not self._writes:
+                self._first_record_key = message.record.key
             self._writes.append(_write_of(message))
 
     def _check_restore(self, message: Message) -> None:
@@ -219,7 +237,7 @@ class Upserter(Appender):
     def _keep_newest(self, log: KeyLog, ids: tuple[int, ...], pieces: list[dict[int, pa.Array]]) -> dict[bytes, int]:
         """Removes the outdated rows from `pieces`, and returns Choice.rows."""
         keys = self._keys_of(ids, pieces)
-        choice = log.choose([*map(digest_of, keys)], self._writes)
+        choice = log.choose(keys, self._writes, guess_routes(self._first_record_key, keys[0], max(self._partitions(log)) + 1) if keys else ())
         if choice.has_tie or (choice.unknown and self._has_any(ids, {keys[number] for number in choice.unknown})):
             self.report("iceberg.key_order", f"table {self.label} got a record that may have replaced a newer row from another partition",
                         "If a row's records can be in several partitions, send the current rows again, with the row's key as the record's key.")

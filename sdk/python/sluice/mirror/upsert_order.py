@@ -23,7 +23,13 @@ def _calls() -> ctypes.CDLL:
     library.sluice_upsert_admit.argtypes = (*event, ctypes.c_bool)
     library.sluice_upsert_reject.argtypes, library.sluice_upsert_reject.restype = event, None
     library.sluice_upsert_encode.argtypes, library.sluice_upsert_encode.restype = (handle,), text
+    library.sluice_upsert_xxh3.argtypes, library.sluice_upsert_xxh3.restype = (text, ctypes.c_size_t), ctypes.c_uint64
     return library
+
+
+def xxh3(key: bytes) -> int:
+    """The hash by which a topic's default partitioner places a record's key."""
+    return int(_calls().sluice_upsert_xxh3(key, len(key)))
 
 
 class UpsertOrder:
