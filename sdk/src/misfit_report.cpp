@@ -6,7 +6,7 @@
 namespace sluice::values {
 
 void MisfitReport::add(std::string_view table, std::string_view column, Fit fit) {
-  if (fit == Fit::kExact) return;
+  if (fit < Fit::kRounded) return;
   const bool is_rounded = fit == Fit::kRounded;
   subject_.assign(table).append(".").append(column);
   // Every row may be rounded, so the host is not asked each time.

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
 #include <stdexcept>
 
+#include <sluice/change/closest_type.hpp>
 #include <sluice/change/table_schema.hpp>
 #include <sluice/outcome.hpp>
 
@@ -43,6 +45,7 @@ const TableSchema* TableSchemaReader::read(const Record& record) {
       TableSchema table = decode_table_schema(header, text);
       if (known_bytes_ > kKnownSchemaBytesMax) {
         known_.clear();
+        closest_.clear();
         known_bytes_ = 0;
       }
       known_bytes_ += text.size();
@@ -54,6 +57,22 @@ const TableSchema* TableSchemaReader::read(const Record& record) {
     return &found->second;
   }
   return nullptr;
+}
+
+const TableSchema* TableSchemaReader::read_closest(const Record& record) {
+  const TableSchema* const table = read(record);
+  const auto is_other = [](const TableColumn& column) { return column.type.kind == TypeKind::kOther; };
+  if (table == nullptr || std::ranges::none_of(table->columns, is_other)) return table;
+  std::string_view columns = header_or_empty(record, cdc::kColumnsHeader);
+  if (columns.empty()) columns = header_or_empty(record, cdc::kConnectColumnsHeader);
+  if (columns.empty()) return table;
+  auto& cached = closest_[table];
+  if (cached.first != columns) {
+    TableSchema closest = *table;
+    cdc::use_closest_types(columns, closest);
+    cached = {std::string(columns), std::move(closest)};
+  }
+  return &cached.second;
 }
 
 }  // namespace sluice

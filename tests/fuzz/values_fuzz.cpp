@@ -5,6 +5,7 @@
 
 #include <sluice/outcome.hpp>
 #include <sluice/values/decoder.hpp>
+#include <sluice/values/notation.hpp>
 
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -30,6 +31,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (decoder.decode(stored.parse(first), storage, /*has_database_text=*/true, value) != values::Fit::kExact) std::abort();
     append_json(value, values::JsonStyle::kEvent, second);
     if (first != second) std::abort();
+  }
+  // An exact number gives its text back.
+  using enum sluice::Notation::Kind;
+  for (const auto kind : {kNumeral, kMoney, kInterval, kElapsed, kZonedTime, kBits, kLogPosition}) {
+    const sluice::Notation notation{.kind = kind, .digits = static_cast<int>(size % 4)};
+    const values::Storage storage{.kind = sluice::TypeKind::kDecimal, .precision = 22, .scale = 6, .notation = notation};
+    const bool is_exact = decoder.decode(field, storage, /*has_database_text=*/true, value) == values::Fit::kExact;
+    if (is_exact && !value.is_null() && values::in_notation(value.text, notation) != field.text()) std::abort();
   }
   return 0;
 }

@@ -31,6 +31,19 @@ values::Fit limit_nesting(values::Value& json) {
   return values::Fit::kReplaced;
 }
 
+// A label doubles its quotes.
+std::vector<std::string> enum_labels(std::string_view type) {
+  std::vector<std::string> labels;
+  for (std::size_t open = type.find('\''); open != std::string_view::npos; open = type.find('\'')) {
+    std::string& label = open == 0 && !labels.empty() ? labels.back() += '\'' : labels.emplace_back();
+    type.remove_prefix(open + 1);
+    const std::string_view part = type.substr(0, type.find('\''));
+    label += part;
+    type.remove_prefix(std::min(part.size() + 1, type.size()));
+  }
+  return labels;
+}
+
 }  // namespace
 
 ColumnType ColumnType::parse(std::string_view text) {
@@ -74,6 +87,7 @@ values::Storage ColumnType::storage() const {
   if (name == "json")
     return {.kind = TypeKind::kJson, .adjust = base == "json" ? limit_nesting<kMysqlJsonDepth> : limit_nesting<kMariadbJsonDepth>};
   values::Storage held{.kind = name == "tinyint(1)" ? TypeKind::kBool : kind(), .has_non_finite = false};
+  if (base == "enum") held.names = enum_labels(name);
   if (held.kind == TypeKind::kDecimal) {
     held.precision = static_cast<int>(length);
     held.scale = static_cast<int>(scale);

@@ -14,6 +14,7 @@
 
 #include <sluice/change/table_info.hpp>
 #include <sluice/compare/arguments.hpp>
+#include <sluice/values/notation.hpp>
 #include <sluice/values/scalars.hpp>
 #include <sluice/values/widening.hpp>
 
@@ -50,11 +51,23 @@ bool is_number_literal(std::string_view text) {
   return error == std::errc() && end == text.data() + text.size() && std::isfinite(value);
 }
 
+// The notation of a PostgreSQL type, if mysql_sink has stored its values as numbers.
+Notation notation_of(std::string_view source_type, const Table::Definition& target) {
+  using enum Notation::Kind;
+  if (!values::is_number_kind(target.column.kind)) return {};
+  if (source_type.starts_with("interval")) return {.kind = kInterval};
+  if (!source_type.starts_with("timestamp") && source_type.ends_with("with time zone")) return {.kind = kZonedTime};
+  if (source_type == "pg_lsn") return {.kind = kLogPosition};
+  return {.kind = source_type == "xid" || source_type == "xid8" || source_type == "cid" ? kNumeral : kNone};
+}
+
 // An original stands for the stored value only while that is the one which the sink has derived from it.
-bool is_derived_from(std::string_view original, std::optional<std::string_view> stored, const Table::Definition& column) {
+bool is_derived_from(std::string_view original, std::optional<std::string_view> stored, const Table::Definition& column,
+                     Notation notation) {
   if (column.type.name == "json") return !stored && column.type.is_too_deep(original);
   values::Value value;
-  if (values::decode_scalar(original, column.column.storage, value) == values::Fit::kExact) return false;
+  if (values::decode_scalar(original, values::with_notation(column.column.storage, {.notation = notation}), value) == values::Fit::kExact)
+    return false;
   if (value.is_null() || !stored) return value.is_null() && !stored;
   const auto canonical = [&](std::string_view text) {
     std::string out;
@@ -63,6 +76,7 @@ bool is_derived_from(std::string_view original, std::optional<std::string_view> 
   };
   std::string derived;
   sql::append_stored_text(value, sql::ValueSyntax::kMysql, derived);
+  if (notation) return values::in_notation(derived, notation) == *stored;
   return canonical(derived) == canonical(*stored);
 }
 
@@ -98,6 +112,8 @@ std::vector<compare::Column> ComparedTable::columns() const {
 std::optional<compare::Column> ComparedTable::column_for(const compare::Column& source) const {
   const Definition* const target = table_.definition(source.name);
   if (target == nullptr || (hides_ && hides_(target->column.name))) return std::nullopt;
+  // `select` finds the notation by this type.
+  if (notation_of(source.type, *target)) return compare::Column{.name = source.name, .type = source.type};
   // A type of the same name in another database may still write its values differently.
   compare::Column column{.name = source.name, .form = own_form(*target), .type = "MySQL's " + target->type.name};
   if (is_geometry(target->type.base) && source.form != Form::kBytes) column.form = Form::kNone;
@@ -158,6 +174,7 @@ void ComparedTable::select(const std::vector<compare::Column>& columns, const co
   for (std::size_t i = 0; i < columns.size(); ++i) {
     sql::append_item(select_list_, value_of(columns[i]));
     if (table_.definition(columns[i].name)->type.base == "float") float_positions_.push_back(i);
+    notations_.push_back(notation_of(columns[i].type, *table_.definition(columns[i].name)));
   }
   for (std::size_t i = 0; i < columns.size(); ++i) {
     const Definition* const target = table_.definition(columns[i].name);
@@ -206,6 +223,7 @@ std::string ComparedTable::bound_condition(const compare::Key& bound, std::strin
 
 void ComparedTable::read(const std::string& clauses, const compare::RowVisitor& visit) {
   std::vector<std::string> floats(float_positions_.size());
+  std::vector<std::string> spellings(notations_.size());
   sql_.stream(fmt::format("SELECT {} FROM {} {}", select_list_, table_.quoted(), clauses), [&](Connection::Values row) {
     const Connection::Values values = row.subspan(1, row.size() - 1 - replaceable_.size());
     for (std::size_t i = 0; i < floats.size(); ++i) {
@@ -215,10 +233,13 @@ void ComparedTable::read(const std::string& clauses, const compare::RowVisitor& 
       compare::append_canonical(Form::kFloat, *value, floats[i]);
       value = floats[i];
     }
+    for (std::size_t i = 0; i < notations_.size(); ++i) {
+      if (auto& value = values[i]; notations_[i] && value) value = spellings[i] = values::in_notation(*value, notations_[i]);
+    }
     for (std::size_t i = 0; i < replaceable_.size(); ++i) {
       const auto& [position, target] = replaceable_[i];
       const std::optional<std::string_view> original = row[1 + values.size() + i];
-      if (original && is_derived_from(*original, values[position], *target)) values[position] = original;
+      if (original && is_derived_from(*original, values[position], *target, notations_[position])) values[position] = original;
     }
     visit({.values = values});
   });

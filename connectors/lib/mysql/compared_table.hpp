@@ -62,6 +62,7 @@ class ComparedTable final : public compare::Table {
   mysql::Table table_;
   std::string select_list_;
   std::vector<std::size_t> float_positions_;
+  std::vector<Notation> notations_;       // of each compared value
   std::vector<Replaceable> replaceable_;  // their originals follow the compared values
   std::vector<KeyPart> key_parts_;
 };

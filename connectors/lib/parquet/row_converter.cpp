@@ -287,6 +287,7 @@ bool RowConverter::add_bytes(ColumnId id, std::string_view bytes) {
 
 bool RowConverter::add_scalar(ColumnId id, JsonKind kind, std::string_view text) {
   const Column& target = column(id);
+  if (target.notation) return false;  // add_nearest reads it
   if (target.origin == Origin::kInferred) {
     // JSON has no other way to write a non-finite number.
     const bool non_finite = target.type == TypeKind::kDouble && (text == "NaN" || text.ends_with("Infinity"));

@@ -20,7 +20,11 @@ Type widest_decimal(const Type& type) {
 }  // namespace
 
 values::Storage storage_of(const Column& column) {
-  return {.kind = column.type, .precision = column.precision, .scale = column.scale, .count_digits = column.has_unit ? column.scale : -1};
+  return {.kind = column.type,
+          .precision = column.precision,
+          .scale = column.scale,
+          .count_digits = column.has_unit ? column.scale : -1,
+          .notation = column.notation};
 }
 
 Type stored_type(const Type& type, bool has_database_text, bool native_types) {
@@ -29,7 +33,7 @@ Type stored_type(const Type& type, bool has_database_text, bool native_types) {
   for (Type& child : stored.children) child = stored_type(child, has_database_text, native_types);
   switch (type.kind) {
     case kInt16:
-      return {.kind = kInt32};
+      return {.kind = kInt32, .notation = type.notation};
     case kDecimal:
       if (native_types && (type.precision == 0 || type.precision > kDecimalDigitsMax)) return widest_decimal(type);
       if (type.precision == 0 && !has_database_text) return {.kind = kDouble};
@@ -79,6 +83,7 @@ void Schema::declare(ColumnId id, const Type& type, Origin origin) {
     columns_[id].scale = type.scale;
     columns_[id].has_unit = type.accepts_count;
     columns_[id].is_guess = type.is_guess;
+    columns_[id].notation = type.notation;
   }
   // Each partition stores the inferred types at its own time, so the later type can come second.
   const bool is_later = origin == Origin::kInferred && !type.is_guess && (type.kind == TypeKind::kInt64 || type.kind == TypeKind::kDouble);

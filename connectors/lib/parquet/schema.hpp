@@ -33,6 +33,7 @@ struct Column {
   bool keeps_original = false;       // a value that does not fit goes to a column of originals, instead of failing the record
   std::vector<ColumnId> children{};  // a struct's members, a list's element, or a map's key and value
   std::map<std::string, ColumnId, std::less<>> members{};
+  Notation notation{};
 };
 
 // The Parquet type of a described type. A decimal without a precision, or with more than 38 digits, gets 38 digits with `native_types`.

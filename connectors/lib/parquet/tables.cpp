@@ -11,20 +11,17 @@ namespace {
 
 constexpr std::size_t kDescriptionBytesMax = 2 << 20;
 
-TableSchema table_of_database(std::string_view columns, bool native_types) {
+TableSchema table_of_database(std::string_view columns) {
   TableSchema table;
-  for (const ColumnDescription& column : describe_columns(columns)) {
-    const std::uint32_t closest =
-        native_types ? cdc::closest_type(column.native_type, column.native_modifier, column.base_type, column.base_modifier) : 0;
-    table.columns.push_back(
-        {.name = column.name, .type = closest != 0 ? type_of_postgres(closest, -1) : type_of(column), .key = column.key});
-  }
+  for (const ColumnDescription& column : describe_columns(columns))
+    table.columns.push_back({.name = column.name, .type = type_of(column), .key = column.key});
   return table;
 }
 
-// Rounding a key could merge two rows, so a number with more digits than Parquet's decimal stays text.
+// Rounding a key could merge two rows, so one that declares more digits than Parquet's decimal has stays text.
 Type stored_type_of(const TableColumn& column, bool has_database_text, bool native_types) {
-  if (native_types && column.key) return stored_type(column.type, /*has_database_text=*/true);
+  if (native_types && column.key && column.type != Type{.kind = TypeKind::kDecimal})
+    return stored_type(column.type, /*has_database_text=*/true);
   return stored_type(column.type, has_database_text, native_types);
 }
 
@@ -115,6 +112,7 @@ const TablePtr& Tables::find(const Record& record, JsonValue payload, Rules rule
   std::string_view text = header_or_empty(record, cdc::kColumnsHeader);
   const bool is_change = text.empty() || !header_or_empty(record, cdc::kGenerationHeader).empty();
   if (text.empty()) text = header_or_empty(record, cdc::kConnectColumnsHeader);
+  const std::string_view database = rules.native_types ? text : std::string_view();
   Description kind = is_change ? Description::kUnwrappedColumns : Description::kColumns;
   if (!text.empty() && is_change_envelope(payload)) kind = Description::kEnvelopeColumns;
   if (rules.has_whole_rows) kind = Description::kColumns;
@@ -129,12 +127,13 @@ const TablePtr& Tables::find(const Record& record, JsonValue payload, Rules rule
   if (uses_table_schema) text = table_schema;
   if (text.empty()) return undescribed_;
   key_.assign({static_cast<char>(kind), static_cast<char>(uses_table_schema), static_cast<char>(rules.native_types)}).append(text);
+  if (uses_table_schema) key_ += database;
   if (const auto found = described_.find(key_); found != described_.end()) return found->second;
   SchemaPtr schema;
   try {
-    schema = build(
-        kind, uses_table_schema || kind == Description::kTypes ? parse_table_schema(text) : table_of_database(text, rules.native_types),
-        payload, rules.native_types);
+    TableSchema table = uses_table_schema || kind == Description::kTypes ? parse_table_schema(text) : table_of_database(text);
+    cdc::use_closest_types(database, table);
+    schema = build(kind, table, payload, rules.native_types);
   } catch (const std::invalid_argument& error) {
     const std::string header(uses_table_schema ? cdc::kTableSchemaHeader : cdc::kTypesHeader);
     throw RecordError("parquet.invalid_fields", "the header " + header + " is invalid: " + error.what());

@@ -44,6 +44,7 @@ constexpr auto kBuiltInTypes = std::to_array<BuiltInType>({
     {"json", Form::kJson, ""},
     {"jsonb", Form::kJson, ""},
     {"array", Form::kJson, ""},
+    {"object array", Form::kJson, ""},
 });
 
 // The last field describes the collation. Its catalog columns differ between releases, so they are read through JSON.
@@ -54,7 +55,9 @@ constexpr const char* kAttributesQuery = R"(
       UNION ALL SELECT number, typbasetype, typtypmod
       FROM base JOIN pg_type ON oid = type AND typtype = 'd')
     SELECT attname, format_type(t.oid, modifier), format_type(t.oid, -1),
-      CASE WHEN typcategory = 'A' THEN 'array' WHEN typnamespace = 'pg_catalog'::regnamespace THEN typname::text END,
+      CASE WHEN typcategory = 'A' AND EXISTS (SELECT FROM pg_type e WHERE e.oid = t.typelem AND (e.typtype = 'c' OR e.typname = 'hstore'))
+        THEN 'object array' WHEN typcategory = 'A' AND typoutput = 'array_out'::regproc THEN 'array'
+        WHEN typnamespace = 'pg_catalog'::regnamespace THEN typname::text END,
       CASE WHEN collprovider = 'd' THEN
         (SELECT concat_ws(' ', coalesce(d->>'datlocprovider', 'c'), d->>'datcollate', d->>'daticulocale',
                           d->>'datlocale', d->>'daticurules',
@@ -203,6 +206,8 @@ std::string ComparedTable::value_of(const compare::Column& column, const std::st
   };
   if (column.form == Form::kBytes && type == "bytea") return shortened(reference + "::text", reference, reference);
   if (column.form == Form::kJson && type == "array") return fmt::format("to_json({})", reference);
+  // A sink stores the text of each item.
+  if (column.form == Form::kJson && type == "object array") return fmt::format("to_json({}::text[])", reference);
   if (column.form == Form::kJson && type == "json" && column.replaces_nul) {
     // The inner replacement respells each escaped backslash, which could precede the text u0000.
     return fmt::format("replace(replace({}::text, repeat(chr(92), 2), chr(92) || 'u005c'), chr(92) || 'u0000', chr(92) || 'u2400')",

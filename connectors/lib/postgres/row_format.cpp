@@ -3,28 +3,44 @@
 
 #include <algorithm>
 
+#include <sluice/values/array_text.hpp>
+
 namespace sluice::postgres {
 namespace {
 
 // Lower OIDs are the same on every server.
 constexpr Oid kFirstUnstableOid = 10000;
 
+cdc::TypeDetails describe_enum(Connection& catalog, const std::string& type) {
+  const Rows rows = catalog.query(R"(
+      SELECT nspname, typname, enumlabel FROM pg_enum JOIN pg_type t ON t.oid = enumtypid JOIN pg_namespace n ON n.oid = typnamespace
+      WHERE enumtypid = $1 ORDER BY enumsortorder)",
+                                  {type});
+  if (rows.empty()) return {};
+  cdc::TypeDetails details{.schema = rows.text(0, 0), .name = rows.text(0, 1)};
+  for (int i = 0; i < rows.size(); ++i) details.labels.push_back(rows.text(i, 2));
+  return details;
+}
+
 // Sets the name of a user-defined type, and the built-in type under a domain or an array of domains.
 void describe_user_type(Connection& catalog, cdc::ColumnEntry& column) {
   const std::string type = std::to_string(column.type.type);
   const Rows levels = catalog.query(R"(
       WITH RECURSIVE base AS (
-        SELECT $1::oid AS oid, -1 AS modifier, false AS in_array
+        SELECT $1::oid AS oid, -1 AS modifier, false AS in_array, 0 AS arrays
         UNION ALL
-        SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, greatest(modifier, typtypmod), in_array OR typtype <> 'd'
+        SELECT CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END, greatest(modifier, typtypmod), in_array OR typtype <> 'd',
+          arrays + (typtype <> 'd')::int
         FROM base JOIN pg_type USING (oid) WHERE oid >= $2 AND (typtype = 'd' OR typoutput = 'array_out'::regproc))
-      SELECT CASE WHEN oid >= $2 THEN 0 WHEN in_array THEN typarray ELSE oid END, modifier, in_array AND typdelim = ','
+      SELECT CASE WHEN oid >= $2 THEN 0 WHEN in_array THEN typarray ELSE oid END, modifier, in_array AND typdelim = ',',
+        typtype = 'e' AND arrays < 2, oid
       FROM base JOIN pg_type USING (oid))",
                                     {type, std::to_string(kFirstUnstableOid)});
   for (int i = 0; i < levels.size(); ++i) {
     if (const auto base = static_cast<Oid>(levels.number(i, 0)); base != 0)
       column.base = oid::Modified{.type = base, .modifier = std::stoi(levels.text(i, 1))};
     column.is_text_array = column.is_text_array || levels.flag(i, 2);
+    if (levels.flag(i, 3)) column.details = describe_enum(catalog, levels.text(i, 4));
   }
   const Rows name = catalog.query("SELECT format('%s.%I', typnamespace::regnamespace, typname) FROM pg_type WHERE oid = $1", {type});
   column.type_name = name.empty() ? "text" : name.view(0, 0);
@@ -39,13 +55,59 @@ std::vector<cdc::ColumnEntry> column_entries(const std::vector<SourceColumn>& co
                        .key_position = column.key_position,
                        .not_null = column.not_null});
     if (column.type >= kFirstUnstableOid) describe_user_type(catalog, entries.back());
+    if (const Oid base = entries.back().base.value_or(entries.back().type).type;
+        base == oid::kMoney || oid::element_of(base) == oid::kMoney)
+      entries.back().details.money_scale = static_cast<int>(catalog.query("SELECT scale(0::money::numeric)").number(0, 0));
   }
   return entries;
 }
 
+std::vector<std::string> unlisted_labels(const cdc::ColumnEntry& column, const Cell& cell) {
+  std::vector<std::string> unlisted;
+  if (cell.kind != Cell::Kind::kText) return unlisted;
+  const auto check = [&](std::string_view label) {
+    const std::vector<std::string>& labels = column.details.labels;
+    if (std::ranges::find(labels, label) == labels.end()) unlisted.emplace_back(label);
+  };
+  if (!column.is_text_array) {
+    check(cell.text);
+    return unlisted;
+  }
+  using Token = values::ArrayScanner::Token;
+  values::ArrayScanner scanner(cell.text);
+  std::string buffer;
+  for (Token token = scanner.next(); token < Token::kEnd; token = scanner.next()) {
+    if (token == Token::kItem) check(scanner.item(buffer));
+  }
+  return unlisted;
+}
+
 }  // namespace
 
-RowFormat::RowFormat(const std::vector<SourceColumn>& columns, Connection& catalog) : RowJson(column_entries(columns, catalog)) {}
+RowFormat::RowFormat(const std::vector<SourceColumn>& columns, Connection& catalog) : RowFormat(column_entries(columns, catalog)) {}
+
+RowFormat::RowFormat(std::vector<cdc::ColumnEntry> entries) : RowJson(entries) {
+  if (std::ranges::any_of(entries, [](const cdc::ColumnEntry& column) { return !column.details.labels.empty(); }))
+    entries_ = std::move(entries);
+}
+
+bool RowFormat::learn_labels(const Tuple& row, Connection& catalog) {
+  bool has_learned = false;
+  for (std::size_t i = 0; i < std::min(entries_.size(), row.size()); ++i) {
+    std::vector<std::string>& labels = entries_[i].details.labels;
+    const std::vector<std::string> unlisted = labels.empty() ? labels : unlisted_labels(entries_[i], row[i]);
+    if (unlisted.empty()) continue;
+    cdc::ColumnEntry latest{.type = entries_[i].type};
+    describe_user_type(catalog, latest);
+    // The catalog lacks a label that has been renamed since.
+    labels.insert(labels.end(), unlisted.begin(), unlisted.end());
+    cdc::keep_labels(labels, latest.details.labels);
+    labels = std::move(latest.details.labels);
+    has_learned = true;
+  }
+  if (has_learned) *this = RowFormat(entries_);
+  return has_learned;
+}
 
 std::vector<SourceColumn> result_columns(const Rows& result) {
   std::vector<SourceColumn> columns;

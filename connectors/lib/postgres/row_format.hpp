@@ -36,6 +36,14 @@ class RowFormat : public cdc::RowJson {
  public:
   // Uses `catalog` to look up the names of user-defined types.
   RowFormat(const std::vector<SourceColumn>& columns, Connection& catalog);
+
+  // Adds the row's new enum labels to the header, and returns whether it has any. The server announces none.
+  [[nodiscard]] bool learn_labels(const Tuple& row, Connection& catalog);
+
+ private:
+  explicit RowFormat(std::vector<cdc::ColumnEntry> entries);
+
+  std::vector<cdc::ColumnEntry> entries_;  // empty if there is no enum
 };
 
 [[nodiscard]] std::vector<SourceColumn> result_columns(const Rows& result);

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <sluice/values/bytes.hpp>
+#include <sluice/values/notation.hpp>
 #include <sluice/values/scalars.hpp>
 #include <sluice/values/times.hpp>
 #include <sluice/values/widening.hpp>
@@ -89,13 +90,16 @@ void append_stored_text(const values::Value& value, ValueSyntax syntax, std::str
   }
 }
 
-std::vector<std::string> RowFitter::fit_row(RowChange& change, bool has_database_text) {
+std::vector<std::string> RowFitter::fit_row(RowChange& change, bool has_database_text, const TableSchema* described) {
   start_row(change.table);
   for (std::vector<Field>* const fields : {&change.match, &change.values}) {
     for (Field& field : *fields) {
       const Column* const column = field.column;
-      if (column == nullptr || !column->chosen || !settings_.fits_values() || fit(field, column->storage, has_database_text) == Fit::kExact)
-        continue;
+      if (column == nullptr || !column->chosen || !settings_.fits_values()) continue;
+      const TableColumn* const source = described != nullptr ? described->find(field.name) : nullptr;
+      const Fit result = source != nullptr ? fit(field, values::with_notation(column->storage, source->type), has_database_text)
+                                           : fit(field, column->storage, has_database_text);
+      if (result <= Fit::kRespelled) continue;
       if (column->is_key || fields == &change.match) throw values::key_misfit(table_, column->name);
     }
   }
@@ -127,7 +131,7 @@ Fit RowFitter::fit(Field& field, const values::Storage& storage, bool has_databa
   // MySQL stores its own zero dates, and times beyond a day.
   if (value_.is_null() && has_database_text && values::is_time_kind(kind) && syntax_ == ValueSyntax::kMysql) return Fit::kExact;
   if (result == Fit::kExact && !has_database_text && loses_spelling(field.value, kind)) result = Fit::kRounded;
-  if (result == Fit::kExact && (kind == TypeKind::kDecimal || kind == TypeKind::kDouble)) return result;
+  if (result == Fit::kExact && !storage.notation && (kind == TypeKind::kDecimal || kind == TypeKind::kDouble)) return result;
   if (result != Fit::kExact) note_misfit(field, result);
   field.value = value_.is_null() ? null_ : JsonValue();
   std::string& text = next_text();

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include <sluice/change/table.hpp>
 #include <sluice/values/decoder.hpp>
 #include <sluice/values/misfit_report.hpp>
 
@@ -29,7 +30,8 @@ class RowFitter {
       : settings_(settings), syntax_(syntax), report_(context) {}
 
   // Fits a row outside `cdc` mode to the columns whose type the sink chose. Returns as add_originals does. Throws RecordError.
-  [[nodiscard]] std::vector<std::string> fit_row(RowChange& change, bool has_database_text);
+  // `described` gives the values' notations.
+  [[nodiscard]] std::vector<std::string> fit_row(RowChange& change, bool has_database_text, const TableSchema* described = nullptr);
 
   void start_row(std::string_view table);
   // Gives the field the nearest value that `storage` holds.

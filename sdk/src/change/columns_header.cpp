@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <sluice/change/columns_header.hpp>
+#include <sluice/utf8.hpp>
 
 #include <vector>
 
@@ -18,15 +19,23 @@ std::string base_items(const ColumnEntry& column) {
   return fmt::format("{},{}", base.type, base.modifier);
 }
 
+// Every record has the header, so it omits a long list of labels.
+std::string details_item(TypeDetails details) {
+  constexpr std::size_t kDetailsBytesMax = 16 << 10;
+  if (const std::string text = details.encode(); text.size() > kDetailsBytesMax || !is_utf8(text)) details.labels.clear();
+  return details.empty() ? "" : ',' + details.encode();
+}
+
 }  // namespace
 
 std::string columns_header(std::span<const ColumnEntry> columns) {
   std::string header = "{";
   for (const ColumnEntry& column : columns) {
     if (header.size() > 1) header += ',';
-    header += fmt::format("{}:[{},{},{:d},{},{:d},{}]", json_quote(column.name),
-                          column.type_name.empty() ? std::to_string(column.type.type) : json_quote(column.type_name), column.type.modifier,
-                          column.key, base_items(column), column.not_null, column.key ? column.key_position : 0);
+    header +=
+        fmt::format("{}:[{},{},{:d},{},{:d},{}{}]", json_quote(column.name),
+                    column.type_name.empty() ? std::to_string(column.type.type) : json_quote(column.type_name), column.type.modifier,
+                    column.key, base_items(column), column.not_null, column.key ? column.key_position : 0, details_item(column.details));
   }
   return header + '}';
 }

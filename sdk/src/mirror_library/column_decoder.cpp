@@ -6,6 +6,7 @@
 #include <cmath>
 
 #include <sluice/values/bytes.hpp>
+#include <sluice/values/notation.hpp>
 #include <sluice/values/scalars.hpp>
 
 #include "channel.hpp"
@@ -98,6 +99,13 @@ ColumnDecoder::ColumnDecoder(JsonValue columns) {
     column.has_originals = each["has_originals"].as_bool().value_or(false);
     column.must_fit = each["must_fit"].as_bool().value_or(false);
     column.is_strict = each["is_strict"].as_bool().value_or(false);
+  }
+}
+
+void ColumnDecoder::read_notations(const TableSchema& source) {
+  for (const TableColumn& column : source.columns) {
+    if (const auto found = columns_.find(column.name); found != columns_.end() && !found->second.is_strict)
+      found->second.storage = values::with_notation(found->second.storage, column.type);
   }
 }
 

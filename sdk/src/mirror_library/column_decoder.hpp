@@ -22,6 +22,7 @@ class ColumnDecoder {
 
   // `columns` is an array of the Python SDK's StoredColumn.
   explicit ColumnDecoder(JsonValue columns);
+  void read_notations(const TableSchema& source);
 
   // Null if the column is not listed.
   [[nodiscard]] const Column* find(std::string_view name) const;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "plain_calls.hpp"
 
+#include <sluice/change/closest_type.hpp>
 #include <sluice/mirror/column_plan.hpp>
 #include <sluice/values/misfit_report.hpp>
 #include <sluice/values/widening.hpp>
@@ -26,9 +27,25 @@ void decode_plain_row(JsonValue row, std::size_t number, ColumnDecoder& decoder,
     std::string original;
     values::append_original(field, original);
     Members misfit;
-    misfit.number("row", number).text("column", field.key()).flag("is_rounded", fit == values::Fit::kRounded).text("original", original);
+    misfit.number("row", number).text("column", field.key()).flag("is_rounded", fit <= values::Fit::kRounded).text("original", original);
+    misfit.flag("is_respelled", fit == values::Fit::kRespelled);
     append_listed(misfit, misfits);
   }
+}
+
+TableSchema closest_columns(JsonValue message) {
+  TableSchema table;
+  for (const JsonValue name : message["names"])
+    table.columns.push_back({.name = std::string(name.text()), .type = {.kind = TypeKind::kOther}});
+  cdc::use_closest_types(message["header"].text(), table);
+  return table;
+}
+
+std::string list_closest_types(JsonValue message) {
+  std::string list = "[";
+  for (const TableColumn& column : closest_columns(message).columns)
+    append_json_string(format_type(column.type), list += list.size() > 1 ? "," : "");
+  return list + ']';
 }
 
 // `data` has the columns and then each row, with these sizes. The message "rows" returns a line for each, which is empty for invalid JSON.
@@ -40,6 +57,7 @@ std::string decode_plain_rows(Channel& channel, JsonValue message, std::string_v
     return document.parse(text);
   };
   ColumnDecoder decoder(parse_next(message["columns_size"]));
+  decoder.read_notations(closest_columns(message));
   std::string lines;
   std::string misfits;
   std::size_t number = 0;
@@ -92,6 +110,7 @@ std::optional<std::string> serve_plain_call(sluice_mirror_callback callback, Jso
   const std::string_view call = message["call"].text();
   Channel channel(callback);
   if (call == "decode") return decode_plain_rows(channel, message, data);
+  if (call == "closest_types") return list_closest_types(message);
   if (call == "plan") return plan_plain_columns(channel, message);
   if (call == "misfit") return report_plain_misfit(callback, message);
   std::string name;

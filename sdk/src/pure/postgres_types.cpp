@@ -31,14 +31,15 @@ constexpr auto kBuiltInTypes = std::to_array<BuiltInType>({
     {oid::kPoint, 1017, TypeKind::kOther},         {oid::kBox, 1020, TypeKind::kOther},
     {oid::kMoney, 791, TypeKind::kOther},          {oid::kInterval, 1187, TypeKind::kOther},
     {oid::kTimeTz, 1270, TypeKind::kOther},        {oid::kBit, 1561, TypeKind::kOther},
-    {oid::kVarbit, 1563, TypeKind::kOther},
+    {oid::kVarbit, 1563, TypeKind::kOther},        {oid::kXid, 1011, TypeKind::kOther},
+    {oid::kCid, 1012, TypeKind::kOther},           {oid::kLsn, 3221, TypeKind::kOther},
+    {oid::kXid8, 271, TypeKind::kOther},
 });
 
 // The arrays of the remaining built-in types.
-constexpr auto kOtherArrayOids =
-    std::to_array<std::uint32_t>({271,  629,  651,  719,  775,  1006, 1008, 1010, 1011, 1012, 1013, 1018, 1019, 1027, 1034, 1040,
-                                  1041, 1263, 2201, 2207, 2208, 2209, 2210, 2211, 2949, 3221, 3643, 3644, 3645, 3735, 3770, 3905,
-                                  3907, 3909, 3911, 3913, 3927, 4073, 4090, 4097, 4192, 5039, 6150, 6151, 6152, 6153, 6155, 6157});
+constexpr auto kOtherArrayOids = std::to_array<std::uint32_t>(
+    {629,  651,  719,  775,  1006, 1008, 1010, 1013, 1018, 1019, 1027, 1034, 1040, 1041, 1263, 2201, 2207, 2208, 2209, 2210, 2211, 2949,
+     3643, 3644, 3645, 3735, 3770, 3905, 3907, 3909, 3911, 3913, 3927, 4073, 4090, 4097, 4192, 5039, 6150, 6151, 6152, 6153, 6155, 6157});
 
 constexpr std::int64_t kLengthWord = 4;  // which the modifiers of strings and decimals include
 constexpr int kMicrosecondDigits = 6;

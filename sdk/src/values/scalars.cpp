@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <sluice/values/notation.hpp>
 #include <sluice/values/scalars.hpp>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cmath>
 
@@ -123,9 +125,7 @@ Fit decode_uuid(std::string_view text, Value& out) {
   return Fit::kExact;
 }
 
-}  // namespace
-
-Fit decode_scalar(std::string_view text, const Storage& storage, Value& out) {
+Fit decode_plain(std::string_view text, const Storage& storage, Value& out) {
   using enum TypeKind;
   out.reset(storage.kind);
   switch (storage.kind) {
@@ -153,12 +153,32 @@ Fit decode_scalar(std::string_view text, const Storage& storage, Value& out) {
     case kUnknown:
     case kOther:
     case kString:
+      if (!storage.names.empty() && std::ranges::find(storage.names, text) == storage.names.end()) return replace_with_null(out);
       out.kind = kString;
       out.text = text;
       return Fit::kExact;
     default:
       return replace_with_null(out);
   }
+}
+
+Fit decode_notation(std::string_view text, const Storage& storage, Value& out) {
+  if (text == "infinity" || text == "-infinity")
+    return std::max(Fit::kRespelled, decode_plain(text.starts_with('-') ? "-Infinity" : "Infinity", storage, out));
+  const std::optional<Int128> count = parse_notation(text, storage.notation);
+  if (!count) return replace_with_null(out);
+  append_notation(*count, storage.notation, out.text.erase());
+  const Fit spelling = out.text == text ? Fit::kExact : Fit::kRespelled;
+  append_decimal({reinterpret_cast<const char*>(&*count), sizeof(Int128)}, notation_scale(storage.notation), out.text.erase());
+  std::array<char, 64> number{};
+  const std::size_t size = out.text.copy(number.data(), number.size());
+  return std::max(spelling, decode_plain({number.data(), size}, storage, out));
+}
+
+}  // namespace
+
+Fit decode_scalar(std::string_view text, const Storage& storage, Value& out) {
+  return storage.notation ? decode_notation(text, storage, out) : decode_plain(text, storage, out);
 }
 
 }  // namespace sluice::values

@@ -12,7 +12,7 @@ Storage Storage::of(const Type& type) {
                   .precision = type.precision,
                   .scale = type.scale,
                   .count_digits = type.accepts_count ? type.scale : -1,
-                  .names = type.names};
+                  .names = type.kind == TypeKind::kStruct ? type.names : std::vector<std::string>()};
   for (const Type& child : type.children) storage.children.push_back(of(child));
   return storage;
 }

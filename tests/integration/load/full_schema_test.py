@@ -91,7 +91,8 @@ class FullSchema:
 class OnPostgres(FullSchema, unittest.TestCase):
     database, topic, first_tag = "postgres", "public.t", "tags[1]"
     more_columns = "m _mood, ms _mood[], d code"
-    more_entries = [["public._mood", -1, 0, "", "", 0, 0], ["public.__mood", -1, 0, "", "array", 0, 0], ["public.code", -1, 0, 1043, 7, 0, 0]]
+    mood = {"labels": ["a"], "schema": "public", "name": "_mood"}
+    more_entries = [["public._mood", -1, 0, "", "", 0, 0, mood], ["public.__mood", -1, 0, "", "array", 0, 0, mood], ["public.code", -1, 0, 1043, 7, 0, 0]]
     short_headers = ['{"id":[23,-1,1],"tenant":[23,-1,1],"n":[23,-1,0],"m":["public._mood",-1,0],"ms":["public.__mood",-1,0],"d":' + domain + "}"
                      for domain in ('["public.code",-1,0,1043,7]', "[1043,7,0]")]
     drop_and_set = ("ALTER n DROP NOT NULL", "ALTER n SET NOT NULL")

@@ -64,7 +64,7 @@ void Catalog::with_table(const Batch& batch, const Record& record, JsonValue row
     require_table_name(name_, /*is_reserved=*/false);
   }
   const bool is_described = settings_.text_field.empty() && (settings_.create_tables || settings_.native_types);
-  const TableSchema* const schema = is_described ? schemas_.read(record) : nullptr;
+  const TableSchema* const schema = is_described ? schemas_.read_closest(record) : nullptr;
   try {
     if (!template_.is_constant() && !failures_.contains(name_)) claim_table(batch.origin_of(record).topic, schema, row);
     if (settings_.create_tables && !failures_.contains(name_) && creator_.prepare(name_, schema, row)) expire();

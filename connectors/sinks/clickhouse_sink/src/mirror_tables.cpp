@@ -8,6 +8,7 @@
 
 #include "bytes_text.hpp"
 #include "column_ddl.hpp"
+#include "enum_labels.hpp"
 #include "owners_additions.hpp"
 
 namespace sluice::clickhouse_sink {
@@ -56,6 +57,7 @@ bool is_decoded(const MirrorTable& table, const Column& column, const TableColum
   using enum TypeKind;
   if (column.stored.kind == kList) return source.type.kind == kList || source.type.kind == kOther;
   if (column.stored.kind == kString) return source.type.kind == kTime && table.is_native;
+  if (column.stored.kind == kOther) return !column.stored.names.empty() && is_sinks_comment(column.comment);
   if (!column.has_usual_type || is_nested(column.stored)) return false;
   const Type chosen = stored_type(source, /*native=*/true);
   return column.stored == chosen || ((table.is_own || is_sinks_comment(column.comment)) && chosen.kind != kString);
@@ -82,6 +84,7 @@ MirrorTables::Definition MirrorTables::describe(const std::string& name) {
   for (const JsonValue row : rows) {
     const std::string column(row["name"].text());
     catalog_.add_column(*table, row);
+    if (row["is_in_sorting_key"].text() == "1" || row["is_in_partition_key"].text() == "1") table->in_keys.insert(column);
     if (row["is_in_sorting_key"].text() == "1") {
       sorted.push_back(column);
       // The owner has copied the sink's definition, and changed its sorting key.
@@ -203,6 +206,10 @@ void MirrorTables::alter(const MirrorTable& table, const mirror::ColumnChange& c
   }
   const auto found = table.columns.find(before.name);
   if (found == table.columns.end() || table.is_sinks_column(before.name)) return;
+  if (kind == Kind::kRetype && only_gains_labels(before.type, after.type)) {
+    for (const std::string& step : relabelling_actions(found->second, after, table.in_keys.contains(after.name))) run(step);
+    return;
+  }
   std::string action = "DROP COLUMN " + quote_identifier(before.name);
   if (kind == Kind::kRename) action = fmt::format("RENAME COLUMN {} TO {}", quote_identifier(before.name), new_name);
   if (kind == Kind::kRetype) {

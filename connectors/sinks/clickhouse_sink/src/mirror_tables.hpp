@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,14 +18,15 @@ inline constexpr const char* kRowIdColumn = "_row_id";
 
 struct MirrorTable : Table {
   std::string uuid{};
-  std::string engine{};               // with its clauses
-  std::vector<std::string> key{};     // the whole columns of the sorting key, in its order
-  std::size_t sorted_count = 0;       // also counts the columns in its expressions
-  std::vector<std::string> stored{};  // the columns that an INSERT may set, without the sink's own
-  bool is_own = false;                // the sink has created it
-  bool deletes_need_values = false;   // the partition key or the TTL uses a column outside `key`
-  bool may_have_longer_key = false;   // than its source
-  std::string problem{};              // why it cannot hold changes
+  std::string engine{};                // with its clauses
+  std::vector<std::string> key{};      // the whole columns of the sorting key, in its order
+  std::size_t sorted_count = 0;        // also counts the columns in its expressions
+  std::set<std::string> in_keys = {};  // the columns of the sorting and partition keys
+  std::vector<std::string> stored{};   // the columns that an INSERT may set, without the sink's own
+  bool is_own = false;                 // the sink has created it
+  bool deletes_need_values = false;    // the partition key or the TTL uses a column outside `key`
+  bool may_have_longer_key = false;    // than its source
+  std::string problem{};               // why it cannot hold changes
 
   [[nodiscard]] bool is_keyless() const { return !key.empty() && key.back() == kRowIdColumn && (key.size() == 1 || may_have_longer_key); }
   [[nodiscard]] bool is_sinks_column(std::string_view column) const {

@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include <sluice/values/notation.hpp>
+
 #include "column_ddl.hpp"
 #include "table_creator.hpp"
 
@@ -42,7 +44,9 @@ values::Fit RowEncoder::decode(const std::string& name, const Column& column, Js
   CachedStorage& cached = storages_[name];
   if (cached.stored != column.stored || cached.source != source || cached.has_database_text != has_database_text) {
     cached = {column.stored, source, has_database_text,
-              storage_of(column.stored, source, {.has_all_years = server_.stores_all_years(), .has_database_text = has_database_text})};
+              values::with_notation(
+                  storage_of(column.stored, source, {.has_all_years = server_.stores_all_years(), .has_database_text = has_database_text}),
+                  source)};
   }
   return decoder_.decode(field, cached.storage, has_database_text, value_);
 }
@@ -72,7 +76,8 @@ void RowEncoder::add_original(const std::string& name, JsonValue field, values::
 void RowEncoder::add_native(const std::string& name, const Column& column, JsonValue field) {
   const values::Fit fit = decode(name, column, field);
   const bool needs_null = value_.is_null() && !is_nullable(column.type);
-  if ((fit != values::Fit::kExact || needs_null) && column.comment.starts_with(kKeyComment)) throw values::key_misfit(table_->name, name);
+  if ((fit > values::Fit::kRespelled || needs_null) && column.comment.starts_with(kKeyComment))
+    throw values::key_misfit(table_->name, name);
   if (needs_null) needs_.push_back({.name = name});
   const std::size_t start = begin_member(name).size();
   values::append_json(value_, values::JsonStyle::kEvent, members_);

@@ -80,7 +80,7 @@ std::vector<std::string_view> arguments_of(std::string_view text) {
 
 std::string take_element_name(std::string_view& element) {
   std::string name;
-  if (element.starts_with('`') || element.starts_with('"')) {
+  if (element.starts_with('`') || element.starts_with('"') || element.starts_with('\'')) {
     name = take_quoted(element);
   } else if (const std::size_t space = element.find(' '); space < element.find('(')) {
     name = element.substr(0, space);

@@ -19,7 +19,7 @@ std::string_view take_all(std::string_view& text, std::string_view set);
 [[nodiscard]] std::vector<std::string_view> split_list(std::string_view list);
 // The items between the first pair of outer parentheses.
 [[nodiscard]] std::vector<std::string_view> arguments_of(std::string_view text);
-// Removes the name from the definition of a column or of a tuple's element. It is empty if there is none.
+// Removes the name from the definition of a column, or of an element of a tuple or enum. It is empty if there is none.
 std::string take_element_name(std::string_view& element);
 // The content of a clause of a table's engine, such as " TTL ". It is empty if there is none.
 [[nodiscard]] std::string_view engine_clause(std::string_view engine, std::string_view keyword);

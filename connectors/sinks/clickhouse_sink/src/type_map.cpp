@@ -58,6 +58,8 @@ bool has_nested_counterpart(const Type& type) {
 // JSON stays a String. The type JSON takes only objects, drops nulls, and rewrites numbers, dates and keys with dots.
 Type stored_value_type(const Type& type, bool native) {
   using enum TypeKind;
+  if (type.notation && !native) return {.kind = kString};
+  if (type.kind == kOther && !type.names.empty()) return type;
   if (type.kind == kTimestamp || type.kind == kTimestampTz)
     return {.kind = kTimestampTz, .scale = std::clamp(type.scale, kMicroseconds, kNanoseconds)};
   if (type.kind == kDecimal && !is_unbounded_decimal(type)) return decimal_type(type.precision, type.scale);
@@ -88,6 +90,21 @@ int digits_argument(std::string_view text, int max) {
   return static_cast<int>(std::clamp<std::int64_t>(values::parse_integer(text).value_or(0), 0, max));
 }
 
+// Only the sink's own numbering gives labels.
+Type parse_enum(const std::vector<std::string_view>& elements) {
+  Type type{.kind = TypeKind::kOther};
+  for (std::string_view element : elements) {
+    type.names.push_back(take_element_name(element));
+    if (element != fmt::format("= {}", type.names.size())) return {.kind = TypeKind::kOther};
+  }
+  return type;
+}
+
+std::string spell_enum(std::vector<std::string> labels) {
+  for (std::size_t i = 0; i < labels.size(); ++i) labels[i] = fmt::format("{} = {}", quote_literal(labels[i]), i + 1);
+  return fmt::format("Enum16({})", fmt::join(labels, ", "));
+}
+
 Type parse_type_at(std::string_view text, const Type& source, unsigned depth) {
   using enum TypeKind;
   text = bare_type(text);
@@ -98,6 +115,7 @@ Type parse_type_at(std::string_view text, const Type& source, unsigned depth) {
   const std::vector<std::string_view> arguments = arguments_of(text);
   if (name == "DateTime") return {.kind = kTimestampTz};
   if (arguments.empty() || depth > kTypeNestingMax) return {.kind = kOther};
+  if (name == "Enum16") return parse_enum(arguments);
   if (name == "DateTime64") return {.kind = kTimestampTz, .scale = digits_argument(arguments[0], kNanoseconds)};
   if (name == "Decimal" && arguments.size() == 2)
     return decimal_type(digits_argument(arguments[0], kDecimalDigitsMax), digits_argument(arguments[1], kDecimalDigitsMax));
@@ -160,6 +178,17 @@ std::optional<Type> widened_type(const Type& has, const Type& needs, bool native
 
 }  // namespace
 
+std::vector<std::string> labels_of(const Type& type) {
+  if (type.kind == TypeKind::kList) return labels_of(type.children.at(0));
+  return type.kind == TypeKind::kOther ? type.names : std::vector<std::string>();
+}
+
+Type with_labels(Type stored, std::vector<std::string> labels) {
+  Type& item = stored.kind == TypeKind::kList ? stored.children.at(0) : stored;
+  item = {.kind = labels.empty() ? TypeKind::kString : TypeKind::kOther, .names = std::move(labels)};
+  return stored;
+}
+
 bool has_bytes(const Type& type) {
   return type.kind == TypeKind::kBinary || std::ranges::any_of(type.children, has_bytes);
 }
@@ -169,6 +198,8 @@ bool has_dates(const Type& stored) {
 }
 
 Type stored_type(const TableColumn& column, bool native) {
+  // The server cannot renumber the labels of a key.
+  if (column.key && column.type.kind == TypeKind::kOther) return {.kind = TypeKind::kString};
   // A key must fit, and no nested type holds every value.
   return stored_value_type(column.type, native && !(column.key && is_nested(column.type)));
 }
@@ -178,6 +209,7 @@ std::string spell_type(const Type& stored, bool nullable) {
   if (nullable && !is_nested(stored)) return fmt::format("Nullable({})", spell_type(stored, false));
   if (stored.kind == kDecimal) return fmt::format("Decimal({}, {})", stored.precision, stored.scale);
   if (stored.kind == kTimestampTz) return fmt::format("DateTime64({}, 'UTC')", stored.scale);
+  if (stored.kind == kOther && !stored.names.empty()) return spell_enum(stored.names);
   if (stored.kind == kList) return fmt::format("Array({})", spell_type(stored.children[0], true));
   if (stored.kind == kMap) return fmt::format("Map(String, {})", spell_type(stored.children[1], true));
   if (stored.kind != kStruct) return std::string(simple_type(stored.kind).name);

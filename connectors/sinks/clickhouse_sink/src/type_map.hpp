@@ -18,6 +18,10 @@ inline constexpr int kOpenDecimalScale = 9;
 [[nodiscard]] inline bool is_nested(const Type& type) {
   return type.kind >= TypeKind::kList;
 }
+// The labels of an enum or of a list of enums. It is empty for other types.
+[[nodiscard]] std::vector<std::string> labels_of(const Type& type);
+// Replaces those labels. Without any, the enum becomes a string.
+[[nodiscard]] Type with_labels(Type stored, std::vector<std::string> labels);
 [[nodiscard]] bool has_bytes(const Type& type);
 [[nodiscard]] bool has_dates(const Type& stored);
 

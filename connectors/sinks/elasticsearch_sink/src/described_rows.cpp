@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include <sluice/change/table_info.hpp>
+#include <sluice/values/notation.hpp>
 
 #include "field_types.hpp"
 #include "json_members.hpp"
@@ -57,7 +58,10 @@ DescribedRows::Plan& DescribedRows::plan_for(const std::string& index, const Tab
       std::ranges::any_of(table.columns, [](const TableColumn& column) { return column.type.kind != TypeKind::kUnknown; });
   if (has_types && adopt(index)) {
     typed_.extend(index, table.columns);
-    for (const mirror::StoredColumn& column : typed_.stored_columns(index, table.columns)) plan.columns.emplace(column.name, column);
+    for (mirror::StoredColumn& column : typed_.stored_columns(index, table.columns)) {
+      column.storage = values::with_notation(column.storage, table.find(column.name)->type);
+      plan.columns.emplace(column.name, column);
+    }
   }
   plan.described = table.columns;
   return plan;

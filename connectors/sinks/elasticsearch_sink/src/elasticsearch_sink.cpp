@@ -172,7 +172,7 @@ void ElasticsearchSink::encode_tombstone(const Batch& batch, const Record& recor
 
 void ElasticsearchSink::append_source(const Record& record, JsonValue document, std::string& out) {
   if (settings_.mapping == Mapping::kConnectSchema) return append_connect_document(document["schema"], document["payload"], out);
-  const TableSchema* const table = settings_.native_types && settings_.text_field.empty() ? schemas_.read(record) : nullptr;
+  const TableSchema* const table = settings_.native_types && settings_.text_field.empty() ? schemas_.read_closest(record) : nullptr;
   if (table == nullptr || cdc::is_envelope(document, *table) ||
       !rows_.append(index_, *table, document, settings_.mode == Mode::kUpsert, out))
     payload_.append_to(out);

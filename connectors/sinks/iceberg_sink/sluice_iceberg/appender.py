@@ -7,12 +7,12 @@ from typing import Any
 import pyarrow as pa
 from pyiceberg.schema import Schema
 from sluice import FatalError, RecordError
-from sluice.headers import COLUMNS_HEADER
-from sluice.mirror.plain import Misfit, original_column
+from sluice.headers import COLUMNS_HEADER, CONNECT_COLUMNS_HEADER
+from sluice.mirror.plain import Misfit, OtherColumns, original_column
 from sluice.table_schema import TableSchema, read_table_schema
 
 from .arrays import to_table
-from .column_types import described_types, parse_type, source_types
+from .column_types import described_types, kind_of, parse_type, source_types
 from .data_files import FileWriter
 from .evolution import Evolution, Needs
 from .json_value import to_text
@@ -50,6 +50,7 @@ class Appender(Target):
         self.evolution = Evolution(self)
         self._key: tuple[str, ...] = ()  # of the buffered rows; appended rows have none
         self._format = self._open_format = RowFormat(Schema(), frozenset())  # of the table, and of `_rows`
+        self._database_columns = b""  # of the current record
         self._followed: set[str] = set()  # the lenient columns that have followed the current description
         self._reported: dict[str, float] = {}  # until when each column's rounding needs no further report
         self._layout: tuple[int, bytes, TableSchema | None] | None = None  # the schema id and the descriptions that were compared last
@@ -103,6 +104,7 @@ class Appender(Target):
             header, source = b"", None  # they describe the rows inside the envelope
         if not self.session.settings.create_tables:
             source = None
+        self._database_columns = header or message.headers.get(CONNECT_COLUMNS_HEADER, b"")
         self.claim(lambda: self.evolution.first_columns(self._needs(header, source, fields, later)))
         if self.has(message):
             return None
@@ -132,25 +134,33 @@ class Appender(Target):
         """A struct can gain a member with any value."""
         return misfit.column not in self._followed or not (misfit.is_rounded or self._format.fields[misfit.column].field_type.is_primitive)
 
+    def _other_columns(self, source: TableSchema | None) -> OtherColumns:
+        """A key keeps no original, so it stays text."""
+        names = tuple(name for name, kind in source.columns.items() if kind.kind == "other" and name not in self._key) if source else ()
+        return OtherColumns(names, self._database_columns.decode(errors="replace") if names else "")
+
     def _needs(self, header: bytes, source: TableSchema | None, fields: dict[str, Any], later: Later, misfits: Sequence[str] = ()) -> Needs:
         """A column keeps originals if a description has typed it. The type of any other is a guess, or its owner's choice."""
         is_native = has_native_types(self.table.properties) if self.exists() else self.session.settings.native_types
         described = described_types(source, is_native, self._key)
+        if is_native:
+            described |= {name: kind_of(kind, has_database_text=True) for name, kind in self._other_columns(source).closest_types().items()}
         return Needs(fields, later, described, source_types(header), frozenset(described.keys() - set(self._key) if is_native else ()), misfits)
 
     def _follow(self, header: bytes, source: TableSchema | None, fields: dict[str, Any], later: Later, misfits: Sequence[str] = ()) -> None:
         needs = self._needs(header, source, fields, later, misfits)
         self.evolution.follow(needs)
         lenient = (self._format.lenient - set(self._key)) | needs.lenient
-        if (self._format.schema.fields, self._format.lenient) != (self.table.schema().fields, lenient):
-            self._format = RowFormat(self.table.schema(), lenient)
+        others = self._other_columns(source) if source else self._format.others
+        if (self._format.schema.fields, self._format.lenient, self._format.others) != (self.table.schema().fields, lenient, others):
+            self._format = RowFormat(self.table.schema(), lenient, others)
         self._layout = (self.table.metadata.current_schema_id, header, source)
 
     def _report_misfits(self, misfits: Sequence[Misfit]) -> None:
         """Every row may be rounded, so that is not reported each time."""
         now = time.monotonic()
         for misfit in misfits:
-            if not misfit.is_rounded or now >= self._reported.get(misfit.column, 0):
+            if not misfit.is_respelled and (not misfit.is_rounded or now >= self._reported.get(misfit.column, 0)):
                 misfit.report(self.session.context, self.name)
                 if misfit.is_rounded:
                     self._reported[misfit.column] = now + _REPORT_SECONDS

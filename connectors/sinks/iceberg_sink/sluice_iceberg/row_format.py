@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from pyiceberg.schema import Schema
 from sluice import RecordError
-from sluice.mirror.plain import Misfit, RowDecoder, original_column
+from sluice.mirror.plain import Misfit, OtherColumns, RowDecoder, original_column
 
 from .bulk import BulkReader
 from .json_value import to_text
@@ -17,13 +17,13 @@ _HINT = "Convert the field with a transform, or give the column another type in 
 class RowFormat:
     """The columns in `lenient` keep the original of a value that does not fit."""
 
-    def __init__(self, schema: Schema, lenient: frozenset[str]) -> None:
-        self.schema, self.lenient = schema, lenient
+    def __init__(self, schema: Schema, lenient: frozenset[str], others: OtherColumns | None = None) -> None:
+        self.schema, self.lenient, self.others = schema, lenient, others
         self.fields = {field.name: field for field in schema.fields}
         self.reader = BulkReader(self.fields)
         stored = [stored_column(name, field, name in lenient and self._can_keep_originals(name)) for name, field in self.fields.items()]
         self.strict = {column.name for column in stored if column.is_strict}
-        self._decoder = RowDecoder(stored)
+        self._decoder = RowDecoder(stored, others)
         self._required = [field for field in schema.fields if field.required]
 
     def _can_keep_originals(self, name: str) -> bool:

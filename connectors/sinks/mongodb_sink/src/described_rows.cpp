@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "described_rows.hpp"
 
+#include <sluice/values/notation.hpp>
+
 namespace sluice::mongodb_sink {
 
 void DescribedRows::add_fields(Document& document, JsonValue row, const TableSchema& table, const Collection& collection) {
@@ -10,7 +12,8 @@ void DescribedRows::add_fields(Document& document, JsonValue row, const TableSch
     collection_ = collection.name;
     columns_.clear();
     for (const TableColumn& column : table.columns) {
-      if (auto storage = native_storage(column, dates, table.has_database_text)) columns_.emplace(column.name, *std::move(storage));
+      if (auto storage = native_storage(column, dates, table.has_database_text))
+        columns_.emplace(column.name, values::with_notation(*std::move(storage), column.type));
     }
   }
   for (const JsonValue field : row) {

@@ -90,7 +90,7 @@ Document MongodbSink::document_of(const Batch& batch, const Record& record, cons
   if (object.kind() != JsonKind::kObject) reject_record("the payload is not a JSON object");
   Document document = document_id(batch, record, object["_id"]);
   check_fields(document, object);
-  const TableSchema* const table = settings_.native_types ? schemas_.read(record) : nullptr;
+  const TableSchema* const table = settings_.native_types ? schemas_.read_closest(record) : nullptr;
   if (table != nullptr && !cdc::is_envelope(object, *table) && collections_.has_native_types(*client_, collection.name)) {
     rows_.add_fields(document, object, *table, collection);
     return document;

@@ -100,7 +100,8 @@ void ChangeWriter::add_originals(const Table& table, const std::vector<std::stri
 
 void ChangeWriter::write(const Table& table, RowChange& change) {
   if (settings_.mode != Mode::kCdc)
-    add_originals(table, fitter_.fit_row(change, change.has_postgres_text || !change.source_columns.empty()));
+    add_originals(table,
+                  fitter_.fit_row(change, change.has_postgres_text || !change.source_columns.empty(), std::exchange(described_, nullptr)));
   for (const Field& field : change.values) {
     if (field.column->kind == TypeKind::kBinary && !change.has_postgres_text && change.source_columns.empty())
       base64_.check(table.quoted(), field);

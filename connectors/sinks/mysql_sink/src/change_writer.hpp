@@ -35,12 +35,15 @@ class ChangeWriter {
   void discard() { rows_.discard(); }
   // No rows may be buffered.
   void forget();
+  // Gives the notations of the next row's values. `table` may be null, and must last until that row is written.
+  void describe_next(const TableSchema* table) { described_ = table; }
 
  private:
   void find_columns(const Table& table, std::vector<Field>& fields) const;
   void add_originals(const Table& table, const std::vector<std::string>& names);
   void warn_about_collation(const Table& table) const;
 
+  const TableSchema* described_ = nullptr;
   Connection& sql_;
   const Settings& settings_;
   const Context& context_;

@@ -242,7 +242,10 @@ const Table* RowTables::adapt(const Record& record, RowChange& change) {
   // A database's columns describe the rows inside an envelope.
   const bool is_envelope = header_or_empty(record, cdc::kTableSchemaHeader).empty() && has_field("op") && has_field("source");
   const TableSchema* described = is_envelope || !settings_.payload_column.empty() ? nullptr : schemas_.read(record);
-  described = names_.rename(change, described, {.is_possible = is_possible_name});
+  const TableSchema* const closest = described != nullptr && settings_.native_types ? schemas_.read_closest(record) : described;
+  const bool has_notations = closest != described;
+  described = names_.rename(change, closest, {.is_possible = is_possible_name});
+  writer_.describe_next(has_notations ? described : nullptr);
   if (change.operation == ChangeOperation::kDelete)
     return settings_.may_create_table() && !exists(change.table) ? nullptr : &writer_.table(change.table);
   if (!statement(change, described).empty()) run_ddl(change, described);

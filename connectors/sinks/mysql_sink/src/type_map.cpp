@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include <sluice/change/columns_header.hpp>
 #include <sluice/change/postgres_oids.hpp>
 #include <sluice/change/table_info.hpp>
 #include "connectors/lib/mysql/column_type.hpp"
@@ -105,15 +106,37 @@ std::string key_string_type(const SourceType& type, int share) {
   return fmt::format("varchar({})", characters_max(type) == 0 ? share : std::min(share, characters_max(type)));
 }
 
+// The server would trim, escape or replace a part of any other label, so the column's type would not show it.
+bool is_plain_label(std::string_view label) {
+  const auto is_plain = [](unsigned char c) { return c >= ' ' && c != '\\' && c != '?' && c < 0xF0U; };
+  return !label.ends_with(' ') && std::ranges::all_of(label, is_plain);
+}
+
+// The type that `native_types` gives a column which would otherwise be text, if any.
+std::string closest_mysql_type(const sql::TrackedColumn& column, const SourceType& source) {
+  constexpr std::size_t kSetLabelsMax = 64;
+  if (source.number.notation) return fixed_type({.type = source.number});
+  if (source.type.kind == kList) return column.details.name.empty() ? "" : "json";
+  const std::vector<std::string>& labels = column.details.labels;
+  const bool is_set = column.type.starts_with("mysql:set");
+  if (labels.empty() || !std::ranges::all_of(labels, is_plain_label) || (is_set && labels.size() > kSetLabelsMax)) return "";
+  std::string list;
+  for (const std::string& label : labels) sql::append_item(list, sql::quote(label, '\''), ",");
+  return fmt::format("{}({})", is_set ? "set" : "enum", list);
+}
+
 }  // namespace
 
 SourceType SourceType::of(const sql::TrackedColumn& column) {
   const bool is_domain = !column.base_type.empty();
-  if (!is_domain && column.type.find("._") != std::string::npos) return {.type = {.kind = kList, .children = {Type{.kind = kOther}}}};
+  const bool is_array =
+      column.details.name.empty() ? column.type.find("._") != std::string::npos : column.base_modifier == cdc::kTextArrayModifier;
+  if (!is_domain && is_array) return {.type = {.kind = kList, .children = {Type{.kind = kOther}}}};
   const auto id = static_cast<std::uint32_t>(number_or(is_domain ? column.base_type : column.type, 0));
   SourceType type{.type = built_in_type(id, number_or(is_domain ? column.base_modifier : column.modifier, -1)), .oid = id};
   if (column.type.starts_with(cdc::kMysqlTypePrefix))
     type.own_type = same_mysql_type(column.type.substr(cdc::kMysqlTypePrefix.size()), column.key);
+  if (type.type.kind == kOther && type.own_type.empty() && id != oid::kBit) type.number = column.closest_type();
   return type;
 }
 
@@ -123,12 +146,14 @@ std::vector<std::string> map_types(const std::vector<sql::TrackedColumn>& column
   for (const sql::TrackedColumn& column : columns) {
     const SourceType type = SourceType::of(column);
     std::string& name = types.emplace_back(fixed_type(type, options.native_types && !column.key));
+    if (name.empty() && options.native_types && !column.key) name = closest_mysql_type(column, type);
     if (name.empty()) name = column.key ? key_string_type(type, share) : string_type(type, options.narrow_rows);
   }
   return types;
 }
 
 std::string define_type(std::string_view type, bool key, std::string_view collation) {
+  if (type.starts_with("enum(") || type.starts_with("set(")) return fmt::format("{} COLLATE {}{}", type, collation, key ? " NOT NULL" : "");
   std::string definition(type);
   for (char& c : definition) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
   if (type == kLongText || type.starts_with("varchar")) definition.append(" COLLATE ").append(collation);

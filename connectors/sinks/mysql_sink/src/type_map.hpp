@@ -16,6 +16,7 @@ struct SourceType {
   Type type = {.kind = TypeKind::kOther};
   std::uint32_t oid = 0;      // 0 for a user's type, which is taken for an array if its name starts with an underscore
   std::string own_type = {};  // for a column of a MySQL source, if the target can have the same type
+  Type number = {};           // with `native_types`, it stands for a type such as an interval
 
   [[nodiscard]] static SourceType of(const sql::TrackedColumn& column);
 };

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include <sluice/change/postgres_oids.hpp>
+#include <sluice/values/notation.hpp>
 #include <sluice/values/numbers.hpp>
 #include <sluice/values/widening.hpp>
 
@@ -83,6 +84,10 @@ ValueFit::ValueFit(const Table& table, std::string_view source_columns, std::str
     if (target == nullptr) continue;
     Pair& pair =
         pairs_[columns[i].name] = {.target = target, .source = SourceType::of(columns[i]), .key = columns[i].key, .mapped = types[i]};
+    pair.storage = values::with_notation(target->column.storage, fits_values ? pair.source.number : Type());
+    // An enum keeps the labels that the source has dropped.
+    const auto is_held = [&](const std::string& label) { return std::ranges::count(pair.storage.names, label) > 0; };
+    if (pair.mapped.starts_with("enum(") && std::ranges::all_of(columns[i].details.labels, is_held)) pair.mapped = target->type.name;
     // An amount in another locale's format would fail in every row.
     pair.allows_misfits =
         fits_values && !pair.key && target->nullable && target->type.name == pair.mapped && pair.source.oid != oid::kMoney;
@@ -109,7 +114,7 @@ void ValueFit::apply(Field& field, bool is_key) {
   if (pair == pairs_.end()) pair = pairs_.find(field.column->name);
   if (pair == pairs_.end() || convert(pair->second, field)) return;
   if (is_key || !pair->second.allows_misfits ||
-      fitter_.fit(field, field.column->storage, /*has_database_text=*/true) == values::Fit::kExact)
+      (fitter_.fit(field, pair->second.storage, /*has_database_text=*/true) == values::Fit::kExact && !pair->second.storage.notation))
     reject(pair->second);
 }
 
@@ -133,12 +138,13 @@ bool ValueFit::convert(const Pair& pair, Field& field) {
   if (type.name == "json" && pair.allows_misfits) return !type.is_too_deep(text);
   if (kind == TypeKind::kString) return fits_text(type, pair.source.oid == oid::kBpchar, text);
   if (kind == TypeKind::kBinary) return fits_bytes(type, source, text);
+  if (pair.storage.notation && pair.allows_misfits) return false;  // the fitter reads it
   if (values::is_number_kind(kind)) return convert_number(pair, field);
   if (values::is_time_kind(kind)) return convert_time(pair, field);
   if (source == TypeKind::kBool) replace(field, text == "t" ? "1" : "0");
   if (type.base == "year" && text == "0") replace(field, "0000");  // '0' means 2000
   // The server also accepts another case, and the number of a label.
-  if (type.base == "enum") return type.name.find(sql::quote(text, '\'')) != std::string::npos;
+  if (type.base == "enum") return std::ranges::count(pair.storage.names, text) > 0;
   return !pair.key || source != TypeKind::kString || pair.source.oid == oid::kBpchar;
 }
 

@@ -9,6 +9,7 @@
 #include "bulk_writer.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "cures.hpp"
+#include "enum_types.hpp"
 #include "schema_follower.hpp"
 #include "sink_session.hpp"
 
@@ -221,6 +222,7 @@ std::string MirrorTables::follow(const sql::SchemaChange& change) {
   written_ = change.target;
   restore_foreign_keys();
   before_ddl();
+  if (config_.fits_values()) EnumTypes(sql_, config_, context_).follow(change);
   std::string lost = SchemaFollower(sql_, config_, change).run();
   writer_.forget();
   return lost;

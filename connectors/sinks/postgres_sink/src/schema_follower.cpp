@@ -9,6 +9,7 @@
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/key_order.hpp"
 #include "dependent_views.hpp"
+#include "enum_types.hpp"
 #include "statement.hpp"
 #include "type_fit.hpp"
 
@@ -87,6 +88,7 @@ std::string SchemaFollower::run() {
 const std::string& SchemaFollower::type_of(const Tracked& column) {
   std::string& type = types_[{column.type, column.modifier, column.base_type, column.base_modifier}];
   if (type.empty()) type = resolve_type(sql_, column.type, column.modifier, column.base_type, column.base_modifier);
+  if (type == "text" && config_.fits_values()) type = find_enum(sql_, column).value_or(type);
   return type;
 }
 

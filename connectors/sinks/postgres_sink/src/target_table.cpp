@@ -6,6 +6,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <sluice/change/columns_header.hpp>
 #include <sluice/values/numbers.hpp>
 
 #include "column_types.hpp"
@@ -249,6 +250,7 @@ std::string TargetTable::define(const Field& field, const std::vector<ColumnDesc
   const TableColumn* const column = described != nullptr ? described->find(field.name) : nullptr;
   if (source != source_columns.end() && (described == nullptr || (column != nullptr && column->type == type_of(*source)))) {
     type = resolve_type(sql_, source->native_type, source->native_modifier, source->base_type, source->base_modifier);
+    if (type == "text" && config_.native_types && source->base_modifier == cdc::kTextArrayModifier) type = "text[]";
   } else if (column != nullptr && column->type.kind != TypeKind::kUnknown &&
              ((is_native(field.name) && !described->has_database_text) || !is_date_with_time(column->type, field.value))) {
     type = choose_type(field.name, column->type, described->has_database_text);

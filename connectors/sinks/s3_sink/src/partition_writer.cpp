@@ -266,8 +266,9 @@ void PartitionWriter::report_misfits() {
         visit(entry.dataset->table_name(), (*entry.target.table->schema)[misfit.column].name, misfit.fit);
     }
   };
-  for_each_misfit([&](std::string_view table, const std::string& column, values::Fit /*fit*/) {
-    if (std::ranges::count(entry_scope_.key, column, &KeyColumn::name) > 0) throw values::key_misfit(table, column);
+  for_each_misfit([&](std::string_view table, const std::string& column, values::Fit fit) {
+    if (fit > values::Fit::kRespelled && std::ranges::count(entry_scope_.key, column, &KeyColumn::name) > 0)
+      throw values::key_misfit(table, column);
   });
   for_each_misfit([&](std::string_view table, const std::string& column, values::Fit fit) { misfits_.add(table, column, fit); });
 }

@@ -150,6 +150,9 @@ cdc::Change EventWriter::change_of(TableLayout& table, char op, const Stamp& sta
 }
 
 void EventWriter::emit(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
+  for (const Tuple* const row : {rows.before, rows.after}) {
+    if (row != nullptr && config_.full_schema && !config_.is_debezium() && table.format.learn_labels(*row, catalog_)) table.events.reset();
+  }
   emitter_.row(described(table, stamp), change_of(table, op, stamp, rows));
 }
 

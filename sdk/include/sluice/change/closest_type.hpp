@@ -1,14 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+// Types for the columns that a database describes only by their text, in a sink that lacks the database's own types.
 #pragma once
 
-#include <cstdint>
 #include <string_view>
+
+#include <sluice/change/table_schema.hpp>
+#include <sluice/change/type_details.hpp>
 
 namespace sluice::cdc {
 
-// For a column of kColumnsHeader that type_of_column knows only by its text: the OID of a type that reads the same text as a number or a
-// list, or 0. It is for sinks that lack the source's types. The arguments are those of type_of_column.
-[[nodiscard]] std::uint32_t closest_type(std::string_view type, std::string_view modifier, std::string_view base_type,
-                                         std::string_view base_modifier);
+// The type whose values compare as the column's do. In place of kOther, it can be a number with a notation, an enum or a list.
+// Decode the values with values::with_notation.
+[[nodiscard]] Type closest_type(const ColumnDescription& column, const TypeDetails& details = {});
+// Applies closest_type to the columns that are kOther in both descriptions. An enum stays text, because only a mirror follows its labels.
+// Throws RecordError.
+void use_closest_types(std::string_view source_columns, TableSchema& table);
 
 }  // namespace sluice::cdc

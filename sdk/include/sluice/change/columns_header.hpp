@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include <sluice/change/postgres_oids.hpp>
+#include <sluice/change/type_details.hpp>
 
 namespace sluice::cdc {
 
@@ -24,6 +25,7 @@ struct ColumnEntry {
   bool key = false;
   int key_position = 0;  // from 1; 0 if it is unknown
   bool not_null = false;
+  TypeDetails details = {};
 };
 
 // The value of ColumnEntry::key_position, given the key's columns in their order.
@@ -33,7 +35,7 @@ template <typename Key, typename Column>
   return found == key.end() ? 0 : static_cast<int>(found - key.begin()) + 1;
 }
 
-// The full form, with seven items for each column.
+// The full form, with seven or eight items for each column.
 [[nodiscard]] std::string columns_header(std::span<const ColumnEntry> columns);
 // The form without `full_schema`. Use it for checksums, which neither that setting nor NOT NULL may change. Throws RecordError.
 [[nodiscard]] std::string short_columns_header(std::string_view header);

@@ -17,6 +17,8 @@ inline constexpr std::uint32_t kInt2 = 21;
 inline constexpr std::uint32_t kInt4 = 23;
 inline constexpr std::uint32_t kText = 25;
 inline constexpr std::uint32_t kOid = 26;
+inline constexpr std::uint32_t kXid = 28;
+inline constexpr std::uint32_t kCid = 29;
 inline constexpr std::uint32_t kJson = 114;
 inline constexpr std::uint32_t kXml = 142;
 inline constexpr std::uint32_t kPoint = 600;
@@ -36,7 +38,9 @@ inline constexpr std::uint32_t kBit = 1560;
 inline constexpr std::uint32_t kVarbit = 1562;
 inline constexpr std::uint32_t kNumeric = 1700;
 inline constexpr std::uint32_t kUuid = 2950;
+inline constexpr std::uint32_t kLsn = 3220;
 inline constexpr std::uint32_t kJsonb = 3802;
+inline constexpr std::uint32_t kXid8 = 5069;
 
 // The array type of a type above, or 0.
 [[nodiscard]] std::uint32_t array_of(std::uint32_t element);

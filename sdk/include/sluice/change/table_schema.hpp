@@ -20,9 +20,12 @@ class TableSchemaReader {
  public:
   // Returns null if the record has none. The result is valid until the next call. Throws RecordError if the header is invalid.
   [[nodiscard]] const TableSchema* read(const Record& record);
+  // The same after cdc::use_closest_types.
+  [[nodiscard]] const TableSchema* read_closest(const Record& record);
 
  private:
   std::map<std::string, TableSchema, std::less<>> known_;
+  std::map<const TableSchema*, std::pair<std::string, TableSchema>> closest_;  // with the database's header that it follows from
   std::size_t known_bytes_ = 0;
 };
 

@@ -32,14 +32,34 @@ enum class TypeKind : std::uint8_t {
   kStruct,
 };
 
+// How a database writes a value that a sink stores as a number. The text form of a type does not have it.
+struct Notation {
+  enum class Kind : std::uint8_t {
+    kNone,
+    kNumeral,      // a string of digits
+    kMoney,        // -$1,234.50
+    kInterval,     // 1 mon 2 days 03:00:00, as seconds
+    kElapsed,      // -838:59:59.00, as seconds
+    kZonedTime,    // 12:00:00+02, as seconds since midnight in UTC
+    kBits,         // 0101
+    kLogPosition,  // 16/B374D848
+  };
+  Kind kind = Kind::kNone;
+  int digits = 0;  // the fraction digits of kMoney and kElapsed, or the length of kBits
+
+  explicit operator bool() const { return kind != Kind::kNone; }
+  bool operator==(const Notation&) const = default;
+};
+
 struct Type {
   TypeKind kind = TypeKind::kUnknown;
   int precision = 0;                    // the digits of a decimal or the characters of a string; 0 means no limit
   int scale = 0;                        // the fraction digits of a decimal with a precision, or of a time's seconds
   std::vector<Type> children = {};      // a list's element, a map's key and value, or a struct's members
-  std::vector<std::string> names = {};  // of a struct's members
+  std::vector<std::string> names = {};  // of a struct's members, or an enum's labels in their order
   bool accepts_count = false;           // a timestamp may also be a count of its unit since 1970
   bool is_guess = false;                // an integer that was inferred from values, so a fraction may still follow
+  Notation notation = {};
 
   bool operator==(const Type&) const = default;
 };

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <sluice/change/type.hpp>
+#include <sluice/change/type_details.hpp>
 #include <sluice/json_document.hpp>
 
 namespace sluice::mirror {
@@ -38,13 +39,15 @@ struct TrackedColumn {
   bool generated = false;  // the source computes it
   bool not_null = false;   // as in TableColumn
   int key_position = 0;
+  cdc::TypeDetails details = {};
 
   [[nodiscard]] const std::string& target_name() const { return alias.empty() ? name : alias; }
 
   [[nodiscard]] Type exact_type() const;
+  [[nodiscard]] Type closest_type() const;
   [[nodiscard]] bool same_source(const TrackedColumn& other) const {
     return id == other.id && name == other.name && type == other.type && modifier == other.modifier && key == other.key &&
-           generated == other.generated;
+           generated == other.generated && details == other.details;
   }
 };
 

@@ -14,8 +14,9 @@ namespace sluice::values {
 // In the order of growing loss.
 enum class Fit : std::uint8_t {
   kExact,
-  kRounded,   // the value has lost digits, or a detail such as an array's bounds
-  kReplaced,  // the value or a part of it has become null, or the nearest end of the type's range
+  kRespelled,  // the value compares as at the source, but does not give the source's text back; this is not reported
+  kRounded,    // the value has lost digits, or a detail such as an array's bounds
+  kReplaced,   // the value or a part of it has become null, or the nearest end of the type's range
 };
 
 struct Storage {
@@ -33,9 +34,10 @@ struct Storage {
   // As in Type. JSON stays text unless it has one child. It is then decoded into maps, lists, strings, booleans, int64 and doubles, and
   // the child stores the numbers that neither holds exactly.
   std::vector<Storage> children = {};
-  std::vector<std::string> names = {};
+  std::vector<std::string> names = {};  // with kOther, the only texts that the column holds, if there are any
   // Applies a limit that only this destination has to a decoded value that is not null.
   Fit (*adjust)(Value& value) = nullptr;
+  Notation notation = {};  // see with_notation
 
   // Holds every value of the type. A sink then narrows it.
   [[nodiscard]] static Storage of(const Type& type);

@@ -16,16 +16,31 @@ class Misfit(NamedTuple):
     column: str
     is_rounded: bool  # otherwise the value or a part of it is null or clamped
     original: str
+    is_respelled: bool = False  # only the spelling is lost, which is not reported
 
     def report(self, context: Context, table: str) -> None:
         """Shows value.rounded or value.replaced. Call it before the row is stored."""
-        Library(ContextRequests(context).answer).call("misfit", table=table, column=self.column, is_rounded=self.is_rounded)
+        if not self.is_respelled:
+            Library(ContextRequests(context).answer).call("misfit", table=table, column=self.column, is_rounded=self.is_rounded)
+
+
+class OtherColumns(NamedTuple):
+    """Columns of the type `other`, and the database's header that describes them."""
+
+    names: tuple[str, ...] = ()
+    header: str = ""
+
+    def closest_types(self) -> dict[str, Type]:
+        """Types that compare as the source's do, such as a number of seconds for an interval."""
+        types = Library(lambda *_: None).call("closest_types", names=self.names, header=self.header) if self.names else ()
+        return dict(zip(self.names, map(parse_type, types), strict=True))
 
 
 class RowDecoder:
     """Each call has a fixed cost, so pass many rows. One thread at a time."""
 
-    def __init__(self, columns: Sequence[StoredColumn]) -> None:
+    def __init__(self, columns: Sequence[StoredColumn], others: OtherColumns | None = None) -> None:
+        self._others = others or OtherColumns()
         self._columns = json.dumps(list(columns), default=vars).encode()
         self._received: list[bytes] = []
         self._library = Library(lambda _request, data: self._received.append(data))
@@ -33,7 +48,8 @@ class RowDecoder:
     def decode(self, rows: Sequence[bytes]) -> tuple[list[bytes], dict[int, list[Misfit]]]:
         """Returns the typed JSON of each JSON object, without nulls and unlisted fields, and the misfits by row. Invalid JSON gives b""."""
         misfits: dict[int, list[Misfit]] = {}
-        for found in self._library.call("decode", b"".join((self._columns, *rows)), columns_size=len(self._columns), sizes=list(map(len, rows))):
+        for found in self._library.call("decode", b"".join((self._columns, *rows)), columns_size=len(self._columns), sizes=list(map(len, rows)),
+                                        names=self._others.names, header=self._others.header):
             misfits.setdefault(found.pop("row"), []).append(Misfit(**found))
         return self._received.pop().split(b"\n")[:-1], misfits
 

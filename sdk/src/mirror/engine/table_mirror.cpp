@@ -22,6 +22,16 @@ void track_orphans(TrackedTable& table, const std::vector<TrackedColumn>& before
   }
 }
 
+// A column that began without labels stays text. Any other keeps its earlier labels, because rows or later events may have them.
+void carry_labels(const std::vector<TrackedColumn>& before, TrackedColumn& column) {
+  const auto old = std::ranges::find(before, column.id, &TrackedColumn::id);
+  if (old == before.end() || old->type != column.type) return;
+  if (!old->details.labels.empty() && !column.details.labels.empty()) return cdc::keep_labels(old->details.labels, column.details.labels);
+  column.details = old->details;
+  column.details.labels.clear();
+  if (!column.details.empty()) column.base_modifier = old->base_modifier;
+}
+
 }  // namespace
 
 // Finds the target tables that the same source table had under earlier names.
@@ -244,12 +254,17 @@ void TableMirror::follow_columns(TrackedTable& table, const EventSource& source,
                                  std::vector<cdc::ColumnValue>* initial_values) {
   const TargetState state = target_.inspect(table.target);
   const bool replaced = state.identity != table.identity;
-  const bool same_columns = std::ranges::equal(table.columns, source.columns, &TrackedColumn::same_source);
+  std::vector<TrackedColumn> after = source.columns;
+  for (TrackedColumn& column : after) {
+    // The other writers of a shared table may have other labels.
+    if (!replaces(source.info)) column.details.labels.clear();
+    if (!state.identity.empty() && source.info.has_column_ids) carry_labels(table.columns, column);
+  }
+  const bool same_columns = std::ranges::equal(table.columns, after, &TrackedColumn::same_source);
   if (!state.identity.empty()) target_.check_is_not_source(table.target, source.info);
   if (!replaced && same_columns && state.revision == table.revision && !refills) return;
 
   std::vector<TrackedColumn> before = table.columns;
-  std::vector<TrackedColumn> after = source.columns;
   if (replaced) {
     for (TrackedColumn& column : before) column.number = 0;
   }

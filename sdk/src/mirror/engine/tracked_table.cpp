@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <sluice/change/closest_type.hpp>
 #include <sluice/mirror/tracked_table.hpp>
 
 #include <array>
@@ -44,7 +45,14 @@ Type TrackedColumn::exact_type() const {
   return type_of({.name = name, .native_type = type, .native_modifier = modifier, .base_type = base_type, .base_modifier = base_modifier});
 }
 
+Type TrackedColumn::closest_type() const {
+  return cdc::closest_type(
+      {.name = name, .key = key, .native_type = type, .native_modifier = modifier, .base_type = base_type, .base_modifier = base_modifier},
+      details);
+}
+
 std::vector<TrackedColumn> track_columns(std::string_view source_columns) {
+  std::vector<cdc::TypeDetails> details = cdc::describe_details(source_columns);
   std::vector<TrackedColumn> columns;
   for (ColumnDescription& column : describe_columns(source_columns)) {
     columns.push_back({.id = std::ssize(columns) + 1,
@@ -55,7 +63,8 @@ std::vector<TrackedColumn> track_columns(std::string_view source_columns) {
                        .base_type = std::move(column.base_type),
                        .base_modifier = std::move(column.base_modifier),
                        .not_null = column.not_null,
-                       .key_position = column.key_position});
+                       .key_position = column.key_position,
+                       .details = std::move(details[columns.size()])});
   }
   return columns;
 }
@@ -64,10 +73,12 @@ std::string encode_columns(const std::vector<TrackedColumn>& columns) {
   std::string list;
   for (const TrackedColumn& c : columns) {
     const std::string base =
-        c.base_type.empty() ? ""
-                            : fmt::format(R"(,"base_type":{},"base_modifier":{})", json_quote(c.base_type), json_quote(c.base_modifier));
+        c.base_type.empty() && c.base_modifier.empty()
+            ? ""
+            : fmt::format(R"(,"base_type":{},"base_modifier":{})", json_quote(c.base_type), json_quote(c.base_modifier));
     std::string constraints = c.not_null ? R"(,"not_null":true)" : "";
     if (c.key_position != 0) constraints += fmt::format(R"(,"key_position":{})", c.key_position);
+    if (!c.details.empty()) constraints += R"(,"details":)" + c.details.encode();
     if (!list.empty()) list += ',';
     list += fmt::format(R"({{"id":{},"name":{},"type":{},"modifier":{},"key":{},"number":{},"alias":{}{}{}}})", c.id, json_quote(c.name),
                         json_quote(c.type), json_quote(c.modifier), c.key, c.number, json_quote(c.alias), base + constraints,
@@ -90,7 +101,8 @@ std::vector<TrackedColumn> decode_columns(JsonValue array) {
                        .base_modifier = std::string(column["base_modifier"].text()),
                        .generated = column["generated"].as_bool().value_or(false),
                        .not_null = column["not_null"].as_bool().value_or(false),
-                       .key_position = static_cast<int>(column["key_position"].as_int64().value_or(0))});
+                       .key_position = static_cast<int>(column["key_position"].as_int64().value_or(0)),
+                       .details = cdc::TypeDetails::decode(column["details"])});
   }
   return columns;
 }

@@ -5,34 +5,28 @@
 
 #include <fmt/format.h>
 
-#include <sluice/change/closest_type.hpp>
-
 #include "migration.hpp"
 
 namespace sluice::mirror {
 namespace {
 
-// A table with native types stores columns such as arrays of enums as the closest type that every target has.
-Wanted with_closest_types(Wanted wanted, const Layout& layout) {
+// A table with native types keeps its closest types if the source's `full_schema` changes.
+Wanted with_known_types(Wanted wanted, const Layout& layout) {
   if (!layout.native_types) return wanted;
   for (TrackedColumn& column : wanted.columns) {
     if (column.exact_type().kind != TypeKind::kOther) continue;
-    // The table keeps its choice if the source's `full_schema` changes.
     const auto known = std::ranges::find_if(
         layout.columns, [&](const TrackedColumn& old) { return old.type == column.type && old.modifier == column.modifier; });
-    if (known != layout.columns.end()) {
-      column.base_type = known->base_type;
-      column.base_modifier = known->base_modifier;
-    } else if (const std::uint32_t closest = cdc::closest_type(column.type, column.modifier, column.base_type, column.base_modifier)) {
-      column.base_type = std::to_string(closest);
-      column.base_modifier = "-1";
-    }
+    if (known == layout.columns.end()) continue;
+    column.base_type = known->base_type;
+    column.base_modifier = known->base_modifier;
+    if (!column.details.labels.empty()) cdc::keep_labels(known->details.labels, column.details.labels);
   }
   return wanted;
 }
 
 Layout with_definition(Layout layout, const Wanted& wanted) {
-  layout.columns = with_closest_types(wanted, layout).columns;
+  layout.columns = with_known_types(wanted, layout).columns;
   if (wanted.source_id.empty()) {
     for (TrackedColumn& column : layout.columns) column.id = 0;
   }
@@ -127,7 +121,7 @@ void Definitions::follow(const Wanted& wanted) {
   }
   if (facts) narrow_key(*facts, layout, wanted);
   try {
-    Migration(work_, with_closest_types(wanted, layout), facts.value_or(TableFacts())).run();
+    Migration(work_, with_known_types(wanted, layout), facts.value_or(TableFacts())).run();
   } catch (const OutcomeError& error) {
     if (error.outcome().scope != OutcomeScope::kRecord) throw;
     // The earlier events must not be held with this one, because they would not fit the table after its migration.

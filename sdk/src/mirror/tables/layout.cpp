@@ -51,9 +51,9 @@ std::string Layout::encode() const {
                      json_quote(swapped_identity), members, native_types ? R"(,"native_types":true)" : "");
 }
 
-TableColumn table_column(const TrackedColumn& column) {
+TableColumn Layout::table_column(const TrackedColumn& column) const {
   return {.name = column.name,
-          .type = column.exact_type(),
+          .type = native_types ? column.closest_type() : column.exact_type(),
           .key = column.key,
           .not_null = column.not_null,
           .key_position = column.key_position};
@@ -79,7 +79,7 @@ void Layouts::save(const std::string& table, const Layout& layout) {
 
 Layouts::Cached& Layouts::remember(const std::string& table, Layout layout) {
   Table live{.name = table, .native_types = layout.native_types};
-  for (const TrackedColumn& column : layout.columns) live.columns.push_back(table_column(column));
+  for (const TrackedColumn& column : layout.columns) live.columns.push_back(layout.table_column(column));
   Table staging{.name = target_.staging_name(table),
                 .columns = live.columns,
                 .staging_for = table,

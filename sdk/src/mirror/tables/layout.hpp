@@ -29,9 +29,8 @@ struct Layout {
   bool native_types = false;
 
   [[nodiscard]] std::string encode() const;
+  [[nodiscard]] TableColumn table_column(const TrackedColumn& column) const;
 };
-
-[[nodiscard]] TableColumn table_column(const TrackedColumn& column);
 
 // Caches the layouts, and the definitions that follow from them.
 class Layouts {

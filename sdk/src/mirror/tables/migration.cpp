@@ -19,6 +19,7 @@ void take_type(TrackedColumn& column, const TrackedColumn& wanted) {
   column.modifier = wanted.modifier;
   column.base_type = wanted.base_type;
   column.base_modifier = wanted.base_modifier;
+  column.details = wanted.details;
 }
 
 }  // namespace
@@ -39,7 +40,8 @@ void Migration::run() {
     for (const TrackedColumn& column : columns) {
       const TrackedColumn* const source = source_of(column);
       const std::int64_t position = source == nullptr ? 0 : source - wanted_.columns.data() + 1;
-      described.push_back({.name = column.name, .type = column.exact_type(), .key = column.key, .id = is_traced_ ? column.id : position});
+      described.push_back(
+          {.name = column.name, .type = layout_.table_column(column).type, .key = column.key, .id = is_traced_ ? column.id : position});
     }
     return described;
   };
@@ -137,7 +139,7 @@ void Migration::refuse_key() {
 void Migration::drop(const ColumnStep& step) {
   const auto column = std::ranges::find(layout_.columns, step.name, &TrackedColumn::name);
   if (step.kind == ColumnStep::Kind::kDrop) {
-    alter({.kind = ChangeKind::kDrop, .before = table_column(*column)});
+    alter({.kind = ChangeKind::kDrop, .before = layout_.table_column(*column)});
   } else if (step.found != nullptr) {
     mark(kColumnsChangedCode, fmt::format("the source has dropped column {}, and `follow_migrations` is off", step.name));
   }
@@ -156,7 +158,7 @@ void Migration::rename(const ColumnStep& step) {
   } else if (step.loses_values) {
     mark(kIncompleteCode, fmt::format("column {} was renamed to {}, which the target already had", column.name, step.name));
   } else if (step.kind == ColumnStep::Kind::kRename) {
-    alter({.kind = ChangeKind::kRename, .before = table_column(column), .after = table_column(renamed)});
+    alter({.kind = ChangeKind::kRename, .before = layout_.table_column(column), .after = layout_.table_column(renamed)});
   }
   column = std::move(renamed);
   // Otherwise two columns may share a name until all have their new ones.
@@ -174,13 +176,13 @@ void Migration::add(const ColumnStep& step) {
     mark(kIncompleteCode, fmt::format("its rows were written without column {}", wanted.name));
   }
   const bool adds = is_missing || (!facts_.columns && !is_first_ && work_.options.create_tables);
-  if (adds) alter({.kind = ChangeKind::kAdd, .after = table_column(wanted)});
+  if (adds) alter({.kind = ChangeKind::kAdd, .after = layout_.table_column(wanted)});
   if (step.before == nullptr) {
     // The live table can have a column that its staging table lacks, such as one of originals.
     if (!adds && facts_.columns && layout_.has_staging && !wanted_.refills) {
       save();
       work_.barrier(name_);
-      work_.target.alter(work_.layouts.staging(name_), {.kind = ChangeKind::kAdd, .after = table_column(wanted)});
+      work_.target.alter(work_.layouts.staging(name_), {.kind = ChangeKind::kAdd, .after = layout_.table_column(wanted)});
     }
     layout_.columns.push_back(wanted);
     if (!is_traced_) layout_.columns.back().id = 0;
@@ -192,7 +194,7 @@ void Migration::add(const ColumnStep& step) {
 
 void Migration::retype(const ColumnStep& step) {
   TrackedColumn& column = *std::ranges::find(layout_.columns, step.name, &TrackedColumn::name);
-  alter({.kind = ChangeKind::kRetype, .before = table_column(column), .after = table_column(wanted_by(step))});
+  alter({.kind = ChangeKind::kRetype, .before = layout_.table_column(column), .after = layout_.table_column(wanted_by(step))});
   take_type(column, wanted_by(step));
   save();
 }

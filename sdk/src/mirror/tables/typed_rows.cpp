@@ -5,6 +5,7 @@
 #include <list>
 
 #include <sluice/compare/value_form.hpp>
+#include <sluice/values/notation.hpp>
 
 namespace sluice::mirror {
 namespace {
@@ -19,21 +20,35 @@ JsonValue container_of(JsonValue original, JsonDocument& document) {
   }
 }
 
+void append_in_notation(JsonValue stored, Notation notation, std::string& out) {
+  if (stored.is_null()) return stored.append_json(out);
+  if (stored.kind() != JsonKind::kArray) return append_json_string(values::in_notation(stored.text(), notation), out);
+  out += '[';
+  for (const JsonValue item : stored) append_in_notation(item, notation, out += out.ends_with('[') ? "" : ",");
+  out += ']';
+}
+
 class OriginalRestorer {
  public:
   OriginalRestorer(const TypedTable& table, bool checks) : table_(table), checks_(checks) {}
 
   [[nodiscard]] std::string restore(std::string_view stored) {
     std::map<std::string_view, JsonValue> changes;  // a missing value removes the field
+    std::list<std::string> texts;
     std::list<JsonDocument> containers;
     const JsonValue row = row_.parse(stored);
     for (const auto& [name, column] : table_.columns) {
+      if (column.notation && row[name].exists()) {
+        std::string& json = texts.emplace_back();
+        append_in_notation(row[name], column.notation, json);
+        changes[name] = containers.emplace_back().parse(json);
+      }
       if (!column.has_originals || column.source_has_originals) continue;
       const JsonValue original = row[column.original];
       changes.emplace(column.original, JsonValue());
       if (original.kind() != JsonKind::kString) continue;
       const JsonValue value = column.storage.kind >= TypeKind::kList ? container_of(original, containers.emplace_back()) : original;
-      if (!checks_ || stored_text(value, column) == stored_text(row[name], column)) changes.emplace(name, value);
+      if (!checks_ || stored_text(value, column.storage) == stored_text(row[name], column.plain_storage)) changes[name] = value;
     }
     std::vector<Field> fields;
     for (const JsonValue field : row) {
@@ -48,8 +63,8 @@ class OriginalRestorer {
   }
 
  private:
-  [[nodiscard]] std::string stored_text(JsonValue field, const StoredColumn& column) {
-    static_cast<void>(decoder_.decode(field, column.storage, /*has_database_text=*/true, value_));
+  [[nodiscard]] std::string stored_text(JsonValue field, const values::Storage& storage) {
+    static_cast<void>(decoder_.decode(field, storage, /*has_database_text=*/true, value_));
     std::string text;
     values::append_json(value_, values::JsonStyle::kNative, text);
     std::string canonical;
@@ -70,6 +85,10 @@ TypedTable::TypedTable(Table definition, std::vector<StoredColumn> stored) : tab
   for (StoredColumn& each : stored) {
     Column column{std::move(each)};
     column.original = values::original_column(column.name);
+    column.plain_storage = column.storage;
+    if (const auto source = std::ranges::find(table.columns, column.name, &TableColumn::name); source != table.columns.end())
+      column.storage = values::with_notation(column.storage, source->type);
+    column.notation = (column.storage.kind == TypeKind::kList ? column.storage.children.at(0) : column.storage).notation;
     column.source_has_originals = std::ranges::count(table.columns, column.original, &TableColumn::name) > 0;
     if (column.source_has_originals) {
       column.has_originals = true;
@@ -127,8 +146,9 @@ void TypedFields::add_originals() {
 
 void restore_originals(const TypedTable& table, bool checks, RowPage& page) {
   OriginalRestorer restorer(table, checks);
+  const bool has_notation = std::ranges::any_of(table.columns, [](const auto& entry) { return static_cast<bool>(entry.second.notation); });
   for (StoredRow& row : page.rows) {
-    if (row.values.find(values::kOriginalPrefix) != std::string::npos) row.values = restorer.restore(row.values);
+    if (has_notation || row.values.find(values::kOriginalPrefix) != std::string::npos) row.values = restorer.restore(row.values);
   }
 }
 

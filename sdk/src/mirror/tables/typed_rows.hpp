@@ -13,8 +13,10 @@ namespace sluice::mirror {
 // A table, and how its target stores the values.
 struct TypedTable {
   struct Column : StoredColumn {
-    std::string original = {};          // the name of its column of originals
-    bool source_has_originals = false;  // the events have that column too
+    std::string original = {};           // the name of its column of originals
+    bool source_has_originals = false;   // the events have that column too
+    Notation notation = {};              // of the events' values or their items
+    values::Storage plain_storage = {};  // reads the stored values, which have no notation
   };
 
   TypedTable(Table definition, std::vector<StoredColumn> stored);
@@ -32,6 +34,8 @@ class TypedFields {
     const TypedTable::Column* column;
     values::Fit fit;
     JsonValue value;
+
+    [[nodiscard]] bool changes_key() const { return column->must_fit && fit > values::Fit::kRespelled; }
   };
 
   // The results are valid until the next call, and as long as both arguments.
@@ -53,7 +57,7 @@ class TypedFields {
 };
 
 // Puts each original in place of its stored value, and removes the columns of originals. If `checks`, it keeps a stored value that does
-// not follow from its original, because someone else has changed it.
+// not follow from its original, because someone else has changed it. Other numbers get the source's notation back.
 void restore_originals(const TypedTable& table, bool checks, RowPage& page);
 
 }  // namespace sluice::mirror

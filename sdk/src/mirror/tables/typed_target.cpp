@@ -78,7 +78,7 @@ std::optional<std::string> TypedTarget::decode(const Table& table, const RowOper
   values_.decode(found, operation.values, decoder_);
   for (const TypedFields* const fields : {&key_, &values_}) {
     for (const TypedFields::Misfit& misfit : fields->misfits()) {
-      if (misfit.column->must_fit) throw values::key_misfit(published_name(table), misfit.column->name);
+      if (misfit.changes_key()) throw values::key_misfit(published_name(table), misfit.column->name);
       if (!misfit.column->has_originals) return misfit.column->name;
     }
   }
@@ -102,7 +102,7 @@ RowPage TypedTarget::read(const Table& table, const RowQuery& query) {
   if (found.columns.empty()) return target_.read(table, query);
   std::deque<TypedFields> decoded;
   std::vector<std::vector<Field>> matches;
-  const auto is_not_stored = [](const TypedFields::Misfit& misfit) { return misfit.column->must_fit || !misfit.column->has_originals; };
+  const auto is_not_stored = [](const TypedFields::Misfit& misfit) { return misfit.changes_key() || !misfit.column->has_originals; };
   for (const std::vector<Field>& match : query.matches) {
     TypedFields& fields = decoded.emplace_back();
     fields.decode(found, match, decoder_);

@@ -99,6 +99,7 @@ void append_event_value(const Column& column, std::string_view canonical, JsonVa
 ArrayJson::ArrayJson(const Type& type) : storage_(values::Storage::of(type)) {
   storage_.nests = true;
   storage_.children.at(0).precision = 0;  // PostgreSQL's decimals can be NaN
+  if (type.children.at(0).notation) storage_.children[0] = {};
 }
 
 std::string_view ArrayJson::of(JsonValue array) {

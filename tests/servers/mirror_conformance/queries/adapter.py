@@ -5,7 +5,19 @@ from datetime import datetime
 from decimal import Decimal
 
 from tests.servers.matrix.ends import TABLE
-from tests.servers.mirror_conformance.queries.columns import utc
+from tests.servers.mirror_conformance.queries.columns import KINDS, Noted, utc
+
+
+def lacking(reason, operations, kinds):
+    return {f"{operation} {kind}": reason for operation in operations.split() for kind in kinds.split()}
+
+
+# docs/reference/column-types.md lists these.
+NO_COMPOUNDS = lacking("there is no type for a range or for an address with a mask", "greater sort", "compound")
+NO_ADDRESSES = lacking("MariaDB's addresses are described as text", "greater sort", "address")
+NO_CHOICES = lacking("MySQL sorts labels by position but compares them as text, which no other type does", "sort", "choice set")
+NO_ENUMS = lacking("there is no ordered enum", "greater sort max", "enum")
+TEXT_ORDER = NO_COMPOUNDS | NO_ADDRESSES | NO_CHOICES | NO_ENUMS
 
 
 class Queries:
@@ -15,6 +27,7 @@ class Queries:
     lacks = {}  # "OPERATION KIND" or "OPERATION COLUMN": why the destination has no such operation
     text_types: str  # a regular expression
     is_mirror = True  # of a source of changes
+    own_kinds = {}  # those that keep the source's notation, with the SQL that gives an aggregate as a number
     types: dict  # the stored type of each column
 
     def __init__(self, end):
@@ -58,19 +71,22 @@ class SqlQueries(Queries):
             return self.bytes_literal.format(value.hex())
         if isinstance(value, int | float | Decimal):
             return str(value)
-        return f"'{utc(value) if isinstance(value, datetime) else value}'"
+        return "'" + str(utc(value) if isinstance(value, datetime) else value).replace("'", "''") + "'"
 
     def condition(self, operation, column):
         return self.conditions[operation]
 
     def filter(self, operation, column, operand):
+        if isinstance(operand, Noted) and KINDS[column] in self.own_kinds:
+            operand = operand.text
         return self.select(f"SELECT id FROM {self.table} WHERE " + self.condition(operation, column).format(column=column, operand=self.literal(operand)))
 
     def sort(self, column):
         return self.select(f"SELECT id FROM {self.table} WHERE {column} IS NOT NULL ORDER BY {column}, id")
 
     def aggregate(self, function, column):
-        return self.select(f"SELECT {function}({column}) FROM {self.table}")[0]
+        number = self.own_kinds.get(KINDS[column], "{}({})")
+        return self.select(f"SELECT {number.format(function, column)} FROM {self.table}")[0]
 
     def texts(self, column):
         return self.select(f"SELECT {self.as_text.format(column)} FROM {self.table} ORDER BY id")

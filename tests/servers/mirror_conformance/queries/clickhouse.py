@@ -4,12 +4,13 @@ import json
 
 from tests.servers.matrix import destinations
 from tests.servers.matrix.ends import TABLE
-from tests.servers.mirror_conformance.queries.adapter import SqlQueries
+from tests.servers.mirror_conformance.queries.adapter import NO_ADDRESSES, NO_CHOICES, NO_COMPOUNDS, SqlQueries
 
 
 class Adapter(SqlQueries):
     destination = destinations.Clickhouse
-    lacks = {"type bytes": "String is the type for bytes", "type time": "Time64 is experimental", "null list": "an Array cannot be null"}
+    lacks = {"type bytes": "String is the type for bytes", "type time": "Time64 is experimental", "null list": "an Array cannot be null",
+             **NO_COMPOUNDS, **NO_ADDRESSES, **NO_CHOICES}
     text_types = r"(Nullable\()?String\)?"
     as_text = "toString({})"
     conditions = SqlQueries.conditions | {"contains": "arrayExists(item -> item = {operand}, {column})",
@@ -20,6 +21,7 @@ class Adapter(SqlQueries):
         super().__init__(end)
         self.table = f"{end.name}.{TABLE}"
         self.types = dict(self.select(f"SELECT [name, type] FROM system.columns WHERE database = '{end.name}' AND table = '{TABLE}'"))
+        self.lacks = self.lacks | {f"null {name}": self.lacks["null list"] for name, kind in self.types.items() if kind.startswith("Array")}
         if self.types.get("doc", "").startswith("Tuple"):
             self.lacks = self.lacks | {"null json": "a Tuple cannot be null"}
             self.conditions = self.conditions | {"member_equal": "{column}.colour = {operand}", "member_greater": "{column}.box.size > {operand}"}

@@ -15,7 +15,7 @@ class Adapter(parquet.Adapter):
     destination = destinations.Iceberg
     command = [PACKAGES / "duckdb_cli/duckdb", "-list", "-noheader", "-cmd", ".bail off"]
     is_mirror = True
-    lacks = {"type uuid": "several query engines lack Iceberg's type, and the text gives the same answers"}
+    lacks = parquet.Adapter.lacks | {"type uuid": "several query engines lack Iceberg's type, and the text gives the same answers"}
 
     def open_table(self):
         table = LakeTable(self.end.name, TABLE)

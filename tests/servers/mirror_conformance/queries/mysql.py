@@ -2,12 +2,15 @@
 """Queries on the table of mysql_sink."""
 from tests.servers.matrix import destinations
 from tests.servers.matrix.ends import TABLE
-from tests.servers.mirror_conformance.queries.adapter import SqlQueries
+from tests.servers.mirror_conformance.queries.adapter import NO_ADDRESSES, NO_COMPOUNDS, SqlQueries, lacking
+from tests.servers.mirror_conformance.queries.columns import KINDS
 
 
 class Adapter(SqlQueries):
     destination = destinations.Mysql
-    lacks = {"type uuid": "MySQL has no UUID type", "type list": "MariaDB's JSON is text", "contains moods": "an array of enums keeps PostgreSQL's text"}
+    lacks = {"type uuid": "MySQL has no UUID type", "type list": "MariaDB's JSON is text", **NO_COMPOUNDS, **NO_ADDRESSES,
+             **lacking("MySQL uses an enum's order only to sort", "greater max", "enum")}
+    own_kinds = {"elapsed": "{}(TIME_TO_SEC({}))", "list": ""}
     text_types = ".*(text|char).*"
     as_text = "CAST({} AS CHAR)"
     conditions = SqlQueries.conditions | {"contains": "JSON_CONTAINS({column}, JSON_ARRAY({operand}))",
@@ -17,6 +20,10 @@ class Adapter(SqlQueries):
     def __init__(self, end):
         super().__init__(end)
         self.types = {row["Field"]: row["Type"] for row in end.client.sql(f"DESCRIBE {TABLE}")}
+
+    def aggregate(self, function, column):
+        """The client would return the maximum of bits as bytes."""
+        return self.select(f"SELECT {function}({column}) + 0 FROM {TABLE}")[0] if KINDS[column] == "bits" else super().aggregate(function, column)
 
     def select(self, query):
         return [value for row in self.end.client.sql(query) for value in row.values()]

@@ -5,13 +5,13 @@ from datetime import datetime
 
 from tests.servers.matrix import destinations
 from tests.servers.matrix.ends import TABLE
-from tests.servers.mirror_conformance.queries.adapter import Queries
+from tests.servers.mirror_conformance.queries.adapter import TEXT_ORDER, Queries, lacking
 
 
 class Adapter(Queries):
     destination = destinations.Elasticsearch
     lacks = {"type uuid": "there is no UUID type", "type time": "there is no type for a time of day", "type list": "a list has the type of its items",
-             "max string": "max takes only numbers and dates", "max time": "max takes only numbers and dates",
+             **lacking("max takes only numbers and dates", "max", "string time choice set"), **TEXT_ORDER,
              "sort bytes": "bytes are indexed as base64"}
     text_types = "text|keyword"
 

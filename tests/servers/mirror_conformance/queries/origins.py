@@ -8,21 +8,50 @@ from datetime import datetime
 
 from tests.servers.matrix import origins
 from tests.servers.matrix.ends import TABLE, with_arrow
-from tests.servers.mirror_conformance.queries.columns import json_text, utc
+from tests.servers.mirror_conformance.queries import mysql, postgres
+from tests.servers.mirror_conformance.queries.adapter import lacking
+from tests.servers.mirror_conformance.queries.columns import REMAINING_TYPES, Noted, json_text, utc
 
 
 class Postgres(origins.PostgresChanges):
     types = {"small": "smallint", "big": "bigint", "single": "real", "ratio": "double precision", "price": "numeric(10, 2)", "wide": "numeric(38, 10)",
              "amount": "numeric", "flag": "boolean", "title": "text", "born": "date", "opens": "time", "seen": "timestamp", "paid": "timestamptz",
-             "token": "uuid", "body": "bytea", "tags": "text[]", "sizes": "int[]", "rates": "numeric[]", "doc": "jsonb", "moods": "mood[]"}
-    prelude = "CREATE TYPE mood AS ENUM ('sad', 'so', 'so so', 'glad');"
+             "token": "uuid", "body": "bytea", "tags": "text[]", "sizes": "int[]", "rates": "numeric[]", "doc": "jsonb", "moods": "mood[]",
+             "span": "interval", "term": "term", "spans": "interval[]", "fee": "money", "fees": "money[]", "starts": "timetz", "wal": "pg_lsn",
+             "ref": "oid", "refs": "oid[]", "tx": "xid8", "mood": "mood", "temper": "temper", **REMAINING_TYPES["postgres"]}
+    prelude = """CREATE TYPE mood AS ENUM ('sad', 'it''s', 'so', 'so so', 'glad'); CREATE DOMAIN temper AS mood; CREATE DOMAIN term AS interval;
+                 CREATE TYPE pair AS (a int, b text);"""
+    lacks = lacking("a domain over an enum has no operators", "equal greater max", "temper")
+    adapter = postgres.Adapter
+    # They run before the job starts, while it runs, and while it is stopped.
+    migrations = (
+        """CREATE TABLE keyed (span interval, fee money, mood mood, starts timetz, n int, PRIMARY KEY (span, fee, mood, starts));
+           CREATE TABLE keyless (LIKE keyed); ALTER TABLE keyless REPLICA IDENTITY FULL;
+           INSERT INTO keyed VALUES ('1 mon', 1, 'so', '12:00+01', 1), ('1 mon', 1, 'so', '11:00+00', 2), ('1 day', 1000, 'sad', '12:00+01', 3);
+           INSERT INTO keyless TABLE keyed; CREATE TABLE plain (id int PRIMARY KEY); INSERT INTO plain VALUES (1)""",
+        f"""ALTER TYPE mood ADD VALUE 'best'; UPDATE {TABLE} SET mood = 'best' WHERE id = 1;
+            ALTER TYPE mood ADD VALUE 'worst' BEFORE 'sad'; UPDATE {TABLE} SET mood = 'worst', moods = '{{worst}}' WHERE id = 2;
+            UPDATE keyed SET span = '30 days', mood = 'best' WHERE n = 1; DELETE FROM keyed WHERE n = 2; UPDATE keyed SET n = 4 WHERE n = 3;
+            UPDATE keyless SET mood = 'worst' WHERE n = 1; DELETE FROM keyless WHERE n > 1""",
+        f"""ALTER TYPE mood ADD VALUE 'brief' AFTER 'so'; UPDATE {TABLE} SET mood = 'brief' WHERE id = 4;
+            ALTER TYPE mood RENAME VALUE 'brief' TO 'zen'; ALTER TYPE mood RENAME VALUE 'best' TO 'ace';
+            ALTER TABLE plain ADD pause interval DEFAULT '1 year', ADD other mood DEFAULT 'zen'""",
+    )
+
+    def ask(self, *question):
+        """The answer of the source's own query."""
+        queries = self.adapter.__new__(self.adapter)
+        queries.select = lambda query: self.sql(query).splitlines()
+        return queries.ask(*question)
 
     @property
     def columns(self):
         return "id int PRIMARY KEY, " + ", ".join(f"{name} {kind}" for name, kind in self.types.items())
 
     def literal(self, value):
-        if isinstance(value, list):
+        if isinstance(value, Noted):
+            value = value.text
+        elif isinstance(value, list):
             value = "{" + json_text(value)[1:-1] + "}"
         elif isinstance(value, dict):
             value = json_text(value)
@@ -40,12 +69,35 @@ class Mysql(Postgres):
     plugin, dialect = "mysql_cdc", "mysql"
     types = {"small": "smallint", "big": "bigint", "single": "float", "ratio": "double", "price": "decimal(10, 2)", "wide": "decimal(38, 10)",
              "amount": "decimal(65, 30)", "title": "varchar(40)", "born": "date", "seen": "datetime(6)", "paid": "timestamp(3) NULL",
-             "body": "varbinary(8)", "closes": "time"}
+             "body": "varbinary(8)", "closes": "time(2)", "mask": "bit(10)", "masks": "bit(64)", "vintage": "year",
+             "grade": "enum('none', 'low', 'it''s', 'high')", "extras": "set('c', 'b', 'a')", **REMAINING_TYPES["mysql"]}
     prelude = ""
-    lacks = {"type time": "TIME is an interval of up to 838 hours, which is described only as text"}
+    lacks = {}
+    adapter = mysql.Adapter
+    migrations = (
+        """CREATE TABLE keyed (span time(1), n int, mask bit(64), PRIMARY KEY (span)); CREATE TABLE keyless (span time(1), n int, mask bit(64));
+           INSERT INTO keyed VALUES ('-838:59:59', 1, ~0), ('01:00:00.5', 2, 2), ('100:00', 3, 10); INSERT INTO keyless SELECT * FROM keyed""",
+        f"""ALTER TABLE {TABLE} MODIFY grade enum('none', 'worst', 'low', 'it''s', 'high'), MODIFY extras set('c', 'b', 'a', 'd');
+            UPDATE {TABLE} SET grade = 'worst', extras = 'a,d' WHERE id = 1;
+            UPDATE keyed SET span = '00:00' WHERE n = 1; DELETE FROM keyed WHERE n = 2; DELETE FROM keyless WHERE n < 3""",
+        f"""ALTER TABLE {TABLE} MODIFY grade enum('high', 'none', 'worst', 'low');
+            ALTER TABLE keyed ADD pause time DEFAULT '30:00:00', ADD flags bit(3) DEFAULT b'101', ADD other enum('b', 'a') DEFAULT 'a'""",
+    )
 
     def literal(self, value):
+        if isinstance(value, Noted) and value.text.isdigit():
+            return f"b'{value.text}'"
         return f"X'{value.hex()}'" if isinstance(value, bytes) else super().literal(utc(value) if isinstance(value, datetime) else value)
+
+
+class Polling(Postgres):
+    """Reaches the sinks' modes that do not mirror."""
+
+    plugin, routes, migrations = "postgres", False, ()
+    lacks = Postgres.lacks | lacking("only a mirror follows labels", "greater sort max", "enum")
+
+    def addresses(self):
+        return super().addresses() | {"table": TABLE, "cursor_columns": ["id"]}
 
 
 def nullable(kind, **details):
@@ -96,4 +148,4 @@ class Parquet(origins.Csv):
                    self.daemon.root / f"input/{rows[0]['id']}.parquet", stdin=pickle.dumps(rows).hex())
 
 
-ORIGINS = {"postgres": Postgres, "mysql": Mysql, "singer": Singer, "csv": Csv, "parquet": Parquet}
+ORIGINS = {"postgres": Postgres, "mysql": Mysql, "polling": Polling, "singer": Singer, "csv": Csv, "parquet": Parquet}

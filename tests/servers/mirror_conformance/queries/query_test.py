@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A destination's own queries give the source's answers, after a job file that holds only plugins, addresses and logins.
 
-Usage: BUILD DESTINATION [-k from_SOURCE] [-k healthy|odd], with sdk/python in PYTHONPATH.
+Usage: BUILD DESTINATION [-k from_SOURCE] [-k healthy|odd|migrated], with sdk/python in PYTHONPATH.
 """
 import importlib
 import os
@@ -37,21 +37,24 @@ class Job(unittest.TestCase):
 
     def load(self, rows, *flags):
         self.origin.add([{name: row[name] for name in ("id", *self.origin.types)} for row in rows])
+        self.drain(*flags)
+
+    def drain(self, *flags):
         self.assertEqual(self.daemon.spawn("--until-drained", "--idle-seconds", "2", *flags).wait(PATIENCE), 0, self.daemon.log_tail())
 
     def open_copy(self, rows):
         self.copy = self.adapter(self.destination)
         self.assertEqual(self.copy.ask("sort", "id", None), [row["id"] for row in rows], self.daemon.log_tail())
 
-    def answer(self, operation, column, operand):
+    def answer(self, side, operation, column, operand):
         """Leaves out the rows of odd values."""
         try:
-            found = self.copy.ask(operation, column.name, operand)
+            found = side.ask(operation, column.name, operand)
             if operation in ("max", "sum"):
                 return column.parse(found)
             return found if operation == "type" else [key for key in found if key <= len(HEALTHY_ROWS)]
         except Exception as error:  # each client has its own classes
-            return repr(error)[:300]
+            return RuntimeError(repr(error)[:300])
 
     def compare_answers(self, without=()):
         lacks = self.copy.lacks | getattr(self.origin, "lacks", {})
@@ -59,17 +62,27 @@ class Job(unittest.TestCase):
             for operation, operand, expected in column.questions():
                 if operation in without or f"{operation} {column.kind}" in lacks or f"{operation} {column.name}" in lacks:
                     continue
-                if (found := self.answer(operation, column, operand)) != expected:
+                if operation != "type" and hasattr(self.origin, "ask"):
+                    expected = self.answer(self.origin, operation, column, operand)
+                    self.assertFalse(isinstance(expected, Exception), expected)
+                if (found := self.answer(self.copy, operation, column, operand)) != expected:
                     self.faults.append(f"{operation} of {column.name} ({self.copy.types.get(column.name)}) gives {found}, not {expected}")
 
     def check_originals(self, odd_values):
         """Returns the columns that have an original."""
         originals = {name.removeprefix(ORIGINAL): self.copy.texts(name) for name in self.copy.types if name.startswith(ORIGINAL)}
         kept = {(name, key): text for name, texts in originals.items() for key, text in enumerate(texts, 1) if text is not None}
+        # Another spelling of the same value is not reported.
+        for key, row in enumerate([*HEALTHY_ROWS, *(HEALTHY_ROWS[0] | {odd.column: None} for odd in odd_values.values())], 1):
+            for column in self.columns:
+                value = row[column.name]
+                if getattr(value, "keeps_original", False) and column.kind not in self.copy.own_kinds and kept.pop((column.name, key), None) != value.text:
+                    self.faults.append(f"{column.name} of row {key} has lost its spelling {value.text}")
         names = {name for name, _ in kept}
         for column in self.columns:
             for key, row in enumerate(HEALTHY_ROWS, 1):
-                if row[column.name] is None and f"null {column.kind}" in self.copy.lacks and kept.pop((column.name, key), None) != "null":
+                lacks_null = {f"null {column.kind}", f"null {column.name}"} & self.copy.lacks.keys()
+                if row[column.name] is None and lacks_null and kept.pop((column.name, key), None) != "null":
                     self.faults.append(f"{column.name} of row {key} has lost its null")
         for key, odd in odd_values.items():
             text = kept.pop((odd.column, key), None) or self.copy.texts(odd.column)[key - 1]
@@ -84,6 +97,12 @@ class Job(unittest.TestCase):
         reported = {found["subject"].split(".")[-1] for found in conditions if found["code"] in MISFIT_CODES}
         if reported != misfits:
             self.faults.append(f"the status names {sorted(reported)}, but {sorted(misfits)} have originals")
+
+    def verify(self):
+        wait_for(lambda: self.daemon.serving(self.keys), "the job to run")
+        code, *output = self.daemon.run("mirror", "verify", *self.keys)
+        if code or "not compared" in "".join(output):
+            self.faults.append("mirror verify: " + "".join(output))
 
     def healthy(self):
         self.load(HEALTHY_ROWS, "--strict")
@@ -104,11 +123,29 @@ class Job(unittest.TestCase):
         self.daemon.start()
         wait_for(lambda: self.daemon.serving(self.keys[1:]), "the sink to run")
         if self.copy.is_mirror and self.origin.plugin.endswith("_cdc"):
-            wait_for(lambda: self.daemon.serving(self.keys), "the source to run")
-            code, *output = self.daemon.run("mirror", "verify", *self.keys)
-            if code:
-                self.faults.append("mirror verify: " + "".join(output))
+            self.verify()
         self.check_status(misfits)
+
+    def migrated(self):
+        """Labels change, and values with a notation identify rows."""
+        self.origin.sql(self.origin.migrations[0])
+        self.load(HEALTHY_ROWS)
+        self.daemon.start()
+        wait_for(lambda: self.daemon.serving(self.keys), "the job to run")
+        # The source describes the table before its labels change.
+        self.origin.sql(f"UPDATE {TABLE} SET small = small + 1")
+        self.verify()
+        self.origin.sql(self.origin.migrations[1])
+        self.verify()
+        self.daemon.stop()
+        self.origin.sql(self.origin.migrations[2])
+        self.drain()
+        self.open_copy(HEALTHY_ROWS)
+        self.columns = [column for column in self.columns if column.kind in ("enum", "choice", "set", "list")]
+        self.compare_answers()
+        self.daemon.start()
+        self.verify()
+        self.faults += [f"the status shows {found}" for key in self.keys for found in self.daemon.status(key)["conditions"] if found["severity"] != "info"]
 
 
 def test_of(case, source):
@@ -116,7 +153,9 @@ def test_of(case, source):
 
 
 TESTS = {f"test_{case.__name__}_from_{source}": test_of(case, source) for case in (Job.healthy, Job.odd) for source in ORIGINS}
-globals().update({name: type(name, (Job,), TESTS) for name in DESTINATIONS})
+del TESTS["test_odd_from_polling"]  # its cursor would miss the later rows
+MIRROR_TESTS = TESTS | {f"test_migrated_from_{source}": test_of(Job.migrated, source) for source in ("postgres", "mysql")}
+globals().update({name: type(name, (Job,), TESTS if name == "parquet" else MIRROR_TESTS) for name in DESTINATIONS})
 
 if __name__ == "__main__":
     os.environ["LD_LIBRARY_PATH"] = ":".join(filter(None, [str(PARQUET_LIBRARIES), os.environ.get("LD_LIBRARY_PATH")]))

@@ -1,16 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gtest/gtest.h>
 
+#include <sluice/change/closest_type.hpp>
 #include <sluice/name_template.hpp>
 #include <sluice/utf8.hpp>
 #include <sluice/values/decoder.hpp>
+#include <sluice/values/notation.hpp>
 
 namespace sluice::values {
 namespace {
 
 using Cases = std::initializer_list<std::pair<std::string_view, std::string_view>>;
 
-// Each case is a field's JSON and the stored value. "~" precedes a rounded one, and "!" a replaced one.
+// Each case is a field's JSON and the stored value. "=" precedes a respelled one, "~" a rounded one, and "!" a replaced one.
 void expect_stored(const Storage& storage, Cases cases, bool has_database_text = true) {
   Decoder decoder;
   Value value;
@@ -18,7 +20,8 @@ void expect_stored(const Storage& storage, Cases cases, bool has_database_text =
   for (const auto& [json, expected] : cases) {
     const Fit fit = decoder.decode(document.parse(json), storage, has_database_text, value);
     std::string stored;
-    if (fit != Fit::kExact) stored = fit == Fit::kRounded ? "~" : "!";
+    if (fit == Fit::kRespelled) stored = "=";
+    if (fit > Fit::kRespelled) stored = fit == Fit::kRounded ? "~" : "!";
     append_json(value, JsonStyle::kNative, stored);
     EXPECT_EQ(stored, expected) << json;
   }
@@ -38,6 +41,41 @@ TEST(Values, IntegersAreRoundedWithinTheirRange) {
                                        {"null", "null"}});
   expect_stored(storage_for("int64"),
                 {{"-9223372036854775808", "-9223372036854775808"}, {"9223372036854775807.5", "!null"}, {R"("1e-99999999999")", "~0"}});
+}
+
+Storage closest_storage(const std::string& type, const cdc::TypeDetails& details = {}) {
+  const Type closest = cdc::closest_type({.name = "c", .native_type = type}, details);
+  return with_notation(Storage::of(closest), closest);
+}
+
+TEST(Values, IntervalsAreSeconds) {
+  expect_stored(closest_storage("1186"),
+                {{R"("00:00:00")", "0.000000"},
+                 {R"("-1 days -00:00:00.5")", "-86400.500000"},
+                 {R"("1 year -1 mons +1 day")", "=28598400.000000"},
+                 {R"("P0Y1M0DT0H1M-0.5S")", "=2592059.500000"},
+                 {R"("178956970 years 7 mons 2147483647 days 2562047788:00:54.775807")", "=5761043572161654.775807"},
+                 {R"("infinity")", "!null"},
+                 {R"("1 week")", "!null"},
+                 {R"("")", "!null"},
+                 {"5", "!null"}});
+}
+
+TEST(Values, MoneyHasTheSourcesScaleInEveryLocale) {
+  expect_stored(closest_storage("790"), {{R"("-$92,233,720,368,547,758.08")", "-92233720368547758.08"},
+                                         {R"("$0.05")", "0.05"},
+                                         {R"("-1.234,50 EUR")", "=-1234.50"},
+                                         {R"j("($1.00)")j", "=-1.00"},
+                                         {R"("JPY1,234")", "!null"},
+                                         {R"("***")", "!null"}});
+  expect_stored(closest_storage("790", {.money_scale = 0}), {{R"("JPY1,234")", "=1234"}});
+  expect_stored(closest_storage("790", {.money_scale = 3}), {{R"("KD 1.234-")", "=-1.234"}});
+}
+
+TEST(Values, EarlierLabelsKeepTheirPlace) {
+  std::vector<std::string> labels{"new", "b", "d"};
+  cdc::keep_labels({"a", "b", "c", "d"}, labels);
+  EXPECT_EQ(labels, (std::vector<std::string>{"a", "new", "b", "c", "d"}));
 }
 
 TEST(Values, DecimalsAreRoundedHalfAwayFromZero) {

@@ -146,7 +146,8 @@ cdc::RowJson Layout::row_format() const {
                        .base = postgres_type(column),
                        .key = column.key_position != 0,
                        .key_position = static_cast<int>(column.key_position),
-                       .not_null = !column.nullable});
+                       .not_null = !column.nullable,
+                       .details = {.labels = column.labels}});
   }
   return cdc::RowJson(entries);
 }

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/json_document.hpp>
+
+namespace sluice::cdc {
+
+// Item 8 of a column in kColumnsHeader. It describes the type under any domains and arrays.
+struct TypeDetails {
+  std::string schema = {};  // of a PostgreSQL enum
+  std::string name = {};
+  std::vector<std::string> labels = {};  // of an enum or set, in their order; empty if they are unknown
+  int money_scale = 2;
+
+  [[nodiscard]] bool empty() const { return *this == TypeDetails(); }
+  [[nodiscard]] std::string encode() const;
+  [[nodiscard]] static TypeDetails decode(JsonValue object);
+  bool operator==(const TypeDetails&) const = default;
+};
+
+// Has an entry for each column of describe_columns. Throws RecordError.
+[[nodiscard]] std::vector<TypeDetails> describe_details(std::string_view source_columns);
+// Adds the missing labels of `earlier`, which stored rows may have. Each one follows its earlier predecessor.
+void keep_labels(const std::vector<std::string>& earlier, std::vector<std::string>& labels);
+
+}  // namespace sluice::cdc
