@@ -128,7 +128,7 @@ COLUMNS = [
     Column("starts", "timetz", noted({"~15:00:00+09": 21_600, "~08:00:00-07:30": 55_800, "12:00:00+00": 43_200, "~01:00:00+02": -3600})),
     Column("wal", "lsn", noted({"0/9": 9, "10/0": 16 << 32, "2/A": (2 << 32) + 10, "0/10": 16})),
     Column("ref", "counter", [9, 4_000_000_000, 20, 100]),
-    Column("refs", "list", [[9, 20], [120], [20], [2]]),
+    Column("refs", "list", [noted({str(number): number for number in numbers}) for numbers in ([9, 20], [120], [20], [2])]),
     Column("tx", "counter", [9, 40_000_000_000, 20, 100]),
     Column("mood", "enum", ["so", "glad", "so so", "sad"]),
     Column("temper", "enum", ["it's", "glad", "so", "sad"]),

@@ -19,7 +19,11 @@ class Adapter(SqlQueries):
 
     def __init__(self, end):
         super().__init__(end)
-        self.types = {row["Field"]: row["Type"] for row in end.client.sql(f"DESCRIBE {TABLE}")}
+        columns = end.client.sql(f"SHOW FULL COLUMNS FROM {TABLE}")
+        self.types = {row["Field"]: row["Type"] for row in columns}
+        # Only a mirror's arrays have the source's text.
+        if any("list<" in row["Comment"] for row in columns):
+            self.own_kinds = {}
 
     def aggregate(self, function, column):
         """The client would return the maximum of bits as bytes."""

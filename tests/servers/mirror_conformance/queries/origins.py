@@ -38,11 +38,15 @@ class Postgres(origins.PostgresChanges):
             ALTER TABLE plain ADD pause interval DEFAULT '1 year', ADD other mood DEFAULT 'zen'""",
     )
 
-    def ask(self, *question):
-        """The answer of the source's own query."""
-        queries = self.adapter.__new__(self.adapter)
-        queries.select = lambda query: self.sql(query).splitlines()
-        return queries.ask(*question)
+    def answers(self, questions):
+        """Runs the source's own queries in one session: the first pass collects them, and the second reads their results."""
+        queries, script = self.adapter.__new__(self.adapter), []
+        queries.select = lambda query: script.append(f"{query}; SELECT 'END';") or [0]
+        for question in questions:
+            queries.ask(*question)
+        results = iter(self.sql("".join(script)).split("END"))
+        queries.select = lambda _: next(results).strip().splitlines()
+        return {question[:2]: queries.ask(*question) for question in questions}
 
     @property
     def columns(self):

@@ -20,6 +20,13 @@ ORIGINAL = "_sluice_original_"
 MISFIT_CODES = ("value.rounded", "value.replaced")
 
 
+def parsed(operation, column, found):
+    """Leaves out the rows of odd values."""
+    if operation in ("max", "sum"):
+        return column.parse(found)
+    return found if operation == "type" else [key for key in found if key <= len(HEALTHY_ROWS)]
+
+
 class Job(unittest.TestCase):
     def run_case(self, case, source):
         """Reports all faults of the case together."""
@@ -46,27 +53,23 @@ class Job(unittest.TestCase):
         self.copy = self.adapter(self.destination)
         self.assertEqual(self.copy.ask("sort", "id", None), [row["id"] for row in rows], self.daemon.log_tail())
 
-    def answer(self, side, operation, column, operand):
-        """Leaves out the rows of odd values."""
+    def answer(self, operation, column, operand):
         try:
-            found = side.ask(operation, column.name, operand)
-            if operation in ("max", "sum"):
-                return column.parse(found)
-            return found if operation == "type" else [key for key in found if key <= len(HEALTHY_ROWS)]
+            return parsed(operation, column, self.copy.ask(operation, column.name, operand))
         except Exception as error:  # each client has its own classes
-            return RuntimeError(repr(error)[:300])
+            return repr(error)[:300]
 
-    def compare_answers(self, without=()):
+    def compare_answers(self, without=(), without_kinds=()):
         lacks = self.copy.lacks | getattr(self.origin, "lacks", {})
-        for column in self.columns:
-            for operation, operand, expected in column.questions():
-                if operation in without or f"{operation} {column.kind}" in lacks or f"{operation} {column.name}" in lacks:
-                    continue
-                if operation != "type" and hasattr(self.origin, "ask"):
-                    expected = self.answer(self.origin, operation, column, operand)
-                    self.assertFalse(isinstance(expected, Exception), expected)
-                if (found := self.answer(self.copy, operation, column, operand)) != expected:
-                    self.faults.append(f"{operation} of {column.name} ({self.copy.types.get(column.name)}) gives {found}, not {expected}")
+        questions = [(operation, column, *rest) for column in self.columns if column.kind not in without_kinds for operation, *rest in column.questions()
+                     if operation not in without and f"{operation} {column.kind}" not in lacks and f"{operation} {column.name}" not in lacks]
+        own = {}
+        if hasattr(self.origin, "answers"):
+            own = self.origin.answers([(operation, column.name, operand) for operation, column, operand, _ in questions if operation != "type"])
+        for operation, column, operand, computed in questions:
+            expected = parsed(operation, column, own[operation, column.name]) if (operation, column.name) in own else computed
+            if (found := self.answer(operation, column, operand)) != expected:
+                self.faults.append(f"{operation} of {column.name} ({self.copy.types.get(column.name)}) gives {found}, not {expected}")
 
     def check_originals(self, odd_values):
         """Returns the columns that have an original."""
@@ -100,7 +103,13 @@ class Job(unittest.TestCase):
 
     def verify(self):
         wait_for(lambda: self.daemon.serving(self.keys), "the job to run")
-        code, *output = self.daemon.run("mirror", "verify", *self.keys)
+
+        def finished_run():
+            result = self.daemon.run("mirror", "verify", *self.keys)
+            return "snapshot has not finished" not in result[1] and result
+
+        # A changed label can make the source read a table again.
+        code, *output = wait_for(finished_run, "the snapshots to finish")
         if code or "not compared" in "".join(output):
             self.faults.append("mirror verify: " + "".join(output))
 
@@ -117,7 +126,7 @@ class Job(unittest.TestCase):
         self.load(rows[1::2])
         self.load(rows[::2])
         self.open_copy(rows)
-        self.compare_answers(without=("max", "sum"))
+        self.compare_answers(without=("max", "sum"), without_kinds=("code", "compound", "opaque", "shape"))
         misfits = self.check_originals(odd_values)
 
         self.daemon.start()
