@@ -10,6 +10,7 @@
 #include <sluice/change/postgres_oids.hpp>
 #include <sluice/values/notation.hpp>
 #include <sluice/values/numbers.hpp>
+#include <sluice/values/scalars.hpp>
 #include <sluice/values/widening.hpp>
 
 #include "array_json.hpp"
@@ -84,7 +85,7 @@ ValueFit::ValueFit(const Table& table, std::string_view source_columns, std::str
     if (target == nullptr) continue;
     Pair& pair =
         pairs_[columns[i].name] = {.target = target, .source = SourceType::of(columns[i]), .key = columns[i].key, .mapped = types[i]};
-    pair.storage = values::with_notation(target->column.storage, fits_values ? pair.source.number : Type());
+    pair.storage = values::with_notation(target->column.storage, pair.source.number);
     // An enum keeps the labels that the source has dropped.
     const auto is_held = [&](const std::string& label) { return std::ranges::count(pair.storage.names, label) > 0; };
     if (pair.mapped.starts_with("enum(") && std::ranges::all_of(columns[i].details.labels, is_held)) pair.mapped = target->type.name;
@@ -155,6 +156,9 @@ bool ValueFit::convert_number(const Pair& pair, Field& field) {
     replace(field, field.value.text() == "t" ? "1" : "0");
   } else if (pair.source.oid == oid::kMoney) {
     replace(field, money_to_decimal(field.value.text()).value_or(""));
+  } else if (values::Value value; pair.storage.notation && type.base == "decimal") {
+    if (values::decode_scalar(field.value.text(), pair.storage, value) != values::Fit::kExact) return false;
+    replace(field, value.text);
   }
   const std::string_view text = field.value.exists() ? field.value.text() : field.bytes;
   if (pair.key && source == TypeKind::kString) {

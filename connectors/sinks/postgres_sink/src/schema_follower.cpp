@@ -336,7 +336,10 @@ void SchemaFollower::change_type(const std::string& name, const std::string& typ
   const auto converting = [&](std::string_view value) {
     return fmt::format("{}{} USING {}{}", kept.view(0, 0), action, value, kept.view(0, 1));
   };
-  const std::string actions = converting(fmt::format("{}::{}", quote(name), type));
+  // No cast leads from one enum to another, which a renamed type needs.
+  const auto is_enum = [&](const Tracked& column) { return column.target_name() == name && !column.details.name.empty(); };
+  const std::string actions =
+      converting(fmt::format("{}::{}{}", quote(name), std::ranges::any_of(change_.after, is_enum) ? "text::" : "", type));
   std::string script = fmt::format("BEGIN; {}ALTER TABLE {} {}; {}COMMIT;", views.drop, table_, actions, views.create);
   if (script.size() > kScriptBytesMax || script.find_first_of("\n\r\t") != std::string::npos) {
     script =

@@ -25,8 +25,9 @@ void track_orphans(TrackedTable& table, const std::vector<TrackedColumn>& before
 // A column that began without labels stays text. Any other keeps its earlier labels, because rows or later events may have them.
 void carry_labels(const std::vector<TrackedColumn>& before, TrackedColumn& column) {
   const auto old = std::ranges::find(before, column.id, &TrackedColumn::id);
-  if (old == before.end() || old->type != column.type) return;
+  if (old == before.end()) return;
   if (!old->details.labels.empty() && !column.details.labels.empty()) return cdc::keep_labels(old->details.labels, column.details.labels);
+  if (old->type != column.type) return;
   column.details = old->details;
   column.details.labels.clear();
   if (!column.details.empty()) column.base_modifier = old->base_modifier;

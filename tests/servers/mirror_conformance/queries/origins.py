@@ -28,14 +28,16 @@ class Postgres(origins.PostgresChanges):
         """CREATE TABLE keyed (span interval, fee money, mood mood, starts timetz, n int, PRIMARY KEY (span, fee, mood, starts));
            CREATE TABLE keyless (LIKE keyed); ALTER TABLE keyless REPLICA IDENTITY FULL;
            INSERT INTO keyed VALUES ('1 mon', 1, 'so', '12:00+01', 1), ('1 mon', 1, 'so', '11:00+00', 2), ('1 day', 1000, 'sad', '12:00+01', 3);
-           INSERT INTO keyless TABLE keyed; CREATE TABLE plain (id int PRIMARY KEY); INSERT INTO plain VALUES (1)""",
+           INSERT INTO keyless TABLE keyed; CREATE TABLE plain (id int PRIMARY KEY); INSERT INTO plain VALUES (1);
+           CREATE TYPE size AS ENUM ('s', 'a\\b', ''); CREATE TABLE sized (id int PRIMARY KEY, v size NOT NULL); INSERT INTO sized VALUES (1, 'a\\b')""",
         f"""ALTER TYPE mood ADD VALUE 'best'; UPDATE {TABLE} SET mood = 'best' WHERE id = 1;
             ALTER TYPE mood ADD VALUE 'worst' BEFORE 'sad'; UPDATE {TABLE} SET mood = 'worst', moods = '{{worst}}' WHERE id = 2;
             UPDATE keyed SET span = '30 days', mood = 'best' WHERE n = 1; DELETE FROM keyed WHERE n = 2; UPDATE keyed SET n = 4 WHERE n = 3;
             UPDATE keyless SET mood = 'worst' WHERE n = 1; DELETE FROM keyless WHERE n > 1""",
         f"""ALTER TYPE mood ADD VALUE 'brief' AFTER 'so'; UPDATE {TABLE} SET mood = 'brief' WHERE id = 4;
             ALTER TYPE mood RENAME VALUE 'brief' TO 'zen'; ALTER TYPE mood RENAME VALUE 'best' TO 'ace';
-            ALTER TABLE plain ADD pause interval DEFAULT '1 year', ADD other mood DEFAULT 'zen'""",
+            ALTER TABLE plain ADD pause interval DEFAULT '1 year', ADD other mood DEFAULT 'zen'; ALTER TYPE size RENAME TO bulk;
+            UPDATE sized SET id = 2""",
     )
 
     def answers(self, questions):

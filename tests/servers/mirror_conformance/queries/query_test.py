@@ -109,7 +109,7 @@ class Job(unittest.TestCase):
             return "snapshot has not finished" not in result[1] and result
 
         # A changed label can make the source read a table again.
-        code, *output = wait_for(finished_run, "the snapshots to finish")
+        code, *output = wait_for(finished_run, "the snapshots to finish", PATIENCE, interval=0.5)
         if code or "not compared" in "".join(output):
             self.faults.append("mirror verify: " + "".join(output))
 
