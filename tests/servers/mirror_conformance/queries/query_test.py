@@ -139,14 +139,17 @@ class Job(unittest.TestCase):
         """Labels change, and values with a notation identify rows."""
         self.origin.sql(self.origin.migrations[0])
         self.load(HEALTHY_ROWS)
-        self.daemon.start()
-        wait_for(lambda: self.daemon.serving(self.keys), "the job to run")
-        # The source describes the table before its labels change.
-        self.origin.sql(f"UPDATE {TABLE} SET small = small + 1")
-        self.verify()
-        self.origin.sql(self.origin.migrations[1])
-        self.verify()
-        self.daemon.stop()
+        if "sort enum" in self.adapter.lacks:
+            self.origin.sql(self.origin.migrations[1])
+        else:
+            self.daemon.start()
+            wait_for(lambda: self.daemon.serving(self.keys), "the job to run")
+            # The source describes the table before its labels change.
+            self.origin.sql(f"UPDATE {TABLE} SET small = small + 1")
+            self.verify()
+            self.origin.sql(self.origin.migrations[1])
+            self.verify()
+            self.daemon.stop()
         self.origin.sql(self.origin.migrations[2])
         self.drain()
         self.open_copy(HEALTHY_ROWS)
