@@ -40,7 +40,11 @@ class OriginalRestorer {
     for (const auto& [name, column] : table_.columns) {
       if (column.notation && row[name].exists()) {
         std::string& json = texts.emplace_back();
-        append_in_notation(row[name], column.notation, json);
+        // A target may return a list as PostgreSQL's text.
+        const bool is_array_text = column.storage.kind == TypeKind::kList && row[name].kind() == JsonKind::kString;
+        const JsonValue numbers =
+            is_array_text ? containers.emplace_back().parse(texts.emplace_back(stored_text(row[name], column.plain_storage))) : row[name];
+        append_in_notation(numbers, column.notation, json);
         changes[name] = containers.emplace_back().parse(json);
       }
       if (!column.has_originals || column.source_has_originals) continue;
