@@ -7,6 +7,7 @@
 
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/calendar.hpp>
+#include <sluice/values/notation.hpp>
 #include <sluice/values/scalars.hpp>
 #include <sluice/values/spelling.hpp>
 #include <sluice/values/times.hpp>
@@ -55,6 +56,10 @@ bool loses_described_text(const Field& field, TypeKind kind, const TableSchema* 
   return column != nullptr && column->type.kind == TypeKind::kString;
 }
 
+bool has_notation(const Type& type) {
+  return type.notation || std::ranges::any_of(type.children, has_notation);
+}
+
 // Rewrites other spellings that the servers accept, such as TRUE, +.5, a UUID without hyphens, or a time that ends with UTC.
 std::string standard_spelling(std::string_view given, TypeKind kind) {
   given.remove_prefix(std::min(given.find_first_not_of(' '), given.size()));
@@ -94,12 +99,15 @@ void append_stored_text(const values::Value& value, ValueSyntax syntax, std::str
 
 std::vector<std::string> RowFitter::fit_row(RowChange& change, bool has_database_text, const TableSchema* described) {
   start_row(change.table);
+  const bool has_notations = described != nullptr && std::ranges::any_of(described->columns, has_notation, &TableColumn::type);
   for (std::vector<Field>* const fields : {&change.match, &change.values}) {
     for (Field& field : *fields) {
       const Column* const column = field.column;
-      if (column == nullptr || !column->chosen || !settings_.fits_values() ||
-          fit(field, column->storage, has_database_text, described) == Fit::kExact)
-        continue;
+      if (column == nullptr || !column->chosen || !settings_.fits_values()) continue;
+      const TableColumn* const source = has_notations ? described->find(field.name) : nullptr;
+      const Fit result = source != nullptr ? fit(field, values::with_notation(column->storage, source->type), has_database_text, described)
+                                           : fit(field, column->storage, has_database_text, described);
+      if (result <= Fit::kRespelled) continue;
       if (column->is_key || fields == &change.match) throw values::key_misfit(table_, column->name);
     }
   }
@@ -132,7 +140,7 @@ Fit RowFitter::fit(Field& field, const values::Storage& storage, bool has_databa
   if (value_.is_null() && has_database_text && values::is_time_kind(kind) && syntax_ == ValueSyntax::kMysql) return Fit::kExact;
   if (result == Fit::kExact && !has_database_text && (loses_spelling(field.value, kind) || loses_described_text(field, kind, described)))
     result = Fit::kRounded;
-  if (result == Fit::kExact && (kind == TypeKind::kDecimal || kind == TypeKind::kDouble)) return result;
+  if (result == Fit::kExact && !storage.notation && (kind == TypeKind::kDecimal || kind == TypeKind::kDouble)) return result;
   if (result != Fit::kExact) note_misfit(field, result);
   field.value = value_.is_null() ? null_ : JsonValue();
   std::string& text = next_text();

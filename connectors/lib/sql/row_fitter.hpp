@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include <sluice/change/table.hpp>
 #include <sluice/values/decoder.hpp>
 #include <sluice/values/misfit_report.hpp>
 

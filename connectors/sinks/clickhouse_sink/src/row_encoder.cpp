@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include <sluice/values/notation.hpp>
 #include <sluice/values/spelling.hpp>
 
 #include "column_ddl.hpp"
@@ -44,7 +45,9 @@ values::Fit RowEncoder::decode(const std::string& name, const Column& column, Js
   CachedStorage& cached = storages_[name];
   if (cached.stored != column.stored || cached.source != source || cached.has_database_text != has_database_text) {
     cached = {column.stored, source, has_database_text,
-              storage_of(column.stored, source, {.has_all_years = server_.stores_all_years(), .has_database_text = has_database_text})};
+              values::with_notation(
+                  storage_of(column.stored, source, {.has_all_years = server_.stores_all_years(), .has_database_text = has_database_text}),
+                  source)};
   }
   const values::Fit fit = decoder_.decode(field, cached.storage, has_database_text, value_);
   return source.kind == TypeKind::kString && values::loses_text(field, value_.kind) ? std::max(fit, values::Fit::kRounded) : fit;
@@ -75,7 +78,8 @@ void RowEncoder::add_original(const std::string& name, JsonValue field, values::
 void RowEncoder::add_native(const std::string& name, const Column& column, JsonValue field) {
   const values::Fit fit = decode(name, column, field);
   const bool needs_null = value_.is_null() && !is_nullable(column.type);
-  if ((fit != values::Fit::kExact || needs_null) && column.comment.starts_with(kKeyComment)) throw values::key_misfit(table_->name, name);
+  if ((fit > values::Fit::kRespelled || needs_null) && column.comment.starts_with(kKeyComment))
+    throw values::key_misfit(table_->name, name);
   if (needs_null) needs_.push_back({.name = name});
   const std::size_t start = begin_member(name).size();
   values::append_json(value_, values::JsonStyle::kEvent, members_);

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 from pyiceberg.schema import Schema
 from sluice import RecordError
-from sluice.mirror.plain import Misfit, RowDecoder, original_column
+from sluice.mirror.plain import Misfit, OtherColumns, RowDecoder, original_column
 
 from .bulk import BulkReader
 from .column_types import CHOSEN
@@ -21,13 +21,13 @@ _KEPT_TEXTS = dict.fromkeys(("int", "long", "float", "double", "decimal"), re.co
 class RowFormat:
     """The columns in `lenient` keep the original of a value that does not fit."""
 
-    def __init__(self, schema: Schema, lenient: frozenset[str]) -> None:
-        self.schema, self.lenient = schema, lenient
+    def __init__(self, schema: Schema, lenient: frozenset[str], others: OtherColumns | None = None) -> None:
+        self.schema, self.lenient, self.others = schema, lenient, others
         self.fields = {field.name: field for field in schema.fields}
         self.reader = BulkReader(self.fields)
         stored = [stored_column(name, field, name in lenient and self._can_keep_originals(name)) for name, field in self.fields.items()]
         self.strict = {column.name for column in stored if column.is_strict}
-        self._decoder = RowDecoder(stored)
+        self._decoder = RowDecoder(stored, others)
         self._required = [field for field in schema.fields if field.required]
         self._kept_texts: dict[str, re.Pattern[str]] = {}
 

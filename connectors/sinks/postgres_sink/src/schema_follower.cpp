@@ -9,6 +9,7 @@
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/key_order.hpp"
 #include "dependent_views.hpp"
+#include "enum_types.hpp"
 #include "statement.hpp"
 #include "type_fit.hpp"
 
@@ -87,6 +88,7 @@ std::string SchemaFollower::run() {
 const std::string& SchemaFollower::type_of(const Tracked& column) {
   std::string& type = types_[{column.type, column.modifier, column.base_type, column.base_modifier}];
   if (type.empty()) type = resolve_type(sql_, column.type, column.modifier, column.base_type, column.base_modifier);
+  if (type == "text" && config_.fits_values()) type = find_enum(sql_, column).value_or(type);
   return type;
 }
 
@@ -334,7 +336,10 @@ void SchemaFollower::change_type(const std::string& name, const std::string& typ
   const auto converting = [&](std::string_view value) {
     return fmt::format("{}{} USING {}{}", kept.view(0, 0), action, value, kept.view(0, 1));
   };
-  const std::string actions = converting(fmt::format("{}::{}", quote(name), type));
+  // No cast leads from one enum to another, which a renamed type needs.
+  const auto is_enum = [&](const Tracked& column) { return column.target_name() == name && !column.details.name.empty(); };
+  const std::string actions =
+      converting(fmt::format("{}::{}{}", quote(name), std::ranges::any_of(change_.after, is_enum) ? "text::" : "", type));
   std::string script = fmt::format("BEGIN; {}ALTER TABLE {} {}; {}COMMIT;", views.drop, table_, actions, views.create);
   if (script.size() > kScriptBytesMax || script.find_first_of("\n\r\t") != std::string::npos) {
     script =

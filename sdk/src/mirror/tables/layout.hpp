@@ -30,9 +30,8 @@ struct Layout {
   std::vector<TrackedColumn> former_columns = {};  // of the table itself, while it is outdated
 
   [[nodiscard]] std::string encode() const;
+  [[nodiscard]] TableColumn table_column(const TrackedColumn& column) const;
 };
-
-[[nodiscard]] TableColumn table_column(const TrackedColumn& column);
 
 // Caches the layouts, and the definitions that follow from them.
 class Layouts {
