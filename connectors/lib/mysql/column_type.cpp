@@ -111,4 +111,12 @@ bool is_geometry(std::string_view base) {
   return base.starts_with("geom") || base.ends_with("point") || base.ends_with("linestring") || base.ends_with("polygon");
 }
 
+Notation postgres_notation(std::string_view source_type) {
+  using enum Notation::Kind;
+  if (source_type.starts_with("interval")) return {.kind = kInterval};
+  if (!source_type.starts_with("timestamp") && source_type.ends_with("with time zone")) return {.kind = kZonedTime};
+  if (source_type == "pg_lsn") return {.kind = kLogPosition};
+  return {.kind = source_type == "xid" || source_type == "xid8" || source_type == "cid" ? kNumeral : kNone};
+}
+
 }  // namespace sluice::mysql

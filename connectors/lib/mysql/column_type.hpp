@@ -31,5 +31,7 @@ struct ColumnType {
 
 // `base` is a ColumnType::base.
 [[nodiscard]] bool is_geometry(std::string_view base);
+// The notation of a PostgreSQL type that mysql_sink stores as a number only with `native_types`.
+[[nodiscard]] Notation postgres_notation(std::string_view source_type);
 
 }  // namespace sluice::mysql

@@ -53,12 +53,7 @@ bool is_number_literal(std::string_view text) {
 
 // The notation of a PostgreSQL type, if mysql_sink has stored its values as numbers.
 Notation notation_of(std::string_view source_type, const Table::Definition& target) {
-  using enum Notation::Kind;
-  if (!values::is_number_kind(target.column.kind)) return {};
-  if (source_type.starts_with("interval")) return {.kind = kInterval};
-  if (!source_type.starts_with("timestamp") && source_type.ends_with("with time zone")) return {.kind = kZonedTime};
-  if (source_type == "pg_lsn") return {.kind = kLogPosition};
-  return {.kind = source_type == "xid" || source_type == "xid8" || source_type == "cid" ? kNumeral : kNone};
+  return values::is_number_kind(target.column.kind) ? postgres_notation(source_type) : Notation();
 }
 
 // An original stands for the stored value only while that is the one which the sink has derived from it.

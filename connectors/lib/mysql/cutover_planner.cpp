@@ -6,6 +6,7 @@
 
 #include <sluice/compare/arguments.hpp>
 #include <sluice/utf8.hpp>
+#include <sluice/values/notation.hpp>
 #include "connectors/lib/cutover/planner.hpp"
 #include "connectors/lib/cutover/tokens.hpp"
 #include "connectors/lib/mysql/column_type.hpp"
@@ -84,12 +85,21 @@ std::int64_t key_share(const cutover::Table& table, const std::vector<std::strin
   return (kKeyCharactersMax - ((std::ssize(columns) - strings) * kFixedPartCharacters)) / std::max<std::int64_t>(strings, 1);
 }
 
+std::optional<std::string> number_literal(std::string_view text, Notation notation) {
+  if (!notation) return cutover::is_number(text) ? std::optional(std::string(text)) : std::nullopt;
+  const auto count = values::parse_notation(text, notation);
+  if (!count) return std::nullopt;
+  std::string number;
+  values::append_decimal({reinterpret_cast<const char*>(&*count), sizeof(*count)}, values::notation_scale(notation), number);
+  return number;
+}
+
 // A literal of PostgreSQL, as the sink would store it in a column of `type`.
 std::optional<std::string> postgres_value(const Expression& value, const cutover::Column& source, const std::string& type) {
   const auto text = [](std::string_view chars) { return cutover::quoted_text(chars, cutover::Dialect::kMysql); };
   std::string_view chars = value.text;
   if (value.kind == Expression::Kind::kKeyword) return chars == "true" ? "1" : "0";
-  if (cutover::is_number_type(type)) return cutover::is_number(chars) ? std::optional(value.text) : std::nullopt;
+  if (cutover::is_number_type(type)) return number_literal(chars, postgres_notation(source.type));
   if (source.type.ends_with("[]") || (type == "json" && !source.type.starts_with("json"))) {
     return chars == "{}" ? std::optional(text(type == "json" ? "[]" : "{}")) : std::nullopt;
   }
@@ -211,8 +221,8 @@ void MysqlPlanner::override_type(const cutover::Column& source, cutover::Column&
 
 // The sink creates wide types that compare bytes. Any other type is the choice of the target's owner.
 void MysqlPlanner::restore_type(const cutover::Column& source, cutover::Column& target) {
-  const bool is_sinks_text =
-      target.collation == sql_.exact_collation() && (target.type == "longtext" || target.type.starts_with("varchar"));
+  const bool is_sinks_text = target.collation == sql_.exact_collation() &&
+                             (target.type == "longtext" || target.type.starts_with("varchar") || !target.labels.empty());
   const bool is_sinks_type = is_sinks_text || target.type == "longblob" || target.type.starts_with("varbinary") ||
                              target.type == "geometry" || (source.type == "tinyint(1)" && ColumnType::parse(target.type).name == "tinyint");
   if (!is_sinks_type) return;
@@ -299,7 +309,7 @@ void MysqlPlanner::plan_columns() {
     if (from_mysql() && column.wanted_type != "keep") {
       restore_type(column, *existing);
     } else if (column.wanted_type.empty() && !column.labels.empty() && existing->collation == sql_.exact_collation() &&
-               existing->labels.empty()) {
+               existing->type != "set") {
       existing->type = "enum";
       existing->labels = column.labels;
     } else if (column.wanted_type.empty() && !is_decided()) {

@@ -252,6 +252,36 @@ class Cutover(unittest.TestCase):
         result = job.daemon.post("connectors/mirror/actions/cutover", stage="retire", apply=True, schema="public", name="film")
         self.assertTrue(result["retired"])
 
+    def cut_over_native_types(self, job, schema, migration):
+        self.job = self.enterContext(job)
+        job.source(schema + "; INSERT INTO film (id) VALUES (1)")
+        job.capture |= {"tables": ["film"], "full_schema": True}
+        job.sink["native_types"] = True
+        job.start().settle()
+        job.source(migration)
+        job.source("INSERT INTO film (id, rating) VALUES (2, 'new')")
+        job.wait(lambda: job.target("SELECT id FROM film WHERE rating = 'new'"), "the new label")
+        job.settle()
+        self.assertIn("'old'", job.target("SHOW COLUMNS FROM film LIKE 'rating'")[0][1])
+        self.assert_left_out(self.report("--yes"))
+        self.assertEqual(self.report("--yes")["statements"], [])
+        return job
+
+    def test_native_types_from_mysql(self):
+        job = self.cut_over_native_types(CaptureJob(whole_transactions=True, target_server=shared_mysql()),
+                                         "CREATE TABLE film (id INT PRIMARY KEY, rating ENUM('old', 'G') DEFAULT 'G', extras SET('old', 'a') DEFAULT 'a')",
+                                         "ALTER TABLE film MODIFY rating ENUM('G', 'new') DEFAULT 'G', MODIFY extras SET('a', 'b') DEFAULT 'a'")
+        for query in ("SHOW FULL COLUMNS FROM film", "SELECT id, rating + 0, extras + 0 FROM film WHERE rating = 'g'"):
+            self.assertEqual(job.target(query), job.source(query))
+
+    def test_native_types_from_postgres(self):
+        job = self.cut_over_native_types(PostgresIntoMysql(), """CREATE TYPE rating AS ENUM ('old', 'G');
+            CREATE TABLE film (id int PRIMARY KEY, rating rating, loan interval DEFAULT '1 day 0.5 seconds', starts timetz DEFAULT '01:00+02')""",
+                                         "ALTER TYPE rating RENAME VALUE 'old' TO 'new'")
+        job.target("INSERT INTO film (id) VALUES (3)")
+        self.assertEqual(job.target("SELECT DISTINCT loan, starts FROM film"), [(86400.5, -3600)])
+        self.assert_refused("UPDATE film SET rating = 'old'")
+
     def test_postgres_into_mysql(self):
         job = self.start(PostgresIntoMysql(), POSTGRES_SCHEMA)
         options = ("--yes", "--skip-verify", "--type", "film.story=text")
