@@ -71,6 +71,30 @@ class Types(MigrationCase):
         job.converges("items", as_text=["v"])
 
 
+class OwnEnums(MirrorCase):
+    SCHEMA = """CREATE SCHEMA app; CREATE TYPE app.mood AS ENUM ('ok'); CREATE TABLE app.items (id int PRIMARY KEY, v app.mood, vs app.mood[]);
+                INSERT INTO app.items VALUES (1, 'ok', '{ok}');"""
+
+    def native_mirror(self):
+        job = self.job(self.SCHEMA + ALL_TABLES, publication="own", full_schema=True)
+        job.sink["native_types"] = True
+        job.start().converges("app.items")
+        return job
+
+    def test_a_renamed_schema_takes_its_enum_along(self):
+        job = self.native_mirror()
+        job.source("ALTER SCHEMA app RENAME TO shop", "INSERT INTO shop.items VALUES (2, 'ok', '{ok}')")
+        job.converges("shop.items")
+        self.assertEqual(job.target.columns("shop.items"), {"id": "integer", "v": "shop.mood", "vs": "shop.mood[]"})
+
+    def test_a_job_that_adds_no_labels_does_not_use_them(self):
+        target = self.native_mirror().target
+        job = self.job(self.SCHEMA, tables=["app.items"])
+        job.sink |= {"connection": target.uri(), "schema": "neighbor"}
+        job.start().settle()
+        self.assertEqual(target.columns("neighbor.items"), {"id": "integer", "v": "text", "vs": "text"})
+
+
 @both_ways
 class Columns(MigrationCase):
     def test_renamed(self):

@@ -14,8 +14,6 @@
 namespace sluice::postgres {
 namespace {
 
-constexpr const char* kOwnEnumComment = "Labels follow the source of a Sluice mirror";
-
 std::string enum_name(const cdc::TypeDetails& type) {
   return checked_name(type.schema) + '.' + checked_name(type.name);
 }
@@ -33,15 +31,17 @@ Rows read_type(Connection& sql, const cdc::TypeDetails& type) {
 }  // namespace
 
 void EnumTypes::follow(const sql::SchemaChange& change) {
-  const std::string schema(stored_name(change.target.schema));
-  // The second connection could not put a later enum in a schema that the transaction has created.
-  create_schema(schema);
+  create_schema(std::string(stored_name(change.target.schema)));
   for (const sql::TrackedColumn& column : change.after) {
     if (column.details.name.empty() || column.details.labels.empty()) continue;
     if (read_type(sql_, column.details).empty()) create(column.details);
     add_labels(column.details);
   }
-  // Taking a new lock makes the session refresh its cache of the catalog.
+  refresh_catalog();
+}
+
+// Taking a new lock makes the session refresh its cache of the catalog.
+void EnumTypes::refresh_catalog() {
   if (second_) sql_.query("SELECT pg_relation_size('pg_catalog.pg_am')");
 }
 
@@ -56,7 +56,9 @@ Connection& EnumTypes::second() {
 void EnumTypes::create_schema(const std::string& name) {
   const Rows possible = sql_.query(
       "SELECT has_database_privilege(current_database(), 'CREATE') AND NOT EXISTS (SELECT FROM pg_namespace WHERE nspname = $1)", {name});
-  if (possible.flag(0, 0)) second().query("CREATE SCHEMA IF NOT EXISTS " + checked_name(name));
+  if (!possible.flag(0, 0)) return;
+  second().query("CREATE SCHEMA IF NOT EXISTS " + checked_name(name));
+  refresh_catalog();
 }
 
 void EnumTypes::create(const cdc::TypeDetails& type) {

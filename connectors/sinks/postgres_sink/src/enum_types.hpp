@@ -9,6 +9,8 @@
 
 namespace sluice::postgres {
 
+inline constexpr const char* kOwnEnumComment = "Labels follow the source of a Sluice mirror";
+
 // Creates the source's enums, and adds labels to those that it has created. A transaction cannot use a label that it has added, so a
 // second connection commits these changes at once.
 class EnumTypes {
@@ -17,10 +19,12 @@ class EnumTypes {
 
   // Call it before the table is changed. Without the privilege to create an enum, its columns become text.
   void follow(const sql::SchemaChange& change);
+  // Commits the schema if it is missing. The second connection could not put an enum in one that the transaction has created.
+  void create_schema(const std::string& name);
 
  private:
   Connection& second();
-  void create_schema(const std::string& name);
+  void refresh_catalog();
   void create(const cdc::TypeDetails& type);
   void add_labels(const cdc::TypeDetails& type);
 

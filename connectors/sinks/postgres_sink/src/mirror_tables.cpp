@@ -235,6 +235,7 @@ void MirrorTables::rename(const TargetName& from, const TargetName& to) {
   if (from.schema != to.schema) {
     // The old name may be taken in the new schema, and the new name in the old schema.
     now.table = sql::staging_table(from) + "_moving";
+    if (config_.fits_values()) EnumTypes(sql_, config_, context_).create_schema(to.schema);
     if (query("SELECT to_regnamespace($1)", {quote(to.schema)}).is_null(0, 0)) query("CREATE SCHEMA " + checked_name(to.schema));
     run_ddl(sql_, fmt::format("ALTER TABLE {} RENAME TO {}; ALTER TABLE {} SET SCHEMA {}", qualified(from), quote(now.table),
                               qualified(now), quote(to.schema)));

@@ -86,7 +86,7 @@ std::string SchemaFollower::run() {
 }
 
 const std::string& SchemaFollower::type_of(const Tracked& column) {
-  std::string& type = types_[{column.type, column.modifier, column.base_type, column.base_modifier}];
+  std::string& type = types_[{column.type, column.modifier, column.base_type, column.base_modifier, column.details.encode()}];
   if (type.empty()) type = resolve_type(sql_, column.type, column.modifier, column.base_type, column.base_modifier);
   if (type == "text" && config_.fits_values()) type = find_enum(sql_, column).value_or(type);
   return type;

@@ -14,6 +14,7 @@
 #include "connectors/lib/sql/column_widening.hpp"
 #include "connectors/lib/sql/key_order.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
+#include "enum_types.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -88,13 +89,15 @@ std::string checked_name(std::string_view name) {
   return quote(name);
 }
 
-// Type names come from the server, never from the record.
+// Type names come from the server, never from the record. A mirror's enum is left to find_enum, because its users must add labels.
 std::string resolve_type(Connection& sql, const std::string& native_type, const std::string& native_modifier, const std::string& base_type,
                          const std::string& base_modifier) {
   const bool built_in = !native_type.empty() && native_type.size() < 6 && native_type.find_first_not_of("0123456789") == std::string::npos;
-  const Rows known = sql.query(fmt::format("SELECT format_type(oid, $2) FROM pg_type WHERE typtype <> 'p' AND {} = $1",
-                                           built_in ? "oid" : "format('%s.%I', typnamespace::regnamespace, typname)"),
-                               {native_type, native_modifier});
+  const Rows known =
+      sql.query(fmt::format("SELECT format_type(oid, $2) FROM pg_type WHERE typtype <> 'p' AND {} = $1 "
+                            "AND obj_description(CASE WHEN typelem = 0 THEN oid ELSE typelem END, 'pg_type') IS DISTINCT FROM $3",
+                            built_in ? "oid" : "format('%s.%I', typnamespace::regnamespace, typname)"),
+                {native_type, native_modifier, kOwnEnumComment});
   if (!known.empty()) return known.text(0, 0);
   return base_type.empty() ? "text" : resolve_type(sql, base_type, base_modifier);
 }
