@@ -104,8 +104,21 @@ ColumnDecoder::ColumnDecoder(JsonValue columns) {
 
 void ColumnDecoder::read_notations(const TableSchema& source) {
   for (const TableColumn& column : source.columns) {
-    if (const auto found = columns_.find(column.name); found != columns_.end() && !found->second.is_strict)
+    if (const auto found = columns_.find(column.name); found != columns_.end())
       found->second.storage = values::with_notation(found->second.storage, column.type);
+  }
+}
+
+void ColumnDecoder::leave_notations_to_engine(const Table& table) {
+  for (const TableColumn& source : table.columns) {
+    const auto found = columns_.find(source.name);
+    if (found == columns_.end() || !found->second.is_strict) continue;
+    Column& column = found->second;
+    const values::Storage storage = values::with_notation(column.storage, source.type);
+    const values::Storage& item = storage.kind == TypeKind::kList ? storage.children.at(0) : storage;
+    if (!item.notation) continue;
+    column.is_strict = false;
+    column.must_fit = source.key || !storage.has_null || !item.has_null;
   }
 }
 

@@ -23,6 +23,8 @@ class ColumnDecoder {
   // `columns` is an array of the Python SDK's StoredColumn.
   explicit ColumnDecoder(JsonValue columns);
   void read_notations(const TableSchema& source);
+  // In a mirror, only the engine reads and restores a notation, so such a column cannot be strict.
+  void leave_notations_to_engine(const Table& table);
 
   // Null if the column is not listed.
   [[nodiscard]] const Column* find(std::string_view name) const;

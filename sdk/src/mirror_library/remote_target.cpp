@@ -144,7 +144,7 @@ std::vector<StoredColumn> RemoteTarget::stored_columns(const Table& table) {
   if (!buffered_.contains(table.name)) {
     const JsonValue columns = channel_.call("stored_columns", table_argument(table));
     decoders_.erase(table.name);
-    decoders_.try_emplace(table.name, columns);
+    decoders_.try_emplace(table.name, columns).first->second.leave_notations_to_engine(table);
   }
   return decoders_.at(table.name).engine_columns();
 }

@@ -58,6 +58,7 @@ bool is_strict_scalar(std::string_view text, JsonKind written, const Storage& st
   using enum TypeKind;
   const bool has_fixed_size = storage.kind == kBinary && storage.precision > 0;
   if ((fit != Fit::kExact || has_fixed_size) && storage.kind != kJson && !decodes_exactly(text, storage)) return false;
+  if (storage.notation) return true;
   if (storage.kind == kBool) return written == JsonKind::kMissing ? text == "t" || text == "f" : written == JsonKind::kBool;
   if (storage.kind == kBinary) return written == JsonKind::kString || written == JsonKind::kMissing;
   if (storage.kind == kTime) return is_rfc3339_clock(text);

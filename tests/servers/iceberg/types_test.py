@@ -51,6 +51,15 @@ class Mirror(unittest.TestCase):
         self.verify(job)
         self.assertEqual({found["code"] for found in job.daemon.status(job.sink_key)["conditions"]}, {"value.rounded", "value.replaced"})
 
+    def test_notations_are_read_without_create_tables(self):
+        job = self.mirror("CREATE TABLE t (id int PRIMARY KEY, span interval, fee money); INSERT INTO t VALUES (1, '1 day', 1)")
+        job.sink["create_tables"] = False
+        job.reload()
+        self.verify(job, "INSERT INTO t VALUES (2, '2 days', 1000)")
+        self.assertEqual(rows_of(job.table("t"))[2], {"span": "172800.000000", "fee": "1000.00"})
+        job.source("INSERT INTO t VALUES (3, '1 mon', 1)")
+        job.complains(ORIGINAL + "span")
+
     def test_an_existing_table_keeps_its_types_and_a_key_must_fit(self):
         job = self.mirror("CREATE TABLE old (id int PRIMARY KEY, n numeric); INSERT INTO old VALUES (1, 1.5)", native_types=False)
         job.sink["native_types"] = True
@@ -63,8 +72,8 @@ class Mirror(unittest.TestCase):
 
 
 class Plain(SinkCase):
-    def send(self, description, *rows):
-        lines = (json.dumps({"payload": json.dumps(row), "headers": [{"name": "sluice.schema", "value": description}]}) + "\n" for row in rows)
+    def send(self, description, *rows, header="sluice.schema"):
+        lines = (json.dumps({"payload": json.dumps(row), "headers": [{"name": header, "value": description}]}) + "\n" for row in rows)
         self.daemon.command("produce", "db/events", stdin="".join(lines))
         self.settle()
 
@@ -78,6 +87,16 @@ class Plain(SinkCase):
             4: {"was day": "own"}, 5: {"n": "0.25", "was day": "never"}})
         self.assertEqual((self.dead_letters(), {code: found["subject"] for code, found in self.conditions().items()}),
                          (2, {"value.rounded": "events.at", "value.replaced": "events.day"}))
+
+    def test_notations_are_read_without_create_tables(self):
+        columns = json.dumps({"id": [23, -1, 1], "span": [1186, -1, 0], "term": [1186, -1, 0], "mask": ["mysql:bit(3)", -1, 0, 1560, 3]})
+        row = {"span": "1 day", "term": "1 mon", "mask": "101"}
+        self.start(native_types=True)
+        self.send(columns, row | {"id": 1}, header="postgres.columns")
+        self.start(native_types=True, create_tables=False)
+        self.send(columns, row | {"id": 2}, row | {"id": 3, "span": "1 mon"}, header="postgres.columns")
+        stored = {"span": "86400.000000", "term": "2592000.000000", "was term": "1 mon", "mask": 5}
+        self.assertEqual((rows_of(self.table), self.dead_letters()), ({1: stored, 2: stored}, 1))
 
     def test_an_existing_table_keeps_its_types(self):
         self.start()

@@ -51,6 +51,7 @@ class Appender(Target):
         self._key: tuple[str, ...] = ()  # of the buffered rows; appended rows have none
         self._format = self._open_format = RowFormat(Schema(), frozenset())  # of the table, and of `_rows`
         self._database_columns = b""  # of the current record
+        self._described: TableSchema | None = None  # the same record's table, also without `create_tables`
         self._followed: set[str] = set()  # the lenient columns that have followed the current description
         self._reported: dict[str, float] = {}  # until when each column's rounding needs no further report
         self._layout: tuple[int, bytes, TableSchema | None] | None = None  # the schema id and the descriptions that were compared last
@@ -102,6 +103,7 @@ class Appender(Target):
         source = read_table_schema(message.headers)
         if source and source.has_database_text and is_envelope(fields):
             header, source = b"", None  # they describe the rows inside the envelope
+        self._described = source
         if not self.session.settings.create_tables:
             source = None
         self._database_columns = header or message.headers.get(CONNECT_COLUMNS_HEADER, b"")
@@ -111,7 +113,7 @@ class Appender(Target):
         if message.log not in self._checked_logs:
             self._check_restore(message)
         layout = self._layout
-        if not layout or layout[:2] != (self.table.metadata.current_schema_id, header) or layout[2] is not source or any(
+        if not layout or layout[:2] != (self.table.metadata.current_schema_id, header) or layout[2] is not self._described or any(
                 fields[name] is not None for name in fields.keys() - self._format.fields.keys()):
             self._followed = set()
             self._follow(header, source, fields, later)
@@ -151,10 +153,14 @@ class Appender(Target):
         needs = self._needs(header, source, fields, later, misfits)
         self.evolution.follow(needs)
         lenient = (self._format.lenient - set(self._key)) | needs.lenient
-        others = self._other_columns(source) if source else self._format.others
+        others = self._format.others
+        if self._described and has_native_types(self.table.properties):
+            others = self._other_columns(self._described)
+            present = {field.name for field in self.table.schema().fields}
+            lenient |= {name for name in others.names if original_column(name) in present}
         if (self._format.schema.fields, self._format.lenient, self._format.others) != (self.table.schema().fields, lenient, others):
             self._format = RowFormat(self.table.schema(), lenient, others)
-        self._layout = (self.table.metadata.current_schema_id, header, source)
+        self._layout = (self.table.metadata.current_schema_id, header, self._described)
 
     def _report_misfits(self, misfits: Sequence[Misfit]) -> None:
         """Every row may be rounded, so that is not reported each time."""
