@@ -29,6 +29,14 @@ class Copy(copy_case.CopyCase):
         self.assertEqual(self.copy(copy_case.SHOP, "lake")["warnings"], [])
         self.assertEqual(duckdb.sql(f"FROM '{self.root}/lake/t/*.parquet' ORDER BY id").fetchall(), keys)
 
+    def test_a_key_that_does_not_fit_keeps_its_row_and_its_original(self):
+        keys = ["0." + "3" * 20, "0." + "3" * 21, str(10**20), str(10**20 + 1)]
+        self.sql(f"CREATE TABLE t (id numeric PRIMARY KEY); INSERT INTO t VALUES ({'), ('.join(keys)})")
+        warnings = self.copy(copy_case.SHOP, "lake")["warnings"]
+        self.assertEqual(["_sluice_original_id" in text for text in warnings], [True, True], warnings)
+        stored = duckdb.sql(f"SELECT _sluice_original_id FROM read_parquet('{self.root}/lake/t/*.parquet', union_by_name = true)").fetchall()
+        self.assertCountEqual(stored, [(key,) for key in keys])
+
     def test_a_resumed_copy_notices_deleted_files(self):
         self.sql("CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1); CREATE TABLE empty (id int PRIMARY KEY);"
                  "CREATE TABLE b (id int PRIMARY KEY); INSERT INTO b SELECT generate_series(1, 1100);"

@@ -87,9 +87,15 @@ class NativeTypes(table_test.TableTest):
         self.assertEqual((self.prices(), len(self.files())), ({1: 1, 2: 2}, 2))
         self.assertIn("value.key", self.finish()[1])
 
-    def test_a_described_key_without_a_precision_is_exact(self):
+    def test_an_upsert_key_without_a_precision_has_20_whole_digits(self):
+        self.start(["t"], native_types=True, mode="upsert")
+        self.write("t", {"id": 10**20 - 1, "price": 1}, {"id": 10**20, "price": 2}, headers={"sluice.schema": "key(id) struct<id: decimal, price: decimal>"})
+        self.assertEqual(self.prices(), {10**20 - 1: 1})
+        self.assertIn("value.key", self.finish()[1])
+
+    def test_a_longer_upsert_key_can_be_declared_as_text(self):
         for price in (1, 2):
-            self.start(["t"], native_types=True, mode="upsert")
+            self.start(["t"], native_types=True, mode="upsert", parquet={"columns": {"id": "string"}})
             self.write("t", {"id": 10**40, "price": price}, headers={"sluice.schema": "key(id) struct<id: decimal, price: decimal>"})
         self.assertEqual(self.prices(), {str(10**40): 2})
 
