@@ -5,6 +5,8 @@
 #include <charconv>
 #include <stdexcept>
 
+#include <sluice/change/postgres_oids.hpp>
+
 #include "codec/value/json.hpp"
 #include "runtime/transform/columns/originals.hpp"
 
@@ -42,6 +44,32 @@ TableSchema parse_carried_schema(std::string_view text, bool is_from_database) {
     std::from_chars(position.data(), position.data() + position.size(), table.columns.back().key_position);
   }
   return table;
+}
+
+// A masked enum or interval is no value of its type, so its column becomes text. The result is empty if there is no such column.
+Result<std::string> with_written_columns_as_text(std::string_view header, std::span<const ColumnEdit> edits) {
+  constexpr std::size_t kFullItems = 7;  // an enum's labels follow them
+  const TableSchema original = parse_carried_schema(header, /*is_from_database=*/true);
+  TableSchema written = original;
+  for (TableColumn& column : written.columns) column.type = {.kind = TypeKind::kOther};
+  static_cast<void>(apply_column_edits(edits, {.describes_inner_rows = true}, written));
+  Arena arena;
+  const Value columns = parse_json(header, arena).value_or(Value());
+  bool differs = false;
+  for (const TableColumn& column : original.columns) {
+    const TableColumn* const result = written.find(column.name);
+    if (result == nullptr || (result->type.kind != TypeKind::kUnknown && result->type.kind != TypeKind::kString)) continue;
+    Value* const entry = columns.find(column.name);
+    if (entry == nullptr || entry->items().size() < (column.type.kind == TypeKind::kOther ? kFullItems : kFullItems + 1)) continue;
+    entry->truncate(kFullItems);
+    const std::span<Value> items = entry->items();
+    items[0] = items[3] = Value::integer(arena, oid::kText);
+    items[1] = items[4] = Value::number("-1");
+    differs = true;
+  }
+  std::string text;
+  if (differs) SLUICE_CHECK(write_json(columns, text));
+  return text;
 }
 
 }  // namespace
@@ -120,12 +148,30 @@ std::string_view SchemaCarrier::description(const Input& input, const Event& eve
   return result.differs ? result.text : current;
 }
 
+// It ignores the payload, so that a table's markers agree with its events.
+Result<std::string_view> SchemaCarrier::mirrored_columns(const HeadersView& headers) {
+  if (edits_.empty() || !headers.find(cdc::kTableHeader) ||
+      std::ranges::count(edits_, ColumnEdit::Action::kUnwrap, &ColumnEdit::action) > 0)
+    return std::string_view();
+  const std::string_view header = described_in(headers, cdc::kColumnsHeader);
+  if (const auto found = mirrored_.find(header); found != mirrored_.end()) return std::string_view(found->second);
+  if (mirrored_bytes_ > kCarriedBytesMax) {
+    mirrored_.clear();
+    mirrored_bytes_ = 0;
+  }
+  mirrored_bytes_ += header.size();
+  SLUICE_TRY(std::string text, with_written_columns_as_text(header, edits_));
+  return std::string_view(mirrored_.emplace(header, std::move(text)).first->second);
+}
+
 Result<void> SchemaCarrier::describe(const Input& input, const Event& event, RecordView& output, Arena& arena) {
   if (output.headers.encoded().empty() && input.decoded_types.empty()) return {};
   const std::string_view text = description(input, event, output.headers, arena);
-  if (text == described_in(output.headers, cdc::kTableSchemaHeader)) return {};
+  SLUICE_TRY(const std::string_view columns, mirrored_columns(output.headers));
+  if (columns.empty() && text == described_in(output.headers, cdc::kTableSchemaHeader)) return {};
   Headers headers;
-  for (const HeaderView header : output.headers) {
+  for (HeaderView header : output.headers) {
+    if (header.name == cdc::kColumnsHeader && !columns.empty()) header.value = as_bytes(columns);
     if (header.name != cdc::kTableSchemaHeader) SLUICE_CHECK(headers.add(header));
   }
   if (!text.empty()) SLUICE_CHECK(headers.add(cdc::kTableSchemaHeader, as_bytes(text)));

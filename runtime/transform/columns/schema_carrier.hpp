@@ -9,7 +9,7 @@ namespace sluice::transform {
 
 // Keeps the description of a record's table true to what a chain makes of the record. docs/reference/column-types.md has the rules.
 //
-// It writes only cdc::kTableSchemaHeader. The older headers stay as they are, because existing targets depend on them.
+// It writes cdc::kTableSchemaHeader. Existing targets depend on the older headers, so it edits only the full form of a mirror's columns.
 class SchemaCarrier {
  public:
   // What the chain knew about a record before its first step.
@@ -39,6 +39,8 @@ class SchemaCarrier {
   [[nodiscard]] const Edited& edited(std::string_view text, bool is_from_database, EditedRow row);
   // The header's value, or empty for none.
   [[nodiscard]] std::string_view description(const Input& input, const Event& event, const HeadersView& headers, Arena& arena);
+  // The new value of cdc::kColumnsHeader, or empty if it stays. It is valid until the next call.
+  [[nodiscard]] Result<std::string_view> mirrored_columns(const HeadersView& headers);
 
   std::vector<ColumnEdit> edits_;
   bool has_opaque_step_ = false;
@@ -46,6 +48,8 @@ class SchemaCarrier {
   bool keeps_output_ = true;
   std::map<std::string, Edited, std::less<>> known_;
   std::size_t known_bytes_ = 0;
+  std::map<std::string, std::string, std::less<>> mirrored_;
+  std::size_t mirrored_bytes_ = 0;
   std::string key_;
 };
 

@@ -25,6 +25,18 @@ class Transforms(MirrorCase):
         self.assertEqual(job.target("SELECT n::text, about, left(note, 3) FROM items"), [("3", "***xx", "YYY")])
         job.no_dead_letters()
 
+    def test_masked_and_hashed_database_types_become_text(self):
+        job = self.job("""CREATE TYPE mood AS ENUM ('ok'); CREATE TABLE items (id int PRIMARY KEY, kept mood, v mood, span interval, fee money);
+                          INSERT INTO items VALUES (1, 'ok', 'ok', '1 day', 5)""", full_schema=True)
+        job.sink["native_types"] = True
+        job.sink_options = """transforms = [{type = "mask", fields = ["*.v", "*.span"]}, {type = "hash", secret = "0123456789abcdef", fields = ["*.fee"]}]"""
+        job.start().settle()
+        job.source("INSERT INTO items SELECT 2, kept, v, span, fee FROM items")
+        job.settle()
+        self.assertEqual(job.target.columns("items"), {"id": "integer", "kept": "mood", "v": "text", "span": "text", "fee": "text"})
+        self.assertEqual(job.target("SELECT v, span, length(fee) > 9 FROM items"), [("***", "***", True)] * 2)
+        job.no_dead_letters()
+
     def check_failed_change(self, side, key, rule):
         job = self.job(THREE_ITEMS)
         setattr(job, side, FAILS_ON_BAD.format(rule))

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // The description of a table follows the steps.
+#include <sluice/change/headers.hpp>
+
 #include "tests/unit/runtime/transform/support.hpp"
 
 namespace sluice::transform::test {
@@ -57,6 +59,20 @@ TEST(ColumnTypes, AnUnwrappedRowGetsADescriptionIfItsSourceColumnsAreWrong) {
   EXPECT_EQ(event_schema_after(unwrap + ",{`type`:`rename_fields`,`fields`:{`n`:`m`}}"), "key(id) struct<id:int32,m:int64>");
   EXPECT_EQ(event_schema_after(unwrap + ',' + jq(".x = 1")), "none");
   EXPECT_EQ(event_schema_after(unwrap + ',' + jq(".n |= tostring")), "key(id) struct<id:int32,n:auto>");
+}
+
+TEST(ColumnTypes, AMirrorGetsWrittenDatabaseTypesAsText) {
+  const auto expect_entry = [](const std::string& field, const std::string& before, const std::string& after) {
+    const std::string shown = run_one("{`type`:`hash`,`secret`:`0123456789abcdef`,`fields`:[`after." + field + "`]}",
+                                      "{`op`:`c`,`source`:{},`after`:{`v`:`a`,`w`:`b`}}",
+                                      {.headers = {{"postgres.columns", "{`v`:" + before + '}'}, {std::string(cdc::kTableHeader), "{}"}}});
+    EXPECT_TRUE(shown.contains("postgres.columns:{`v`:" + after + '}')) << shown;
+  };
+  expect_entry("v", "[`mysql:enum`,-1,1,25,-1,1,1,{`labels`:[`a`]}]", "[25,-1,1,25,-1,1,1]");
+  expect_entry("v", "[1186,-1,0,1186,-1,0,0]", "[25,-1,0,25,-1,0,0]");
+  expect_entry("w", "[1186,-1,0,1186,-1,0,0]", "[1186,-1,0,1186,-1,0,0]");
+  expect_entry("v", "[23,-1,0,23,-1,0,0]", "[23,-1,0,23,-1,0,0]");
+  expect_entry("v", "[1186,-1,0]", "[1186,-1,0]");
 }
 
 TEST(ColumnTypes, NotNullAndTheOrderOfTheKeyFollowTheSteps) {
