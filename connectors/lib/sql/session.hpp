@@ -8,6 +8,10 @@
 #include <sluice/change_event.hpp>
 #include <sluice/outcome.hpp>
 
+namespace sluice {
+struct BlockRows;
+}
+
 namespace sluice::sql {
 
 // Thrown by Session::apply after it has rolled the transaction back, to run DDL. The session is still usable.
@@ -61,6 +65,10 @@ class Session {
   // Writes or buffers one record, and advances `applied`. `topic` is the original one of a redriven record.
   // `first_attempt` is false once a transaction of the batch has failed.
   virtual void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) = 0;
+  // Like apply, for a block of plain rows in `insert` mode. Returns the number of leading rows that it has written.
+  [[nodiscard]] virtual std::uint32_t apply_block(const Record& /*first*/, const BlockRows& /*rows*/, std::string_view /*topic*/) {
+    return 0;
+  }
   // Writes the buffered records and waits for the results.
   virtual void flush() = 0;
   // Discards the buffered records and rolls the transaction back.

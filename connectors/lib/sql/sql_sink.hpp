@@ -25,6 +25,7 @@ class SqlSink : public Sink {
   void open() override;
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
   void write(const Batch& batch, WriteResult& result) override;
+  void write_blocks(const BlockBatch& batch, BlockResult& result) override;
   void revoke(std::span<const Assignment> parts) override;
   void close() override;
 
@@ -40,6 +41,9 @@ class SqlSink : public Sink {
     return {.id = id, .summary = summary, .own_positions = true, .parallel = true, .bulk = true};
   }
 
+  // For takes_blocks, in a sink whose session can write them.
+  [[nodiscard]] bool settings_allow_blocks() const;
+
  private:
   using PartitionId = std::tuple<std::string, std::string, std::uint32_t>;
 
@@ -47,6 +51,8 @@ class SqlSink : public Sink {
   [[nodiscard]] std::unique_ptr<Session> take_session(std::string_view statement);
   // Writes the records [begin, end) in one transaction. Returns the error if one of them is at fault.
   [[nodiscard]] std::optional<Outcome> transact(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt);
+  // Commits a prefix of the rows in the session's transaction, and returns the offset after it.
+  [[nodiscard]] std::uint64_t load_blocks(Session& session, OffsetRow& offsets, const BlockBatch& batch);
   // The work of `retrier_`.
   [[nodiscard]] bool maintain();
   void follow_acknowledgements();

@@ -16,6 +16,7 @@ class TableTemplate {
   explicit TableTemplate(const SinkSettings& settings);
 
   [[nodiscard]] bool is_used() const { return settings_.table_is_template; }
+  [[nodiscard]] bool uses_content() const { return names_.uses_content(); }
   // Returns the record's topic if the template is not used. Throws RecordError for a name that the database would change, or that belongs
   // to the server or the sink. Valid until the next call.
   [[nodiscard]] std::string_view table_or_topic(const Batch& batch, const Record& record);

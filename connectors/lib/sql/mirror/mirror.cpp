@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/blocks/batch.hpp>
+
 namespace sluice::sql {
 
 using mirror::Engine, mirror::Marks;
@@ -177,6 +179,15 @@ std::optional<Outcome> Mirror::write(Session& sql, OffsetRow& offsets, const Bat
   tracking_.marks.raise();
   share_publications(store);
   return fault;
+}
+
+std::uint64_t Mirror::write_blocks(Session& sql, OffsetRow& offsets, const BlockBatch& batch) {
+  SqlStore store(use(sql), /*has_begun=*/true, &offsets);
+  const std::string& queue = open_queues_.at(partition_name(batch.first_records()));
+  const std::uint64_t next = engine_.write_blocks({.target = *sql.mirror(), .store = store}, batch, queue);
+  tracking_.marks.raise();
+  share_publications(store);
+  return next;
 }
 
 bool Mirror::retry(Session& sql, const std::string& key) {

@@ -27,11 +27,13 @@ class Mirror {
   // Whether write must handle these records.
   [[nodiscard]] bool accepts(Session& sql, const Batch& batch, std::uint32_t begin, std::uint32_t end);
 
-  // These three are like those of the engine. The session is in a transaction that has done nothing yet.
+  // These four are like those of the engine. The session is in a transaction that has done nothing yet.
   [[nodiscard]] std::optional<Outcome> write(Session& sql, OffsetRow& offsets, const Batch& batch, std::uint32_t begin, std::uint32_t end);
+  [[nodiscard]] std::uint64_t write_blocks(Session& sql, OffsetRow& offsets, const BlockBatch& batch);
   [[nodiscard]] bool retry(Session& sql, const std::string& key);
   void check_targets(Session& sql);
 
+  [[nodiscard]] bool takes_block(const BlockRows& rows) const { return is_stored_ && mirror::Engine::takes_block(rows); }
   [[nodiscard]] mirror::Engine& engine() { return engine_; }
 
   // These two run outside a transaction, if the function before them returns true.

@@ -110,6 +110,8 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     return;
   }
   sets_.send();
+  current_ = cached;
+  if (options.in_block) writer_.expect_run(chosen);
   writer_.write(chosen, row_, is_new, needs_row, locator == nullptr ? nullptr : &locator->scans);
 }
 

@@ -24,6 +24,7 @@ class ChangeWriter {
     bool in_sets = false;                    // the caller needs to know only whether a change failed, and not which
     bool locates = false;                    // use RowLocators; the caller calls drop_unused_locators regularly
     const TableSchema* described = nullptr;  // see TargetTable::adapt
+    bool in_block = false;                   // many like rows follow
   };
 
   ChangeWriter(Connection& sql, const SinkConfig& config, const Context& context)
@@ -48,6 +49,8 @@ class ChangeWriter {
   void drop_unused_locators();
 
  private:
+  friend class BlockWriter;
+
   struct Cached {
     const TargetTable* table;
     Statement statement;
@@ -68,6 +71,7 @@ class ChangeWriter {
   std::unordered_map<std::string, Cached> statements_;
 
   // Buffers for the current change.
+  const Cached* current_ = nullptr;
   std::string shape_;
   Tuple row_;
   std::vector<std::string> scratch_;

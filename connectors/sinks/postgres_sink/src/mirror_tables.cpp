@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "block_writer.hpp"
 #include "bulk_writer.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "cures.hpp"
@@ -17,6 +18,14 @@ namespace {
 
 std::string qualified(const TargetName& name) {
   return checked_name(stored_name(name.schema)) + '.' + checked_name(stored_name(name.table));
+}
+
+void use_stored_names(RowChange& change) {
+  change.schema = stored_name(change.schema);
+  change.table = stored_name(change.table);
+  for (auto* const fields : {&change.values, &change.match}) {
+    for (Field& field : *fields) field.name = stored_name(field.name);
+  }
 }
 
 }  // namespace
@@ -318,15 +327,33 @@ void MirrorTables::drop_staging(const TargetName& target) {
 void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptions options) {
   before_write(target);
   if (change.operation == ChangeOperation::kTruncate && !options.atomic) before_ddl();
-  change.schema = stored_name(change.schema);
-  change.table = stored_name(change.table);
-  for (auto* const fields : {&change.values, &change.match}) {
-    for (Field& field : *fields) field.name = stored_name(field.name);
-  }
+  use_stored_names(change);
   const std::string staging = options.staging ? sql::staging_table(target) : "";
   writer_.write(
       change,
       {.optimistic = options.optimistic, .staging = staging, .atomic = options.atomic, .in_sets = options.optimistic, .locates = true});
+}
+
+bool MirrorTables::write_block(const TargetName& target, RowChange& first, const BlockRows& rows, WriteOptions options) {
+  before_write(target);
+  use_stored_names(first);
+  const std::string staging = options.staging ? sql::staging_table(target) : "";
+  return BlockWriter(writer_, config_, {.change = {.optimistic = options.optimistic, .staging = staging}}).write(first, rows);
+}
+
+bool MirrorTables::defer_key(const sql::TrackedTable& tracked) {
+  restore_foreign_keys();
+  before_ddl();
+  if (!keys_.drop(qualified(tracked.target))) return false;
+  writer_.forget();
+  return true;
+}
+
+void MirrorTables::restore_key(const sql::TrackedTable& tracked, bool discards_rows) {
+  written_ = tracked.target;
+  before_ddl();
+  keys_.build(qualified(tracked.target), tracked, discards_rows);
+  writer_.forget();
 }
 
 bool MirrorTables::write_bulk(const sql::BulkOperation& operation, WriteOptions options) {

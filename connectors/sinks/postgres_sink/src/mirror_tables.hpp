@@ -8,6 +8,7 @@
 #include "change_writer.hpp"
 #include "connectors/lib/sql/mirror/bulk_sql.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
+#include "deferred_keys.hpp"
 #include "foreign_keys.hpp"
 
 namespace sluice::postgres {
@@ -48,6 +49,10 @@ class MirrorTables final : public sql::MirrorTarget {
   void finish_staging(const sql::TrackedTable& table) override;
   void drop_staging(const TargetName& target) override;
   void write(const TargetName& target, RowChange& change, WriteOptions options) override;
+  [[nodiscard]] bool write_block(const TargetName& target, RowChange& first, const BlockRows& rows, WriteOptions options) override;
+  [[nodiscard]] bool can_defer_keys() const override { return true; }
+  [[nodiscard]] bool defer_key(const sql::TrackedTable& table) override;
+  void restore_key(const sql::TrackedTable& table, bool discards_rows) override;
   [[nodiscard]] bool write_bulk(const sql::BulkOperation& operation, WriteOptions options) override;
 
  private:
@@ -64,6 +69,7 @@ class MirrorTables final : public sql::MirrorTarget {
   const SinkConfig& config_;
   const Context& context_;
   ChangeWriter& writer_;
+  DeferredKeys keys_{sql_, context_};
   bool is_replica_ = false;  // triggers and foreign keys are off
   std::string current_schema_;
   std::string origin_;  // as a source in this database would write it

@@ -16,6 +16,7 @@ class PostgresSink final : public sql::SqlSink {
   static constexpr auto kActions = cutover::with_action(cutover::kSinkActions, sql::kLoadTarget);
 
   PostgresSink(const Config& config, Context& context) : SqlSink(std::type_identity<SinkSession>(), kDialect, config, context) {}
+  [[nodiscard]] bool takes_blocks() const override { return settings_allow_blocks(); }
   static std::string act_detached(const Config& config, Context& context, const ActionRequest& request);
 };
 

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "block_writer.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
 
 namespace sluice::postgres {
@@ -145,22 +146,40 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   if (change == nullptr) return;
   if (!config_.schema.empty()) change->schema = config_.schema;
   if (config_.follow_description) return apply_described(record, *change);
-  if (!config_.payload_column.empty()) change->source_columns = {};
-  if (config_.mode == Mode::kCdc) match_other_case(*change);
-  check_is_not_source(*change);
-  const TableSchema* described = description_of(record, *change);
-  const std::string_view header = described != nullptr ? header_or_empty(record, cdc::kTableSchemaHeader) : "";
-  if (config_.mode != Mode::kCdc && (described != nullptr || change->source_columns.empty()))
-    described = names_.rename(*change, described, header.empty() ? kShortNames : kFreeNames);
-  if (config_.mode != Mode::kCdc && !config_.create_tables) match_cut_names(*change);
-  key_ = key_names(record, *change, described);  // a copy, because reloading the table's definition would invalidate the names
-  for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1);
-  if (described != nullptr && !header.empty() && !record.is_tombstone()) widen_columns(*change, *described, header);
-  if (described == nullptr && config_.create_tables && !config_.native_types && config_.mode != Mode::kCdc &&
-      change->source_columns.empty())
-    widen_for_values(*change);
+  const TableSchema* const described = prepare(record, *change);
   if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) writer_.write(*removal, {});
   writer_.write(*change, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader), .described = described});
+}
+
+std::uint32_t SinkSession::apply_block(const Record& first, const BlockRows& rows, std::string_view topic) {
+  AppliedChanges unused;
+  RowChange& change = *decoder_.decode(first, topic, unused);
+  change.schema = config_.schema;
+  const TableSchema* const described = prepare(first, change);
+  const BlockWriter::Options options{.change = {.optimistic = true, .described = described},
+                                     .widens_for_values = widens_for_values(change, described)};
+  return BlockWriter(writer_, config_, options).write(change, rows) ? rows.count : 1;
+}
+
+const TableSchema* SinkSession::prepare(const Record& record, RowChange& change) {
+  if (!config_.payload_column.empty()) change.source_columns = {};
+  if (config_.mode == Mode::kCdc) match_other_case(change);
+  check_is_not_source(change);
+  const TableSchema* described = description_of(record, change);
+  const std::string_view header = described != nullptr ? header_or_empty(record, cdc::kTableSchemaHeader) : "";
+  if (config_.mode != Mode::kCdc && (described != nullptr || change.source_columns.empty()))
+    described = names_.rename(change, described, header.empty() ? kShortNames : kFreeNames);
+  if (config_.mode != Mode::kCdc && !config_.create_tables) match_cut_names(change);
+  key_ = key_names(record, change, described);  // a copy, because reloading the table's definition would invalidate the names
+  for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1);
+  if (described != nullptr && !header.empty() && !record.is_tombstone()) widen_columns(change, *described, header);
+  if (widens_for_values(change, described)) widen_for_values(change);
+  return described;
+}
+
+bool SinkSession::widens_for_values(const RowChange& change, const TableSchema* described) const {
+  return described == nullptr && config_.create_tables && !config_.native_types && config_.mode != Mode::kCdc &&
+         change.source_columns.empty();
 }
 
 void SinkSession::apply_described(const Record& record, RowChange& change) {

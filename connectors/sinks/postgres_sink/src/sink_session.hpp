@@ -34,12 +34,16 @@ class SinkSession final : public sql::Session {
   void start_transaction() override;
   // On the first attempt, rows that should be new are inserted without a conflict clause, which allows COPY.
   void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) override;
+  [[nodiscard]] std::uint32_t apply_block(const Record& first, const BlockRows& rows, std::string_view topic) override;
   void flush() override { writer_.finish(); }
   void rollback(bool first_attempt) override;
   [[nodiscard]] bool is_record_fault(const ConnectorError& error) const override;
   [[nodiscard]] sql::MirrorTarget* mirror() override { return &mirror_; }
 
  private:
+  // Gives the change its names and key, and widens its table. Returns its description, as description_of does.
+  [[nodiscard]] const TableSchema* prepare(const Record& record, RowChange& change);
+  [[nodiscard]] bool widens_for_values(const RowChange& change, const TableSchema* described) const;
   void apply_described(const Record& record, RowChange& change);
   // Null if the change's own source columns describe it, or if no column will be created from a description.
   [[nodiscard]] const TableSchema* description_of(const Record& record, const RowChange& change);

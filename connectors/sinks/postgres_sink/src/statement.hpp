@@ -44,6 +44,7 @@ class Statement {
   // Whether the change is lost unless the statement finds a row.
   [[nodiscard]] bool needs_row() const { return needs_row_; }
   [[nodiscard]] const std::vector<Parameter>& parameters() const { return parameters_; }
+  [[nodiscard]] bool fields_are_text() const { return fields_are_text_; }
   // Whether this is one INSERT, UPDATE or DELETE, without a WITH clause.
   [[nodiscard]] bool is_plain() const { return is_plain_; }
   // The end of an upsert, from the space before ON CONFLICT.

@@ -320,8 +320,6 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
     end->connector["failure"] = json::object{{"record", "stop"}};
     if (!options.follow) end->connector["restart"] = json::object{{"enabled", false}};
   }
-  // Each batch is a transaction, whose round trips and commit would otherwise take a fifth of the server's time.
-  if (!source.is_database() && destination.is_sql()) out.sink.connector["batching"] = json::object{{"max_records", 10'000}};
   // The source can gain a table after the command has checked the destination.
   if (source.is_database() && destination.is_sql() && !attempt.replaces) out.sink.plugin_config["keep_existing_rows"] = true;
   if (attempt.appends && !source.is_database() && !sink.declaration.url.key_field.empty())

@@ -11,6 +11,7 @@
 #include <sluice/context.hpp>
 #include <sluice/mirror/store.hpp>
 #include <sluice/mirror/target.hpp>
+#include <sluice/sink.hpp>
 
 namespace sluice::mirror {
 
@@ -48,6 +49,10 @@ class Engine {
   // `queue` keeps the partition's incomplete transaction.
   [[nodiscard]] std::optional<Outcome> write(Backend backend, const Batch& batch, std::uint32_t begin, std::uint32_t end,
                                              const std::string& queue);
+  // Whether the block has snapshot rows of a tracked table.
+  [[nodiscard]] static bool takes_block(const BlockRows& rows);
+  // Commits a prefix of the rows with its offset, and returns the offset after it. The caller must pass the next row to write.
+  [[nodiscard]] std::uint64_t write_blocks(Backend backend, const BlockBatch& batch, const std::string& queue);
 
   [[nodiscard]] std::vector<std::string> held_keys() const;
   // Applies some queued events of a held table. Returns true if more can follow at once.

@@ -14,6 +14,10 @@
 #include <sluice/mirror/tracked_table.hpp>
 #include <sluice/outcome.hpp>
 
+namespace sluice {
+struct BlockRows;
+}
+
 namespace sluice::mirror {
 
 // The code of an error that holds a table whose existing rows have lost values. The table then needs a snapshot.
@@ -35,6 +39,8 @@ struct SourceName {
 struct TargetState {
   std::string identity;  // changes when the table is dropped and created again; empty if it does not exist
   std::string revision;  // changes with the table's columns and keys
+
+  friend bool operator==(const TargetState&, const TargetState&) = default;
 };
 
 // A change of the source table's definition, or a target table that must be compared with it again.
@@ -126,6 +132,20 @@ class Target {
   };
   // Writes or buffers one change. `change.schema` and `change.table` are those of `target`.
   virtual void write(const TargetName& target, RowChange& change, WriteOptions options) = 0;
+  // Like write, for a block of snapshot rows. `first` is the change of the first row, with one value for each of the block's columns.
+  // Returns false if it has written only that change.
+  [[nodiscard]] virtual bool write_block(const TargetName& target, RowChange& first, const BlockRows& /*rows*/, WriteOptions options) {
+    write(target, first, options);
+    return false;
+  }
+  // True needs a target whose DDL and rows commit together with the Store.
+  [[nodiscard]] virtual bool can_defer_keys() const { return false; }
+  // Drops the key of a table that follow has created, before its first block. Returns false if the key stays. Until restore_key, the table
+  // gets only inserts.
+  [[nodiscard]] virtual bool defer_key(const TrackedTable& /*table*/) { return false; }
+  // Builds the key. A source can repeat rows after a crash, so it keeps one of several identical rows, and throws for other duplicates.
+  // With `discards_rows`, it empties the table first.
+  virtual void restore_key(const TrackedTable& /*table*/, bool /*discards_rows*/) {}
   // Applies the operation after the buffered changes. With `options.staging`, only the changed table is a staging table. Returns false if
   // the target cannot select the rows exactly; the table then needs a snapshot.
   [[nodiscard]] virtual bool write_bulk(const BulkOperation& /*operation*/, WriteOptions /*options*/) { return false; }

@@ -87,6 +87,8 @@ struct TrackedTable {
   std::string held = {};          // the error for which its events wait in the queue
   std::string hint = {};          // the cure for `held`
   std::int64_t queued_bytes = 0;  // since it was held; -1 once its queue has been discarded
+  bool may_defer_key = false;     // the sink created the table for the running snapshot, and has written only its rows
+  bool key_deferred = false;      // the sink must still call Target::restore_key
 
   [[nodiscard]] bool needs_another_reload() const { return incomplete == kLostInFailover || incomplete == kMissedBulkChange; }
   [[nodiscard]] bool is_foreign_to(std::string_view own_job) const { return !job.empty() && job != own_job; }

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include <sluice/blocks/batch.hpp>
 #include <sluice/mirror/engine.hpp>
 #include <sluice/mirror/untracked.hpp>
 
@@ -132,6 +133,45 @@ std::optional<Outcome> Engine::write(Backend backend, const Batch& batch, std::u
     auto fault = impl_->write_until_cut(backend, batch, begin, end, queue, remedies);
     if (fault || remedies.cut == SIZE_MAX) return fault;
   }
+}
+
+// The rows must differ only in their values and in the index of their position.
+bool Engine::takes_block(const BlockRows& rows) {
+  const blocks::Template& shape = rows.block.shape();
+  const auto has = [&](std::string_view name) { return std::ranges::count(shape.headers, name, &blocks::HeaderPattern::name) > 0; };
+  if (!shape.has_constant_headers() || !has(cdc::kTableHeader) || has(cdc::kMarkerHeader) || has(cdc::kPartHeader) ||
+      has(cdc::kPositionHeader) || !shape.has_row_after(R"({"before":null,"after":)")) {
+    return false;
+  }
+  std::size_t counters = 0;
+  for (std::size_t i = 2; i < shape.payload.size(); ++i) {
+    if (shape.payload[i].text.find(R"("after":)") != std::string::npos) return false;
+    if (shape.payload[i].kind != blocks::Piece::Kind::kCounter) continue;
+    if (!shape.payload[i - 1].text.ends_with(R"(,"index":)")) return false;
+    ++counters;
+  }
+  return counters == 1;
+}
+
+// After a failure, the next attempt takes only the first row.
+std::uint64_t Engine::write_blocks(Backend backend, const BlockBatch& batch, const std::string& queue) {
+  const Batch& firsts = batch.first_records();
+  const std::string topic = fmt::format("{}/{}", firsts.stream(), firsts.topic());
+  Remedies remedies;
+  std::uint64_t next = batch[0].offset;
+  static_cast<void>(impl_->attempt(backend, remedies, [&](MirrorTransaction& transaction) {
+    Progress progress = backend.store.lock_progress(firsts);
+    const bool can_start = progress.next_offset <= next && backend.store.read_queue(queue, 0).empty();
+    std::uint64_t end = next;
+    for (std::uint32_t i = 0; can_start && i < batch.size() && batch[i].offset == end && takes_block(batch[i]); ++i)
+      end += transaction.apply_block(firsts[i], batch[i], topic, progress.applied);
+    MirrorTransaction::Result result = transaction.finish();
+    progress.next_offset = std::max(progress.next_offset, end);
+    backend.store.commit(progress);
+    next = end;
+    return result;
+  }));
+  return next;
 }
 
 std::vector<std::string> Engine::held_keys() const {

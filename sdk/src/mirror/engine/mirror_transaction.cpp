@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <sluice/blocks/batch.hpp>
 #include <sluice/change/failover.hpp>
 
 namespace sluice::mirror {
@@ -118,6 +119,16 @@ bool MirrorTransaction::apply(const Record& record, std::string_view topic, Appl
   decode(record, source, topic, applied);
   if (source == nullptr || !source->info.atomic || !parts_.options.whole_transactions) transaction_start_ = number_ + 1;
   return true;
+}
+
+std::uint32_t MirrorTransaction::apply_block(const Record& first, const BlockRows& rows, std::string_view topic, AppliedChanges& applied) {
+  if (!ends_transaction(first)) return 0;
+  block_ = {.rows = &rows};
+  const bool is_applied = apply(first, topic, applied);
+  const std::optional<ChangePosition> last = std::exchange(block_, {}).last_written;
+  if (!last) return is_applied ? 1 : 0;
+  static_cast<void>(applied.advance(last->generation, last->commit, last->index));
+  return rows.count;
 }
 
 // A source transaction is divided only if it has itself used the table before altering it.
@@ -373,7 +384,7 @@ void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, co
   if (begins) return mirror_.begin(table, *previous, event.source, event.record.offset());
   if (event.marker == MarkerKind::kEnd) return mirror_.end(table, event.source);
   if (event.marker == MarkerKind::kBulk) return mirror_.apply_bulk(table, event.source, bulk_event(event));
-  if (event.marker != MarkerKind::kGone) return mirror_.apply(table, event.source, event.change);
+  if (event.marker != MarkerKind::kGone) return mirror_.apply(table, event.source, event.change, block_);
   if (!table.refused) target_.note_abandoned(table);
   mirror_.release(table);
 }

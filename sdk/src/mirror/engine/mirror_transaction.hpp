@@ -44,6 +44,8 @@ class MirrorTransaction {
 
   // `topic` is stream/topic. Advances `applied`. Returns false, and does nothing, from Remedies::cut on.
   [[nodiscard]] bool apply(const Record& record, std::string_view topic, AppliedChanges& applied);
+  // Applies the block's first record, and the other rows with it if that is written to its table. Returns the number of rows applied.
+  [[nodiscard]] std::uint32_t apply_block(const Record& first, const BlockRows& rows, std::string_view topic, AppliedChanges& applied);
   // Applies the oldest queued events of a held table, and releases the table after the last.
   // Counts the events in `tried`.
   void retry(const std::string& key, std::size_t& tried);
@@ -116,6 +118,7 @@ class MirrorTransaction {
   std::size_t event_start_ = 0;                 // the first part of the current event
   std::size_t transaction_start_ = 1;           // the first record of its source transaction
   Run run_;
+  OfferedBlock block_;
   bool retrying_ = false;
   bool has_untracked_record_ = false;
   std::string assembled_;

@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/blocks/batch.hpp>
+
 namespace sluice::mirror {
 
 using cdc::Phase;
@@ -20,6 +22,33 @@ void track_orphans(TrackedTable& table, const std::vector<TrackedColumn>& before
     if (std::erase(table.orphans, column.number) == 0 || refills) continue;
     table.incomplete = fmt::format("the new column {} has the old values of a dropped column", column.name);
   }
+}
+
+void address_to_target(const TrackedTable& table, RowChange& change) {
+  change.schema = table.target.schema;
+  change.table = table.target.table;
+  if (table.key_deferred) change.operation = ChangeOperation::kInsert;
+  if (std::ranges::any_of(table.columns, [](const TrackedColumn& column) { return !column.alias.empty(); })) {
+    for (auto* fields : {&change.values, &change.match}) {
+      for (Field& field : *fields) {
+        const auto column = std::ranges::find(table.columns, field.name, &TrackedColumn::name);
+        if (column != table.columns.end()) field.name = column->target_name();
+      }
+    }
+  }
+}
+
+bool is_plain_snapshot_row(const RowChange& change) {
+  return change.is_snapshot_row && !change.changes_key && !change.is_partial;
+}
+
+// Whether the decisions about the block's first row hold for its other rows.
+bool represents_block(const RowChange& first, const BlockRows& rows) {
+  const blocks::Pattern& payload = rows.block.shape().payload;
+  const std::uint64_t index = std::ranges::find(payload, blocks::Piece::Kind::kCounter, &blocks::Piece::kind)->number + rows.first;
+  return is_plain_snapshot_row(first) && !first.needs_value_check && !first.source_columns.empty() && first.position &&
+         index + rows.count <= INT64_MAX && first.position->index == static_cast<std::int64_t>(index) &&
+         std::ranges::equal(first.values, rows.block.shape().columns, {}, &Field::name, [](std::string_view name) { return name; });
 }
 
 }  // namespace
@@ -39,6 +68,7 @@ void TableMirror::take_over_old_name(TrackedTable& table, bool was_swapped) {
     }
     movable = movable && options_.rename_tables;
     stop_staging(old);
+    require_key(old, /*discards_rows=*/movable);
     if (movable) {
       target_.rename(old.target, table.target);
     } else if (!old.refused) {
@@ -88,7 +118,11 @@ void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const
   }
   take_over_old_name(table, source.info.swapped);
   stop_staging(table);
+  // The rows of an unfinished first copy are not worth a key.
+  const bool starts_over = table.key_deferred && target_.inspect(table.target) == TargetState{table.identity, table.revision};
+  require_key(table, /*discards_rows=*/true);
   follow(table, source, /*refills=*/true);
+  table.may_defer_key = (table.may_defer_key || starts_over) && table.loading;
   table.incomplete.clear();
   table.reloading = source.info.phase == Phase::kReload && target_.needs_staging(table.target, offset);
   // Changes are applied only to rows that were right before.
@@ -103,6 +137,7 @@ void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const
 }
 
 void TableMirror::end(TrackedTable& table, const EventSource& source) {
+  require_key(table);
   table.loading = false;
   if (!table.reloading) return;
   follow(table, source, /*refills=*/false);
@@ -113,7 +148,13 @@ void TableMirror::end(TrackedTable& table, const EventSource& source) {
   if (!table.needs_another_reload()) table.incomplete.clear();
 }
 
+void TableMirror::require_key(TrackedTable& table, bool discards_rows) {
+  if (table.key_deferred) target_.restore_key(table, discards_rows);
+  table.key_deferred = table.may_defer_key = false;
+}
+
 void TableMirror::release(TrackedTable& table) {
+  require_key(table);
   stop_staging(table);
   followed_.erase(&table);
   if (table.refused) table.id.clear();
@@ -139,6 +180,7 @@ void TableMirror::note_phase(TrackedTable& table, const cdc::TableInfo& info) {
 
 void TableMirror::apply_bulk(TrackedTable& table, const EventSource& source, BulkEvent event) {
   note_phase(table, source.info);
+  require_key(table);
   if (write_bulk(table, source, std::move(event)) || source.info.phase == Phase::kPending) return;
   table.incomplete = kMissedBulkChange;
   target_.note_missed_change(table);
@@ -169,9 +211,10 @@ bool TableMirror::write_bulk(TrackedTable& table, const EventSource& source, Bul
   return (!staged || write(/*staging=*/true)) && (!live || write(/*staging=*/false));
 }
 
-void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChange* change) {
+void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChange* change, OfferedBlock& block) {
   const cdc::TableInfo& info = source.info;
   note_phase(table, info);
+  if (!table.loading || change == nullptr || !is_plain_snapshot_row(*change)) require_key(table);
   const bool staged = table.reloading && info.phase == Phase::kReload;
   // Rows without a key cannot be matched with the old ones, so those tables change only when the reload ends.
   const bool only_staged =
@@ -188,6 +231,8 @@ void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChang
   if (change->operation == ChangeOperation::kTruncate && !options_.apply_truncates)
     return target_.note_ignored_truncate(table, change->offset);
   change->row_may_be_missing = info.phase != Phase::kStreaming || !table.incomplete.empty();
+  if (block.rows != nullptr && optimistic_ && (live || staged) && represents_block(*change, *block.rows))
+    return write_block(table, *change, block, staged);
   if (live && staged) {
     RowChange copy = *change;
     write(table, info, copy, /*staging=*/false);
@@ -196,16 +241,7 @@ void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChang
 }
 
 void TableMirror::write(const TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging) {
-  change.schema = table.target.schema;
-  change.table = table.target.table;
-  if (std::ranges::any_of(table.columns, [](const TrackedColumn& column) { return !column.alias.empty(); })) {
-    for (auto* fields : {&change.values, &change.match}) {
-      for (Field& field : *fields) {
-        const auto column = std::ranges::find(table.columns, field.name, &TrackedColumn::name);
-        if (column != table.columns.end()) field.name = column->target_name();
-      }
-    }
-  }
+  address_to_target(table, change);
   const Target::WriteOptions options{.staging = staging, .optimistic = optimistic_, .atomic = info.atomic};
   const bool filling = staging || (!table.reloading && (info.phase == Phase::kSnapshot || info.phase == Phase::kReload));
   if (auto removal = filling ? split_key_change(change) : std::nullopt) {
@@ -215,6 +251,18 @@ void TableMirror::write(const TrackedTable& table, const cdc::TableInfo& info, R
     change.operation = ChangeOperation::kUpdate;
   }
   target_.write(table.target, change, options);
+}
+
+// Only blocks defer the key. They have passed no transform that could merge keys, and no node of an older release can take over from here.
+void TableMirror::write_block(TrackedTable& table, RowChange& first, OfferedBlock& block, bool staging) {
+  if (std::exchange(table.may_defer_key, false) && target_.defer_key(table)) {
+    table.key_deferred = true;
+    table.revision = target_.inspect(table.target).revision;
+  }
+  address_to_target(table, first);
+  ChangePosition last = *first.position;
+  last.index += block.rows->count - 1;
+  if (target_.write_block(table.target, first, *block.rows, {.staging = staging, .optimistic = true})) block.last_written = last;
 }
 
 bool TableMirror::merges(const TrackedTable& table) {
@@ -247,6 +295,8 @@ void TableMirror::follow_columns(TrackedTable& table, const EventSource& source,
   const bool same_columns = std::ranges::equal(table.columns, source.columns, &TrackedColumn::same_source);
   if (!state.identity.empty()) target_.check_is_not_source(table.target, source.info);
   if (!replaced && same_columns && state.revision == table.revision && !refills) return;
+  require_key(table);
+  table.may_defer_key = refills && state.identity.empty() && target_.can_defer_keys();
 
   std::vector<TrackedColumn> before = table.columns;
   std::vector<TrackedColumn> after = source.columns;

@@ -26,6 +26,12 @@ struct BulkEvent {
   bool was_queued = false;
 };
 
+// The block whose first row is the current event.
+struct OfferedBlock {
+  const BlockRows* rows = nullptr;                  // null for an ordinary record
+  std::optional<ChangePosition> last_written = {};  // set if all rows were written
+};
+
 // Applies events to target tables within one transaction, and keeps their TrackedTable in step.
 class TableMirror {
  public:
@@ -40,7 +46,7 @@ class TableMirror {
   // The source no longer captures the table.
   void release(TrackedTable& table);
   // `change` is null for a schema marker.
-  void apply(TrackedTable& table, const EventSource& source, RowChange* change);
+  void apply(TrackedTable& table, const EventSource& source, RowChange* change, OfferedBlock& block);
   void apply_bulk(TrackedTable& table, const EventSource& source, BulkEvent event);
 
  private:
@@ -55,6 +61,9 @@ class TableMirror {
   void follow_columns(TrackedTable& table, const EventSource& source, bool refills, std::vector<cdc::ColumnValue>* initial_values);
   void stop_staging(TrackedTable& table);
   void write(const TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging);
+  void write_block(TrackedTable& table, RowChange& first, OfferedBlock& block, bool staging);
+  // Call before anything but a snapshot row changes the table.
+  void require_key(TrackedTable& table, bool discards_rows = false);
 
   Target& target_;
   const EngineOptions& options_;

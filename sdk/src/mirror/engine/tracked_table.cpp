@@ -36,6 +36,8 @@ constexpr auto kTrackedFlags = std::to_array<std::pair<std::string_view, bool Tr
     {"reloading", &TrackedTable::reloading},
     {"loading", &TrackedTable::loading},
     {"frozen", &TrackedTable::frozen},
+    {"may_defer_key", &TrackedTable::may_defer_key},
+    {"key_deferred", &TrackedTable::key_deferred},
 });
 
 }  // namespace

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "block_writer.hpp"
+
+#include <algorithm>
+
+namespace sluice::postgres {
+
+BlockWriter::BlockWriter(ChangeWriter& changes, const SinkConfig& config, const Options& options)
+    : changes_(changes), config_(config), options_(options) {
+  options_.change.in_block = true;
+}
+
+bool BlockWriter::write(const RowChange& first, const BlockRows& rows) {
+  change_ = first;
+  changes_.write(change_, options_.change);
+  const blocks::Template& shape = rows.block.shape();
+  const auto has_name = [](const Field& field, const std::string& name) { return field.value.key() == name; };
+  const auto may_widen = [&](const auto& entry) { return options_.widens_for_values && entry.second.chosen; };
+  if (changes_.current_->statement.copy_sql().empty() || !std::ranges::equal(first.values, shape.columns, has_name) ||
+      std::ranges::any_of(changes_.current_->table->columns(), may_widen)) {
+    return false;
+  }
+  plan(rows.block);
+  std::vector<blocks::Cursor> cursors = rows.block.cursors(rows.first + 1);
+  cells_.resize(cursors.size());
+  for (std::uint32_t row = 1; row < rows.count; ++row) {
+    bool is_ready = true;
+    for (std::size_t i = 0; i < cells_.size(); ++i) {
+      cells_[i] = cursors[i].next();
+      is_ready = is_ready && rules_[i].passes(cells_[i]);
+    }
+    if (!is_ready) {
+      write_converted(first, shape);
+      plan(rows.block);
+      continue;
+    }
+    const Statement& statement = changes_.current_->statement;
+    for (std::size_t i = 0; i < row_.size(); ++i) {
+      // Further fields are for the originals of values that do not fit.
+      const std::size_t field = statement.parameters()[i].field;
+      const bool is_null = field >= cells_.size() || cells_[field].kind == blocks::CellKind::kNull;
+      row_[i].kind = is_null ? Cell::Kind::kNull : Cell::Kind::kText;
+      if (!is_null) row_[i].text = cells_[field].text;
+    }
+    changes_.writer_.write(statement, row_, /*may_copy=*/true, /*needs_row=*/false);
+  }
+  return true;
+}
+
+void BlockWriter::plan(const blocks::Block& block) {
+  const Statement& statement = changes_.current_->statement;
+  if (planned_sql_ == statement.sql()) return;
+  planned_sql_ = statement.sql();
+  row_.resize(statement.parameters().size());
+  rules_.assign(block.columns().size(), {});
+  for (const Statement::Parameter& parameter : statement.parameters()) {
+    if (parameter.field >= rules_.size()) continue;
+    const std::string_view text = block.columns()[parameter.field].text;
+    CellRule& rule = rules_[parameter.field];
+    rule.is_sent = true;
+    rule.kind = parameter.kind;
+    rule.quotes_strings = parameter.kind == TypeKind::kJson && !statement.fields_are_text();
+    rule.may_have_nul = CellRule::has_nul(text);
+    const Column& column = *changes_.current_->table->column(parameter.column);
+    const bool is_database_bytes = column.storage.kind == TypeKind::kBinary && statement.fields_are_text();
+    if (config_.mode != Mode::kCdc && config_.fits_values() && column.chosen && !is_database_bytes) rule.storage = column.storage;
+    if (options_.change.described == nullptr || config_.allow_rounding) continue;
+    rule.forbids_time = std::ranges::count(statement.date_values(), parameter.field) > 0;
+    for (const auto& [field, scale] : statement.scaled_values()) {
+      if (field == parameter.field) rule.scale = scale;
+    }
+  }
+}
+
+void BlockWriter::write_converted(const RowChange& first, const blocks::Template& shape) {
+  // The row has the same depth as in its record.
+  const bool is_nested = !shape.payload.front().text.empty();
+  json_ = is_nested ? "[" : "";
+  for (std::size_t i = 0; i < cells_.size(); ++i) {
+    append_json_string(shape.columns[i], json_ += i == 0 ? '{' : ',');
+    json_ += ':';
+    if (cells_[i].kind == blocks::CellKind::kQuoted) {
+      append_json_string(cells_[i].text, json_);
+    } else {
+      json_ += cells_[i].kind == blocks::CellKind::kNull ? "null" : cells_[i].text;
+    }
+  }
+  const JsonValue root = document_.parse(json_ += is_nested ? "}]" : "}");
+  change_ = first;
+  std::size_t count = 0;
+  bool is_intact = !is_nested || ++root.begin() == root.end();
+  for (const JsonValue value : is_nested ? *root.begin() : root) {
+    is_intact = is_intact && count < cells_.size() && value.key() == shape.columns[count];
+    if (is_intact) change_.values[count++].value = value;
+  }
+  if (!is_intact || count != cells_.size()) reject_record("a cell of a row block is not one JSON value");
+  for (Field& key : change_.match) {
+    if (const auto value = std::ranges::find(change_.values, key.name, &Field::name); value != change_.values.end()) key = *value;
+  }
+  changes_.write(change_, options_.change);
+}
+
+}  // namespace sluice::postgres

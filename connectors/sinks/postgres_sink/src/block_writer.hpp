@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include <sluice/blocks/batch.hpp>
+
+#include "cell_rule.hpp"
+#include "change_writer.hpp"
+
+namespace sluice::postgres {
+
+// Writes the rows of one block. Cells that need no conversion go straight into COPY. Any other row becomes a change for the ChangeWriter,
+// which continues the same COPY.
+class BlockWriter {
+ public:
+  struct Options {
+    ChangeWriter::Options change = {};
+    bool widens_for_values = false;  // each row may widen a column whose type the sink has chosen
+  };
+
+  BlockWriter(ChangeWriter& changes, const SinkConfig& config, const Options& options);
+
+  // `first` is the change of the first row, which must be new. Returns false if only that row was written.
+  // The server's errors can surface in a later write or in finish.
+  [[nodiscard]] bool write(const RowChange& first, const BlockRows& rows);
+
+ private:
+  // Derives the rules from the statement of the last change.
+  void plan(const blocks::Block& block);
+  void write_converted(const RowChange& first, const blocks::Template& shape);
+
+  ChangeWriter& changes_;
+  const SinkConfig& config_;
+  Options options_;
+  std::string planned_sql_;
+  std::vector<CellRule> rules_;  // for each column of the block
+  std::vector<blocks::Cell> cells_;
+  Tuple row_;
+  RowChange change_;
+  std::string json_;
+  JsonDocument document_;
+};
+
+}  // namespace sluice::postgres

@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include <sluice/blocks/block.hpp>
+#include <sluice/values/storage.hpp>
+
+namespace sluice::postgres {
+
+// Recognizes the cells of a column that ChangeWriter would neither convert, reject nor warn about. In doubt, a cell does not pass.
+struct CellRule {
+  bool is_sent = false;              // the table takes the column, so the server validates its encoding
+  TypeKind kind = TypeKind::kOther;  // see kind_of
+  bool quotes_strings = false;       // a string is stored as a JSON string
+  bool may_have_nul = false;
+  bool forbids_time = false;
+  std::optional<int> scale = {};                // more fraction digits are rejected
+  std::optional<values::Storage> storage = {};  // sql::RowFitter fits the values to it
+
+  [[nodiscard]] bool passes(const blocks::Cell& cell) const;
+  // Also true for a NUL character that is escaped as in JSON.
+  [[nodiscard]] static bool has_nul(std::string_view text);
+};
+
+}  // namespace sluice::postgres

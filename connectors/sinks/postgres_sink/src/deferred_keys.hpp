@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <map>
+#include <string>
+
+#include "connectors/lib/postgres/connection.hpp"
+#include "connectors/lib/sql/mirror/mirror_target.hpp"
+
+namespace sluice::postgres {
+
+// Carries out Target::defer_key and Target::restore_key. Table names are quoted. The functions run in a transaction on an idle connection.
+class DeferredKeys {
+ public:
+  DeferredKeys(Connection& sql, const Context& context) : sql_(sql), context_(context) {}
+
+  // Returns false if the table is in use, or if something needs its key.
+  [[nodiscard]] bool drop(const std::string& table);
+  void build(const std::string& table, const sql::TrackedTable& tracked, bool discards_rows);
+
+ private:
+  struct Failure {
+    std::string text;
+    std::string hint;
+    std::uint64_t retry_ns = 0;
+  };
+
+  [[nodiscard]] std::string key_list(const std::string& table, const sql::TrackedTable& tracked);
+  void add_key(const std::string& table, const std::string& key);
+  // Ignores the setting `timeout`.
+  void run_unlimited(const std::string& statement);
+
+  Connection& sql_;
+  const Context& context_;
+  std::map<std::string, Failure> failures_;
+};
+
+}  // namespace sluice::postgres
