@@ -47,7 +47,7 @@ std::string_view cut(std::string_view text) {
 // Logs, wakes and retries go to the daemon. A log message that the daemon does not take at once is lost; nothing else is.
 class EventServices final : public plugin::HostServices {
  public:
-  explicit EventServices(std::int32_t level_min) : level_min_(level_min) {}
+  EventServices(std::int32_t level_min, bool is_sink) : is_sink_(is_sink), level_min_(level_min) {}
 
   bool log_enabled(plugin::LogLevel level) override { return static_cast<std::int32_t>(level) >= level_min_; }
   void log(plugin::LogLevel level, std::string_view file, std::uint32_t line, std::string_view message) override {
@@ -60,7 +60,11 @@ class EventServices final : public plugin::HostServices {
     out.put_sized(cut(message));
     send_event(event, MSG_DONTWAIT);
   }
-  void wake() override { send_event({static_cast<std::byte>(ChildEvent::kWake)}, 0); }
+  void wake() override {
+    // A sink has nothing to poll, so its wake shows that a long call is alive.
+    if (is_sink_) send_event({static_cast<std::byte>(ChildEvent::kProgress)}, 0);
+    send_event({static_cast<std::byte>(ChildEvent::kWake)}, 0);
+  }
   void retrying(std::uint32_t attempt, std::chrono::milliseconds wait, const plugin::Outcome& error) override {
     ByteVector event;
     ByteWriter out(event);
@@ -72,6 +76,7 @@ class EventServices final : public plugin::HostServices {
   }
 
  private:
+  bool is_sink_;
   std::int32_t level_min_;
 };
 
@@ -227,7 +232,7 @@ class Server {
     }
     host_.emplace(plugin::HostTable::Options{.connector_key = std::string(key.ptr, key.len),
                                              .secrets = {},
-                                             .services = std::make_shared<EventServices>(level),
+                                             .services = std::make_shared<EventServices>(level, is_sink != 0),
                                              .job = job_services(offers)});
     host_->conditions().observe(&send_condition);
     host_->tables().observe(&send_table);

@@ -114,6 +114,7 @@ void DeferredKeys::run_unlimited(const std::string& statement) {
   Rows last;
   while (PQstatus(sql_.get()) != CONNECTION_BAD) {
     while (PQisBusy(sql_.get()) != 0) {
+      context_.wake();  // restarts `process.call_timeout`
       if (sql_.wait(POLLIN)) sql_.require(PQconsumeInput(sql_.get()) == 1);
     }
     Rows result = sql_.next_result();

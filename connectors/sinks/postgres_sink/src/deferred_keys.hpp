@@ -27,7 +27,7 @@ class DeferredKeys {
 
   [[nodiscard]] std::string key_list(const std::string& table, const sql::TrackedTable& tracked);
   void add_key(const std::string& table, const std::string& key);
-  // Ignores the setting `timeout`.
+  // Ignores the configured timeouts. The connection's watch still detects a lost server.
   void run_unlimited(const std::string& statement);
 
   Connection& sql_;
