@@ -142,7 +142,7 @@ class KeyBuild(MirrorCase):
     def test_a_copy_that_was_killed_during_the_build_ends_with_its_key(self):
         job = self.job(items(5000))
         job.target(MOOD + GATE)
-        command = [job.daemon.program, "copy", job.source.uri(), job.target.uri(), "--work-dir", job.daemon.root / "copy"]
+        command = ["env", f"XDG_STATE_HOME={job.daemon.root}", job.daemon.program, "copy", job.source.uri(), job.target.uri()]
         with subprocess.Popen(command) as copy:
             try:
                 wait_for(lambda: job.target(BUILDING), "the build", 120)

@@ -107,9 +107,11 @@ TEST(SinkBlocks, LeaveTheSameTableAsRecords) {
   std::mt19937_64 random(seed);
   for (const BlockColumn& column : block_columns()) {
     for (const bool is_owners : {false, true}) {
-      const Client db = fresh_database(is_owners ? fmt::format("CREATE TABLE a (id int, v {}); CREATE TABLE b (LIKE a)", column.owners_type) : "");
+      const Client db =
+          fresh_database(is_owners ? fmt::format("CREATE TABLE a (id int, v {}); CREATE TABLE b (LIKE a)", column.owners_type) : "");
       const std::uint64_t choice = random();
-      const auto members = fmt::format(R"("create_tables": true, "native_types": {}, "replace_nul": {})", (choice & 3) != 0, (choice & 4) != 0);
+      const auto members =
+          fmt::format(R"("create_tables": true, "native_types": {}, "replace_nul": {})", (choice & 3) != 0, (choice & 4) != 0);
       const bool is_described = (choice & 56) != 0;
       SCOPED_TRACE(fmt::format("{}, owner's: {}, described: {}, {}", column.described, is_owners, is_described, members));
       blocks::Template shape{.payload = {Piece::row(2)}};
@@ -139,7 +141,8 @@ class FirstCopy : public ::testing::Test {
     event("t", "null", "begin 0 0");
   }
   void event(std::string_view op, std::string_view after, const std::string& marker = "") {
-    testing::TestRecord record{.payload = fmt::format(R"({{"after":{}{}{}}},"op":"{}"}})", after, kSource, ++index_, op), .headers = headers()};
+    testing::TestRecord record{.payload = fmt::format(R"({{"after":{}{}{}}},"op":"{}"}})", after, kSource, ++index_, op),
+                               .headers = headers()};
     if (marker.empty()) record.key = R"({"id":1})";
     if (!marker.empty()) record.headers.emplace_back(cdc::kMarkerHeader, marker);
     mirror_->write(record);
@@ -174,8 +177,16 @@ class FirstCopy : public ::testing::Test {
   static constexpr std::string_view kSource = R"(,"source":{"schema":"public","table":"t","commit_lsn":9,"index":)";
 
   [[nodiscard]] std::vector<std::pair<std::string, std::string>> headers() const {
-    const cdc::TableInfo info{.connector = "source", .origin = "1/shop", .id = "7", .schema = "public", .name = "t", .version = version_,
-                              .phase = cdc::Phase::kSnapshot, .column_ids = {1, 2}, .has_column_ids = true, .marks_ends = true};
+    const cdc::TableInfo info{.connector = "source",
+                              .origin = "1/shop",
+                              .id = "7",
+                              .schema = "public",
+                              .name = "t",
+                              .version = version_,
+                              .phase = cdc::Phase::kSnapshot,
+                              .has_column_ids = true,
+                              .column_ids = {1, 2},
+                              .marks_ends = true};
     return {{"postgres.columns", R"({"id":[23,-1,1],"v":[25,-1,0]})"}, {"postgres.generation", "a"}, {"sluice.table", info.encode()}};
   }
 
@@ -231,8 +242,9 @@ TEST_F(FirstCopy, ATableThatIsGoneGetsItsKeyUnderTheOwnersColumnName) {
 }
 
 TEST_F(FirstCopy, KeepsAKeyThatTheOwnerHasMadeOrUses) {
-  for (const char* const sql : {"DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, v text)", "ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id)",
-                                "CREATE VIEW grouped AS SELECT * FROM t GROUP BY id", "CREATE PUBLICATION p FOR TABLE t"}) {
+  for (const char* const sql :
+       {"DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, v text)", "ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id)",
+        "CREATE VIEW grouped AS SELECT * FROM t GROUP BY id", "CREATE PUBLICATION p FOR TABLE t"}) {
     begin();
     db()(sql);
     const Lines before = key();

@@ -42,12 +42,16 @@ bool is_plain_snapshot_row(const RowChange& change) {
   return change.is_snapshot_row && !change.changes_key && !change.is_partial;
 }
 
+// Engine::takes_block has found the counter.
+std::uint64_t index_of_row(const BlockRows& rows, std::uint64_t row) {
+  const auto counter = std::ranges::find(rows.block.shape().payload, blocks::Piece::Kind::kCounter, &blocks::Piece::kind);
+  return counter->number + ((rows.first + row) * counter->step);
+}
+
 // Whether the decisions about the block's first row hold for its other rows.
 bool represents_block(const RowChange& first, const BlockRows& rows) {
-  const blocks::Pattern& payload = rows.block.shape().payload;
-  const std::uint64_t index = std::ranges::find(payload, blocks::Piece::Kind::kCounter, &blocks::Piece::kind)->number + rows.first;
   return is_plain_snapshot_row(first) && !first.needs_value_check && !first.source_columns.empty() && first.position &&
-         index + rows.count <= INT64_MAX && first.position->index == static_cast<std::int64_t>(index) &&
+         index_of_row(rows, rows.count) <= INT64_MAX && first.position->index == static_cast<std::int64_t>(index_of_row(rows, 0)) &&
          std::ranges::equal(first.values, rows.block.shape().columns, {}, &Field::name, [](std::string_view name) { return name; });
 }
 
@@ -261,7 +265,7 @@ void TableMirror::write_block(TrackedTable& table, RowChange& first, OfferedBloc
   }
   address_to_target(table, first);
   ChangePosition last = *first.position;
-  last.index += block.rows->count - 1;
+  last.index = static_cast<std::int64_t>(index_of_row(*block.rows, block.rows->count - 1));
   if (target_.write_block(table.target, first, *block.rows, {.staging = staging, .optimistic = true})) block.last_written = last;
 }
 
