@@ -11,8 +11,6 @@
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/times.hpp>
 
-#include "usual_text.hpp"
-
 namespace sluice::postgres {
 namespace {
 
@@ -63,12 +61,6 @@ bool has_clock_seconds(std::string_view clock) {
 
 bool append_binary_moment(std::uint32_t type, std::string_view text, std::string& out) {
   constexpr std::int64_t kOffsetSecondsMax = std::int64_t{15} * 3600;
-  constexpr std::int64_t kDayMicroseconds = values::kDaySeconds * 1'000'000;
-  if (const auto usual = parse_usual_moment(text)) {
-    const std::int64_t us = usual->microseconds - (kDaysTo2000 * kDayMicroseconds);
-    type == oid::kDate ? append_big_endian(us / kDayMicroseconds, 4, out) : append_big_endian(us, 8, out);
-    return type == oid::kDate ? !usual->has_clock : type == oid::kTimestampTz || !usual->is_shifted;
-  }
   if (text.size() < 10 || text[4] != '-' || text.starts_with("0000") || text.ends_with('C')) return false;
   if (type == oid::kDate) {
     const auto days = values::parse_date(text);
@@ -82,7 +74,7 @@ bool append_binary_moment(std::uint32_t type, std::string_view text, std::string
     if (has_seconds || std::abs(*moment->offset) > (type == oid::kTimestampTz ? kOffsetSecondsMax : 0)) return false;
   }
   const auto us = static_cast<std::int64_t>(moment->nanoseconds / 1000);
-  append_big_endian(us - (kDaysTo2000 * kDayMicroseconds), 8, out);
+  append_big_endian(us - (kDaysTo2000 * values::kDaySeconds * 1'000'000), 8, out);
   return values::Int128{us} * 1000 == moment->nanoseconds;
 }
 

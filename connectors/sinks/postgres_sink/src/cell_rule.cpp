@@ -1,14 +1,47 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cell_rule.hpp"
 
+#include <sluice/change/postgres_oids.hpp>
 #include <sluice/utf8.hpp>
 #include <sluice/values/bytes.hpp>
-#include <sluice/values/times.hpp>
+#include <sluice/values/numbers.hpp>
 
-#include "usual_text.hpp"
+#include "binary_format.hpp"
+#include "connectors/lib/sql/text.hpp"
 
 namespace sluice::postgres {
 namespace {
+
+// The digits on each side of the point. False unless the text is a JSON number without an exponent.
+struct UsualNumber {
+  int whole = 0;
+  int fraction = 0;
+
+  explicit operator bool() const { return whole > 0; }
+};
+
+const char* after_digits(const char* at, const char* end) {
+  while (at != end && *at >= '0' && *at <= '9') ++at;
+  return at;
+}
+
+UsualNumber measure_usual_number(std::string_view text) {
+  const char* const end = text.data() + text.size();
+  const char* const start = text.data() + (text.starts_with('-') ? 1 : 0);
+  const char* const point = after_digits(start, end);
+  const auto whole = static_cast<int>(point - start);
+  if (whole > 1 && *start == '0') return {};
+  if (point == end) return {.whole = whole};
+  if (*point != '.' || point + 1 == end || after_digits(point + 1, end) != end) return {};
+  return {.whole = whole, .fraction = static_cast<int>(end - point - 1)};
+}
+
+// A time has a binary form only if the server reads it as the fitter does.
+bool is_exact_time(std::uint32_t type, std::string_view text, int scale) {
+  constexpr int kBinaryScale = 6;
+  std::string unused;
+  return append_binary_value({.base = type}, text, unused) && (scale >= kBinaryScale || sql::fraction_digits(text) <= scale);
+}
 
 bool is_json_bool(std::string_view text) {
   return text == "true" || text == "false";
@@ -41,14 +74,13 @@ bool fits_unchanged(std::string_view text, UsualNumber number, const values::Sto
     case kUuid:
       return values::is_uuid(text);
     case kTime:
-      return text.size() >= 8 && text.size() <= 15 && text[5] == ':' && values::parse_time(text, storage.scale);
+      return is_exact_time(oid::kTime, text, storage.scale);
     case kDate:
+      return is_exact_time(oid::kDate, text, storage.scale);
     case kTimestamp:
-    case kTimestampTz: {
-      const auto moment = parse_usual_moment(text);
-      if (!moment || storage.kind == kDate) return moment && !moment->has_clock;
-      return moment->fraction <= storage.scale && (storage.kind == kTimestampTz || !moment->is_shifted);
-    }
+      return is_exact_time(oid::kTimestamp, text, storage.scale);
+    case kTimestampTz:
+      return is_exact_time(oid::kTimestampTz, text, storage.scale);
     default:
       return false;
   }
@@ -56,8 +88,7 @@ bool fits_unchanged(std::string_view text, UsualNumber number, const values::Sto
 
 bool is_within_scale(std::string_view text, UsualNumber number, int scale) {
   if (number) return number.fraction <= scale;
-  const auto moment = parse_usual_moment(text);
-  return moment ? moment->fraction <= scale : scale >= 0 && scale <= 6 && values::parse_time(text, scale);
+  return !values::split_number(text, values::NumberSyntax::kSql) && sql::fraction_digits(text) <= scale;
 }
 
 }  // namespace
