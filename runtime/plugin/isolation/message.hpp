@@ -45,7 +45,8 @@ enum class CallKind : std::uint32_t {
   kHasSplits,
   kListSplits,
   kAssignSplit,
-  kAction
+  kAction,
+  kWriteBlocks
 };
 // "write", as texts name it.
 [[nodiscard]] std::string_view name_of(CallKind kind);
@@ -93,6 +94,10 @@ inline constexpr std::uint8_t kOffersOneOff = 2;
 inline constexpr std::uint8_t kOffersSecretState = 4;
 inline constexpr std::uint8_t kOffersTopicCopy = 8;
 inline constexpr std::uint8_t kOffersRejection = 16;  // a poll's list may contain kRecordFailed
+inline constexpr std::uint8_t kOffersBlocks = 32;     // a sink may respond to kOpen with kTakesBlocks
+
+// An optional result. The trailer that follows cannot start with this byte.
+inline constexpr std::uint8_t kTakesBlocks = 2;
 
 void put_text(ByteWriter& out, sluice_text text);
 void put_bytes(ByteWriter& out, sluice_bytes bytes);

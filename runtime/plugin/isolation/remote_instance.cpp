@@ -34,7 +34,7 @@ std::unique_ptr<PluginProcess> RemoteInstance::create(const RemoteOptions& optio
   out.put(static_cast<std::uint8_t>(offers(SLUICE_EXTENSION_LASTING_CONDITIONS, kOffersLasting) |
                                     offers(SLUICE_EXTENSION_ONE_OFF, kOffersOneOff) |
                                     offers(SLUICE_EXTENSION_SECRET_STATE, kOffersSecretState) |
-                                    offers(SLUICE_EXTENSION_TOPIC_COPY, kOffersTopicCopy) | kOffersRejection));
+                                    offers(SLUICE_EXTENSION_TOPIC_COPY, kOffersTopicCopy) | kOffersRejection | kOffersBlocks));
   const sluice_call call{.struct_size = sizeof(sluice_call), .attempt = 1, .deadline_ns = SLUICE_NO_DEADLINE};
   if (instance.run(CallKind::kCreate, call, failure) != SLUICE_OK) return nullptr;
   return std::move(instance.process_);

@@ -1,5 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 // No function here throws: what could, is memory, and the daemon ends without it anyway.
+#include <span>
+
+#include <sluice/abi/blocks.h>
+
 #include "runtime/plugin/isolation/remote_instance.hpp"
 
 namespace sluice::isolation {
@@ -15,7 +19,13 @@ struct RemoteSink {
     RemoteInstance& instance = of(self).instance;
     ByteWriter out = instance.begin();
     put_text(out, config);
-    return instance.run(CallKind::kOpen, *call, failure);
+    const auto read = [&](ByteReader& in) {
+      ByteReader rest = in;
+      of(self).wants_blocks = rest.get<std::uint8_t>().value_or(0) == kTakesBlocks;
+      if (of(self).wants_blocks) in = rest;
+      return true;
+    };
+    return instance.run(CallKind::kOpen, *call, read, RemoteInstance::fail_to(failure));
   }
 
   static void put_parts(ByteWriter& out, const sluice_assignment* const* parts, std::uint32_t count) {
@@ -78,19 +88,29 @@ struct RemoteSink {
     return false;
   }
   static sluice_status write(void* self, const sluice_call* call, const sluice_batch* batch, sluice_write_result* result) noexcept {
+    return write_batch(self, call, batch, nullptr, result, nullptr);
+  }
+  static std::int32_t takes_blocks(void* self) noexcept { return of(self).wants_blocks ? 1 : 0; }
+  // `ranges` and `declined_rows` are null unless the batch holds blocks.
+  static sluice_status write_batch(void* self, const sluice_call* call, const sluice_batch* batch, const sluice_row_range* ranges,
+                                   sluice_write_result* result, std::uint32_t* declined_rows) noexcept {
     RemoteInstance& instance = of(self).instance;
     ByteWriter out = instance.begin();
     put_batch(out, *batch);
     out.put(result->durable_next);
+    for (const sluice_row_range& range : std::span(ranges, ranges == nullptr ? 0 : batch->record_count)) {
+      out.put(range.first);
+      out.put(range.count);
+    }
     const auto record_failed = [&](std::uint32_t index, const sluice_outcome& outcome) {
       result->record_failed(result->host_data, index, &outcome);
       return true;
     };
     const auto read = [&](ByteReader& in) {
-      return replay_reports(in, *result, record_failed) && get(in, result->accepted_next) && get(in, result->durable_next);
+      return replay_reports(in, *result, record_failed) && get(in, result->accepted_next) && get(in, result->durable_next) && (declined_rows == nullptr || get(in, *declined_rows));
     };
     const auto fail = [&](const sluice_outcome& outcome) { result->call_failed(result->host_data, &outcome); };
-    return instance.run(CallKind::kWrite, *call, read, fail);
+    return instance.run(ranges == nullptr ? CallKind::kWrite : CallKind::kWriteBlocks, *call, read, fail);
   }
   static sluice_status flush(void* self, const sluice_call* call, const sluice_flush_result* result) noexcept {
     RemoteInstance& instance = of(self).instance;
@@ -108,11 +128,14 @@ struct RemoteSink {
   static void destroy(void* self) noexcept { delete &of(self); }
   static void cancel(void* self) noexcept { of(self).instance.cancel(); }
   static const void* get_extension(void*, const char* id) noexcept {
+    static constexpr sluice_sink_blocks kBlocks{sizeof(sluice_sink_blocks), 0, &takes_blocks, &write_batch};
+    if (std::string_view(id) == SLUICE_EXTENSION_BLOCKS) return &kBlocks;
     return std::string_view(id) == SLUICE_EXTENSION_ACTIONS ? &RemoteInstance::kActions<RemoteSink> : nullptr;
   }
 
   RemoteInstance instance;
   sluice_sink table{};
+  bool wants_blocks = false;
 };
 
 }  // namespace

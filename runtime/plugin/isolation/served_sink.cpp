@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <vector>
 
+#include <sluice/abi/blocks.h>
+
 #include "runtime/plugin/complete_table.hpp"
 #include "runtime/plugin/isolation/served.hpp"
 
@@ -34,7 +36,7 @@ struct Reports {
 
 class ServedSink final : public Served {
  public:
-  explicit ServedSink(const sluice_sink& sink) : sink_(sink) {}
+  ServedSink(const sluice_sink& sink, const sluice_sink_blocks* blocks) : sink_(sink), blocks_(blocks) {}
   ~ServedSink() override { sink_.destroy(sink_.self); }
 
   std::int32_t call(CallKind kind, const sluice_call& call, ByteReader& in, ByteWriter& out, plugin::OutcomeSlot& outcome) override {
@@ -42,12 +44,16 @@ class ServedSink final : public Served {
       case CallKind::kOpen: {
         sluice_text config{};
         if (!get(in, config)) return kUnreadable;
-        return sink_.open(sink_.self, &call, config, outcome.writer());
+        const std::int32_t status = sink_.open(sink_.self, &call, config, outcome.writer());
+        if (status == SLUICE_OK && blocks_ != nullptr && blocks_->takes_blocks(sink_.self) != 0) out.put(kTakesBlocks);
+        return status;
       }
       case CallKind::kAssign:
         return assign(call, in, out, outcome);
       case CallKind::kWrite:
-        return write(call, in, out);
+        return write(call, /*has_blocks=*/false, in, out);
+      case CallKind::kWriteBlocks:
+        return blocks_ == nullptr ? kUnreadable : write(call, /*has_blocks=*/true, in, out);
       case CallKind::kFlush:
         return flush(call, out);
       case CallKind::kRevoke:
@@ -85,20 +91,26 @@ class ServedSink final : public Served {
     for (const std::uint64_t next : resume_next) out.put(next);
     return status;
   }
-  std::int32_t write(const sluice_call& call, ByteReader& in, ByteWriter& out) {
+  std::int32_t write(const sluice_call& call, bool has_blocks, ByteReader& in, ByteWriter& out) {
     Reports reports{out};
     sluice_write_result result{};
     if (!batch_.read(in) || batch_.abi().record_count == 0 || !get(in, result.durable_next)) return kUnreadable;
+    std::vector<sluice_row_range> ranges(has_blocks ? batch_.abi().record_count : 0);
+    for (sluice_row_range& range : ranges) {
+      if (!get(in, range.first) || !get(in, range.count)) return kUnreadable;
+    }
     result.struct_size = sizeof result;
     result.accepted_next = batch_.abi().records[0].offset;
     result.host_data = &reports;
     result.record_failed = &Reports::record_failed;
     result.call_failed = &Reports::call_failed;
     result.durable = &Reports::durable;
-    const std::int32_t status = sink_.write(sink_.self, &call, &batch_.abi(), &result);
+    std::uint32_t declined_rows = UINT32_MAX;
+    const std::int32_t status = has_blocks ? blocks_->write_blocks(sink_.self, &call, &batch_.abi(), ranges.data(), &result, &declined_rows) : sink_.write(sink_.self, &call, &batch_.abi(), &result);
     reports.end();
     out.put(result.accepted_next);
     out.put(result.durable_next);
+    if (has_blocks) out.put(declined_rows);
     return status;
   }
   std::int32_t flush(const sluice_call& call, ByteWriter& out) {
@@ -114,6 +126,7 @@ class ServedSink final : public Served {
   }
 
   sluice_sink sink_;
+  const sluice_sink_blocks* blocks_;  // null if the plugin or the daemon lacks the extension
   std::vector<sluice_assignment> parts_;
   std::vector<const sluice_assignment*> pointers_;
   ReadBatch batch_;
@@ -121,7 +134,7 @@ class ServedSink final : public Served {
 
 }  // namespace
 
-std::unique_ptr<Served> serve_sink(const sluice_connector_factory& factory, std::uint32_t index, const sluice_host* host,
+std::unique_ptr<Served> serve_sink(const sluice_connector_factory& factory, std::uint32_t index, const sluice_host* host, bool offers_blocks,
                                    plugin::OutcomeSlot& failure) {
   const sluice_sink* sink = factory.create_sink(index, host, failure.writer());
   if (sink == nullptr) return nullptr;
@@ -129,7 +142,13 @@ std::unique_ptr<Served> serve_sink(const sluice_connector_factory& factory, std:
     failure.outcome() = plugin::contract_violation("create_sink returned a table that is too short or lacks a function");
     return nullptr;
   }
-  return std::make_unique<ServedSink>(*sink);
+  const auto* const blocks = offers_blocks ? static_cast<const sluice_sink_blocks*>(sink->get_extension(sink->self, SLUICE_EXTENSION_BLOCKS)) : nullptr;
+  auto served = std::make_unique<ServedSink>(*sink, blocks);
+  if (blocks != nullptr && (blocks->struct_size < sizeof *blocks || blocks->takes_blocks == nullptr || blocks->write_blocks == nullptr)) {
+    failure.outcome() = plugin::contract_violation("the sink's table for " SLUICE_EXTENSION_BLOCKS " is too short or lacks a function");
+    return nullptr;
+  }
+  return served;
 }
 
 }  // namespace sluice::isolation

@@ -2,6 +2,7 @@
 """Write Sluice sources and sinks in Python. The reference is docs/reference/python.md."""
 import typing
 
+from .blocks import BlockBatch, BlockResult, BlockRows
 from .chunking import ChunkedSink
 from .codes import Code, CodeKind
 from .connector import Action, Sink, Source
@@ -39,4 +40,5 @@ __all__ = [
     "Sink", "SinkRecord", "Size", "SluiceError", "Source", "SourceWriter", "TransientError", "WriteResult", "check_connectivity", "from_json", "retry",
     "setting", "to_json",
     "ChildRequest", "PageRequest", "PageTokenExpired", "QueueSource", "fetch_numbered", "next_link", "page_url", "resolve_link",
+    "BlockBatch", "BlockResult", "BlockRows",
 ]

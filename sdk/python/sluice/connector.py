@@ -7,6 +7,7 @@ import typing
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar, Generic, TypeVar
 
+from .blocks import BlockBatch, BlockResult
 from .context import Context
 from .errors import FatalError
 from .records import Assignment, Batch
@@ -113,6 +114,13 @@ class Sink(Connector[S]):
     @abc.abstractmethod
     def write(self, batch: Batch, result: WriteResult) -> None:
         """Makes one attempt. A raised record error applies to the first record that is not accepted yet."""
+
+    def takes_blocks(self) -> bool:
+        """Asked after `open`. If it is true, the rows that the log holds as blocks go to `write_blocks` first."""
+        return False
+
+    def write_blocks(self, batch: BlockBatch, result: BlockResult) -> None:
+        """The rows that it does not accept come to `write` as records, also after a raised record error."""
 
     def flush(self) -> None:
         """Makes every accepted record durable. A sink that calls `accept_until` or `accept_all` must override it."""

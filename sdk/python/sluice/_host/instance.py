@@ -4,6 +4,7 @@ import contextlib
 from collections.abc import Mapping, Sequence
 from typing import Any, TypeVar
 
+from ..blocks import BlockBatch, BlockResult
 from ..connector import Connector, Sink, Source
 from ..context import Context
 from ..errors import FatalError, SluiceError
@@ -68,3 +69,15 @@ def write(sink: Sink[Any], batch: Batch, result: WriteResult) -> None:
     if is_buffered and not result.durable_elsewhere and type(sink).flush is Sink.flush:
         raise FatalError("plugin.contract", "write accepted records, but the sink has no flush that makes them durable",
                          hint="override flush, or call result.deliver_all() once the records are durable")
+
+
+def write_blocks(sink: Sink[Any], batch: BlockBatch, result: BlockResult) -> None:
+    """Calls `write_blocks`. A raised record error declines the remaining rows."""
+    try:
+        sink.write_blocks(batch, result)
+    except SluiceError as error:
+        if error.scope != "record":
+            raise
+    if result.accepted_next > max(result.durable_next, batch.blocks[0].offset) and type(sink).flush is Sink.flush:
+        raise FatalError("plugin.contract", "write_blocks accepted rows, but the sink has no flush that makes them durable",
+                         hint="override flush, or call result.deliver_until() once the rows are durable")

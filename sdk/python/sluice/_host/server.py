@@ -12,7 +12,8 @@ import threading
 from pathlib import Path
 from typing import Any
 
-from ..connector import Source
+from ..blocks import BlockBatch, BlockResult, BlockRows
+from ..connector import Sink, Source
 from ..errors import LIBRARY_ERROR, CancelledError, FatalError, SluiceError, classify
 from ..exact_json import from_json, to_json
 from ..queues import QueueSource
@@ -28,11 +29,12 @@ _NO_DEADLINE = 2**64 - 1
 _OK, _FAILED = 0, 1
 _OUT_OF_MEMORY_EXIT = 71
 _CANCEL_EVENT, _RESPONSE_EVENT = 1, 2
-_OFFERS_LASTING, _OFFERS_ONE_OFF, _OFFERS_SECRET_STATE, _OFFERS_REJECTION = 1, 2, 4, 16
+_OFFERS_LASTING, _OFFERS_ONE_OFF, _OFFERS_SECRET_STATE, _OFFERS_REJECTION, _OFFERS_BLOCKS = 1, 2, 4, 16, 32
+_TAKES_BLOCKS = b"\2"
 _EVENT_BYTES_MAX = 64 << 10
 _NO_POLL = bytes(7)  # no records, no state and no result
 _CALLS = {1: "create", 2: "open", 3: "close", 4: "assign", 5: "write", 6: "flush", 7: "revoke", 8: "migrate_state", 9: "poll", 10: "on_result", 11: "pause",
-          12: "resume", 13: "has_splits", 16: "action"}
+          12: "resume", 13: "has_splits", 16: "action", 17: "write_blocks"}
 # Cancellation interrupts only the calls that write nothing to the back end.
 _INTERRUPTIBLE = ("open", "poll")
 
@@ -51,7 +53,7 @@ class Server:
         self._class: ConnectorClass
         self._connector: Any = None
         self._limits = (0, 0)
-        self._can_reject = False
+        self._can_reject = self._can_take_blocks = False
         self._results = b""
         self._interruptible = False
 
@@ -115,6 +117,7 @@ class Server:
                                       self._requests if offers & _OFFERS_SECRET_STATE else None)
         self._context.is_one_off = bool(offers & _OFFERS_ONE_OFF)
         self._can_reject = bool(offers & _OFFERS_REJECTION)
+        self._can_take_blocks = bool(offers & _OFFERS_BLOCKS)
         self._class = Plugin(self._file).connectors[index]
 
     def _call_has_splits(self, _arguments: wire.Reader) -> None:
@@ -134,6 +137,8 @@ class Server:
         config = json.loads(arguments.sized())
         has_state = issubclass(self._class, Source) and arguments.numbers("BI")[0]
         self._connector = instance.open_connector(self._class, config, self._context, arguments.sized() if has_state else None)
+        if self._can_take_blocks and isinstance(self._connector, Sink) and self._connector.takes_blocks():
+            self._results = _TAKES_BLOCKS
 
     def _call_close(self, _arguments: wire.Reader) -> None:
         connector, self._connector = self._connector, None
@@ -179,6 +184,16 @@ class Server:
             reports = [struct.pack("<BI", 2, index) + wire.outcome(error, of_record=True) for index, error in result.failures]
             reports += [b"\4" + wire.assignment(owner) + struct.pack("<Q", offset) for owner, offset in result.durable_elsewhere]
             self._results = b"".join(reports) + struct.pack("<BQQ", 0, result.accepted_next, result.durable_next)
+
+    def _call_write_blocks(self, arguments: wire.Reader) -> None:
+        carriers, [durable_next] = arguments.batch(), arguments.numbers("Q")
+        batch = BlockBatch(carriers.partition, carriers.epoch, [BlockRows(carrier, *arguments.numbers("II")) for carrier in carriers])
+        result = BlockResult(batch, durable_next)
+        try:
+            self._context.raise_if_cancelled()
+            instance.write_blocks(self._connector, batch, result)
+        finally:
+            self._results = struct.pack("<BQQI", 0, result.accepted_next, result.durable_next, result.declined_rows)
 
     def _call_flush(self, _arguments: wire.Reader) -> None:
         self._results = b"\0"
