@@ -23,6 +23,7 @@ BUILDING = SESSIONS + "wait_event = 'PgSleep'"
 
 
 def items(count):
+    """The daemon may expand a block of fewer than 1000 rows into records."""
     return TABLE + f"""INSERT INTO items SELECT n, nullif(md5(n::text) || E'\\t"é', md5('7') || E'\\t"é'), n / 100.0, to_timestamp(n * 1000.001),
         jsonb_build_object('n', n), 'good', ARRAY[n, NULL], int4send(n) FROM generate_series(1, {count}) n"""
 
@@ -75,14 +76,14 @@ class FirstCopy(MirrorCase):
         self.assertEqual(job.target.key("items"), ["id"])
 
     def test_a_bad_row_holds_the_table(self):
-        job = self.first_copy(2000, snapshot_chunk_rows=500)
-        job.source("ALTER TYPE mood ADD VALUE 'new'", f"UPDATE items SET m = 'new' WHERE id = {random.Random(SEED).randint(1, 2000)}")
+        job = self.first_copy(4000, snapshot_chunk_rows=2000)
+        job.source("ALTER TYPE mood ADD VALUE 'new'", f"UPDATE items SET m = 'new' WHERE id = {random.Random(SEED).randint(1, 4000)}")
         job.follow(job.start().holds("items", "invalid input value for enum", "ADD VALUE"))
         self.ends_with_key(job)
 
     def test_every_row_goes_in_binary(self):
-        job = self.job(items(1000), target=TABLE + "ALTER TABLE items ADD command text DEFAULT current_query()").start()
-        job.wait(lambda: loaded(job) == 1000, "all rows")
+        job = self.job(items(3000), target=TABLE + "ALTER TABLE items ADD command text DEFAULT current_query()").start()
+        job.wait(lambda: loaded(job) == 3000, "all rows")
         self.assertEqual(job.target("SELECT id FROM items WHERE command NOT LIKE 'COPY%binary)'"), [])
 
     def kill_while_loading(self, job, chance, before_restart=lambda: None):
@@ -119,7 +120,7 @@ class FirstCopy(MirrorCase):
 
 class KeyBuild(MirrorCase):
     def test_outlasts_every_timeout(self):
-        job = self.job(items(500), mirror_protocol=2)
+        job = self.job(items(3000), mirror_protocol=2)
         job.target(MOOD + GATE + f"ALTER DATABASE {job.target.name} SET statement_timeout = '3s'")
         job.sink["timeout"] = "3s"
         job.sink_options = 'isolation = "process"\nprocess.call_timeout = "3s"'
@@ -131,7 +132,7 @@ class KeyBuild(MirrorCase):
         self.assertTrue(job.target(f"{SESSIONS} pid = {session}"))
 
     def test_a_duplicate_holds_the_table_until_it_is_deleted(self):
-        job = self.job(items(4000), mirror_protocol=2, snapshot_chunk_rows=500)
+        job = self.job(items(4000), mirror_protocol=2)
         job.target(MOOD + GATE.replace("WHILE", "IF current_query() LIKE '%DROP CONSTRAINT%' THEN INSERT INTO items VALUES (5, 'wrong'); END IF; WHILE"),
                    "DELETE FROM gate")
         job.start().holds("items", r"primary key.*\(id\)=\(5\) is duplicated", "Delete the wrong row")
