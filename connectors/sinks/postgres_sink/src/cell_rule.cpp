@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "cell_rule.hpp"
+
+#include <sluice/change/postgres_oids.hpp>
+#include <sluice/utf8.hpp>
+#include <sluice/values/bytes.hpp>
+#include <sluice/values/numbers.hpp>
+
+#include "binary_format.hpp"
+#include "connectors/lib/sql/text.hpp"
+
+namespace sluice::postgres {
+namespace {
+
+// The digits on each side of the point. False unless the text is a JSON number without an exponent.
+struct UsualNumber {
+  int whole = 0;
+  int fraction = 0;
+
+  explicit operator bool() const { return whole > 0; }
+};
+
+const char* after_digits(const char* at, const char* end) {
+  while (at != end && *at >= '0' && *at <= '9') ++at;
+  return at;
+}
+
+UsualNumber measure_usual_number(std::string_view text) {
+  const char* const end = text.data() + text.size();
+  const char* const start = text.data() + (text.starts_with('-') ? 1 : 0);
+  const char* const point = after_digits(start, end);
+  const auto whole = static_cast<int>(point - start);
+  if (whole > 1 && *start == '0') return {};
+  if (point == end) return {.whole = whole};
+  if (*point != '.' || point + 1 == end || after_digits(point + 1, end) != end) return {};
+  return {.whole = whole, .fraction = static_cast<int>(end - point - 1)};
+}
+
+// A time has a binary form only if the server reads it as the fitter does.
+bool is_exact_time(std::uint32_t type, std::string_view text, int scale) {
+  constexpr int kBinaryScale = 6;
+  std::string unused;
+  return append_binary_value({.base = type}, text, unused) && (scale >= kBinaryScale || sql::fraction_digits(text) <= scale);
+}
+
+bool is_json_bool(std::string_view text) {
+  return text == "true" || text == "false";
+}
+
+bool fits_unchanged(std::string_view text, UsualNumber number, const values::Storage& storage) {
+  using enum TypeKind;
+  constexpr int kOpenDigitsMax = 1000;
+  constexpr int kExactDoubleDigits = 15;
+  switch (storage.kind) {
+    case kBool:
+      return is_json_bool(text);
+    case kInt16:
+    case kInt32:
+    case kInt64: {
+      if (!number || number.fraction > 0) return false;
+      if (number.whole <= (storage.kind == kInt16 ? 4 : 9)) return true;
+      const auto value = values::parse_integer(text);
+      const std::int64_t limit = storage.kind == kInt16 ? INT16_MAX : storage.kind == kInt32 ? INT32_MAX : INT64_MAX;
+      return value && *value <= limit && *value >= -limit;
+    }
+    case kDecimal:
+      if (storage.precision == 0) return number && number.whole + number.fraction <= kOpenDigitsMax;
+      return number && number.whole <= storage.precision - storage.scale && number.fraction <= storage.scale;
+    case kFloat:
+      return number && values::parse_float(text);
+    case kDouble:
+      if (number && number.whole + number.fraction <= kExactDoubleDigits) return true;
+      return values::split_number(text, values::NumberSyntax::kJson) && values::parse_double(text);
+    case kUuid:
+      return values::is_uuid(text);
+    case kTime:
+      return is_exact_time(oid::kTime, text, storage.scale);
+    case kDate:
+      return is_exact_time(oid::kDate, text, storage.scale);
+    case kTimestamp:
+      return is_exact_time(oid::kTimestamp, text, storage.scale);
+    case kTimestampTz:
+      return is_exact_time(oid::kTimestampTz, text, storage.scale);
+    default:
+      return false;
+  }
+}
+
+bool is_within_scale(std::string_view text, UsualNumber number, int scale) {
+  if (number) return number.fraction <= scale;
+  return !values::split_number(text, values::NumberSyntax::kSql) && sql::fraction_digits(text) <= scale;
+}
+
+}  // namespace
+
+bool CellRule::has_nul(std::string_view text) {
+  return text.find('\0') != std::string_view::npos || text.find("\\u0000") != std::string_view::npos;
+}
+
+bool CellRule::passes(const blocks::Cell& cell) const {
+  if (cell.kind == blocks::CellKind::kNull) return true;
+  const std::string_view text = cell.text;
+  const bool is_bare = cell.kind == blocks::CellKind::kBare;
+  const UsualNumber number = is_bare || storage || scale ? measure_usual_number(text) : UsualNumber();
+  if (is_bare && !number && !is_json_bool(text) && !values::split_number(text, values::NumberSyntax::kJson)) return false;
+  if (!is_sent) return is_utf8(text);
+  if ((quotes_strings && !is_bare) || (may_have_nul && has_nul(text))) return false;
+  if (storage) return fits_unchanged(text, number, *storage);
+  if (kind == TypeKind::kBinary) return text.starts_with('\\');
+  if (kind == TypeKind::kTimestamp && text.starts_with("0000")) return false;
+  if (forbids_time && text.find(':') != std::string_view::npos) return false;
+  return !scale || is_within_scale(text, number, *scale);
+}
+
+}  // namespace sluice::postgres
