@@ -128,6 +128,13 @@ Result<void> judge_contents(std::string_view contents, std::string_view name) {
   return check_symbols(symbols, SLUICE_ABI_SANITIZER_TAG, name);
 }
 
+Result<std::optional<Outcome>> validate_loaded(LoadedPlugin& plugin, const TrialRequest& request) {
+  const auto index = plugin.find(request.is_sink, request.connector);
+  const TrialReport report{.failure = index ? plugin.validate(*index, request.config_json) : index.error()};
+  SLUICE_TRY(TrialReport masked, trial_from_json(trial_to_json(report), request.plugin, request.secrets));
+  return std::move(masked.failure);
+}
+
 }  // namespace
 
 struct PluginCatalog::Impl {
@@ -148,6 +155,12 @@ struct PluginCatalog::Impl {
   std::once_flag old_copies_removed;
   std::mutex slots_mutex;
   std::map<std::string, std::shared_ptr<Slot>> slots;  // by sha256
+
+  // Without a copy_dir, load() opens the library itself and probes nothing. The catalog then also inspects and validates that file in this
+  // process. This suits a command that ends with its job, and that could not survive the plugin's crash anyway.
+  std::map<fs::path, std::shared_ptr<LoadedPlugin>> in_place;  // under slots_mutex
+  [[nodiscard]] Result<std::shared_ptr<LoadedPlugin>> load_in_place(const fs::path& file);
+  [[nodiscard]] std::shared_ptr<LoadedPlugin> loaded_in_place(const fs::path& file);
 
   [[nodiscard]] Result<HostCommand> host_of(const fs::path& file) const;
   [[nodiscard]] Result<PluginDescription> inspect_file(const fs::path& file);
@@ -199,6 +212,24 @@ Result<PlacedPlugin> PluginCatalog::Impl::copy_and_inspect(const Judged& judged)
   return out;
 }
 
+Result<std::shared_ptr<LoadedPlugin>> PluginCatalog::Impl::load_in_place(const fs::path& file) {
+  const std::lock_guard lock(slots_mutex);
+  if (const auto found = in_place.find(file); found != in_place.end()) return found->second;
+  SLUICE_CHECK(stamp_of(file));
+  SLUICE_TRY(const files::Pages contents, files::read_into_pages(file, kPluginFileBytesMax));
+  SLUICE_CHECK(judge_contents(contents.text(), file.string()));
+  SLUICE_TRY(OpenedPlugin opened, open_plugin(file, file.string()));
+  opened.description.file = file;
+  opened.description.code_digest = code_digest_of(contents.text());
+  return in_place[file] = std::make_shared<LoadedPlugin>(std::move(opened));
+}
+
+std::shared_ptr<LoadedPlugin> PluginCatalog::Impl::loaded_in_place(const fs::path& file) {
+  const std::lock_guard lock(slots_mutex);
+  const auto found = in_place.find(file);
+  return found == in_place.end() ? nullptr : found->second;
+}
+
 std::shared_ptr<PluginCatalog::Impl::Slot> PluginCatalog::Impl::slot_of(const std::string& sha256) {
   const std::lock_guard lock(slots_mutex);
   std::shared_ptr<Slot>& slot = slots[sha256];
@@ -246,6 +277,7 @@ std::string PluginCatalog::Impl::python_digest(const fs::path& file) const {
 }
 
 Result<PluginDescription> PluginCatalog::Impl::inspect_file(const fs::path& file) {
+  if (const auto loaded = loaded_in_place(file)) return loaded->description();
   SLUICE_TRY(const FileStamp stamp, stamp_of(file));
   SLUICE_TRY(const HostCommand host, host_of(file));
   // Not cached: the description also depends on the modules that the file imports.
@@ -384,6 +416,7 @@ Result<TrialReport> PluginCatalog::trial(const TrialRequest& request) {
 Result<std::optional<Outcome>> PluginCatalog::validate(const TrialRequest& request) {
   SLUICE_TRY(const fs::path file, resolve(request.plugin));
   SLUICE_CHECK(impl_->inspect_file(file));
+  if (const auto loaded = impl_->loaded_in_place(file); loaded && request.workers == 1) return validate_loaded(*loaded, request);
   SLUICE_TRY(const HostCommand host, impl_->host_of(file));
   return try_validate(host, file, request, impl_->options.probe_timeout);
 }
@@ -419,6 +452,10 @@ std::optional<fs::path> PluginCatalog::retained(const std::string& code_digest) 
 }
 
 Result<std::shared_ptr<LoadedPlugin>> PluginCatalog::load(std::string_view plugin) {
+  if (impl_->options.copy_dir.empty()) {
+    SLUICE_TRY(const fs::path file, resolve(plugin));
+    return impl_->load_in_place(file);
+  }
   SLUICE_TRY(const Impl::Judged judged, impl_->judge(*this, plugin));
   const std::lock_guard lock(judged.slot->mutex);
   if (judged.slot->plugin) return judged.slot->plugin;

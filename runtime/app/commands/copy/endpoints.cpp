@@ -52,6 +52,11 @@ CopiedTable described_copy_table(const std::string& source, const json::value& d
   return table;
 }
 
+// Sluice's own plugins are loaded once, into this process. A private copy and a child process for each call would triple the start-up time.
+bool has_bundled_plugins(const CopyJob& job) {
+  return !job.destination.is_declared() && job.options.plugin_path.empty();
+}
+
 }  // namespace
 
 Error copy_failure(std::string_view side, const std::string& code, const std::string& text, const std::string& hint) {
@@ -62,9 +67,13 @@ Error copy_failure(std::string_view side, const std::string& code, const std::st
 }
 
 CopyEndpoints::CopyEndpoints(const CopyJob& job, const WorkDirectory& work)
-    : job_(job), work_(work), plugins_(job.make_catalog(work.path() / "plugins")) {}
+    : job_(job), work_(work), plugins_(job.make_catalog(has_bundled_plugins(job) ? std::filesystem::path() : work.path() / "plugins")) {}
 
 Result<void> CopyEndpoints::configure(const CopyAttempt& attempt) {
+  for (const JobEnd* end : {&job_.request.source, &job_.request.sink}) {
+    // plan_job reports a missing plugin.
+    if (has_bundled_plugins(job_) && plugins_->resolve(end->plugin)) SLUICE_CHECK(plugins_->load(end->plugin));
+  }
   SLUICE_TRY(JobPlan plan, plan_job(*plugins_, job_.request_for_run(attempt)));
   plan.files.front().text = kCopyDaemonFile;
   for (const char* name : {"sluice.toml", "connectors.d"}) {
@@ -225,8 +234,8 @@ Result<json::value> CopyEndpoints::act(const config::ConnectorConfig& connector,
                                        const json::object& arguments) {
   config::ConnectorConfig isolated = connector;
   // An asynchronous sink cannot run in a child process.
-  if (connector.type != config::ConnectorType::kSink || job_.sink.descriptor.required_extensions.empty())
-    isolated.isolation = config::Isolation::kProcess;
+  const bool can_isolate = connector.type != config::ConnectorType::kSink || job_.sink.descriptor.required_extensions.empty();
+  if (can_isolate && !has_bundled_plugins(job_)) isolated.isolation = config::Isolation::kProcess;
   isolated.process.call_timeout = kCopyActionTimeout;
   SLUICE_TRY(const auto plugin, pipeline::ConnectorPlugin(*plugins_, isolated).load());
   SLUICE_TRY(const auto result,

@@ -28,7 +28,7 @@ struct CopiedTable {
   std::string uncounted{};  // why the sink cannot tell; `rows` is then 1
 };
 
-// The source and the sink of a copy, for calls before and after the job. Each call blocks, and runs in a child process if it can.
+// The source and the sink of a copy, for calls before and after the job. Each call blocks.
 class CopyEndpoints {
  public:
   // Both arguments outlive this object.
