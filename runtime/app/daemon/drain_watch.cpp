@@ -24,7 +24,7 @@ namespace {
 // The interval grows with the job's age, so that a short job ends promptly and a long one is cheap to watch.
 constexpr std::chrono::milliseconds kDrainCheckIntervalMin{10};
 constexpr std::chrono::milliseconds kDrainCheckIntervalMax{200};
-constexpr int kDrainChecksPerAge = 20;
+constexpr int kDrainChecksPerAge = 100;
 constexpr std::chrono::seconds kDrainReminderInterval{60};
 // How long a connector that reports an error may move nothing before the job fails, unless the idle time is longer.
 constexpr double kDrainRepairSeconds = 7;
@@ -177,7 +177,7 @@ void DrainWatch::run() {
   Steady::time_point active_at = began;  // the counts changed, or a connector could still move records
   Steady::time_point remind_at = began + kDrainReminderInterval;
   Progress previous;
-  while (wait_for_next_check(Steady::now() - began)) {
+  while (wait_for_next_check(previous.is_complete() ? Steady::duration() : Steady::now() - began)) {
     Progress progress = measure();
     input_has_ended_ = !progress.has_input;
     const Steady::time_point now = Steady::now();

@@ -11,6 +11,8 @@ namespace sluice::pipeline {
 namespace {
 
 constexpr std::chrono::seconds kTopicListingInterval{2};
+constexpr std::chrono::milliseconds kPromptListingInterval{10};
+constexpr std::chrono::milliseconds kPromptListingTimePerTopic{2};
 // A restart claims every partition again. While topics keep arriving, a session therefore lasts longer the more topics there are.
 constexpr std::chrono::milliseconds kSessionTimePerTopic{50};
 constexpr std::chrono::seconds kPostponedRestartMax{30};
@@ -21,7 +23,7 @@ Result<void> PatternWatch::start() {
   SLUICE_TRY(matched_, list());
   listed_count_ = matched_.size();
   started_at_ = session_.now();
-  next_listing_ = started_at_ + kTopicListingInterval;
+  next_listing_ = started_at_ + interval();
   const auto& streams = session_.config().streams;
   session_.board().update([&](ConnectorStatus& status, StateTracker&, Instant) {
     status.conditions.clear();
@@ -39,13 +41,26 @@ Result<void> PatternWatch::start() {
 bool PatternWatch::changed(Instant now) {
   if (now < next_listing_) return false;
   const auto current = list();
-  next_listing_ = session_.now() + kTopicListingInterval;
+  next_listing_ = session_.now() + interval();
   if (!current || *current == matched_) return false;
-  const bool is_growing = current->size() > std::exchange(listed_count_, current->size());
+  if (current->size() > std::exchange(listed_count_, current->size())) burst_ends_at_ = now + kTopicListingInterval;
   const Instant least = std::min<Instant>(kSessionTimePerTopic * static_cast<std::int64_t>(current->size()), kPostponedRestartMax);
-  if (is_growing && now - started_at_ < least) return false;
+  const std::atomic<bool>* const input_has_ended = session_.context().input_has_ended;
+  const bool is_urgent = is_prompt() && (matched_.empty() || (input_has_ended != nullptr && *input_has_ended));
+  if (!is_urgent && now < burst_ends_at_ && now - started_at_ < least) return false;
   session_.log().info("topic_pattern now matches {} topics; restarting", current->size());
   return true;
+}
+
+// On the Kafka back end, each listing is a request to a broker.
+bool PatternWatch::is_prompt() const {
+  return session_.context().is_one_off && !session_.context().partitions;
+}
+
+Instant PatternWatch::interval() const {
+  if (!is_prompt()) return kTopicListingInterval;
+  return std::min<Instant>(kPromptListingInterval + (kPromptListingTimePerTopic * static_cast<std::int64_t>(listed_count_)),
+                           kTopicListingInterval);
 }
 
 Result<std::vector<Incarnation>> PatternWatch::list() const {

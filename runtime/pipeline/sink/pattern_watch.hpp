@@ -16,8 +16,11 @@ class PatternWatch {
   [[nodiscard]] Result<void> start();
   // Lists the topics if that is due. A listing that fails counts as no change. A burst of new topics counts once it has ended.
   [[nodiscard]] bool changed(Instant now);
+  // The time between two listings. It is short in a one-off job, whose user waits for the end.
+  [[nodiscard]] Instant interval() const;
 
  private:
+  [[nodiscard]] bool is_prompt() const;
   [[nodiscard]] Result<std::vector<Incarnation>> list() const;
 
   SinkSession& session_;
@@ -25,6 +28,7 @@ class PatternWatch {
   std::size_t listed_count_ = 0;  // of the last listing
   Instant started_at_{0};
   Instant next_listing_{0};
+  Instant burst_ends_at_{0};
 };
 
 }  // namespace sluice::pipeline

@@ -168,7 +168,7 @@ Ending SinkWorker::rest() {
   while (!stopping() && !patterns_.changed(now()) && !restart_for_new_layout()) {
     wait_while_paused();
     context_.board->enter(StateTracker::Phase::kRunning);
-    if (!stopping() && !paused()) wait(now() + kReadWaitMax);
+    if (!stopping() && !paused()) wait(now() + std::min<Instant>(kReadWaitMax, patterns_.interval()));
   }
   return {};
 }
@@ -206,7 +206,8 @@ Ending SinkWorker::serve() {
     const bool busy = writer_->step(turn);
     if (partitions_.back()->redrive_done()) end_redrive();
     writer_->show(turn);
-    if (!busy && !session_.ending() && actions_.empty()) wait(writer_->wake_at(now()));
+    // Neither a new topic nor the end of a one-off job's input wakes the worker.
+    if (!busy && !session_.ending() && actions_.empty()) wait(std::min(writer_->wake_at(now()), now() + patterns_.interval()));
   }
   close_actions();
   return session_.ending().value_or(Ending{});

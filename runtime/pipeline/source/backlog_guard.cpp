@@ -11,6 +11,8 @@ namespace sluice::pipeline {
 namespace {
 
 constexpr std::uint64_t kChecksPerLimit = 8;
+// A one-off job can have a low limit, and its sink would then run out of records between two checks.
+constexpr std::chrono::milliseconds kOneOffResumeCheckInterval{50};
 
 // A waiting source resumes well below the limit, because it may have to reconnect.
 std::uint64_t resume_below(std::uint64_t limit) {
@@ -70,6 +72,7 @@ bool BacklogGuard::check(Instant now) {
     }
     conditions_.insert(conditions_.end(), watched.conditions.begin(), watched.conditions.end());
   }
+  if (context_.is_one_off && !conditions_.empty()) next_check_ = now + kOneOffResumeCheckInterval;
   return !conditions_.empty();
 }
 

@@ -25,6 +25,7 @@ class BacklogGuard {
   void count(const PolledRecords& records);
   // Returns whether the source must wait. Reads the log only if a check is due.
   [[nodiscard]] bool check(Instant now);
+  [[nodiscard]] Instant next_check() const { return next_check_; }
   // Why the source waits: one condition per sink and topic.
   [[nodiscard]] const std::vector<plugin::Condition>& conditions() const { return conditions_; }
 

@@ -89,7 +89,7 @@ void SourceWorker::hold_polls() {
     show_blocked(behind);
     context_.board->enter(by_operator ? StateTracker::Phase::kPaused : StateTracker::Phase::kRunning);
     run_action(by_operator ? "is paused" : "is waiting for a sink that is too far behind");
-    if (actions_.empty()) wait(now() + (behind ? kBacklogCheckInterval : kPausedWait));
+    if (actions_.empty()) wait(behind ? backlog_->next_check() : now() + kPausedWait);
   }
   show_blocked(false);
 }
