@@ -1,13 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 // The first line is the type of a Parquet row, and each other line a JSON row. The schema must read back, and the rows must print.
+// The lines are also the cells of a row block, which must store the same as its records.
 #include <cstdlib>
 #include <sstream>
 
+#include <sluice/blocks/builder.hpp>
 #include <sluice/outcome.hpp>
 
 #include "connectors/lib/parquet/json_view.hpp"
 #include "connectors/lib/parquet/row_converter.hpp"
 #include "connectors/lib/parquet/row_group.hpp"
+#include "tests/servers/parquet/block_comparison.hpp"
 
 namespace {
 
@@ -28,6 +31,24 @@ void store_parquet_rows(std::istream& lines, sluice::parquet::RowGroup& group) {
   }
 }
 
+// A line that starts with ' is a quoted cell.
+void compare_parquet_cells(const std::string& text, const sluice::parquet::SchemaPtr& schema) {
+  namespace blocks = sluice::blocks;
+  blocks::Builder builder;
+  builder.reset({.columns = {"v"}, .payload = {blocks::Piece::row(1)}});
+  std::istringstream lines(text.substr(0, blocks::kRowTextBytesMax));
+  for (std::string line; !builder.is_full() && std::getline(lines, line); builder.end_row()) {
+    const bool is_quoted = line.starts_with('\'');
+    builder.add(0, is_quoted ? blocks::CellKind::kQuoted : blocks::CellKind::kBare, line.substr(is_quoted ? 1 : 0));
+  }
+  if (builder.rows() == 0) return;
+  std::string bytes;
+  builder.finish(bytes);
+  const auto block = blocks::Block::parse(bytes);
+  const auto stored = [&](bool reads_cells) { return sluice::parquet::store_block(*block, schema, /*unwraps=*/false, reads_cells).text; };
+  if (stored(true) != stored(false)) std::abort();
+}
+
 }  // namespace
 
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
@@ -44,6 +65,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   for (const columnar::ColumnId id : (*declared)[columnar::kRoot].children)
     (*declared)[id].keeps_original = size % 2 == 0 && !columnar::is_original((*declared)[id]);
+  compare_parquet_cells(lines.str(), declared);
   columnar::RowGroup group(declared);
   store_parquet_rows(lines, group);
 

@@ -10,6 +10,7 @@
 
 #include <sluice/change_event.hpp>
 #include <sluice/outcome.hpp>
+#include <sluice/utf8.hpp>
 #include <sluice/values/array_text.hpp>
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/decoder.hpp>
@@ -51,6 +52,21 @@ std::optional<int> fitting_scale(std::string_view number) {
   return std::nullopt;
 }
 
+// A JSON number without an exponent.
+bool is_plain_number(std::string_view text) {
+  if (text.starts_with('-')) text.remove_prefix(1);
+  if (text.empty() || text.front() == '.' || text.back() == '.' || (text.size() > 1 && text[0] == '0' && text[1] != '.')) return false;
+  std::size_t points = 0;
+  for (const char c : text) {
+    if ((c < '0' || c > '9') && (c != '.' || ++points > 1)) return false;
+  }
+  return true;
+}
+
+JsonValue only_element(JsonValue array) {
+  return array.begin() != array.end() && ++array.begin() == array.end() ? *array.begin() : JsonValue();
+}
+
 }  // namespace
 
 SchemaPtr RowConverter::convert(const SchemaPtr& schema, JsonValue object, Row& row) {
@@ -69,6 +85,59 @@ SchemaPtr RowConverter::convert(const SchemaPtr& schema, JsonValue object, Row& 
   add(kRoot, object, 0);
   if (!draft_) return schema;
   return std::move(draft_);
+}
+
+bool RowConverter::append_cells(const Schema& schema, std::span<const ColumnId> members, std::span<blocks::Cursor> cursors, Row& row) {
+  schema_ = &schema;
+  draft_.reset();
+  row_ = &row;
+  object_ = {};
+  fit_.reset();
+  parsed_cells_ = 0;
+  row.misfits.clear();
+  if (!row.decoded.empty()) row.decoded.clear();
+  try {
+    for (std::size_t i = 0; i < members.size(); ++i) {
+      if (!add_cell(members[i], cursors[i].next())) return false;
+    }
+  } catch (const RecordError&) {
+    return false;
+  }
+  return !draft_ && row.misfits.empty();
+}
+
+bool RowConverter::add_cell(ColumnId id, const blocks::Cell& cell) {
+  if (cell.kind == blocks::CellKind::kNull) return true;
+  const Column& target = column(id);
+  const bool is_scalar = target.type < TypeKind::kList && target.type != TypeKind::kJson;
+  const std::string_view text = cell.text;
+  if (cell.kind == blocks::CellKind::kQuoted) {
+    // The parsers of the other types validate their text.
+    if ((target.type == TypeKind::kString || target.type == TypeKind::kList) && !is_utf8(text)) return false;
+    if (is_scalar) return add_scalar(id, JsonKind::kString, text);
+    if (target.type == TypeKind::kJson && target.origin == Origin::kDatabase) return add_json_text(id, text);
+    if (target.type == TypeKind::kList && target.origin != Origin::kInferred) return add_array_items(id, text);
+  } else if (is_scalar) {
+    if (is_plain_number(text)) return add_scalar(id, JsonKind::kNumber, text);
+    if (text == "true" || text == "false") return add_scalar(id, JsonKind::kBool, text);
+  }
+  return add_parsed_cell(id, cell);
+}
+
+// The brackets nest the value as deeply as a change event does, so the parser's limit is no higher than for the record.
+bool RowConverter::add_parsed_cell(ColumnId id, const blocks::Cell& cell) {
+  item_ = "[[";
+  if (cell.kind == blocks::CellKind::kQuoted) {
+    append_json_string(cell.text, item_);
+  } else {
+    item_ += cell.text;
+  }
+  if (parsed_cells_ == cell_documents_.size()) cell_documents_.emplace_back();
+  const JsonValue value = only_element(only_element(cell_documents_[parsed_cells_++].parse(item_ += "]]")));
+  if (!value.exists()) return false;
+  seen_in_.resize(schema_->size());
+  add(id, value, 0);
+  return true;
 }
 
 Schema& RowConverter::draft() {
@@ -246,9 +315,13 @@ void RowConverter::add_pair(ColumnId id, JsonValue pair, unsigned depth) {
 
 void RowConverter::add_array_text(ColumnId id, JsonValue value) {
   if (value.text() == cdc::kUnavailableValue && object_["unchanged"].exists()) return;
+  if (!add_array_items(id, value.text())) add_misfit(id, value);
+}
+
+bool RowConverter::add_array_items(ColumnId id, std::string_view text) {
   using Token = values::ArrayScanner::Token;
-  values::ArrayScanner scanner(value.text());
-  if (scanner.next() != Token::kOpen || (scanner.has_bounds() && !fit_)) return add_misfit(id, value);
+  values::ArrayScanner scanner(text);
+  if (scanner.next() != Token::kOpen || (scanner.has_bounds() && !fit_)) return false;
   const std::size_t start = row_->cells.size();
   row_->cells.push_back({.column = id});
   const ColumnId element = column(id).children.front();
@@ -266,9 +339,10 @@ void RowConverter::add_array_text(ColumnId id, JsonValue value) {
   }
   if (token != Token::kClose || scanner.next() != Token::kEnd) {
     row_->cells.resize(start);
-    return add_misfit(id, value);
+    return false;
   }
   if (scanner.has_bounds()) fit_ = std::max(*fit_, values::Fit::kRounded);
+  return true;
 }
 
 template <typename T>
@@ -319,7 +393,6 @@ bool RowConverter::add_scalar(ColumnId id, JsonKind kind, std::string_view text)
 }
 
 bool RowConverter::add_inferred_integer(ColumnId id, std::string_view text) {
-  constexpr std::int64_t kExactInDouble = std::int64_t{1} << 53;
   if (const auto integer = values::parse_integer(text)) {
     if (*integer > kExactInDouble || *integer < -kExactInDouble) draft().settle(id, TypeKind::kInt64);
     return add_fixed(id, integer);

@@ -3,11 +3,14 @@
 
 #include <optional>
 
+#include <sluice/blocks/block.hpp>
 #include <sluice/json_document.hpp>
 
 #include "connectors/lib/parquet/row.hpp"
 
 namespace sluice::parquet {
+
+inline constexpr std::int64_t kExactInDouble = std::int64_t{1} << 53;
 
 // Converts JSON objects to rows, and infers the columns that a schema lacks. One thread at a time.
 class RowConverter {
@@ -17,11 +20,16 @@ class RowConverter {
   // Returns `schema` itself, or an extended copy. In the second case, rows that were converted earlier, and `row`, must be converted again.
   // Throws RecordError if a value does not fit its column, unless that keeps originals.
   [[nodiscard]] SchemaPtr convert(const SchemaPtr& schema, JsonValue object, Row& row);
+  // Appends the next cell of each cursor to `row`, as the value of a struct's member. Returns false, and leaves the cursors and the row
+  // unusable, unless every value fits its column exactly as that is.
+  [[nodiscard]] bool append_cells(const Schema& schema, std::span<const ColumnId> members, std::span<blocks::Cursor> cursors, Row& row);
 
  private:
   [[nodiscard]] Schema& draft();
   [[nodiscard]] const Column& column(ColumnId id) const { return (*schema_)[id]; }
   void add(ColumnId id, JsonValue value, unsigned depth);
+  [[nodiscard]] bool add_cell(ColumnId id, const blocks::Cell& cell);
+  [[nodiscard]] bool add_parsed_cell(ColumnId id, const blocks::Cell& cell);
   void add_members(ColumnId id, JsonValue object, unsigned depth);
   void add_keeping_original(ColumnId id, JsonValue value, unsigned depth);
   void add_original(ColumnId id, JsonValue object);
@@ -33,6 +41,7 @@ class RowConverter {
   void add_entries(ColumnId id, JsonValue object, unsigned depth);
   void add_pair(ColumnId id, JsonValue pair, unsigned depth);
   void add_array_text(ColumnId id, JsonValue value);
+  [[nodiscard]] bool add_array_items(ColumnId id, std::string_view text);
   [[nodiscard]] bool add_scalar(ColumnId id, JsonKind kind, std::string_view text);
   [[nodiscard]] bool add_inferred_integer(ColumnId id, std::string_view text);
   [[nodiscard]] bool add_time(ColumnId id, JsonKind kind, std::string_view text);
@@ -57,6 +66,8 @@ class RowConverter {
   std::optional<values::Fit> fit_;  // of the current column, if that keeps originals
   values::Value nearest_;
   std::string item_;
+  std::deque<JsonDocument> cell_documents_;
+  std::size_t parsed_cells_ = 0;  // of the current row
 };
 
 }  // namespace sluice::parquet

@@ -105,4 +105,11 @@ void ParquetRows::convert(bool completes_envelopes) {
   table_->schema = std::move(schema);
 }
 
+parquet::BlockReader* ParquetRows::read_after(const blocks::Block& block, std::uint32_t index) {
+  const Slot& slot = slots_.front();
+  const parquet::BlockReader::Model model{
+      .index = index, .schema = *table_->schema, .row = slot.row, .is_unwrapped = slot.payload.key() == "after"};
+  return block_reader_.start_after(block, model) ? &block_reader_ : nullptr;
+}
+
 }  // namespace sluice::s3

@@ -6,6 +6,7 @@
 
 #include <sluice/change/table_info.hpp>
 
+#include "connectors/lib/parquet/block_reader.hpp"
 #include "connectors/lib/parquet/row_converter.hpp"
 #include "connectors/lib/parquet/tables.hpp"
 #include "sink_settings.hpp"
@@ -21,7 +22,7 @@ class ParquetRows {
  public:
   // Unless `mode` appends, a change event gives only its row, and one that the mode cannot apply throws FatalError.
   ParquetRows(const parquet::WriterSettings& settings, SinkMode mode)
-      : settings_(settings), mode_(mode), converter_(settings.max_columns) {}
+      : settings_(settings), mode_(mode), converter_(settings.max_columns), block_reader_(settings.max_columns) {}
 
   [[nodiscard]] parquet::Tables& tables(const Batch::Location& topic);
 
@@ -37,6 +38,8 @@ class ParquetRows {
   [[nodiscard]] const parquet::Row& row(std::size_t index) const { return slots_[index].row; }
   // Whether the row is the key of one to delete.
   [[nodiscard]] bool is_delete(std::size_t index) const { return slots_[index].is_delete; }
+  // The converted record must be row `index` of the block. Returns a reader of the rows after it, valid until the next begin(), or null.
+  [[nodiscard]] parquet::BlockReader* read_after(const blocks::Block& block, std::uint32_t index);
 
  private:
   struct Slot {
@@ -51,6 +54,7 @@ class ParquetRows {
   const parquet::WriterSettings& settings_;
   SinkMode mode_;
   parquet::RowConverter converter_;
+  parquet::BlockReader block_reader_;
   std::map<std::pair<std::string, std::string>, parquet::Tables> topics_;
   cdc::TableInfoReader source_tables_;
   std::deque<Slot> slots_;

@@ -324,6 +324,11 @@ std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first, P
   std::uint32_t end = first;
   while (end < batch.size() && batch[end].offset() == offset) ++end;
   if (uploading_offset_ != offset) named_ ? append_named(batch, first, end) : append_to_directories(batch, first, end, original);
+  accept(offset);
+  return end;
+}
+
+void PartitionWriter::accept(std::uint64_t offset) {
   accepted_next_ = offset + 1;
   // The host repeats a failed write at once, but would repeat the upload of accepted records only at its next flush.
   if (closed_ && (named_ || settings_.object_records > 0)) {
@@ -331,7 +336,6 @@ std::uint32_t PartitionWriter::append(const Batch& batch, std::uint32_t first, P
     upload();
   }
   uploading_offset_.reset();
-  return end;
 }
 
 void PartitionWriter::append_to_directories(const Batch& batch, std::uint32_t first, std::uint32_t end, PartitionWriter& original) {

@@ -9,6 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include <sluice/blocks/batch.hpp>
 #include <sluice/record.hpp>
 #include <sluice/values/misfit_report.hpp>
 
@@ -47,6 +48,9 @@ class PartitionWriter {
   // At `object_records` it also uploads afterwards. If that throws, the records stay, and a repeated call only finishes the upload.
   // In upsert mode, `original` is the writer of a retried dead letter's partition. Otherwise it is this one.
   [[nodiscard]] std::uint32_t append(const Batch& batch, std::uint32_t first, PartitionWriter& original);
+  // Adds rows of block `index` with the effect of append(), and reports them. Returns false if the remaining rows must come as records.
+  // Requires S3Sink::takes_blocks().
+  [[nodiscard]] bool append_block(const BlockBatch& batch, std::uint32_t index, BlockResult& result);
   // Uploads the open objects, if any. After a failure, they take no more records and the call can be repeated.
   void upload();
 
@@ -137,6 +141,10 @@ class PartitionWriter {
   // Returns the object's uncompressed size.
   std::size_t encode(const Batch& batch, const Record& record, std::size_t index, OpenObject& object);
   void count_record(OpenObject& object, std::uint64_t offset, std::size_t size);
+  // Ends the addition of the records up to `offset`.
+  void accept(std::uint64_t offset);
+  // Adds the rows that go to the same file as row `model`, which was appended last. Returns their number.
+  [[nodiscard]] std::uint32_t append_rows_after(const BlockRows& rows, std::uint32_t model);
   void append_to_directories(const Batch& batch, std::uint32_t first, std::uint32_t end, PartitionWriter& original);
   void append_named(const Batch& batch, std::uint32_t first, std::uint32_t end);
   void read_named(const Batch& batch, const Record& record, NamedEntry& entry);

@@ -45,6 +45,21 @@ void S3Sink::write(const Batch& batch, WriteResult& result) {
   }
 }
 
+bool S3Sink::takes_blocks() const {
+  const std::string& path = settings_.path_template;
+  const bool path_varies_by_row = path.find("{key}") != std::string::npos || path.find("{field.") != std::string::npos;
+  return settings_.format == SinkFormat::kParquet && settings_.mode != SinkMode::kUpsert && !settings_.names_objects() &&
+         !path_varies_by_row;
+}
+
+void S3Sink::write_blocks(const BlockBatch& batch, BlockResult& result) {
+  PartitionWriter& writer = writers_.at(id_of(batch.first_records()));
+  for (std::uint32_t i = 0; i < batch.size(); ++i) {
+    limit_memory();
+    if (!writer.append_block(batch, i, result)) return;
+  }
+}
+
 // A retried dead letter changes the files of its original partition, so their uploads must not overlap.
 PartitionWriter& S3Sink::take_turn(const Batch& batch, const Record& record, PartitionWriter& writer) {
   if (!record.is_redriven()) {

@@ -29,6 +29,8 @@ class S3Sink final : public Sink {
   void open() override;
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
   void write(const Batch& batch, WriteResult& result) override;
+  [[nodiscard]] bool takes_blocks() const override;
+  void write_blocks(const BlockBatch& batch, BlockResult& result) override;
   void flush(FlushResult& result) override;
   void revoke(std::span<const Assignment> parts) override;
 

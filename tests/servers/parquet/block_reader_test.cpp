@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <gtest/gtest.h>
+
+#include <random>
+
+#include <sluice/blocks/builder.hpp>
+
+#include "block_comparison.hpp"
+
+namespace sluice::parquet {
+namespace {
+
+using blocks::Piece;
+
+struct CellSamples {
+  std::string type;
+  std::vector<std::string> cells;  // a leading ' makes one quoted
+};
+
+const std::vector<CellSamples> kFittingCells = {{"boolean", {"true", "false", "'t"}},
+                                                {"int32", {"0", "-17", "2147483647", "'12"}},
+                                                {"int64", {"1", "9007199254740993", "1e3"}},
+                                                {"float", {"1.5", "'NaN"}},
+                                                {"double", {"2", "-0.0", "1.25e-7", "'-Infinity"}},
+                                                {"decimal(10,2)", {"19.9", "'19.90", "-0.01"}},
+                                                {"string", {"'", "'paid", "'é\n\"\\", "12", "true"}},
+                                                {"binary", {"'\\x", "'\\x00ff"}},
+                                                {"json", {R"('{"a": [1, "é"]})", "'null", R"({"b": "\n"})", "7"}},
+                                                {"date", {"'2024-02-29", "'infinity", "'0044-03-15 BC"}},
+                                                {"time", {"'23:59:59.5"}},
+                                                {"timestamp", {"'2024-01-01 00:00:01.001"}},
+                                                {"timestamptz", {"'2024-01-01 00:00:01+05:30"}},
+                                                {"list<string>", {"'{}", R"('{a,NULL,"b \"c"})", R"(["x",null])"}},
+                                                {"list<int32>", {"'{1,2}", "[]"}},
+                                                {"map<int64>", {R"({"a":1,"b":null})"}},
+                                                {"struct<a:string>", {R"({"a":"x"})", "{}"}}};
+const std::vector<std::string> kUnusualCells = {"",
+                                                "-",
+                                                "01",
+                                                "1.",
+                                                "-.5",
+                                                "1.2.3",
+                                                " 1",
+                                                "null",
+                                                "t",
+                                                "\"x\"",
+                                                "1,2",
+                                                "1],[2",
+                                                "1,\"z\":2",
+                                                "\xEF\xBB\xBF[]",
+                                                "'\xC3",
+                                                "'{\xFF}",
+                                                "'\"\xFF\"",
+                                                "0.333",
+                                                "'{{1},{2}}",
+                                                "'[0:0]={1}",
+                                                "'{",
+                                                "'__debezium_unavailable_value",
+                                                R"({"a":1,"a":2})",
+                                                std::string(128, '[') + std::string(128, ']')};
+
+blocks::Pattern event_pattern(std::size_t columns, std::uint64_t first_index, std::string_view rest = R"(},"op":"r"})") {
+  return {Piece::literal(R"({"before":null,"after":)"), Piece::row(columns), Piece::literal(R"(,"source":{"db":"shop","index":)"),
+          Piece::counter(first_index, 2), Piece::literal(rest)};
+}
+
+void compare_random_block(std::mt19937_64& random, bool is_usual) {
+  constexpr std::uint32_t kRows = 40;
+  const auto pick = [&](const auto& choices) -> const auto& { return choices[random() % choices.size()]; };
+  const bool is_event = random() % 3 > 0;
+  const bool unwraps = is_event && random() % 2 == 0;
+  const auto schema = std::make_shared<Schema>();
+  const ColumnId parent = is_event && !unwraps ? schema->member(kRoot, "after") : kRoot;
+  schema->set_type(parent, TypeKind::kStruct, Origin::kDatabase);
+  std::vector<CellSamples> columns(1 + (random() % 6));
+  const std::uint64_t first_index = is_usual || random() % 8 > 0 ? 95 : kExactInDouble - 20;
+  blocks::Template shape{.payload = is_event ? event_pattern(columns.size(), first_index) : blocks::Pattern{Piece::row(columns.size())}};
+  for (CellSamples& column : columns) {
+    column = pick(kFittingCells);
+    shape.columns.push_back("c" + std::to_string(shape.columns.size()));
+    if (!is_usual && random() % 4 == 0) continue;
+    const ColumnId id = schema->member(parent, shape.columns.back());
+    schema->declare(id, column.type, random() % 2 == 0 ? Origin::kDatabase : Origin::kDeclared);
+    (*schema)[id].keeps_original = random() % 2 == 0;
+  }
+  if (random() % 4 == 0) {
+    schema->member(kRoot, "never_sent");
+    schema->list_absent_members("__absent");
+  }
+  blocks::Builder builder;
+  builder.reset(shape);
+  for (; builder.rows() < kRows; builder.end_row()) {
+    for (std::size_t i = 0; i < columns.size(); ++i) {
+      std::string_view text = pick(columns[i].cells);
+      if (!is_usual && random() % 12 == 0) text = pick(random() % 2 == 0 ? kUnusualCells : pick(kFittingCells).cells);
+      if (random() % 8 == 0) {
+        builder.add(i, blocks::CellKind::kNull);
+      } else if (text.starts_with('\'')) {
+        builder.add(i, blocks::CellKind::kQuoted, text.substr(1));
+      } else {
+        builder.add(i, blocks::CellKind::kBare, text);
+      }
+    }
+  }
+  std::string bytes;
+  builder.finish(bytes);
+  const auto block = blocks::Block::parse(bytes);
+  const StoredBlock stored = store_block(*block, schema, unwraps, /*reads_cells=*/true);
+  EXPECT_EQ(stored.text, store_block(*block, schema, unwraps, /*reads_cells=*/false).text);
+  EXPECT_TRUE(!is_usual || stored.rows_from_cells == kRows - 1) << stored.text;
+}
+
+TEST(ParquetBlocks, StoreWhatTheirRecordsStore) {
+  const char* const given = std::getenv("SLUICE_TEST_SEED");
+  const std::uint64_t seed = given != nullptr ? std::stoull(given) : std::random_device()();
+  SCOPED_TRACE("SLUICE_TEST_SEED=" + std::to_string(seed));
+  std::mt19937_64 random(seed);
+  for (int round = 0; round < 1000 && !HasFailure(); ++round) compare_random_block(random, /*is_usual=*/round % 4 == 0);
+}
+
+TEST(ParquetBlocks, AreDeclinedIfTheRowsCouldDifferInTheirMeaning) {
+  EXPECT_TRUE(has_uniform_rows({.columns = {"op", "after"}, .payload = event_pattern(2, 0)}));
+  EXPECT_FALSE(has_uniform_rows({.columns = {"op", "after"}, .payload = {Piece::row(2)}}));
+  EXPECT_FALSE(has_uniform_rows({.columns = {"a"}, .payload = event_pattern(1, 0, R"(},"after":{"a":1}})")}));
+  EXPECT_FALSE(has_uniform_rows({.columns = {"a"}, .payload = event_pattern(1, 0, "0}}")}));
+  EXPECT_FALSE(has_uniform_rows({.columns = {"a"}, .payload = {Piece::row(1)}, .headers = {{"h", {Piece::cell(0)}}}}));
+}
+
+}  // namespace
+}  // namespace sluice::parquet
