@@ -7,14 +7,16 @@
 #include <xxh_x86dispatch.h>
 #endif
 
+#include "core/base/vector_registers.hpp"
+
 namespace sluice {
 
 std::uint64_t xxh3_64(Bytes bytes) {
-  return XXH3_64bits(bytes.data(), bytes.size());
+  return clearing_vector_registers(XXH3_64bits(bytes.data(), bytes.size()));
 }
 
 U128 xxh3_128(Bytes bytes) {
-  const XXH128_hash_t hash = XXH3_128bits(bytes.data(), bytes.size());
+  const XXH128_hash_t hash = clearing_vector_registers(XXH3_128bits(bytes.data(), bytes.size()));
   return U128{hash.low64, hash.high64};
 }
 
