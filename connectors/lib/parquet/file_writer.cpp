@@ -51,6 +51,8 @@ std::size_t FileWriter::memory_bytes() const {
 }
 
 void FileWriter::write_group() {
+  // Growing the body would hold it twice. Pages that stay unused cost nothing.
+  if (writer_ == nullptr) body_.reserve(group_.bytes());
   ExportedRows rows(group_, layout_);
   if (writer_ == nullptr) check(library().writer_open(rows.schema(), settings_.codec_name(), {this, append_to_body}, &writer_));
   if (group_.rows() > 0) check(library().writer_write(writer_, rows.array()));

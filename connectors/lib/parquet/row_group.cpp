@@ -51,19 +51,20 @@ std::string arrow_format(const Column& column) {
   return format;
 }
 
-void convert_integers_to_doubles(std::string& values) {
+void convert_integers_to_doubles(ColumnBytes& values) {
   for (std::size_t at = 0; at < values.size(); at += 8) {
     std::int64_t integer = 0;
-    std::memcpy(&integer, &values[at], 8);
+    std::memcpy(&integer, values.data() + at, 8);
     const auto real = static_cast<double>(integer);
-    std::memcpy(&values[at], &real, 8);
+    std::memcpy(values.data() + at, &real, 8);
   }
 }
 
-void pack_booleans(std::string& values) {
+void pack_booleans(ColumnBytes& values) {
   std::string bits((values.size() + 7) / 8, '\0');
-  for (std::size_t i = 0; i < values.size(); ++i) bits[i / 8] = static_cast<char>(bits[i / 8] | values[i] << (i % 8));
-  values = std::move(bits);
+  for (std::size_t i = 0; i < values.size(); ++i) bits[i / 8] = static_cast<char>(bits[i / 8] | values.data()[i] << (i % 8));
+  values.resize(bits.size());
+  std::ranges::copy(bits, values.data());
 }
 
 // The structures own nothing.
@@ -140,10 +141,10 @@ void RowGroup::append(const Row& row) {
     ++buffers.length;
     if (buffers.has_offsets) {
       buffers.offsets.push_back(end_offset(cell.column));
-      buffers.values += cell.bytes;
+      buffers.values.append(cell.bytes.data(), cell.bytes.size(), cell.bytes.size());
       bytes_ += cell.bytes.size();
     } else if (buffers.width != 0) {
-      buffers.values.append(cell.fixed.data(), buffers.width);
+      buffers.values.append(cell.fixed.data(), buffers.width, cell.fixed.size());
     }
   }
 }
@@ -201,7 +202,8 @@ void ExportedRows::add_column(Node* parent, ColumnId id, const FileLayout& layou
   if (column.type == TypeKind::kBool) pack_booleans(buffers.values);
   if (buffers.has_offsets) buffers.offsets.push_back(group_.end_offset(id));
   // Arrow reads whole words, which a short string's own storage does not align.
-  for (std::string* bytes : {&buffers.validity, &buffers.values}) bytes->reserve(std::max<std::size_t>(bytes->capacity(), 32));
+  buffers.validity.reserve(std::max<std::size_t>(buffers.validity.capacity(), 32));
+  buffers.values.reserve_more(0);
   std::vector<const void*> pointers{buffers.validity.data()};
   if (buffers.has_offsets) pointers.push_back(buffers.offsets.data());
   if (column.type < TypeKind::kList) pointers.push_back(buffers.values.data());

@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "connectors/lib/parquet/bridge.h"
+#include "connectors/lib/parquet/column_bytes.hpp"
 #include "connectors/lib/parquet/file_layout.hpp"
 #include "connectors/lib/parquet/row.hpp"
 
@@ -34,7 +35,7 @@ class RowGroup {
     std::size_t member_bytes = 0;  // what a value adds to this column and to the members of a struct
     bool has_offsets = false;
     std::string validity{};  // a bit for each value
-    std::string values{};
+    ColumnBytes values{};
     std::vector<std::int32_t> offsets{};  // where each value starts, in `values` or in the first child
   };
 

@@ -9,7 +9,7 @@ from tests.support.connector_files import connector
 from tests.support.postgres_server import Postgres
 
 # A sink with a transform gets records.
-AS_RECORDS = 'transforms = [{ type = "filter", drop = { header = "absent", exists = true } }]'
+AS_RECORDS = 'transforms = [{ type = "filter", drop = { tombstone = true } }]'
 ROWS = 5000
 
 

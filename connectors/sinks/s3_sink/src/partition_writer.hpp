@@ -48,7 +48,7 @@ class PartitionWriter {
   // At `object_records` it also uploads afterwards. If that throws, the records stay, and a repeated call only finishes the upload.
   // In upsert mode, `original` is the writer of a retried dead letter's partition. Otherwise it is this one.
   [[nodiscard]] std::uint32_t append(const Batch& batch, std::uint32_t first, PartitionWriter& original);
-  // Adds rows of block `index` with the effect of append(), and reports them. Returns false if the remaining rows must come as records.
+  // Adds rows of block `index` with the effect of append(), and reports them. Returns false if the call of write_blocks must end.
   // Requires S3Sink::takes_blocks().
   [[nodiscard]] bool append_block(const BlockBatch& batch, std::uint32_t index, BlockResult& result);
   // Uploads the open objects, if any. After a failure, they take no more records and the call can be repeated.

@@ -39,6 +39,12 @@ bool PartitionWriter::append_block(const BlockBatch& batch, std::uint32_t index,
     accept_until(last);
     accept(last);
     accept_until(accepted_next_);
+    if (!closed_) continue;
+    // The host restarts its count of unflushed bytes only after a call that leaves none. It would otherwise cut the next file short.
+    upload();
+    accept_until(accepted_next_);
+    result.decline_only(0);
+    return false;
   }
   return row == rows.count;
 }
