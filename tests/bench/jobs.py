@@ -24,6 +24,7 @@ from tests.bench.parse_jobs import ACCESS_LOG, JSON_LOG, Event, ParseJob
 from tests.support.ports import listens, reserve_port
 
 Figures = dict[str, float]
+SAMPLE_LOG = Path(__file__).parents[2] / "scripts/sample/access.log"
 TOUCHED_BYTES = 2 << 30
 TAIL_RATE = 1000
 CONNECTIONS = "64"
@@ -36,9 +37,9 @@ def scratch() -> Iterator[Path]:
         yield Path(directory)
 
 
-def touch_memory() -> None:
+def touch_memory(length: int = TOUCHED_BYTES) -> None:
     """A virtual machine pays for the first use of each page, which would count against whichever case fills the page cache first."""
-    with mmap.mmap(-1, TOUCHED_BYTES, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE):
+    with mmap.mmap(-1, min(length, TOUCHED_BYTES), flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE):
         pass
 
 
@@ -113,6 +114,13 @@ def dd(source: Path, directory: Path) -> Figures:
     started = time.monotonic()
     subprocess.run(["dd", f"if={source}", f"of={directory}/output", "bs=1M", "conv=fdatasync", "status=none"], check=True)
     return {"seconds": time.monotonic() - started}
+
+
+def read_sample(logs: list[Path]) -> list[bytes]:
+    sample = [line + b"\n" for log in logs for line in log.read_bytes().removeprefix(b"\xef\xbb\xbf").splitlines() if line]
+    if not sample:
+        raise SystemExit("the files given to --logs have no lines")
+    return sample
 
 
 def write_lines(path: Path, sample: list[bytes], first: int, count: int) -> None:
@@ -245,15 +253,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, epilog="Files are written below $TMPDIR, which should be on a real disk.")
     parser.add_argument("build", type=lambda path: Path(path).resolve(), help="release build directory")
     parser.add_argument("--jobs", nargs="+", choices=jobs, default=list(jobs))
-    parser.add_argument("--logs", nargs="+", type=Path, default=[Path(__file__).parents[2] / "scripts/sample/access.log"],
+    parser.add_argument("--logs", nargs="+", type=Path, default=[SAMPLE_LOG],
                         help="UTF-8 log files, repeated to make the input; the default is a generated sample")
     parser.add_argument("--lines", type=int, default=4_000_000)
     parser.add_argument("--seconds", type=int, default=4, help="length of a tail or webhook round")
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
-    options.sample = [line + b"\n" for log in options.logs for line in log.read_bytes().removeprefix(b"\xef\xbb\xbf").splitlines() if line]
-    if not options.sample:
-        parser.error("the files given to --logs have no lines")
+    options.sample = read_sample(options.logs)
     options.copiers = {"Sluice": functools.partial(sluice_copy, options.build)}
     if fluent_bit := shutil.which("fluent-bit"):
         options.copiers["Fluent Bit"] = functools.partial(fluent_bit_copy, fluent_bit)

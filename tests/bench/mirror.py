@@ -4,7 +4,6 @@
 Both copy from one server into empty tables on another, with their default settings. They take turns, and each runs alone.
 After every turn the target must equal the source. The cases:
 
-  copy     the first copy, from the start of the daemon or the subscription
   backlog  pgbench's own transactions, written while neither side runs
   random   a backlog of transactions that each update four uniformly random accounts
   delay    the time from the end of one commit until the target shows it, after a pause
@@ -29,7 +28,7 @@ from tests.support.postgres_mirror import TABLES
 from tests.support.postgres_server import Postgres
 from tests.support.waiting import wait_for
 
-CASES = ("copy", "backlog", "random", "delay")
+CASES = ("backlog", "random", "delay")
 KEYS = {"pgbench_accounts": "aid", "pgbench_branches": "bid", "pgbench_tellers": "tid"}
 CHANGES_PER_TRANSACTION = 4
 RANDOM_UPDATE = "\\set aid random(1, 100000 * :scale)\nUPDATE pgbench_accounts SET abalance = abalance + 1 WHERE aid = :aid;\n"
@@ -50,6 +49,9 @@ class Side:
 
     def create(self) -> None:
         self.target.create()
+        self.create_tables()
+
+    def create_tables(self) -> None:
         self.server.run("pgbench", "-iq", "-I", "dtp", self.name)
 
     def drop(self) -> None:
@@ -111,10 +113,6 @@ class Sluice(Side):
             "mirror": connector_file("mirror", "postgres_sink", 'topic = "capture"' if self.one_topic else topics,
                                      connection=self.target.uri(), mode="cdc")}))
 
-    def drop(self) -> None:
-        self.stack.close()
-        super().drop()
-
     def start(self) -> None:
         self.daemon.spawn()
 
@@ -133,7 +131,6 @@ class Benchmark:
     def __init__(self, source: Database, sides: list[Side], options: argparse.Namespace) -> None:
         self.source, self.sides, self.options = source, sides, options
         self.scale = options.rows // ROWS_PER_SCALE
-        self.copied = False
         self.marks = 0
         source.server.run("pgbench", "-iq", "-s", str(self.scale), source.name)
         source("ALTER TABLE pgbench_history REPLICA IDENTITY FULL", f"CREATE PUBLICATION everything FOR TABLE {', '.join(TABLES)}")
@@ -161,15 +158,12 @@ class Benchmark:
         return [*(f"{table} WHERE {key} = 1 AND filler = '{self.marks}'" for table, key in KEYS.items()),
                 f"pgbench_history WHERE filler = '{self.marks}'"]
 
-    def copy(self) -> dict[str, float]:
-        for side in self.sides if self.copied else []:
-            side.drop()
-        self.copied = True
+    def copy(self) -> None:
         last_rows = [f"pgbench_accounts WHERE aid = {self.options.rows}", f"pgbench_branches WHERE bid = {self.scale}",
                      f"pgbench_tellers WHERE tid = {self.scale * 10}"]
         for side in self.sides:
             side.create()
-        return self.take_turns(lambda side: side.run_until(last_rows))
+        self.take_turns(lambda side: side.run_until(last_rows))
 
     def backlog(self, *script: str) -> dict[str, float]:
         self.source.server.run("pgbench", "-n", "-M", "prepared", "-s", str(self.scale), "-t", str(self.options.transactions), *script,
@@ -201,8 +195,6 @@ class Benchmark:
 
     def run(self, case: str) -> dict[str, float]:
         """The median of the rounds."""
-        if not self.copied and case != "copy":
-            self.copy()
         rounds = []
         for _ in range(self.options.rounds):
             rounds.append(getattr(self, case)())
@@ -217,15 +209,13 @@ def report(case: str, seconds: dict[str, float], options: argparse.Namespace) ->
             return ""
         if case == "delay":
             return f"{seconds[name] * 1000:.2f} ms"
-        if case == "copy":
-            return f"{options.rows / seconds[name]:,.0f} rows/s"
         return f"{options.transactions * CHANGES_PER_TRANSACTION / seconds[name]:,.0f} changes/s"
 
     ratio = aim = ""
     if Subscription.name in seconds:
         speed = seconds[Subscription.name] / seconds[Sluice.name]
         ratio = f"{1 / speed if case == 'delay' else speed:.2f}"
-        aims = {"copy": ("at least 0.7", 0.7), "backlog": ("at least 1.5", 1.5), "delay": ("at most 10", 0.1)}
+        aims = {"backlog": ("at least 1.5", 1.5), "delay": ("at most 10", 0.1)}
         if case in aims:
             aim = f"{aims[case][0]}: {'met' if speed >= aims[case][1] else 'missed'}"
     print(f"| {case} | {figure(Sluice.name)} | {figure(Subscription.name)} | {ratio} | {aim} |", flush=True)
@@ -251,6 +241,7 @@ def main() -> None:
         source = Database(origin, "shop").create()
         sluice = Sluice(source, destination, options, stack)
         benchmark = Benchmark(source, [sluice] if options.alone else [sluice, Subscription(source, destination)], options)
+        benchmark.copy()
         print("| Case | Sluice | Subscription | Ratio | Aim |\n|---|---|---|---|---|")
         for case in CASES:
             if case in (options.case or CASES):

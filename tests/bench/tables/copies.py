@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The jobs of `sluice copy`. Each function runs Sluice or the peer once, and checks the output."""
+from pathlib import Path
+
+from tests.bench.jobs import scratch
+from tests.bench.tables import data
+from tests.bench.tables.costs import Cost
+from tests.bench.tables.testbed import DUCKDB, PEER_PYTHON, Testbed, file_digest
+from tests.servers.postgres.database import Database
+from tests.support.catalogue import PASSWORD
+from tests.support.postgres_server import program
+
+ADBC = """import sys, adbc_driver_postgresql.dbapi, pyarrow.parquet
+with adbc_driver_postgresql.dbapi.connect(sys.argv[1]) as connection, connection.cursor() as cursor:
+    cursor.execute("SELECT * FROM orders")
+    batches = cursor.fetch_record_batch()
+    with pyarrow.parquet.ParquetWriter(sys.argv[2], batches.schema) as writer:
+        for batch in batches:
+            writer.write_batch(batch)
+"""
+
+
+def sluice_copy(bed: Testbed, source: str | Path, destination: str) -> list[str]:
+    return [str(bed.build / "bin/sluice"), "copy", str(source), destination]
+
+
+def csv_to_postgres(bed: Testbed, is_peer: bool) -> Cost:
+    with bed.empty_target() as target:
+        peer = [program("psql"), "-X", target.uri(), "-c", data.create("orders"), "-c", f"\\copy orders FROM '{bed.csv}' CSV HEADER"]
+        cost = bed.run(peer if is_peer else sluice_copy(bed, bed.csv, target.uri()), target=[bed.target])
+        data.require_equal(data.digest(target, "orders"), bed.digests["orders"])
+    return cost
+
+
+def postgres_to_postgres(table: str, bed: Testbed, is_peer: bool) -> Cost:
+    source = bed.source_uri(table)
+    with bed.empty_target() as target, Database(bed.source, table).session() as original:
+        peer = ["sh", "-c", f"{program('pg_dump')} --table {table} {source} | {program('psql')} -X -v ON_ERROR_STOP=1 {target.uri()}"]
+        cost = bed.run(peer if is_peer else sluice_copy(bed, source, target.uri()), [bed.source], [bed.target])
+        data.require_equal((data.digest(target, table), target.columns(table), target.key(table)), (bed.digests[table], original.columns(table), ["id"]))
+    return cost
+
+
+def mariadb_to_postgres(bed: Testbed, is_peer: bool) -> Cost:
+    source = f"mysql://sluice:{PASSWORD}@127.0.0.1:{bed.mariadb.port}/shop"
+    with bed.empty_target() as target:
+        cost = bed.run(["pgloader", source, target.uri()] if is_peer else sluice_copy(bed, source, target.uri()), [bed.mariadb], [bed.target])
+        data.require_equal(data.digest(target, "orders"), bed.digests["orders"])
+    return cost
+
+
+def postgres_to_parquet(bed: Testbed, is_peer: bool) -> Cost:
+    source = bed.source_uri("orders")
+    with scratch() as lake:
+        cost = bed.run([PEER_PYTHON, "-c", ADBC, source, lake / "orders.parquet"] if is_peer else sluice_copy(bed, source, f"{lake}/"), [bed.source])
+        data.require_equal(file_digest(f"'{lake}/**/*.parquet'"), bed.csv_digest)
+    return cost
+
+
+def csv_to_parquet(bed: Testbed, is_peer: bool) -> Cost:
+    with scratch() as lake:
+        peer = [str(PEER_PYTHON), "-c", DUCKDB, f"COPY (FROM '{bed.csv}') TO '{lake}/orders.parquet'"]
+        cost = bed.run(peer if is_peer else sluice_copy(bed, bed.csv, f"{lake}/"))
+        data.require_equal(file_digest(f"'{lake}/**/*.parquet'"), bed.csv_digest)
+    return cost
