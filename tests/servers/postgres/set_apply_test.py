@@ -202,6 +202,29 @@ class SameResult(MirrorCase):
             job.source(*(f"DO $$ BEGIN FOR n IN 1..100 LOOP {changes.replace('@', name)}; END LOOP; END $$" for name, (_, _, changes) in REPORTED.items()))
         job.converges(*REPORTED)
 
+    def test_a_mixed_backlog_takes_few_statements(self):
+        table = f"CREATE TABLE items ({KEYED});"
+        job = self.two_sinks(["items"], table + "INSERT INTO items SELECT generate_series(1, 2000), 0", table)
+        log = job.write_backlog(["""DO $$ BEGIN FOR n IN 1..1000 LOOP
+            INSERT INTO items VALUES (-n, 0); UPDATE items SET v = n WHERE id IN (-n, n); DELETE FROM items WHERE id = 1000 + n; END LOOP; END $$"""])
+        job.converges("items")
+        self.assertNotIn("ERROR", log)
+        self.assertIn('COPY "public"."items"', log)
+        self.assertLess(log.count('"public"."items"'), 400)
+
+    def test_whole_rows_are_updated_or_restored_whatever_their_key(self):
+        # Name: the key at the source and at the target, and its value.
+        cases = {"numbered": ("int", "int GENERATED ALWAYS AS IDENTITY", "n"), "named": ("text", "char(9)", "'é' || n"),
+                 "rounded": ("numeric", "numeric(9, 1)", "n + 0.04")}
+        create = "CREATE TABLE {} (id {}, part int, v date, PRIMARY KEY (id, part));".format
+        source = "".join(f"{create(name, key)} INSERT INTO {name} SELECT {value}, n FROM generate_series(1, 200) n;" for name, (key, _, value) in cases.items())
+        job = self.two_sinks(cases, source, "".join(create(name, key) for name, (_, key, _) in cases.items()), create_tables=False, allow_rounding=True)
+        job.target(*(f"DELETE FROM {name} WHERE part % 50 = 0" for name in cases))
+        log = job.write_backlog(f"UPDATE {name} SET v = CASE part WHEN 180 THEN 'infinity' ELSE date '2024-01-01' + part END" for name in cases)
+        self.assertNotIn("ERROR", log)
+        self.assertEqual(tables_in_sets(log), set(cases))
+        self.assertEqual(job.disagreements(*cases), "")
+
     def test_hot_rows_are_written_less_often(self):
         table = f"CREATE TABLE items ({KEYED}); CREATE INDEX ON items (v);"
         job = self.two_sinks(["items"], table + "INSERT INTO items VALUES (1, 0)", table)

@@ -34,18 +34,20 @@ void RowWriter::expect_run(const Statement& statement) {
   run_length_ = kRunBeforeCopy;
 }
 
-void RowWriter::write_set(const std::string& statement, const std::vector<std::string>& parameters, std::size_t rows_needed) {
+void RowWriter::write_set(const std::string& statement, const std::vector<BinaryParameter>& parameters, std::size_t rows_needed) {
   run_ = nullptr;
   enter_pipeline();
+  std::vector<Oid> types;
   std::vector<int> sizes;
   pointers_.clear();
-  for (const std::string& parameter : parameters) {
-    pointers_.push_back(parameter.data());
-    sizes.push_back(static_cast<int>(parameter.size()));
+  for (const auto& [type, bytes] : parameters) {
+    types.push_back(type);
+    pointers_.push_back(bytes.data());
+    sizes.push_back(static_cast<int>(bytes.size()));
   }
   const std::vector<int> binary(parameters.size(), 1);
-  sql_.require(PQsendQueryParams(sql_.get(), statement.c_str(), static_cast<int>(sizes.size()), nullptr, pointers_.data(), sizes.data(),
-                                 binary.data(), 0) == 1);
+  sql_.require(PQsendQueryParams(sql_.get(), statement.c_str(), static_cast<int>(sizes.size()), types.data(), pointers_.data(),
+                                 sizes.data(), binary.data(), 0) == 1);
   pipeline_.push_back({.rows_needed = rows_needed});
   sql_.flush();
 }

@@ -13,6 +13,11 @@ namespace sluice::postgres {
 // each other. Errors surface in a later write or in finish.
 class RowWriter {
  public:
+  struct BinaryParameter {
+    Oid type = 0;
+    std::string bytes;
+  };
+
   explicit RowWriter(Connection& sql) : sql_(sql) {}
 
   // With `needs_row`, a statement that finds no row is an error. If the statement has a locator and scans, finish increments `scans`.
@@ -20,7 +25,7 @@ class RowWriter {
   // Many inserts with this statement follow, so COPY begins with the first.
   void expect_run(const Statement& statement);
   // Sends a statement whose parameters are in binary format. It is an error if it finds fewer rows than `rows_needed`.
-  void write_set(const std::string& statement, const std::vector<std::string>& parameters, std::size_t rows_needed);
+  void write_set(const std::string& statement, const std::vector<BinaryParameter>& parameters, std::size_t rows_needed);
   // Waits for everything written. The connection then takes ordinary queries again, even if a row failed.
   void finish();
   // Calls finish and runs a query with one parameter. The server keeps the plan, which takes longer to make than a catalog query to run.

@@ -2,6 +2,7 @@
 #include "set_rules.hpp"
 
 #include <algorithm>
+#include <charconv>
 
 #include <fmt/format.h>
 
@@ -50,7 +51,8 @@ constexpr const char* kColumnFacts = R"(
                       WHERE indrelid = attrelid AND NOT (indisunique AND indnatts = indnkeyatts)),
       (SELECT k.oid >= 16384 AND castmethod = 'f' FROM pg_cast k WHERE castsource = 'text'::regtype AND casttarget = base),
       attnotnull, attgenerated = '' AND base = atttypid AND (atttypmod < 0 OR m.function IS NOT NULL), m.function,
-      CASE WHEN m.takes_flag THEN atttypmod || ', false' ELSE atttypmod::text END
+      CASE WHEN m.takes_flag THEN atttypmod || ', false' ELSE atttypmod::text END,
+      base, (SELECT typarray FROM pg_type t WHERE t.oid = base)
     FROM pg_attribute, LATERAL (
       WITH RECURSIVE chain(base, depth) AS (
         SELECT atttypid, 0
@@ -95,6 +97,16 @@ bool SetStatement::identify(const Tuple& values, std::string& out) const {
   return true;
 }
 
+std::int64_t SetStatement::rank(const Tuple& values) const {
+  const KeyColumn& first = *std::ranges::min_element(key, {}, &KeyColumn::parameter);
+  const std::string_view text = values[first.parameter].text;
+  std::int64_t found = 0;
+  if (first.spelling == KeySpelling::kInteger)
+    return std::from_chars(text.data(), text.data() + text.size(), found).ec == std::errc() ? found : 0;
+  for (std::size_t i = 0; i + 1 < sizeof(found); ++i) found = (found * 256) + (i < text.size() ? static_cast<unsigned char>(text[i]) : 0);
+  return found;
+}
+
 bool SetStatement::can_check(const Tuple& values) const {
   std::size_t bytes = 0;
   for (const std::size_t parameter : indexed_texts) bytes += values[parameter].text.size();
@@ -114,16 +126,18 @@ SetRules::SetRules(RowWriter& writer, const TargetTable& table) : sql_name_(tabl
 void SetRules::load_columns(RowWriter& writer, const std::string& oid) {
   const Rows rows = writer.query_prepared(kColumnFacts, oid);
   for (int i = 0; i < rows.size(); ++i) {
-    columns_[rows.text(i, 0)] = {.type = rows.text(i, 1),
-                                 .spelling = static_cast<KeySpelling>(rows.number(i, 2)),
-                                 .is_key = rows.flag(i, 3),
-                                 .is_generated = rows.flag(i, 4),
-                                 .has_default = rows.flag(i, 5),
-                                 .is_indexed_text = rows.flag(i, 6),
-                                 .has_own_cast = rows.flag(i, 7),
-                                 .is_not_null = rows.flag(i, 8),
-                                 .fit_function = rows.text(i, 10),
-                                 .fit_arguments = rows.text(i, 11)};
+    columns_[rows.text(i, 0)] = {
+        .type = rows.text(i, 1),
+        .spelling = static_cast<KeySpelling>(rows.number(i, 2)),
+        .is_key = rows.flag(i, 3),
+        .is_generated = rows.flag(i, 4),
+        .has_default = rows.flag(i, 5),
+        .is_indexed_text = rows.flag(i, 6),
+        .has_own_cast = rows.flag(i, 7),
+        .is_not_null = rows.flag(i, 8),
+        .fit_function = rows.text(i, 10),
+        .fit_arguments = rows.text(i, 11),
+        .array_type = {.element = static_cast<Oid>(rows.number(i, 12)), .array = static_cast<Oid>(rows.number(i, 13))}};
     only_casts_fail_ = only_casts_fail_ && rows.flag(i, 9);
   }
 }
@@ -135,6 +149,7 @@ std::optional<SetStatement> SetRules::plan(const Statement& row, const RowChange
   for (std::size_t i = 0; i < parameters.size(); ++i) {
     const auto column = columns_.find(parameters[i].column);
     if (column == columns_.end() || column->second.has_own_cast) return std::nullopt;
+    set.types.push_back(column->second.array_type);
     if (column->second.is_indexed_text) set.indexed_texts.push_back(i);
     if (column->second.is_not_null) set.not_null.push_back(i);
   }
@@ -180,7 +195,7 @@ void SetRules::write_sql(const RowChange& change, bool has_every_column, SetStat
   std::string casts;
   std::size_t number = 0;
   for (const Statement::Parameter& parameter : set.row->parameters()) {
-    append_item(arrays, fmt::format("unnest((SELECT ${0}::text[])) AS p{0}", ++number));
+    append_item(arrays, fmt::format("unnest((SELECT ${0})) AS p{0}", ++number));
     const std::string name = quote(parameter.column);
     const ColumnFacts& column = columns_.at(parameter.column);
     const std::string value = fmt::format("changes.p{}::{}", number, column.type);
@@ -204,11 +219,33 @@ void SetRules::write_sql(const RowChange& change, bool has_every_column, SetStat
     const std::string insert =
         fmt::format("INSERT INTO {} AS target ({}) OVERRIDING SYSTEM VALUE SELECT {} FROM {}", sql_name_, names, values, changes);
     set.sql = insert + set.row->conflict_clause();
+    if (has_every_column) set.update_sql = update_sql(set, changes, insert);
     // A constraint could combine a replaced value with a column that the upsert leaves alone.
     if (!collapses_ || !has_every_column) return;
     // The casts alone take a quarter of the time, because they do not look the rows up.
     set.check_sql = only_casts_fail_ ? fmt::format("SELECT {} FROM {}", casts, changes) : insert + " ON CONFLICT DO NOTHING";
   }
+}
+
+// ON CONFLICT locks each row before it updates it, which takes another WAL record. Here the INSERT runs only if a row is missing.
+std::string SetRules::update_sql(const SetStatement& set, std::string_view changes, std::string_view insert) const {
+  std::string assignments;
+  std::string condition;
+  std::size_t number = 0;
+  for (const Statement::Parameter& parameter : set.row->parameters()) {
+    const ColumnFacts& column = columns_.at(parameter.column);
+    // The column may round such a key, so that it conflicts with a row that it does not equal.
+    if (column.is_key && column.spelling == KeySpelling::kUnknown) return "";
+    const std::string equation = fmt::format("{} = changes.p{}::{}", quote(parameter.column), ++number, column.type);
+    if (column.is_key) append_item(condition, "target." + equation, " AND ");
+    // An identity column cannot be assigned, and an equal text key can differ in its trailing spaces.
+    if (!column.is_key || column.spelling == KeySpelling::kText) append_item(assignments, equation);
+  }
+  if (assignments.empty()) return "";
+  return fmt::format(
+      "WITH sluice_updated AS (UPDATE ONLY {} AS target SET {} FROM {} WHERE {} RETURNING 1) "
+      "{} WHERE (SELECT count(*) FROM sluice_updated) < cardinality($1) ON CONFLICT DO NOTHING",
+      sql_name_, assignments, changes, condition, insert);
 }
 
 }  // namespace sluice::postgres

@@ -9,11 +9,14 @@ namespace {
 
 constexpr std::size_t kChangesBeforeSets = 64;  // reading the catalog costs about as much as these
 constexpr std::size_t kSetRowsMin = 16;         // and planning a set as much as these
-constexpr std::size_t kSetRowsAim = 256;        // the server applies one set while the next is collected
-constexpr std::size_t kNewRowsAim = 4096;       // these go by COPY, which first waits for the sets before it
+constexpr std::size_t kCopyRowsMin = 128;       // COPY first waits for the sets before it
+constexpr std::size_t kSetRowsMax = 4096;
+// The server applies about a quarter of a full batch while the rest is decoded.
+constexpr std::size_t kChangesBeforeFirstSet = 1024;
+constexpr std::size_t kFirstSetRowsMin = 128;
 constexpr std::size_t kSetRowBytesMax = 64U << 10U;
 constexpr std::size_t kCollectedBytesMax = 4U << 20U;
-constexpr std::int32_t kTextOid = 25;
+constexpr ArrayType kTextArray{.element = 25, .array = 1009};
 
 // Calls `visit` for each longest run of elements with the same `key`.
 template <typename T, typename Key, typename Visit>
@@ -37,7 +40,8 @@ void SetWriter::Collected::read(const Entry& entry, Tuple& values) const {
 }
 
 const SetStatement* SetWriter::plan(Table& table, const Change& change) {
-  if (++table.changes <= kChangesBeforeSets) return nullptr;
+  if (++table.changes == 1) return nullptr;  // locks the table
+  if (table.changes <= kChangesBeforeSets && std::ranges::count(busy_, &change.table) == 0) return nullptr;
   if (!table.rules) table.rules.emplace(writer_, change.table);
   const auto [planned, added] = table.statements.try_emplace(&change.statement);
   std::optional<SetStatement>& statement = planned->second;
@@ -57,6 +61,7 @@ bool SetWriter::add(const Change& change) {
   if (collected.entries.empty()) waiting_.push_back(&table);
   Entry entry{.statement = statement, .first_cell = collected.cells.size(), .is_new = change.is_new, .needs_row = change.needs_row};
   if (!statement->key.empty()) {
+    entry.rank = statement->rank(change.values);
     const auto [latest, is_first] = collected.latest.try_emplace(identity_);
     if (!is_first) follow(collected, collected.entries[latest->second], entry, change.values);
     latest->second = collected.entries.size();
@@ -69,7 +74,8 @@ bool SetWriter::add(const Change& change) {
   collected.entries.push_back(entry);
   collected.bytes += bytes;
   bytes_ += bytes;
-  if (++collected.writes >= (entry.is_new ? kNewRowsAim : kSetRowsAim)) send(table);
+  const bool is_first_due = ++added_ >= kChangesBeforeFirstSet && !table.has_sent && !entry.is_new;
+  if (++collected.writes >= (is_first_due ? kFirstSetRowsMin : kSetRowsMax)) send(table);
   if (bytes_ >= kCollectedBytesMax) send();
   return true;
 }
@@ -82,7 +88,7 @@ void SetWriter::follow(Collected& collected, Entry& earlier, Entry& entry, const
   const auto is_same = [&](const SetStatement::KeyColumn& key) { return values_[key.parameter].text == values[key.parameter].text; };
   if (!entry.statement->can_check(values_) || !std::ranges::all_of(entry.statement->key, is_same)) return;
   entry.wave = earlier.wave;
-  entry.is_new = earlier.is_new = false;
+  entry.is_new = std::exchange(earlier.is_new, false);
   earlier.is_replaced = true;
   --collected.writes;
 }
@@ -92,60 +98,82 @@ void SetWriter::send() {
 }
 
 void SetWriter::clear() {
+  if (!tables_.empty()) busy_.clear();
+  for (const auto& [target, table] : tables_) {
+    if (table.changes > kChangesBeforeSets) busy_.push_back(target);
+  }
   waiting_.clear();
   tables_.clear();
-  bytes_ = 0;
+  added_ = bytes_ = 0;
 }
 
 void SetWriter::send(Table& table) {
   Collected collected = std::exchange(table.collected, {});
   std::erase(waiting_, &table);
   bytes_ -= collected.bytes;
+  table.has_sent = true;
+  // New rows come first, because the sink waits for a COPY but not for a set.
   std::ranges::sort(collected.entries, {}, [](const Entry& entry) {
-    return std::tuple(entry.wave, entry.is_replaced, entry.statement->number, entry.is_new, entry.needs_row, entry.first_cell);
+    return std::tuple(entry.wave, entry.is_replaced, !entry.is_new, entry.statement->number, entry.needs_row, entry.rank, entry.first_cell);
   });
   for_each_run(Group(collected.entries), [](const Entry& entry) { return entry.wave; }, [&](Group wave) { send_wave(collected, wave); });
 }
 
-// A few replaced upserts are simply applied, before their successors. Many are checked afterwards, when their rows exist.
+// A small wave simply applies its replaced upserts, before their successors. A large one checks them last, when their rows exist.
 void SetWriter::send_wave(const Collected& collected, Group wave) {
+  if (wave.size() < kSetRowsMin) {
+    const auto replaced = std::ranges::find_if(wave, &Entry::is_replaced);
+    send_rows(collected, {replaced, wave.end()}, /*copies=*/false);
+    send_rows(collected, {wave.begin(), replaced}, /*copies=*/false);
+    return;
+  }
   const auto kind = [](const Entry& entry) { return std::tuple(entry.is_replaced, entry.statement, entry.is_new, entry.needs_row); };
   for_each_run(wave, kind, [&](Group group) {
-    if (group.front().is_replaced && group.size() < kSetRowsMin) send_rows(collected, group);
-  });
-  for_each_run(wave, kind, [&](Group group) {
     const Entry& first = group.front();
-    const bool copies = first.is_new && group.size() >= (first.statement->sql.empty() ? kSetRowsMin : kSetRowsAim);
+    const bool copies = first.is_new && group.size() >= (first.statement->sql.empty() ? kSetRowsMin : kCopyRowsMin);
     if (copies) writer_.expect_run(*first.statement->row);
-    if (group.size() >= kSetRowsMin && !copies) {
-      send_set(collected, group, first.is_replaced ? first.statement->check_sql : first.statement->sql);
-    } else if (!first.is_replaced) {
-      send_rows(collected, group);
+    if (first.is_replaced || (group.size() >= kSetRowsMin && !copies)) {
+      const SetStatement& set = *first.statement;
+      const std::string& write_sql = first.is_new || set.update_sql.empty() ? set.sql : set.update_sql;
+      send_set(collected, group, first.is_replaced ? set.check_sql : write_sql);
+    } else {
+      send_rows(collected, group, copies);
     }
   });
 }
 
-void SetWriter::send_rows(const Collected& collected, Group group) {
+void SetWriter::send_rows(const Collected& collected, Group group, bool copies) {
   for (const Entry& entry : group) {
     collected.read(entry, values_);
-    writer_.write(*entry.statement->row, values_, entry.is_new, entry.needs_row);
+    writer_.write(*entry.statement->row, values_, copies, entry.needs_row);
   }
 }
 
 // The binary format of an array: dimensions, a flag for NULLs, element type, length, lower bound, and each element after its size.
-void SetWriter::send_set(const Collected& collected, Group group, const std::string& sql) {
-  arrays_.resize(group.front().statement->row->parameters().size());
-  for (std::size_t column = 0; column < arrays_.size(); ++column) {
-    std::string array;
-    for (const std::int32_t field : {1, 1, kTextOid, static_cast<std::int32_t>(group.size()), 1}) append_big_endian(field, 4, array);
-    for (const Entry& entry : group) {
-      const StoredCell& cell = collected.cells[entry.first_cell + column];
-      append_big_endian(cell.size, 4, array);
-      if (cell.size > 0) array.append(collected.text, cell.begin, static_cast<std::size_t>(cell.size));
+bool SetWriter::Collected::write_array(Group group, std::size_t column, ArrayType type, RowWriter::BinaryParameter& out) const {
+  if (type.array == 0) return false;
+  out = {.type = type.array, .bytes = {}};
+  for (const Oid field : {1U, 1U, type.element, static_cast<Oid>(group.size()), 1U}) append_big_endian(field, 4, out.bytes);
+  for (const Entry& entry : group) {
+    const StoredCell& cell = cells[entry.first_cell + column];
+    if (cell.size < 0) {
+      append_big_endian(-1, 4, out.bytes);
+    } else if (!append_binary_value({.base = type.element}, {text.data() + cell.begin, static_cast<std::size_t>(cell.size)}, out.bytes)) {
+      return false;
     }
-    arrays_[column] = std::move(array);
   }
-  writer_.write_set(sql, arrays_, group.front().needs_row ? group.size() : 0);
+  return true;
+}
+
+void SetWriter::send_set(const Collected& collected, Group group, const std::string& sql) {
+  const std::vector<ArrayType>& types = group.front().statement->types;
+  std::vector<RowWriter::BinaryParameter> arrays(types.size());
+  for (std::size_t column = 0; column < types.size(); ++column) {
+    for (const ArrayType type : {types[column], kTextArray}) {
+      if (collected.write_array(group, column, type, arrays[column])) break;
+    }
+  }
+  writer_.write_set(sql, arrays, group.front().needs_row ? group.size() : 0);
 }
 
 }  // namespace sluice::postgres

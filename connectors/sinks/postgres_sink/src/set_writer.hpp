@@ -40,6 +40,7 @@ class SetWriter {
   struct Entry {
     const SetStatement* statement;
     std::size_t first_cell;
+    std::int64_t rank = 0;
     std::uint32_t wave = 0;
     bool is_replaced = false;
     bool is_new = false;
@@ -58,9 +59,12 @@ class SetWriter {
     std::size_t bytes = 0;
 
     void read(const Entry& entry, Tuple& values) const;
+    // Returns false if a value has no binary form of that type.
+    [[nodiscard]] bool write_array(std::span<const Entry> group, std::size_t column, ArrayType type, RowWriter::BinaryParameter& out) const;
   };
   struct Table {
     std::size_t changes = 0;
+    bool has_sent = false;
     std::optional<SetRules> rules;
     std::map<const Statement*, std::optional<SetStatement>> statements;
     Collected collected;
@@ -71,16 +75,17 @@ class SetWriter {
   void follow(Collected& collected, Entry& earlier, Entry& entry, const Tuple& values);
   void send(Table& table);
   void send_wave(const Collected& collected, Group wave);
-  void send_rows(const Collected& collected, Group group);
+  void send_rows(const Collected& collected, Group group, bool copies);
   void send_set(const Collected& collected, Group group, const std::string& sql);
 
   RowWriter& writer_;
   std::map<const TargetTable*, Table> tables_;
-  std::vector<Table*> waiting_;  // the tables with collected changes
+  std::vector<Table*> waiting_;           // the tables with collected changes
+  std::vector<const TargetTable*> busy_;  // had enough changes for sets before the last clear; only compared, as they may be gone
+  std::size_t added_ = 0;                 // since the last clear
   std::size_t bytes_ = 0;
   std::string identity_;
   Tuple values_;
-  std::vector<std::string> arrays_;
 };
 
 }  // namespace sluice::postgres
