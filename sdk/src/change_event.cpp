@@ -124,7 +124,9 @@ std::vector<ColumnDescription> describe_columns(std::string_view source_columns)
 
 std::string_view header_or_empty(const Record& record, std::string_view name) {
   for (const Header& header : record.headers()) {
-    if (header.name() == name) return header.value();
+    // The names share a prefix, so the last character saves most calls of memcmp.
+    const std::string_view found = header.name();
+    if (found.size() == name.size() && (name.empty() || found.back() == name.back()) && found == name) return header.value();
   }
   return {};
 }

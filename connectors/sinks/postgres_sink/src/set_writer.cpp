@@ -57,8 +57,11 @@ bool SetWriter::add(const Change& change) {
   for (const Cell& cell : change.values) bytes += sizeof(StoredCell) + cell.text.size();
   if (statement == nullptr || bytes > kSetRowBytesMax || !statement->identify(change.values, identity_)) return false;
 
-  Collected& collected = table.collected;
-  if (collected.entries.empty()) waiting_.push_back(&table);
+  if (!table.collected) {
+    table.collected = std::make_unique<Collected>();
+    waiting_.push_back(&table);
+  }
+  Collected& collected = *table.collected;
   Entry entry{.statement = statement, .first_cell = collected.cells.size(), .is_new = change.is_new, .needs_row = change.needs_row};
   if (!statement->key.empty()) {
     entry.rank = statement->rank(change.values);
@@ -108,7 +111,8 @@ void SetWriter::clear() {
 }
 
 void SetWriter::send(Table& table) {
-  Collected collected = std::exchange(table.collected, {});
+  const std::unique_ptr<Collected> taken = std::move(table.collected);
+  Collected& collected = *taken;
   std::erase(waiting_, &table);
   bytes_ -= collected.bytes;
   table.has_sent = true;

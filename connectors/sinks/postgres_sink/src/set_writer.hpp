@@ -2,6 +2,8 @@
 #pragma once
 
 #include <map>
+#include <memory>
+#include <memory_resource>
 #include <optional>
 #include <span>
 #include <string>
@@ -54,8 +56,9 @@ class SetWriter {
     std::vector<Entry> entries;
     std::vector<StoredCell> cells;
     std::string text;
-    std::unordered_map<std::string, std::size_t> latest;  // the last entry for each result of SetStatement::identify
-    std::size_t writes = 0;                               // the entries that are not replaced
+    std::pmr::monotonic_buffer_resource arena;
+    std::pmr::unordered_map<std::string, std::size_t> latest{&arena};  // the last entry for each result of SetStatement::identify
+    std::size_t writes = 0;                                            // the entries that are not replaced
     std::size_t bytes = 0;
 
     void read(const Entry& entry, Tuple& values) const;
@@ -67,7 +70,7 @@ class SetWriter {
     bool has_sent = false;
     std::optional<SetRules> rules;
     std::map<const Statement*, std::optional<SetStatement>> statements;
-    Collected collected;
+    std::unique_ptr<Collected> collected;  // null if no change waits
   };
   using Group = std::span<const Entry>;
 
