@@ -109,11 +109,14 @@ def tables_in_sets(log):
     return set(re.findall(r'"public"\."(\w+)" AS target .*unnest', log))
 
 
-def bulk_changes(table):
-    """Updates enough distinct rows for a set, which the random changes do not with every seed."""
-    key = "md5(n::text)::uuid" if table == "by_uuid" else "n"
-    keys = f"SELECT {key} FROM generate_series(1000, 1199) n"
-    return f"INSERT INTO {table} (id) {keys}; UPDATE {table} SET v = 0 WHERE id IN ({keys})"
+def bulk_keys(table):
+    return f"SELECT {'md5(n::text)::uuid' if table == 'by_uuid' else 'n'} FROM generate_series(1000, 1199) n"
+
+
+def bulk_update(table):
+    """Updates enough existing rows for a set, which the random changes do not with every seed."""
+    values = "".join(f", c{n} = {choices[0]}" for n, choices in enumerate(VALUES.values())) if table == "typed" else ""
+    return f"UPDATE {table} SET v = 0{values} WHERE id IN ({bulk_keys(table)})"
 
 
 class Workload:
@@ -172,12 +175,14 @@ class SameResult(MirrorCase):
         for database in (job.target, job.reference):
             database("INSERT INTO children SELECT id, id FROM referenced")
         workload = Workload(SEED)
-        scripts = [f"SELECT setseed({SEED % 1000 / 1000})"]
+        job.source(f"SELECT setseed({SEED % 1000 / 1000})", *(f"INSERT INTO {table} (id) {bulk_keys(table)}" for table in sorted(IN_SETS)))
+        job.settle()
+        scripts = [bulk_update(table) for table in sorted(IN_SETS)]
         scripts += [script for table in TABLES if table != "by_padded" for script in workload.transactions([table], 150)]
         scripts += workload.transactions(["plain"] * 30 + ["keyless", "triggered"], 200)
         for migration in workload.migration():
             scripts += [*workload.transactions(["migrated"], 40), migration, *workload.transactions(["migrated"], 40)]
-        log = job.write_backlog([*scripts, *map(bulk_changes, sorted(IN_SETS))])
+        log = job.write_backlog(scripts)
         self.assertNotIn("ERROR", log)
         self.assertLessEqual(IN_SETS, tables_in_sets(log))
         self.assertFalse(ONE_BY_ONE & tables_in_sets(log))
