@@ -109,11 +109,14 @@ def tables_in_sets(log):
     return set(re.findall(r'"public"\."(\w+)" AS target .*unnest', log))
 
 
-def bulk_changes(table):
-    """Updates enough distinct rows for a set, which the random changes do not with every seed."""
-    key = "md5(n::text)::uuid" if table == "by_uuid" else "n"
-    keys = f"SELECT {key} FROM generate_series(1000, 1199) n"
-    return f"INSERT INTO {table} (id) {keys}; UPDATE {table} SET v = 0 WHERE id IN ({keys})"
+def bulk_keys(table):
+    return f"SELECT {'md5(n::text)::uuid' if table == 'by_uuid' else 'n'} FROM generate_series(1000, 1199) n"
+
+
+def bulk_update(table):
+    """Updates enough existing rows for a set, which the random changes do not with every seed."""
+    values = "".join(f", c{n} = {choices[0]}" for n, choices in enumerate(VALUES.values())) if table == "typed" else ""
+    return f"UPDATE {table} SET v = 0{values} WHERE id IN ({bulk_keys(table)})"
 
 
 class Workload:
@@ -172,12 +175,14 @@ class SameResult(MirrorCase):
         for database in (job.target, job.reference):
             database("INSERT INTO children SELECT id, id FROM referenced")
         workload = Workload(SEED)
-        scripts = [f"SELECT setseed({SEED % 1000 / 1000})"]
+        job.source(f"SELECT setseed({SEED % 1000 / 1000})", *(f"INSERT INTO {table} (id) {bulk_keys(table)}" for table in sorted(IN_SETS)))
+        job.settle()
+        scripts = [bulk_update(table) for table in sorted(IN_SETS)]
         scripts += [script for table in TABLES if table != "by_padded" for script in workload.transactions([table], 150)]
         scripts += workload.transactions(["plain"] * 30 + ["keyless", "triggered"], 200)
         for migration in workload.migration():
             scripts += [*workload.transactions(["migrated"], 40), migration, *workload.transactions(["migrated"], 40)]
-        log = job.write_backlog([*scripts, *map(bulk_changes, sorted(IN_SETS))])
+        log = job.write_backlog(scripts)
         self.assertNotIn("ERROR", log)
         self.assertLessEqual(IN_SETS, tables_in_sets(log))
         self.assertFalse(ONE_BY_ONE & tables_in_sets(log))
@@ -201,6 +206,29 @@ class SameResult(MirrorCase):
         with job.down():
             job.source(*(f"DO $$ BEGIN FOR n IN 1..100 LOOP {changes.replace('@', name)}; END LOOP; END $$" for name, (_, _, changes) in REPORTED.items()))
         job.converges(*REPORTED)
+
+    def test_a_mixed_backlog_takes_few_statements(self):
+        table = f"CREATE TABLE items ({KEYED});"
+        job = self.two_sinks(["items"], table + "INSERT INTO items SELECT generate_series(1, 2000), 0", table)
+        log = job.write_backlog(["""DO $$ BEGIN FOR n IN 1..1000 LOOP
+            INSERT INTO items VALUES (-n, 0); UPDATE items SET v = n WHERE id IN (-n, n); DELETE FROM items WHERE id = 1000 + n; END LOOP; END $$"""])
+        job.converges("items")
+        self.assertNotIn("ERROR", log)
+        self.assertIn('COPY "public"."items"', log)
+        self.assertLess(log.count('"public"."items"'), 400)
+
+    def test_whole_rows_are_updated_or_restored_whatever_their_key(self):
+        # Name: the key at the source and at the target, and its value.
+        cases = {"numbered": ("int", "int GENERATED ALWAYS AS IDENTITY", "n"), "named": ("text", "char(9)", "'é' || n"),
+                 "rounded": ("numeric", "numeric(9, 1)", "n + 0.04")}
+        create = "CREATE TABLE {} (id {}, part int, v date, PRIMARY KEY (id, part));".format
+        source = "".join(f"{create(name, key)} INSERT INTO {name} SELECT {value}, n FROM generate_series(1, 200) n;" for name, (key, _, value) in cases.items())
+        job = self.two_sinks(cases, source, "".join(create(name, key) for name, (_, key, _) in cases.items()), create_tables=False, allow_rounding=True)
+        job.target(*(f"DELETE FROM {name} WHERE part % 50 = 0" for name in cases))
+        log = job.write_backlog(f"UPDATE {name} SET v = CASE part WHEN 180 THEN 'infinity' ELSE date '2024-01-01' + part END" for name in cases)
+        self.assertNotIn("ERROR", log)
+        self.assertEqual(tables_in_sets(log), set(cases))
+        self.assertEqual(job.disagreements(*cases), "")
 
     def test_hot_rows_are_written_less_often(self):
         table = f"CREATE TABLE items ({KEYED}); CREATE INDEX ON items (v);"
