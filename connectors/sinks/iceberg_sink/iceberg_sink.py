@@ -20,6 +20,7 @@ __version__ = sluice.__version__
 SLUICE_CODES = CODES
 _PYICEBERG = "0.12"
 _GC_ALLOCATIONS = 50_000  # more than one batch makes
+_DECLINED_ROWS = 4096  # as records, they take much longer than the next attempt with blocks
 
 
 class CheckedSettings(Settings):
@@ -72,6 +73,7 @@ class IcebergSink(sluice.Sink[CheckedSettings]):
         gc.freeze()  # collections would scan the libraries' objects again and again
         gc.set_threshold(_GC_ALLOCATIONS)
         self._retried_errors = retried_errors
+        self._block_rows = self.context.counter("block_rows_total")
         self._traffic = TrafficMonitor(self.context)
         with retried_errors():
             self._writer = MirrorWriter(self.settings, self.context) if self.settings.mirrors else AppendWriter(self.settings, self.context)
@@ -83,6 +85,17 @@ class IcebergSink(sluice.Sink[CheckedSettings]):
     def write(self, batch: sluice.Batch, result: sluice.WriteResult) -> None:
         with self._writer.lock, self._retried_errors():
             self._writer.write(batch, result)
+
+    def takes_blocks(self) -> bool:
+        return self.settings.mirrors or (self.settings.mode == "append" and not self.settings.table_template().reads_fields())
+
+    def write_blocks(self, batch: sluice.BlockBatch, result: sluice.BlockResult) -> None:
+        result.decline_only(_DECLINED_ROWS)
+        try:
+            with self._writer.lock, self._retried_errors():
+                self._writer.write_blocks(batch, result)
+        finally:
+            self._block_rows.add(result.accepted_next - batch.blocks[0].offset)
 
     def flush(self) -> None:
         with self._writer.lock, self._retried_errors():

@@ -5,6 +5,7 @@
 #include <sluice/values/misfit_report.hpp>
 #include <sluice/values/widening.hpp>
 
+#include "block_calls.hpp"
 #include "column_decoder.hpp"
 #include "remote_host.hpp"
 
@@ -40,6 +41,7 @@ std::string decode_plain_rows(Channel& channel, JsonValue message, std::string_v
     return document.parse(text);
   };
   ColumnDecoder decoder(parse_next(message["columns_size"]));
+  if (message["count"].exists()) return send_block_columns(channel, message, data, &decoder);  // the rest of `data` is a block
   std::string lines;
   std::string misfits;
   std::size_t number = 0;
@@ -94,6 +96,8 @@ std::optional<std::string> serve_plain_call(sluice_mirror_callback callback, Jso
   if (call == "decode") return decode_plain_rows(channel, message, data);
   if (call == "plan") return plan_plain_columns(channel, message);
   if (call == "misfit") return report_plain_misfit(callback, message);
+  if (call == "describe_block") return describe_block(channel, message, data);
+  if (call == "block_texts") return send_block_columns(channel, message, data, nullptr);
   std::string name;
   if (call == "original_column") append_json_string(values::original_column(message["column"].text()), name);
   if (call == "plain_name") append_json_string(plain_name(message["schema"].text(), message["table"].text()), name);

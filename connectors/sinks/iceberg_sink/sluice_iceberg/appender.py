@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tables that get one row per record."""
+import dataclasses
 import time
 from collections.abc import Callable, Sequence
 from typing import Any
 
 import pyarrow as pa
 from pyiceberg.schema import Schema
-from sluice import FatalError, RecordError
+from sluice import BlockRows, FatalError, RecordError
 from sluice.headers import COLUMNS_HEADER
 from sluice.mirror.plain import Misfit, original_column
 from sluice.table_schema import TableSchema, read_table_schema
@@ -119,7 +120,7 @@ class Appender(Target):
             self._followed |= set(names) - self._format.strict
             line, misfits = self._format.decode(message, later)
         self._format.check(message, misfits)
-        if misfits:
+        if misfits := self._format.with_lost_texts(message, misfits):
             if missing := [name for misfit in misfits if (name := original_column(misfit.column)) not in self._format.fields]:
                 self._follow(header, source, fields | dict.fromkeys(missing, ""), later)
                 return Appender.prepare(self, message, later)
@@ -144,6 +145,7 @@ class Appender(Target):
         lenient = (self._format.lenient - set(self._key)) | needs.lenient
         if (self._format.schema.fields, self._format.lenient) != (self.table.schema().fields, lenient):
             self._format = RowFormat(self.table.schema(), lenient)
+        self._format.describe(needs.described)
         self._layout = (self.table.metadata.current_schema_id, header, source)
 
     def _report_misfits(self, misfits: Sequence[Misfit]) -> None:
@@ -154,6 +156,25 @@ class Appender(Target):
                 misfit.report(self.session.context, self.name)
                 if misfit.is_rounded:
                     self._reported[misfit.column] = now + _REPORT_SECONDS
+
+    def add_block(self, first: Message, rows: BlockRows) -> bool:
+        """Takes the rows if all are new, have the description that the table followed last, and fit exactly."""
+        if not self._is_claimed or self._attempts or self.has(first) or first.log not in self._checked_logs:
+            return False
+        source = read_table_schema(first.headers) if self.session.settings.create_tables else None
+        if self._layout != (self.table.metadata.current_schema_id, first.headers.get(COLUMNS_HEADER, b""), source):
+            return False
+        if not (columns := self._format.decode_block(rows)):
+            return False
+        self._seal()
+        self._add_sealed(columns, len(rows), self._format.schema)
+        self.state.key = self._checked_key
+        self.advance(dataclasses.replace(first, offset=rows.next_offset - 1))
+        return True
+
+    def _add_sealed(self, columns: dict[int, pa.Array], length: int, schema: Schema) -> None:
+        self._sealed.append((columns, length, schema))
+        self._sealed_bytes += sum(column.nbytes for column in columns.values())
 
     def _add(self, message: Message, line: bytes, row_format: RowFormat) -> None:
         if row_format is not self._open_format:
@@ -169,9 +190,7 @@ class Appender(Target):
     def _seal(self) -> None:
         """Arrow's arrays take a fraction of the memory."""
         if self._rows:
-            columns = self._open_format.reader.read_any(self._rows)
-            self._sealed.append((columns, len(self._rows), self._open_format.schema))
-            self._sealed_bytes += sum(column.nbytes for column in columns.values())
+            self._add_sealed(self._open_format.reader.read_any(self._rows), len(self._rows), self._open_format.schema)
             self._rows, self._open_bytes = [], 0
 
     def _check_restore(self, message: Message) -> None:

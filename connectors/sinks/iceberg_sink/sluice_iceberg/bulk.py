@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Turns lines of the decoder's typed JSON into Arrow's arrays."""
+"""Turns the decoder's typed JSON and column buffers into Arrow's arrays."""
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -8,6 +8,7 @@ import pyarrow as pa
 import pyarrow.json
 from pyiceberg.schema import Schema
 from pyiceberg.types import NestedField
+from sluice.blocks import ColumnBuffers
 from sluice.mirror.values import loader
 from sluice.table_schema import Type
 
@@ -34,6 +35,12 @@ def _loaded(values: Sequence[Any], storage: Type, wanted: pa.DataType) -> pa.Arr
     return pa.array([None if value is None else load(value) for value in values], wanted)
 
 
+def _from_buffers(column: ColumnBuffers, field: NestedField, wanted: pa.DataType) -> pa.Array:
+    if column.is_json:
+        return BulkReader({"value": field}).read_any(bytes(column.buffers[0]).splitlines())[field.field_id]
+    return column.to_arrow(pa.large_binary()).cast(wanted) if pa.types.is_fixed_size_binary(wanted) else column.to_arrow(wanted)
+
+
 class BulkReader:
     """`fields` are by their names in the rows, and the results by field id."""
 
@@ -53,6 +60,16 @@ class BulkReader:
                     for name, field, storage, wanted in self._columns}
         except pa.ArrowException:
             return None
+
+    def read_buffers(self, columns: Sequence[ColumnBuffers]) -> dict[int, pa.Array] | None:
+        """Gives up at an unknown column with a value, and at a missing one that is required."""
+        unread, found = {column.name: column for column in columns}, {}
+        for name, field, _, wanted in self._columns:
+            column = unread.pop(name, None)
+            if column is None and field.required:
+                return None
+            found[field.field_id] = _from_buffers(column, field, wanted) if column else pa.nulls(columns[0].length, wanted)
+        return found if all(column.null_count == column.length for column in unread.values()) else None
 
     def read_any(self, lines: Sequence[bytes]) -> dict[int, pa.Array]:
         if columns := self.read(b"\n".join(lines), len(lines)):

@@ -1,17 +1,22 @@
 # SPDX-License-Identifier: Apache-2.0
 """Decodes the records of `append` and `upsert` mode for one schema, many at a time."""
+import re
 from collections.abc import Sequence
 
+import pyarrow as pa
 from pyiceberg.schema import Schema
-from sluice import RecordError
+from sluice import BlockRows, RecordError
 from sluice.mirror.plain import Misfit, RowDecoder, original_column
 
 from .bulk import BulkReader
+from .column_types import CHOSEN
 from .json_value import to_text
 from .message import Later, Message
 from .values import Column, misfit_error, stored_column
 
 _HINT = "Convert the field with a transform, or give the column another type in `columns` and run `sluice dlq retry`."
+# The texts that a column gives back unchanged, as in <sluice/values/spelling.hpp>.
+_KEPT_TEXTS = dict.fromkeys(("int", "long", "float", "double", "decimal"), re.compile("0|-?[1-9][0-9]*")) | {"boolean": re.compile("true|false")}
 
 
 class RowFormat:
@@ -25,6 +30,18 @@ class RowFormat:
         self.strict = {column.name for column in stored if column.is_strict}
         self._decoder = RowDecoder(stored)
         self._required = [field for field in schema.fields if field.required]
+        self._kept_texts: dict[str, re.Pattern[str]] = {}
+
+    def describe(self, kinds: dict[str, str]) -> None:
+        """Finds the columns of numbers and booleans that the source now describes as text."""
+        self._kept_texts = {name: kept for name, field in self.fields.items() if kinds.get(name) == "string" and field.doc == CHOSEN
+                            and name not in self.strict and (kept := _KEPT_TEXTS.get(str(field.field_type).partition("(")[0]))}
+
+    def with_lost_texts(self, message: Message, misfits: Sequence[Misfit]) -> Sequence[Misfit]:
+        for name, kept in self._kept_texts.items():
+            if type(text := message.fields.get(name)) is str and not kept.fullmatch(text) and all(misfit.column != name for misfit in misfits):
+                misfits = [*misfits, Misfit(name, True, text)]
+        return misfits
 
     def _can_keep_originals(self, name: str) -> bool:
         originals = self.fields.get(original_column(name))
@@ -42,6 +59,11 @@ class RowFormat:
                 raise RecordError("iceberg.value", "a value is nested too deeply for its column", hint=_HINT)
             return line, misfits.get(0, ())
         return message.decoded[1:]
+
+    def decode_block(self, rows: BlockRows) -> dict[int, pa.Array] | None:
+        """Returns None if a row may need more than decoding."""
+        columns = None if self._kept_texts else self._decoder.decode_block(rows)
+        return self.reader.read_buffers(columns) if columns else None
 
     def _decode_all(self, messages: Sequence[Message]) -> None:
         lines, misfits = self._decoder.decode([message.payload or b"" for message in messages])

@@ -6,7 +6,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Generic, TypeVar
 
-from sluice import Assignment, Batch, Context, RecordError, SluiceError, WriteResult
+from sluice import Assignment, Batch, BlockBatch, BlockResult, Context, RecordError, SluiceError, WriteResult
 from sluice.headers import GENERATION_HEADER, MARKER_HEADER
 
 from .appender import Appender, is_envelope, note_absent
@@ -121,6 +121,20 @@ class AppendWriter(Writer[Appender]):
                 start = end
         finally:
             result.accept_until(start)
+
+    def write_blocks(self, batch: BlockBatch, result: BlockResult) -> None:
+        log = Log.of(batch.partition, batch.epoch)
+        self._limit_memory()
+        for rows in batch:
+            if not rows.is_plain_row or {"op", "source"} <= set(rows.columns):  # any row may be an envelope
+                return
+            record = rows.first_record()
+            first = Message(log, record.offset, batch.partition, record, record.payload, dict(record.headers))
+            target = self.target(self._route(first))
+            if first.payload != record.payload or not target.add_block(first, rows):  # note_absent changes the payload
+                return
+            self._accepted[log.id] = rows.next_offset
+            result.accept_until(rows.next_offset)
 
     def flush(self) -> None:
         self.follow_settings()

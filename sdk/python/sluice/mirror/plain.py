@@ -5,6 +5,7 @@ import json
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ..blocks import BlockRows, ColumnBuffers, _read_columns
 from ..context import Context
 from ..table_schema import Type, parse_type
 from ._library import Library
@@ -36,6 +37,11 @@ class RowDecoder:
         for found in self._library.call("decode", b"".join((self._columns, *rows)), columns_size=len(self._columns), sizes=list(map(len, rows))):
             misfits.setdefault(found.pop("row"), []).append(Misfit(**found))
         return self._received.pop().split(b"\n")[:-1], misfits
+
+    def decode_block(self, rows: BlockRows) -> list[ColumnBuffers] | None:
+        """Returns the listed columns that the block has. None if a cell is invalid or a misfit, or if an unlisted column has a value."""
+        listed, data = rows._call("decode", self._columns, columns_size=len(self._columns))
+        return None if listed is None else _read_columns(listed, data)
 
 
 class ColumnStep(NamedTuple):
