@@ -88,6 +88,8 @@ struct TrackedTable {
   std::string hint = {};          // the cure for `held`
   std::int64_t queued_bytes = 0;  // since it was held; -1 once its queue has been discarded
   std::int64_t recurrences = 0;   // the losses since it became incomplete
+  bool may_defer_key = false;     // the sink created the table for the running snapshot, and has written only its rows
+  bool key_deferred = false;      // the sink must still call Target::restore_key
 
   // Sets `incomplete`. The same reason counts as a new loss, because the operator may have just acknowledged the earlier one.
   void note_loss(std::string_view reason);
