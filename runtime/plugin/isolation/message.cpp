@@ -50,7 +50,7 @@ bool get_record(ByteReader& in, sluice_record& record, std::vector<sluice_header
 std::string_view name_of(CallKind kind) {
   constexpr std::array<std::string_view, 18> kNames{"",       "create",        "open",          "close",  "assign",    "write",
                                                     "flush",  "revoke",        "migrate_state", "poll",   "on_result", "pause",
-                                                    "resume", "get_extension", "list",          "assign", "act", "write"};
+                                                    "resume", "get_extension", "list",          "assign", "act",       "write"};
   const auto at = static_cast<std::size_t>(kind);
   return at < kNames.size() ? kNames.at(at) : "";
 }

@@ -107,7 +107,8 @@ struct RemoteSink {
       return true;
     };
     const auto read = [&](ByteReader& in) {
-      return replay_reports(in, *result, record_failed) && get(in, result->accepted_next) && get(in, result->durable_next) && (declined_rows == nullptr || get(in, *declined_rows));
+      return replay_reports(in, *result, record_failed) && get(in, result->accepted_next) && get(in, result->durable_next) &&
+             (declined_rows == nullptr || get(in, *declined_rows));
     };
     const auto fail = [&](const sluice_outcome& outcome) { result->call_failed(result->host_data, &outcome); };
     return instance.run(ranges == nullptr ? CallKind::kWrite : CallKind::kWriteBlocks, *call, read, fail);

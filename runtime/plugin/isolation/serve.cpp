@@ -232,8 +232,8 @@ class Server {
     host_->conditions().observe(&send_condition);
     host_->tables().observe(&send_table);
     const sluice_connector_factory& factory = *opened->factory;
-    auto served =
-        is_sink != 0 ? serve_sink(factory, index, host_->table(), (offers & kOffersBlocks) != 0, outcome) : serve_source(factory, index, *host_, limits, outcome);
+    auto served = is_sink != 0 ? serve_sink(factory, index, host_->table(), (offers & kOffersBlocks) != 0, outcome)
+                               : serve_source(factory, index, *host_, limits, outcome);
     const std::lock_guard lock(mutex_);
     served_ = std::move(served);
     return served_ ? SLUICE_OK : SLUICE_FAILED;

@@ -43,8 +43,8 @@ struct ServedLimits {
 };
 
 // Null: `failure` has the reason, or the plugin gave none.
-[[nodiscard]] std::unique_ptr<Served> serve_sink(const sluice_connector_factory& factory, std::uint32_t index, const sluice_host* host, bool offers_blocks,
-                                                 plugin::OutcomeSlot& failure);
+[[nodiscard]] std::unique_ptr<Served> serve_sink(const sluice_connector_factory& factory, std::uint32_t index, const sluice_host* host,
+                                                 bool offers_blocks, plugin::OutcomeSlot& failure);
 [[nodiscard]] std::unique_ptr<Served> serve_source(const sluice_connector_factory& factory, std::uint32_t index, plugin::HostTable& host,
                                                    const ServedLimits& limits, plugin::OutcomeSlot& failure);
 

@@ -106,7 +106,8 @@ class ServedSink final : public Served {
     result.call_failed = &Reports::call_failed;
     result.durable = &Reports::durable;
     std::uint32_t declined_rows = UINT32_MAX;
-    const std::int32_t status = has_blocks ? blocks_->write_blocks(sink_.self, &call, &batch_.abi(), ranges.data(), &result, &declined_rows) : sink_.write(sink_.self, &call, &batch_.abi(), &result);
+    const std::int32_t status = has_blocks ? blocks_->write_blocks(sink_.self, &call, &batch_.abi(), ranges.data(), &result, &declined_rows)
+                                           : sink_.write(sink_.self, &call, &batch_.abi(), &result);
     reports.end();
     out.put(result.accepted_next);
     out.put(result.durable_next);
@@ -134,15 +135,16 @@ class ServedSink final : public Served {
 
 }  // namespace
 
-std::unique_ptr<Served> serve_sink(const sluice_connector_factory& factory, std::uint32_t index, const sluice_host* host, bool offers_blocks,
-                                   plugin::OutcomeSlot& failure) {
+std::unique_ptr<Served> serve_sink(const sluice_connector_factory& factory, std::uint32_t index, const sluice_host* host,
+                                   bool offers_blocks, plugin::OutcomeSlot& failure) {
   const sluice_sink* sink = factory.create_sink(index, host, failure.writer());
   if (sink == nullptr) return nullptr;
   if (!plugin::is_complete(*sink)) {
     failure.outcome() = plugin::contract_violation("create_sink returned a table that is too short or lacks a function");
     return nullptr;
   }
-  const auto* const blocks = offers_blocks ? static_cast<const sluice_sink_blocks*>(sink->get_extension(sink->self, SLUICE_EXTENSION_BLOCKS)) : nullptr;
+  const auto* const blocks =
+      offers_blocks ? static_cast<const sluice_sink_blocks*>(sink->get_extension(sink->self, SLUICE_EXTENSION_BLOCKS)) : nullptr;
   auto served = std::make_unique<ServedSink>(*sink, blocks);
   if (blocks != nullptr && (blocks->struct_size < sizeof *blocks || blocks->takes_blocks == nullptr || blocks->write_blocks == nullptr)) {
     failure.outcome() = plugin::contract_violation("the sink's table for " SLUICE_EXTENSION_BLOCKS " is too short or lacks a function");

@@ -3,6 +3,7 @@
 #include <memory>
 #include <vector>
 
+#include <sluice/blocks/batch.hpp>
 #include <sluice/mirror/mirror.hpp>
 #include <sluice/mirror/verify.hpp>
 
@@ -40,6 +41,15 @@ Abi decode_partition(JsonValue partition) {
   return abi;
 }
 
+sluice_batch decode_batch(JsonValue message, const std::vector<sluice_record>& records) {
+  auto abi = decode_partition<sluice_batch>(message);
+  abi.epoch = unsigned_value(message["epoch"]);
+  abi.record_stride = sizeof(sluice_record);
+  abi.record_count = static_cast<std::uint32_t>(records.size());
+  abi.records = records.data();
+  return abi;
+}
+
 class LibraryInstance {
  public:
   LibraryInstance(sluice_mirror_callback callback, JsonValue message)
@@ -50,6 +60,7 @@ class LibraryInstance {
   // Returns the result as JSON.
   [[nodiscard]] std::string serve(std::string_view call, JsonValue message, std::string_view data) {
     if (call == "accept") return accept(message, data);
+    if (call == "accept_blocks") return accept_blocks(message, data);
     if (call == "maintain") return mirror_.maintain() ? "true" : "false";
     if (call == "verify") {
       const ActionRequest request{.name = message["name"].text(), .arguments = data};
@@ -87,16 +98,30 @@ class LibraryInstance {
       origins.back().offset = unsigned_value(each["offset"]);
       records.at(unsigned_value(each["record"])).origin = &origins.back();
     }
-    auto abi = decode_partition<sluice_batch>(message);
-    abi.epoch = unsigned_value(message["epoch"]);
-    abi.record_stride = sizeof(sluice_record);
-    abi.record_count = static_cast<std::uint32_t>(records.size());
-    abi.records = records.data();
+    const sluice_batch abi = decode_batch(message, records);
     const Mirror::Accepted accepted = mirror_.accept(Batch(abi), static_cast<std::uint32_t>(unsigned_value(message["begin"])));
     return Members()
         .number("end", accepted.end)
         .json("rejection", accepted.rejection ? encode_outcome(*accepted.rejection) : "null")
         .object();
+  }
+
+  // `data` holds the blocks. "blocks" lists their sizes and ranges.
+  [[nodiscard]] std::string accept_blocks(JsonValue message, std::string_view data) {
+    std::vector<sluice_record> carriers;
+    std::vector<sluice_row_range> ranges;
+    for (const JsonValue each : message["blocks"]) {
+      sluice_record& carrier = carriers.emplace_back();
+      carrier.struct_size = sizeof carrier;
+      carrier.flags = SLUICE_RECORD_HAS_PAYLOAD;
+      carrier.offset = unsigned_value(each["offset"]);
+      carrier.payload = abi_bytes(data.substr(0, unsigned_value(each["size"])));
+      data.remove_prefix(carrier.payload.len);
+      ranges.push_back(
+          {static_cast<std::uint32_t>(unsigned_value(each["first"])), static_cast<std::uint32_t>(unsigned_value(each["count"]))});
+    }
+    const sluice_batch abi = decode_batch(message, carriers);
+    return std::to_string(mirror_.accept_blocks(BlockBatch(abi, ranges.data())));
   }
 
   RemoteHost host_;

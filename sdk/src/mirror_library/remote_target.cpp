@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "block_columns.hpp"
+
 namespace sluice::mirror {
 namespace {
 
@@ -30,6 +32,10 @@ Members table_argument(const Table& table) {
                                      .text("staging_for", table.staging_for)
                                      .flag("native_types", table.native_types)
                                      .object());
+}
+
+Members write_arguments(const Table& table, const Batch::Location& at) {
+  return table_argument(table).text("stream", at.stream).text("topic", at.topic).number("partition", at.partition);
 }
 
 std::optional<std::vector<std::string>> optional_texts(JsonValue array) {
@@ -175,10 +181,7 @@ void RemoteTarget::write(const Table& table, const RowOperation& operation) {
   append_fields(table, operation.values, values_.erase());
   const auto [entry, is_new] = buffered_.try_emplace(table.name);
   Buffered& buffered = entry->second;
-  if (is_new) {
-    const Batch::Location& at = operation.location;
-    buffered.message = table_argument(table).text("stream", at.stream).text("topic", at.topic).number("partition", at.partition);
-  }
+  if (is_new) buffered.message = write_arguments(table, operation.location);
   const std::size_t operation_at = buffered.operations.size() + 1;
   append_operation(operation, key_, values_, buffered.operations += is_new ? '[' : ',');
   const std::optional<std::string> key_names = is_new || buffered.puts ? key_names_of_put(operation) : std::nullopt;
@@ -191,6 +194,24 @@ void RemoteTarget::write(const Table& table, const RowOperation& operation) {
     buffered.puts.reset();
   }
   if (buffered.operations.size() >= kBufferedBytesMax) send_buffered();
+}
+
+bool RemoteTarget::write_block(const Table& table, const RowOperation& first, const BlockRows& rows) {
+  const auto found = decoders_.find(table.name);
+  if (found == decoders_.end()) return false;
+  ColumnDecoder& decoder = found->second;
+  BlockColumns columns(rows);
+  for (std::size_t i = 0; i < first.values.size(); ++i) {
+    const ColumnDecoder::Column* const column = decoder.find(first.values[i].name);
+    if (column == nullptr || !columns.add_values(i, *column, decoder)) return false;
+  }
+  send_buffered();
+  Members message = write_arguments(table, first.location);
+  message.json("columns", columns.list()).number("first_at", columns.data().size());
+  append_fields(table, first.key, key_.erase());
+  append_fields(table, first.values, values_.erase());
+  append_operation(first, key_, values_, columns.data() += '[');
+  return channel_.call("write_columns", message, columns.data() += ']').as_bool().value_or(false);
 }
 
 void RemoteTarget::send_buffered() {

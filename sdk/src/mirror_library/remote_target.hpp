@@ -32,6 +32,7 @@ class RemoteTarget final : public TableTarget {
 
   [[nodiscard]] std::vector<StoredColumn> stored_columns(const Table& table) override;
   void write(const Table& table, const RowOperation& operation) override;
+  [[nodiscard]] bool write_block(const Table& table, const RowOperation& first, const BlockRows& rows) override;
   void flush() override;
   [[nodiscard]] RowPage read(const Table& table, const RowQuery& query) override;
 

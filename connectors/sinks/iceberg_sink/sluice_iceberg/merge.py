@@ -7,7 +7,7 @@ import functools
 import itertools
 import math
 import operator
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from typing import Any
 
 import pyarrow as pa
@@ -36,6 +36,14 @@ def _comparable(value: Any) -> Any:
     if isinstance(value, tuple | list | dict):
         return tuple(map(_comparable, value.values() if isinstance(value, dict) else value))
     return math.nan if isinstance(value, float) and math.isnan(value) else value
+
+
+def _keys_of(columns: dict[int, pa.Array], key_ids: tuple[int, ...]) -> list[Key]:
+    def values_of(column: pa.Array) -> Iterable[Any]:
+        values: list[Any] = storage_of(column).to_pylist()
+        return map(_comparable, values) if pa.types.is_nested(column.type) or pa.types.is_floating(column.type) else values
+
+    return list(zip(*(values_of(columns[field_id]) for field_id in key_ids), strict=True))
 
 
 class Matcher:
@@ -131,9 +139,11 @@ class ChangeBuffer:
         self._rows: dict[Key, _Pending | None] = {}  # None is a deleted row
         self._loaded = _Loaded()  # has no key of _rows
         self._counts: collections.Counter[Key] = collections.Counter()  # without a key: how many copies to add or remove
+        self._appended: list[dict[int, pa.Array]] = []  # without a key: further rows to add, which are counted only if a row is removed
+        self._has_removals = False
 
     def has_rows(self) -> bool:
-        return bool(self._rows or self._loaded.numbers or self._counts)
+        return bool(self._rows or self._loaded.numbers or self._counts or self._appended)
 
     def key_of(self, row: Row) -> Key:
         return tuple(_comparable(value) if type(value) in (list, dict) else value for value in map(row.get, self.key_ids))
@@ -144,13 +154,21 @@ class ChangeBuffer:
 
     def use_key(self, ids: tuple[int, ...], has_key: bool) -> None:
         """Rows may be buffered only if a table without a key has gained a column."""
-        if ids != self.key_ids and self._counts:
+        if ids != self.key_ids:
+            self._count_appended()
             self._counts = collections.Counter({tuple(map(dict(zip(self.key_ids, key, strict=True)).get, ids)): copies for key, copies in self._counts.items()})
         self.key_ids, self.has_key = ids, has_key
 
     def count(self, row: Row, copies: int, must_exist: bool = False) -> None:
         self._expects_rows = self._expects_rows or must_exist
+        if copies < 0:
+            self._has_removals = True
+            self._count_appended()
         self._counts[self.key_of(row)] += copies
+
+    def _count_appended(self) -> None:
+        while self._appended:
+            self._counts.update(_keys_of(self._appended.pop(0), self.key_ids))
 
     def delete(self, key: Key) -> None:
         self._set(key, None)
@@ -163,10 +181,13 @@ class ChangeBuffer:
         self._rows[key] = row
 
     def put_all(self, columns: dict[int, pa.Array]) -> None:
-        """The columns hold whole rows, and no NaN."""
-        keys = list(zip(*(storage_of(columns[field_id]).to_pylist() for field_id in self.key_ids), strict=True))
+        """The columns hold whole rows."""
+        if not self.has_key and not self._has_removals:
+            self._appended.append(columns)
+            return
+        keys = _keys_of(columns, self.key_ids)
         if not self.has_key:
-            self._counts.update(map(_comparable, keys) if any(pa.types.is_nested(column.type) for column in columns.values()) else keys)
+            self._counts.update(keys)
             return
         for key in self._rows.keys() & keys if self._rows else ():
             del self._rows[key]
@@ -205,6 +226,8 @@ class ChangeBuffer:
             self._report_missing("the table did not have a row that the source updated or deleted")
         for piece in self._loaded.tables(table.schema()):
             writer.add(piece)
+        for columns in self._appended:
+            writer.add(to_table(columns, len(columns[self.key_ids[0]]), table.schema()))
         writer.add_rows([row.values for row in self._rows.values() if row and row.base is None] + orphans)
         writer.add_rows([dict(zip(self.key_ids, key, strict=True)) for key in self._counts.elements()])
         changes.added += writer.finish()

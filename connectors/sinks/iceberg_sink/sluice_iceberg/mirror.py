@@ -5,8 +5,9 @@ import dataclasses
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from sluice import Assignment, Batch, Context, Partition, RecordError, TransientError, WriteResult
+from sluice import Assignment, Batch, BlockBatch, BlockResult, Context, Partition, RecordError, TransientError, WriteResult
 from sluice import mirror as engine
+from sluice.blocks import ColumnBuffers
 from sluice.mirror import ColumnChange, RowOperation, RowPage, RowQuery, Table, TableFacts
 
 from .json_value import parse_value
@@ -156,6 +157,11 @@ class LakeTarget(engine.TableTarget):
         self._written.add(copy)
         return copy.write_puts(table, puts, self._session.logs[Log.of(partition, 0).id])
 
+    def write_columns(self, table: Table, first: RowOperation, columns: Sequence[ColumnBuffers], partition: Partition) -> bool:
+        copy = self._copy(table.name)
+        self._written.add(copy)
+        return copy.write_columns(table, first, columns, self._session.logs[Log.of(partition, 0).id])
+
     def commit(self) -> None:
         while self._written:
             self._written.pop().apply_pending()
@@ -216,11 +222,18 @@ class MirrorWriter:
         self._target.tables.revoke(assignments)
 
     def write(self, batch: Batch, result: WriteResult) -> None:
+        self._limit_memory()
+        self._mirror.write(batch, result)
+
+    def write_blocks(self, batch: BlockBatch, result: BlockResult) -> None:
+        self._limit_memory()
+        self._mirror.write_blocks(batch, result)
+
+    def _limit_memory(self) -> None:
         copies = self._target.copies()
         while sum(copy.buffered_bytes() for copy in copies) >= self._buffer_size:
             self._target.tables.follow_settings()
             max(copies, key=Copy.buffered_bytes).commit()
-        self._mirror.write(batch, result)
 
     def flush(self) -> None:
         if self._mirror.tracks_tables and not self._has_ended_late_start:  # each table now shows by itself whether it lacks rows

@@ -6,9 +6,11 @@ import time
 from collections.abc import Callable, Collection, Sequence
 from typing import Any
 
+import pyarrow as pa
 from pyiceberg.schema import Schema
 from pyiceberg.types import NestedField
 from sluice import ConfigError, ConnectorError, RecordError, SluiceError, TransientError, mirror
+from sluice.blocks import ColumnBuffers
 from sluice.mirror import RowOperation, StoredColumn
 from sluice.mirror.plain import original_column
 
@@ -274,23 +276,36 @@ class Copy(Target):
             self._pending.append(lambda: self._advance(last, log, size))
 
     def write_puts(self, table: mirror.Table, puts: mirror.Puts, log: Log) -> bool:
-        """Takes only rows that need no change of the table, and leaves every error to `write`."""
-        if puts.length < _BULK_ROWS_MIN or not self._is_claimed or self._attempts or self._bound != self._basis(table) or self._has(puts.first, log):
+        if puts.length < _BULK_ROWS_MIN or not self._takes_arrays(table, puts.first, log) or not (columns := self._bulk.read(puts.lines, puts.length)):
             return False
-        if not self._columns.keys() <= self.decoded.keys() or not (columns := self._bulk.read(puts.lines, puts.length)):
+        self._put_all(columns, puts.length, puts.first, puts.last, log)
+        return True
+
+    def write_columns(self, table: mirror.Table, first: RowOperation, buffers: Sequence[ColumnBuffers], log: Log) -> bool:
+        if not first.position or not self._takes_arrays(table, first, log) or not (columns := self._bulk.read_buffers(buffers)):
             return False
-        self._prepare(puts.first)  # checks the key, which all rows share
+        length = buffers[0].length
+        last = RowOperation("put", {}, {}, offset=first.offset + length - 1, position=first.position._replace(number=first.position.number + length - 1))
+        self._put_all(columns, length, first, last, log)
+        return True
+
+    def _takes_arrays(self, table: mirror.Table, first: RowOperation, log: Log) -> bool:
+        """True if the rows are new and need no change of the table. Every error is left to `write`."""
+        return (self._is_claimed and not self._attempts and self._bound == self._basis(table) and not self._has(first, log)
+                and self._columns.keys() <= self.decoded.keys())
+
+    def _put_all(self, columns: dict[int, pa.Array], length: int, first: RowOperation, last: RowOperation, log: Log) -> None:
+        self._prepare(first)  # checks the key, which all rows share
         size = sum(column.nbytes for column in columns.values())
-        if puts.first.key_is_whole_row or not puts.first.key:
+        if first.key_is_whole_row or not first.key:
             ids = self._all_ids()
             self._pending.append(lambda: self._buffer.use_key(ids, has_key=False))
-            size += puts.length * _VALUE_OVERHEAD * (len(ids) + 4)
+            size += length * _VALUE_OVERHEAD * (len(ids) + 4)
         else:
-            size += puts.length * _KEY_OVERHEAD + sum(columns[field_id].nbytes for field_id in self._pending_key)
-        self._pending += [lambda: self._buffer.put_all(columns), functools.partial(self._advance, puts.last, log, size)]
+            size += length * _KEY_OVERHEAD + sum(columns[field_id].nbytes for field_id in self._pending_key)
+        self._pending += [lambda: self._buffer.put_all(columns), functools.partial(self._advance, last, log, size)]
         self._pending_rows = True
         self._pending_logs.add(log.id)
-        return True
 
     def _has(self, operation: RowOperation, log: Log) -> bool:
         """A table can be ahead of the engine's state. A position also holds after a restore, which changes the offsets."""

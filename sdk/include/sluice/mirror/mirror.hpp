@@ -45,6 +45,8 @@ class Mirror {
   [[nodiscard]] Accepted accept(const Batch& batch, std::uint32_t begin = 0);
   // Accepts one batch of each of several partitions, and then makes one checkpoint for all.
   [[nodiscard]] std::vector<Accepted> accept_all(std::span<const Batch> batches);
+  // Like accept, for TableTarget::write_block. Returns the offset after the accepted rows.
+  [[nodiscard]] std::uint64_t accept_blocks(const BlockBatch& batch);
   void checkpoint();
 
   // Retries the held tables and updates the status. Call it about once a second, and at once if it returns true.

@@ -160,6 +160,9 @@ class TableTarget {
   [[nodiscard]] virtual std::vector<StoredColumn> stored_columns(const Table& /*table*/) { return {}; }
   // May buffer the operation. Operations on one row take effect in order.
   virtual void write(const Table& table, const RowOperation& operation) = 0;
+  // Puts all rows of a snapshot's block, or returns false and does nothing. `first` is the put of the first row, without Field::typed, and
+  // has a value for each of the block's columns. The target must decline a value that does not fit. Needs Atomicity::kPerTable.
+  [[nodiscard]] virtual bool write_block(const Table& /*table*/, const RowOperation& /*first*/, const BlockRows& /*rows*/) { return false; }
   // Writes the buffered operations, and throws if one is rejected. Without transactions, they are durable when it returns.
   virtual void flush() {}
   // Sees every flushed operation. A page may have fewer rows than the limit, but is empty only at the end.

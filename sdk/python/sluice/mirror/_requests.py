@@ -4,6 +4,7 @@ import logging
 from collections.abc import Iterable, Sequence
 from typing import Any, Literal
 
+from ..blocks import _read_columns
 from ..context import Context, LastingStatus, Severity
 from ..records import Assignment
 from ..table_schema import parse_type
@@ -132,6 +133,11 @@ class Requests(ContextRequests):
             if self._target.write_puts(described, Puts(first, last, puts["count"], lines), source):
                 return
         self._target.write(described, self._operations(text, loaders), source)
+
+    def _on_write_columns(self, table: dict[str, Any], stream: str, topic: str, partition: int, columns: list[dict[str, Any]], first_at: int) -> bool:
+        loaders = self._loaders[table["name"]]
+        [first] = self._operations(self._data[first_at:], loaders)
+        return self._target.write_columns(_table(table, loaders), first, _read_columns(columns, self._data), self.assignments[stream, topic, partition].partition)
 
     def _take_reports(self) -> object:
         reports, self._target.reports = self._target.reports, []

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from ..blocks import BlockBatch, BlockResult
 from ..connector import Action
 from ..context import Context
 from ..errors import CancelledError, SluiceError, describe
@@ -118,6 +119,13 @@ class Mirror:
             result.deliver_until(accepted["end"])
         if accepted["rejection"]:
             result.fail(accepted["end"], error_of(accepted["rejection"]))
+
+    def write_blocks(self, batch: BlockBatch, result: BlockResult) -> None:
+        """Offers a snapshot's rows to TableTarget.write_columns. They are durable only after `flush`."""
+        with self.lock:
+            result.accept_until(self._library.call("accept_blocks", b"".join(rows._block for rows in batch),
+                                                   blocks=[rows._range | {"size": len(rows._block)} for rows in batch],
+                                                   **_partition(batch.partition, epoch=batch.epoch)))
 
     def flush(self) -> None:
         with self.lock:

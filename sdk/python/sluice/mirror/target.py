@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, Literal, NamedTuple
 
+from ..blocks import ColumnBuffers
 from ..errors import RecordError
 from ..exact_json import from_json
 from ..records import Assignment, Partition
@@ -210,6 +211,13 @@ class TableTarget(abc.ABC):
 
     def write_puts(self, table: Table, puts: Puts, partition: Partition | None) -> bool:
         """A target that parses JSON in bulk can take the rows here. If it returns False, `write` gets them."""
+        return False
+
+    def write_columns(self, table: Table, first: RowOperation, columns: Sequence[ColumnBuffers], partition: Partition) -> bool:
+        """Like `write_puts`, for the decoded columns of a row block. It needs Atomicity.PER_TABLE and `decodes_values`.
+
+        `first` puts the first row. Each further row has the next offset and position number. All values fit, so any originals are null.
+        """
         return False
 
     def flush(self) -> None:

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <sluice/blocks/batch.hpp>
 #include <sluice/mirror/engine.hpp>
 #include <sluice/mirror/maintenance.hpp>
 #include <sluice/mirror/mirror.hpp>
@@ -80,6 +81,7 @@ class Mirror::Impl {
   void revoke(std::span<const Assignment> parts);
   [[nodiscard]] Accepted accept(const Batch& batch, std::uint32_t begin);
   [[nodiscard]] std::vector<Accepted> accept_all(std::span<const Batch> batches);
+  [[nodiscard]] std::uint64_t accept_blocks(const BlockBatch& batch);
   void checkpoint();
   [[nodiscard]] bool maintain();
   void start_maintenance() {
@@ -95,6 +97,8 @@ class Mirror::Impl {
     work_.recover();
   }
   void transact(const std::function<void()>& action);
+  void start_batch(const Batch& batch, std::uint64_t end);
+  [[nodiscard]] std::string open_queue() const { return "open transaction of " + work_.origin.name; }
   [[nodiscard]] Accepted accept_events(const Batch& batch, std::uint32_t begin);
   [[nodiscard]] Accepted accept_dead_letters(const Batch& batch, std::uint32_t begin);
   [[nodiscard]] bool retry(const std::string& key);
@@ -171,19 +175,29 @@ std::vector<Mirror::Accepted> Mirror::Impl::accept_all(std::span<const Batch> ba
   return accepted;
 }
 
-// Halves the records until a rejected one is alone.
-Mirror::Accepted Mirror::Impl::accept_events(const Batch& batch, std::uint32_t begin) {
+void Mirror::Impl::start_batch(const Batch& batch, std::uint64_t end) {
   follow_acknowledgements();
   work_.origin = {.stream = std::string(batch.stream()),
                   .topic = std::string(batch.topic()),
                   .partition = batch.partition(),
                   .name = partition_name(batch),
-                  .end = batch[batch.size() - 1].offset() + 1};
+                  .end = end};
+}
+
+std::uint64_t Mirror::Impl::accept_blocks(const BlockBatch& batch) {
+  if (work_.atomicity != Atomicity::kPerTable || !Engine::takes_block(batch[0])) return batch[0].offset;
+  start_batch(batch.first_records(), batch.next_offset());
+  return engine_.write_blocks(backend(), batch, open_queue());
+}
+
+// Halves the records until a rejected one is alone.
+Mirror::Accepted Mirror::Impl::accept_events(const Batch& batch, std::uint32_t begin) {
+  start_batch(batch, batch[batch.size() - 1].offset() + 1);
   for (std::uint32_t count = batch.size(); begin < batch.size();) {
     // A transform can split a record into parts with one offset. They commit or fail together.
     std::uint32_t end = begin + std::min(count, batch.size() - begin);
     while (end < batch.size() && batch[end].offset() == batch[end - 1].offset()) ++end;
-    std::optional<Outcome> rejection = engine_.write(backend(), batch, begin, end, "open transaction of " + work_.origin.name);
+    std::optional<Outcome> rejection = engine_.write(backend(), batch, begin, end, open_queue());
     if (!rejection) {
       begin = end;
     } else if (batch[begin].offset() == batch[end - 1].offset()) {
@@ -302,6 +316,10 @@ Mirror::Accepted Mirror::accept(const Batch& batch, std::uint32_t begin) {
 
 std::vector<Mirror::Accepted> Mirror::accept_all(std::span<const Batch> batches) {
   return impl_->guarded([&] { return impl_->accept_all(batches); });
+}
+
+std::uint64_t Mirror::accept_blocks(const BlockBatch& batch) {
+  return impl_->guarded([&] { return impl_->accept_blocks(batch); });
 }
 
 void Mirror::checkpoint() {

@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/blocks/batch.hpp>
+
 namespace sluice::mirror {
 namespace {
 
@@ -23,6 +25,20 @@ OperationKind kind_of(ChangeOperation operation) {
   }
 }
 
+// Whether the key of every row is an object of its own cells, and has no null.
+bool has_cells_as_key(const RowChange& first, const blocks::Block& block) {
+  using blocks::Piece;
+  blocks::Pattern expected;
+  for (const Field& key : first.match) {
+    const auto index = static_cast<std::size_t>(std::ranges::find(first.values, key.name, &Field::name) - first.values.begin());
+    if (index == first.values.size() || block.columns()[index].null_cells > 0) return false;
+    expected.push_back(Piece::literal((expected.empty() ? '{' : ',') + cdc::json_quote(block.shape().columns[index]) + ':'));
+    expected.push_back(Piece::cell(index));
+  }
+  expected.push_back(Piece::literal("}"));
+  return block.shape().key == expected;
+}
+
 }  // namespace
 
 const std::string& RowWriter::event_id(const RowChange& change) {
@@ -37,14 +53,25 @@ const std::string& RowWriter::event_id(const RowChange& change) {
   return event_id_ = fmt::format("{}{}:{}:{}", work_.state.prefix(), partition, change.offset, part_);
 }
 
-void RowWriter::write(const Table& table, const RowChange& change) {
+RowOperation RowWriter::operation_of(const RowChange& change) const {
   const Origin& origin = work_.origin;
-  RowOperation operation{.kind = kind_of(change.operation),
-                         .key = change.match,
-                         .values = change.values,
-                         .location = {.stream = origin.stream, .topic = origin.topic, .partition = origin.partition},
-                         .offset = change.offset,
-                         .change = &change};
+  return {.kind = kind_of(change.operation),
+          .key = change.match,
+          .values = change.values,
+          .location = {.stream = origin.stream, .topic = origin.topic, .partition = origin.partition},
+          .offset = change.offset,
+          .change = &change};
+}
+
+bool RowWriter::write_block(const Table& table, const RowChange& first, const BlockRows& rows) {
+  RowOperation operation = operation_of(first);
+  operation.key_is_whole_row = first.match_whole_row;
+  const bool has_plain_keys = first.match_whole_row ? !rows.block.shape().key : has_cells_as_key(first, rows.block);
+  return operation.kind == OperationKind::kPut && has_plain_keys && work_.write_block(table, operation, rows);
+}
+
+void RowWriter::write(const Table& table, const RowChange& change) {
+  RowOperation operation = operation_of(change);
   if (operation.kind == OperationKind::kClear) return work_.write(table, operation);
   if (operation.kind == OperationKind::kUpdate && !change.changes_key && !change.match_whole_row) {
     // The second half of a key change, whose old row is gone.

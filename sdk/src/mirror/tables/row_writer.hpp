@@ -18,8 +18,11 @@ class RowWriter {
   // Call before each record's changes.
   void next_record() { event_id_.clear(); }
   void write(const Table& table, const RowChange& change);
+  // As TableTarget::write_block.
+  [[nodiscard]] bool write_block(const Table& table, const RowChange& first, const BlockRows& rows);
 
  private:
+  [[nodiscard]] RowOperation operation_of(const RowChange& change) const;
   void write_keyless(const Table& table, const RowChange& change, RowOperation operation);
   void move(const Table& table, const RowChange& change, RowOperation operation);
   // The row that the change refers to. Reports one that must not be missing.

@@ -258,4 +258,13 @@ void TableAdapter::write(const TargetName& target, RowChange& change, WriteOptio
   rows_.write(work_.layouts.live(name), change);
 }
 
+bool TableAdapter::write_block(const TargetName& target, RowChange& first, const BlockRows& rows, WriteOptions options) {
+  const std::string& name = target.table;
+  work_.note_use(name);
+  const bool is_current = options.staging || !work_.layouts.get(name).is_outdated;
+  if (is_current && rows_.write_block(options.staging ? work_.layouts.staging(name) : work_.layouts.live(name), first, rows)) return true;
+  write(target, first, options);
+  return false;
+}
+
 }  // namespace sluice::mirror

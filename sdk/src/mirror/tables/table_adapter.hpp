@@ -45,6 +45,7 @@ class TableAdapter final : public Target {
   void drop_staging(const TargetName& target) override { definitions_.drop_staging(target.table); }
 
   void write(const TargetName& target, RowChange& change, WriteOptions options) override;
+  [[nodiscard]] bool write_block(const TargetName& target, RowChange& first, const BlockRows& rows, WriteOptions options) override;
   [[nodiscard]] bool write_bulk(const BulkOperation& operation, WriteOptions options) override;
   void flush() override { work_.flush(); }
   void apply_untracked(const Record& record, std::string_view topic, AppliedChanges& applied, bool optimistic) override;

@@ -127,6 +127,11 @@ void Workspace::write(const Table& table, const RowOperation& operation) {
   target.write(table, operation);
 }
 
+bool Workspace::write_block(const Table& table, const RowOperation& first, const BlockRows& rows) {
+  has_buffered_ = true;
+  return target.write_block(table, first, rows);
+}
+
 void Workspace::flush() {
   if (!std::exchange(has_buffered_, false)) return;
   is_flushing_ = true;

@@ -56,6 +56,7 @@ class Workspace {
   void mark_at_once(Mark mark);
 
   void write(const Table& table, const RowOperation& operation);
+  [[nodiscard]] bool write_block(const Table& table, const RowOperation& first, const BlockRows& rows);
   void flush();
   [[nodiscard]] std::optional<TableFacts> inspect(const std::string& table);
   [[nodiscard]] bool is_empty(const Table& table);
