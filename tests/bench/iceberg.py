@@ -120,7 +120,7 @@ def load(new_mirror: Callable[[str, int], Mirror], options: argparse.Namespace) 
             mirror.check_equal()
         print(f"load, Sluice {own[-1]:.2f} s, script {peer[-1]:.2f} s", file=sys.stderr)
     ours, theirs = (options.rows / statistics.median(seconds) for seconds in (own, peer))
-    report("load", f"{ours:,.0f} rows/s against {theirs:,.0f}, ratio {ours / theirs:.2f}", "at least 0.3", ours >= 0.3 * theirs)
+    report("load", f"{ours:,.0f} rows/s against {theirs:,.0f}, ratio {ours / theirs:.2f}", "at least 0.5", ours >= 0.5 * theirs)
 
 
 def updates(new_mirror: Callable[[str, int], Mirror], options: argparse.Namespace) -> None:

@@ -9,6 +9,7 @@ sluice_python_test(Python.queue queue_test.py WRAPPER PYTHONPATH=${CMAKE_SOURCE_
 sluice_python_test(Python.table_schema table_schema_test.py WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 sluice_python_test(Python.mirror mirror_test.py WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 sluice_python_test(Python.daemon daemon_test.py)
+sluice_python_test(Python.blocks blocks_test.py)
 sluice_python_test(Python.kills kills_test.py)
 sluice_python_test(Python.drain drain_test.py)
 sluice_python_test(Python.reported reported_test.py)
