@@ -208,6 +208,9 @@ bool RemoteTarget::write_block(const Table& table, const RowOperation& first, co
   send_buffered();
   Members message = write_arguments(table, first.location);
   message.json("columns", columns.list()).number("first_at", columns.data().size());
+  // The engine has checked that the only counter is the position's index.
+  const auto index = std::ranges::find(rows.block.shape().payload, blocks::Piece::Kind::kCounter, &blocks::Piece::kind);
+  message.number("last_number", index->number + (std::uint64_t{rows.first + rows.count - 1} * index->step));
   append_fields(table, first.key, key_.erase());
   append_fields(table, first.values, values_.erase());
   append_operation(first, key_, values_, columns.data() += '[');

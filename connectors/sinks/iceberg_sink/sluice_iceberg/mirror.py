@@ -7,7 +7,6 @@ from typing import Any
 
 from sluice import Assignment, Batch, BlockBatch, BlockResult, Context, Partition, RecordError, TransientError, WriteResult
 from sluice import mirror as engine
-from sluice.blocks import ColumnBuffers
 from sluice.mirror import ColumnChange, RowOperation, RowPage, RowQuery, Table, TableFacts
 
 from .json_value import parse_value
@@ -157,10 +156,10 @@ class LakeTarget(engine.TableTarget):
         self._written.add(copy)
         return copy.write_puts(table, puts, self._session.logs[Log.of(partition, 0).id])
 
-    def write_columns(self, table: Table, first: RowOperation, columns: Sequence[ColumnBuffers], partition: Partition) -> bool:
+    def write_columns(self, table: Table, puts: engine.ColumnPuts, partition: Partition) -> bool:
         copy = self._copy(table.name)
         self._written.add(copy)
-        return copy.write_columns(table, first, columns, self._session.logs[Log.of(partition, 0).id])
+        return copy.write_columns(table, puts, self._session.logs[Log.of(partition, 0).id])
 
     def commit(self) -> None:
         while self._written:

@@ -10,7 +10,6 @@ import pyarrow as pa
 from pyiceberg.schema import Schema
 from pyiceberg.types import NestedField
 from sluice import ConfigError, ConnectorError, RecordError, SluiceError, TransientError, mirror
-from sluice.blocks import ColumnBuffers
 from sluice.mirror import RowOperation, StoredColumn
 from sluice.mirror.plain import original_column
 
@@ -281,12 +280,11 @@ class Copy(Target):
         self._put_all(columns, puts.length, puts.first, puts.last, log)
         return True
 
-    def write_columns(self, table: mirror.Table, first: RowOperation, buffers: Sequence[ColumnBuffers], log: Log) -> bool:
-        if not first.position or not self._takes_arrays(table, first, log) or not (columns := self._bulk.read_buffers(buffers)):
+    def write_columns(self, table: mirror.Table, puts: mirror.ColumnPuts, log: Log) -> bool:
+        if not self._takes_arrays(table, puts.first, log) or not (columns := self._bulk.read_buffers(puts.columns)):
             return False
-        length = buffers[0].length
-        last = RowOperation("put", {}, {}, offset=first.offset + length - 1, position=first.position._replace(number=first.position.number + length - 1))
-        self._put_all(columns, length, first, last, log)
+        last = RowOperation("put", {}, {}, offset=puts.first.offset + puts.length - 1, position=puts.last_position)
+        self._put_all(columns, puts.length, puts.first, last, log)
         return True
 
     def _takes_arrays(self, table: mirror.Table, first: RowOperation, log: Log) -> bool:

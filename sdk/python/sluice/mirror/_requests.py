@@ -8,7 +8,7 @@ from ..blocks import _read_columns
 from ..context import Context, LastingStatus, Severity
 from ..records import Assignment
 from ..table_schema import parse_type
-from .target import Atomicity, Column, ColumnChange, Position, Puts, RowOperation, RowPage, RowQuery, SourceName, StoredRow, Table, TableTarget
+from .target import Atomicity, Column, ColumnChange, ColumnPuts, Position, Puts, RowOperation, RowPage, RowQuery, SourceName, StoredRow, Table, TableTarget
 from .values import Loader, StoredColumn, loader
 
 _LEVELS = (1, logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR)
@@ -134,10 +134,13 @@ class Requests(ContextRequests):
                 return
         self._target.write(described, self._operations(text, loaders), source)
 
-    def _on_write_columns(self, table: dict[str, Any], stream: str, topic: str, partition: int, columns: list[dict[str, Any]], first_at: int) -> bool:
+    def _on_write_columns(self, table: dict[str, Any], stream: str, topic: str, partition: int, columns: list[dict[str, Any]], first_at: int,
+                          last_number: int) -> bool:
         loaders = self._loaders[table["name"]]
         [first] = self._operations(self._data[first_at:], loaders)
-        return self._target.write_columns(_table(table, loaders), first, _read_columns(columns, self._data), self.assignments[stream, topic, partition].partition)
+        assert first.position
+        puts = ColumnPuts(first, first.position._replace(number=last_number), columns[0]["length"], _read_columns(columns, self._data))
+        return self._target.write_columns(_table(table, loaders), puts, self.assignments[stream, topic, partition].partition)
 
     def _take_reports(self) -> object:
         reports, self._target.reports = self._target.reports, []

@@ -105,6 +105,16 @@ class Puts:
 
 
 @dataclass(frozen=True)
+class ColumnPuts:
+    """Puts of whole rows with consecutive offsets and the same key columns. All values fit, so the columns of originals must be null."""
+
+    first: RowOperation
+    last_position: Position
+    length: int
+    columns: Sequence[ColumnBuffers]
+
+
+@dataclass(frozen=True)
 class RowQuery:
     matches: Sequence[Mapping[str, Any]] = ()  # if not empty, selects the rows that have all the values of any of these
     matches_key: bool = False  # each of them is a key
@@ -213,11 +223,8 @@ class TableTarget(abc.ABC):
         """A target that parses JSON in bulk can take the rows here. If it returns False, `write` gets them."""
         return False
 
-    def write_columns(self, table: Table, first: RowOperation, columns: Sequence[ColumnBuffers], partition: Partition) -> bool:
-        """Like `write_puts`, for the decoded columns of a row block. It needs Atomicity.PER_TABLE and `decodes_values`.
-
-        `first` puts the first row. Each further row has the next offset and position number. All values fit, so any originals are null.
-        """
+    def write_columns(self, table: Table, puts: ColumnPuts, partition: Partition) -> bool:
+        """Like `write_puts`, for the decoded columns of a row block. It needs Atomicity.PER_TABLE and `decodes_values`."""
         return False
 
     def flush(self) -> None:
