@@ -12,11 +12,11 @@ CSV = "n,text\n" + "".join(f"{n},row {n}\n" for n in range(ROWS))
 
 
 class Blocks(unittest.TestCase):
-    def deliver(self, file_format, plugin, top=""):
+    def deliver(self, file_format, plugin, top="", **settings):
         daemon = self.enterContext(python_daemon({}))
         daemon.write("rows.csv", CSV)
         daemon.deploy_all({"in": python_connector("in", "source", "file_source", paths=[f"{daemon.root}/rows.csv"], format=file_format),
-                           "out": python_connector("out", "sink", plugin, top, path=f"{daemon.root}/out")})
+                           "out": python_connector("out", "sink", plugin, top, path=f"{daemon.root}/out", **settings)})
         daemon.start()
         wait_for(lambda: daemon.delivered("out") == ROWS + (file_format == "lines"), "the rows", 120)
         return daemon.read("out")
@@ -29,7 +29,7 @@ class Blocks(unittest.TestCase):
         self.assertGreater(ways.count("block"), 8)
 
     def test_an_isolated_sink_writes_blocks(self):
-        self.assertEqual(self.deliver("lines", "file_sink", 'isolation = "process"'), CSV)
+        self.assertEqual(self.deliver("lines", "file_sink", 'isolation = "process"', format="raw"), CSV)
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ import subprocess
 import unittest
 
 from tests.servers.iceberg.job import LakeJob, SinkCase
-from tests.servers.iceberg.servers import PYTHON, CommitProxy, shared_catalog
+from tests.servers.iceberg.servers import PYTHON, CommitProxy, LakeTable, shared_catalog
 from tests.servers.postgres.mirror_case import shared_server
 from tests.support.command_line import BUILD, SOURCE, main
 from tests.support.connector_files import connector_file
@@ -80,7 +80,9 @@ class Append(SinkCase):
         self.assertIn(int(self.table.snapshot()["summary"]["total-records"]), range(1, ROWS))
         self.daemon.deploy("twin", twin_file(self.namespace, 'topic = "events"', **settings))
         self.start(IN_PARTS, **settings)
-        self.wait(lambda: all(self.daemon.status(key)["partitions"][0]["committed_next"] == count for key in ("lake", "twin")), "both sinks")
+        tables = self.table, LakeTable(f"{self.namespace}_twin", "events")
+        self.wait(lambda: all(int(table.snapshot()["summary"]["total-records"]) >= count - 1 for table in tables), "both sinks")
+        self.settle()
         self.assertEqual(equal_rows(self.namespace, "events"), [count - 1])
         self.assertEqual((self.dead_letters(), block_rows(self.daemon, "twin")), (1, 0))
         self.assertGreater(block_rows(self.daemon, "lake"), count / 4)

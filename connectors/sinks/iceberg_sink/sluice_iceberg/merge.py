@@ -139,11 +139,10 @@ class ChangeBuffer:
         self._rows: dict[Key, _Pending | None] = {}  # None is a deleted row
         self._loaded = _Loaded()  # has no key of _rows
         self._counts: collections.Counter[Key] = collections.Counter()  # without a key: how many copies to add or remove
-        self._appended: list[dict[int, pa.Array]] = []  # without a key: further rows to add, which are counted only if a row is removed
-        self._has_removals = False
+        self._unindexed: list[dict[int, pa.Array]] = []  # the latest whole rows; a first load never needs their keys
 
     def has_rows(self) -> bool:
-        return bool(self._rows or self._loaded.numbers or self._counts or self._appended)
+        return bool(self._rows or self._loaded.numbers or self._counts or self._unindexed)
 
     def key_of(self, row: Row) -> Key:
         return tuple(_comparable(value) if type(value) in (list, dict) else value for value in map(row.get, self.key_ids))
@@ -154,21 +153,15 @@ class ChangeBuffer:
 
     def use_key(self, ids: tuple[int, ...], has_key: bool) -> None:
         """Rows may be buffered only if a table without a key has gained a column."""
-        if ids != self.key_ids:
-            self._count_appended()
+        if (ids, has_key) != (self.key_ids, self.has_key):
+            self._index()
             self._counts = collections.Counter({tuple(map(dict(zip(self.key_ids, key, strict=True)).get, ids)): copies for key, copies in self._counts.items()})
         self.key_ids, self.has_key = ids, has_key
 
     def count(self, row: Row, copies: int, must_exist: bool = False) -> None:
         self._expects_rows = self._expects_rows or must_exist
-        if copies < 0:
-            self._has_removals = True
-            self._count_appended()
+        self._index()
         self._counts[self.key_of(row)] += copies
-
-    def _count_appended(self) -> None:
-        while self._appended:
-            self._counts.update(_keys_of(self._appended.pop(0), self.key_ids))
 
     def delete(self, key: Key) -> None:
         self._set(key, None)
@@ -177,31 +170,53 @@ class ChangeBuffer:
         self._set(key, _Pending(row))
 
     def _set(self, key: Key, row: _Pending | None) -> None:
+        self._index()
         self._loaded.numbers.pop(key, None)
         self._rows[key] = row
 
     def put_all(self, columns: dict[int, pa.Array]) -> None:
         """The columns hold whole rows."""
-        if not self.has_key and not self._has_removals:
-            self._appended.append(columns)
-            return
-        keys = _keys_of(columns, self.key_ids)
+        self._unindexed.append(columns)
+
+    def _index(self) -> None:
+        while self._unindexed:
+            columns = self._unindexed.pop(0)
+            keys = _keys_of(columns, self.key_ids)
+            if not self.has_key:
+                self._counts.update(keys)
+                continue
+            for key in self._rows.keys() & keys if self._rows else ():
+                del self._rows[key]
+            self._loaded.add(keys, columns)
+
+    def _only_appends(self, table: Table) -> bool:
+        """True if it is quick to tell that the unindexed rows replace no row and undo no delete."""
         if not self.has_key:
-            self._counts.update(keys)
-            return
-        for key in self._rows.keys() & keys if self._rows else ():
-            del self._rows[key]
-        self._loaded.add(keys, columns)
+            return not -self._counts
+        first = self.key_ids[0]
+        if self._rows or self._loaded.numbers or not table.schema().field_ids >= set(self.key_ids):
+            return False
+        if str(table.schema().find_type(first)) not in _INTEGERS:
+            return False
+        keys = pa.concat_arrays([storage_of(columns[first]).cast(pa.int64()) for columns in self._unindexed])
+        if keys.null_count or not (pc.all(pc.less(keys[:-1], keys[1:])).as_py() or len(keys.unique()) == len(keys)):
+            return False
+        lowest = pc.min(keys).as_py()
+        highs = () if self.is_truncated else ((task.file.upper_bounds or {}).get(first) for task in plan_files(table))
+        return all(high is not None and int.from_bytes(high, "little", signed=True) < lowest for high in highs)
 
     def patch(self, old_key: Key, key: Key, row: Row, must_exist: bool) -> None:
         """Takes the values that `row` lacks from the row with `old_key`."""
+        self._index()
         old = _Pending(self._loaded.pop(old_key)) if old_key in self._loaded.numbers else self._rows.get(old_key, _Pending({}, old_key))
         self._rows[old_key] = None
         # No stored row has the empty key.
         self._set(key, _Pending(old.values | row, old.base, must_exist) if old else _Pending(row, (), must_exist))
 
     def write(self, table: Table) -> FileChanges:
-        """Leaves the buffer as it is, because the commit can fail."""
+        """Keeps the buffered changes, because the commit can fail."""
+        if self._unindexed and not self._only_appends(table):
+            self._index()
         writer = FileWriter(table)
         heirs = {row.base: row for row in self._rows.values() if row and row.base}
         surplus = -self._counts
@@ -226,7 +241,7 @@ class ChangeBuffer:
             self._report_missing("the table did not have a row that the source updated or deleted")
         for piece in self._loaded.tables(table.schema()):
             writer.add(piece)
-        for columns in self._appended:
+        for columns in self._unindexed:
             writer.add(to_table(columns, len(columns[self.key_ids[0]]), table.schema()))
         writer.add_rows([row.values for row in self._rows.values() if row and row.base is None] + orphans)
         writer.add_rows([dict(zip(self.key_ids, key, strict=True)) for key in self._counts.elements()])
