@@ -431,6 +431,12 @@ class Redeclared(SinkCase):
 
 
 class Upserts(SinkCase):
+    def test_growing_keys_still_replace_their_repeats(self):
+        self.start(QUICK + '\ntransforms = [{ type = "add_fields", fields = { "$headers.sluice.schema" = "key(id) struct<id: auto>" } }]', mode="upsert")
+        for n, ids in enumerate([(2, 1), (2, 3), (4, 5, 4), (6, 6)]):
+            self.write(*({"id": key, "n": n} for key in ids))
+        self.assertEqual(sorted((row["id"], row["n"]) for row in self.table.rows()), [(1, 0), (2, 1), (3, 1), (4, 2), (5, 2), (6, 3)])
+
     def test_a_row_replaces_the_one_with_its_key(self):
         def start(key, **settings):
             described = f'transforms = [{{ type = "add_fields", fields = {{ "$headers.sluice.schema" = "{key} struct<id: auto, part: auto>" }} }}]'

@@ -199,7 +199,7 @@ class ChangeBuffer:
         if str(table.schema().find_type(first)) not in _INTEGERS:
             return False
         keys = pa.concat_arrays([storage_of(columns[first]).cast(pa.int64()) for columns in self._unindexed])
-        if keys.null_count or not (pc.all(pc.less(keys[:-1], keys[1:])).as_py() or len(keys.unique()) == len(keys)):
+        if not keys or keys.null_count or not (pc.all(pc.less(keys[:-1], keys[1:])).as_py() or len(keys.unique()) == len(keys)):
             return False
         lowest = pc.min(keys).as_py()
         highs = () if self.is_truncated else ((task.file.upper_bounds or {}).get(first) for task in plan_files(table))
