@@ -29,7 +29,8 @@ class ColumnBuffers:
 
 
 def _read_columns(listed: Sequence[dict[str, Any]], data: bytes) -> list[ColumnBuffers]:
-    return [ColumnBuffers(**column | {"buffers": [memoryview(data)[start:end] for start, end in column["buffers"]]}) for column in listed]
+    return [ColumnBuffers(column["name"], column["length"], column["null_count"], column["is_json"],
+                          [memoryview(data)[start:end] for start, end in column["buffers"]]) for column in listed]
 
 
 class BlockRows:
