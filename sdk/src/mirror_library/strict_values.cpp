@@ -99,6 +99,10 @@ bool fits_strictly(JsonValue field, const Storage& storage, Fit fit) {
   return fits;
 }
 
+bool fits_strictly(std::string_view text, JsonKind written, const Storage& storage, Fit fit) {
+  return fit != Fit::kReplaced && is_strict_scalar(text, written, storage, fit);
+}
+
 Fit to_uuid_digits(values::Value& value) {
   constexpr std::size_t kUuidDigits = 32;
   for (const std::string_view prefix : {"urn:", "uuid:"}) {

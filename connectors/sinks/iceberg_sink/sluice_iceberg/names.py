@@ -29,6 +29,9 @@ class TableTemplate:
                 raise ConfigError("/table", f"the placeholder {{{name}}} is not available in this mode",
                                   hint="Use " + ", ".join(f"{{{other}}}" for other in allowed) + ".")
 
+    def reads_fields(self) -> bool:
+        return any(name.startswith("field.") for name in self._parts[1::2])
+
     def expand(self, stream: str, topic: str, payload: dict[str, Any]) -> str:
         parts = list(self._parts)
         for at in range(1, len(parts), 2):

@@ -3,8 +3,9 @@
 import re
 from collections.abc import Sequence
 
+import pyarrow as pa
 from pyiceberg.schema import Schema
-from sluice import RecordError
+from sluice import BlockRows, RecordError
 from sluice.mirror.plain import Misfit, OtherColumns, RowDecoder, original_column
 
 from .bulk import BulkReader
@@ -58,6 +59,11 @@ class RowFormat:
                 raise RecordError("iceberg.value", "a value is nested too deeply for its column", hint=_HINT)
             return line, misfits.get(0, ())
         return message.decoded[1:]
+
+    def decode_block(self, rows: BlockRows) -> dict[int, pa.Array] | None:
+        """Returns None if a row may need more than decoding."""
+        columns = None if self._kept_texts else self._decoder.decode_block(rows)
+        return self.reader.read_buffers(columns) if columns else None
 
     def _decode_all(self, messages: Sequence[Message]) -> None:
         lines, misfits = self._decoder.decode([message.payload or b"" for message in messages])

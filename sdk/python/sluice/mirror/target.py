@@ -8,6 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, Literal, NamedTuple
 
+from ..blocks import ColumnBuffers
 from ..errors import RecordError
 from ..exact_json import from_json
 from ..records import Assignment, Partition
@@ -101,6 +102,16 @@ class Puts:
     last: RowOperation
     length: int
     lines: bytes  # the values of each row as a JSON object, and a newline; decoded columns are typed JSON
+
+
+@dataclass(frozen=True)
+class ColumnPuts:
+    """Puts of whole rows with consecutive offsets and the same key columns. All values fit, so the columns of originals must be null."""
+
+    first: RowOperation
+    last_position: Position
+    length: int
+    columns: Sequence[ColumnBuffers]
 
 
 @dataclass(frozen=True)
@@ -210,6 +221,10 @@ class TableTarget(abc.ABC):
 
     def write_puts(self, table: Table, puts: Puts, partition: Partition | None) -> bool:
         """A target that parses JSON in bulk can take the rows here. If it returns False, `write` gets them."""
+        return False
+
+    def write_columns(self, table: Table, puts: ColumnPuts, partition: Partition) -> bool:
+        """Like `write_puts`, for the decoded columns of a row block. It needs Atomicity.PER_TABLE and `decodes_values`."""
         return False
 
     def flush(self) -> None:
