@@ -95,7 +95,8 @@ bool RowFormat::learn_labels(const Tuple& row, Connection& catalog) {
   bool has_learned = false;
   for (std::size_t i = 0; i < std::min(entries_.size(), row.size()); ++i) {
     std::vector<std::string>& labels = entries_[i].details.labels;
-    const std::vector<std::string> unlisted = labels.empty() ? labels : unlisted_labels(entries_[i], row[i]);
+    if (labels.empty()) continue;
+    const std::vector<std::string> unlisted = unlisted_labels(entries_[i], row[i]);
     if (unlisted.empty()) continue;
     cdc::ColumnEntry latest{.type = entries_[i].type};
     describe_user_type(catalog, latest);

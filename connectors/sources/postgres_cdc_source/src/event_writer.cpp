@@ -150,9 +150,13 @@ cdc::Change EventWriter::change_of(TableLayout& table, char op, const Stamp& sta
   return change;
 }
 
+bool EventWriter::learn_labels(TableLayout& table, const Tuple& row) {
+  return config_.full_schema && !config_.is_debezium() && table.format.learn_labels(row, catalog_);
+}
+
 void EventWriter::emit(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
   for (const Tuple* const row : {rows.before, rows.after}) {
-    if (row != nullptr && config_.full_schema && !config_.is_debezium() && table.format.learn_labels(*row, catalog_)) table.events.reset();
+    if (row != nullptr && learn_labels(table, *row)) table.events.reset();
   }
   emitter_.row(described(table, stamp), change_of(table, op, stamp, rows));
 }
@@ -201,6 +205,10 @@ Stamp EventWriter::next_stamp() {
 }
 
 void EventWriter::row(TableLayout& table, const Tuple& row) {
+  if (learn_labels(table, row)) {
+    end_rows();
+    table.events.reset();
+  }
   if (emitter_.extend_block(row)) {
     last_stamp_.index += kIndexesPerStamp;
     return;

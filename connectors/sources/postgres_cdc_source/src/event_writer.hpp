@@ -85,6 +85,8 @@ class EventWriter {
   [[nodiscard]] const cdc::EventTable& described(TableLayout& table, const Stamp& stamp);
   // The result is valid until the next call.
   [[nodiscard]] cdc::Change change_of(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
+  // Returns true if the row has a new enum label, so that the table must be described again.
+  [[nodiscard]] bool learn_labels(TableLayout& table, const Tuple& row);
   void emit(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
 
   const CdcConfig& config_;

@@ -56,7 +56,7 @@ class RowDecoder:
 
     def decode_block(self, rows: BlockRows) -> list[ColumnBuffers] | None:
         """Returns the listed columns that the block has. None if a cell is invalid or a misfit, or if an unlisted column has a value."""
-        listed, data = rows._call("decode", self._columns, columns_size=len(self._columns))
+        listed, data = rows._call("decode", self._columns, columns_size=len(self._columns), names=self._others.names, header=self._others.header)
         return None if listed is None else _read_columns(listed, data)
 
 
