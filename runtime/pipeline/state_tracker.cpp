@@ -46,7 +46,8 @@ State StateTracker::derive(Clock::Monotonic now, Clock::Monotonic& since) const 
   if (call_since_) work_since = work_since ? std::min(*work_since, *call_since_) : *call_since_;
   const bool attempt_waits = retry_at_ && !call_since_;
   if (work_since && !attempt_waits) {
-    const Clock::Monotonic quiet_since = retry_at_ ? *call_since_ : std::max({*work_since, progress_at_, phase_since_});
+    const Clock::Monotonic quiet_since =
+        std::max(alive_at_, retry_at_ ? *call_since_ : std::max({*work_since, progress_at_, phase_since_}));
     if (now - quiet_since >= stall_after_) {
       since = quiet_since + stall_after_;
       return State::kStalled;

@@ -23,6 +23,10 @@ class StateTracker {
   // A call into the plugin begins or ends. A poll that waits for input is no call in flight in this sense: it is not expected to bring
   // anything.
   void call_begins(Clock::Monotonic now) { call_since_ = now; }
+  // Restarts the clock of a stall during a long call.
+  void call_is_alive(Clock::Monotonic now) {
+    if (call_since_) alive_at_ = now;
+  }
   void call_ends() { call_since_.reset(); }
   // There is something to deliver (lag > 0), or there is nothing.
   void set_lagging(bool lagging, Clock::Monotonic now);
@@ -62,6 +66,7 @@ class StateTracker {
   std::optional<Clock::Monotonic> retry_at_;
   bool blocked_ = false;
   Clock::Monotonic progress_at_;
+  Clock::Monotonic alive_at_{0};
   State shown_ = State::kStarting;
   Clock::Monotonic shown_since_;
   std::optional<Clock::Monotonic> interrupted_since_;

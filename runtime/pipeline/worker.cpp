@@ -26,14 +26,15 @@ namespace {
 class ConnectorServices final : public plugin::HostServices {
  public:
   ConnectorServices(std::string key, std::shared_ptr<StatusBoard> board, std::shared_ptr<Inbox> inbox,
-                    std::shared_ptr<std::atomic<bool>> woken)
-      : log_(std::move(key)), board_(std::move(board)), inbox_(std::move(inbox)), woken_(std::move(woken)) {}
+                    std::shared_ptr<std::atomic<bool>> woken, bool is_sink = false)
+      : log_(std::move(key)), board_(std::move(board)), inbox_(std::move(inbox)), woken_(std::move(woken)), is_sink_(is_sink) {}
 
   bool log_enabled(plugin::LogLevel level) override { return logging::enabled(level_of(level)); }
   void log(plugin::LogLevel level, std::string_view, std::uint32_t, std::string_view message) override {
     log_.write(level_of(level), message);
   }
   void wake() override {
+    if (is_sink_) board_->update([](ConnectorStatus&, StateTracker& tracker, Instant now) { tracker.call_is_alive(now); });
     woken_->store(true, std::memory_order_release);
     inbox_->ring();
   }
@@ -63,6 +64,7 @@ class ConnectorServices final : public plugin::HostServices {
   std::shared_ptr<StatusBoard> board_;
   std::shared_ptr<Inbox> inbox_;
   std::shared_ptr<std::atomic<bool>> woken_;
+  bool is_sink_;
 };
 
 std::string log_name(const WorkerContext& context) {
@@ -278,7 +280,8 @@ plugin::InstanceOptions Worker::instance_options() {
   plugin::InstanceOptions options;
   options.connector_key = config().key;
   options.secrets = config().secrets;
-  options.services = std::make_shared<ConnectorServices>(log_name(context_), context_.board, inbox_, woken_);
+  options.services = std::make_shared<ConnectorServices>(log_name(context_), context_.board, inbox_, woken_,
+                                                         config().type == config::ConnectorType::kSink);
   options.cluster_id = context_.cluster_id;
   options.record_bytes_max = std::min<std::size_t>(config().record_bytes_max, entry::kRecordBytesMax);
   options.clock = context_.clock;

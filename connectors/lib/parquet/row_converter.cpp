@@ -112,6 +112,11 @@ bool RowConverter::add_cell(ColumnId id, const blocks::Cell& cell) {
   const bool is_scalar = target.type < TypeKind::kList && target.type != TypeKind::kJson;
   const std::string_view text = cell.text;
   if (cell.kind == blocks::CellKind::kQuoted) {
+    if (is_scalar && target.notation) {
+      fit_ = values::Fit::kExact;
+      add_nearest(id, JsonKind::kString, text);
+      return std::exchange(fit_, std::nullopt) == values::Fit::kExact;
+    }
     // The parsers of the other types validate their text.
     if ((target.type == TypeKind::kString || target.type == TypeKind::kList) && !is_utf8(text)) return false;
     if (is_scalar) return add_scalar(id, JsonKind::kString, text);

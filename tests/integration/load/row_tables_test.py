@@ -109,6 +109,15 @@ class RowTables:
         self.assertEqual(self.select("n, _sluice_original_n, x, _sluice_original_x", "t ORDER BY id"),
                          [["1", None, "1.5", None], ["2", None, "2", None], ["1000", "1e3", "1.1", "1.10"]])
 
+    def test_a_redeclared_number_keeps_its_text_in_a_row_block(self):
+        self.deploy_sink(native_types=True)
+        self.deploy_source("csv", "t", format="csv", **{"csv.infer_types": True})
+        self.daemon.write("csv-1", "id,x\n0,1.25\n")
+        self.run_job()
+        self.daemon.write("csv-2", "id,x\n1,007\n" + "2,1.10\n" * 100)
+        self.run_job()
+        self.assertEqual(self.select("count(*)", "t WHERE _sluice_original_x = '1.10'"), [["100"]])
+
     def test_an_existing_column_rounds_nothing(self):
         self.sql(f"CREATE TABLE t (x decimal(5,1), n int, at {self.seconds})")
         self.deploy_sink()

@@ -177,7 +177,7 @@ class Appender(Target):
         """Takes the rows if all are new, have the description that the table followed last, and fit exactly."""
         if not self._is_claimed or self._attempts or self.has(first) or first.log not in self._checked_logs:
             return False
-        source = read_table_schema(first.headers) if self.session.settings.create_tables else None
+        source = read_table_schema(first.headers)
         if self._layout != (self.table.metadata.current_schema_id, first.headers.get(COLUMNS_HEADER, b""), source):
             return False
         if not (columns := self._format.decode_block(rows)):

@@ -104,7 +104,7 @@ bool CellRule::passes(const blocks::Cell& cell) const {
   const UsualNumber number = is_bare || storage || scale ? measure_usual_number(text) : UsualNumber();
   if (is_bare && !number && !is_json_bool(text) && !values::split_number(text, values::NumberSyntax::kJson)) return false;
   if (!is_sent) return is_utf8(text);
-  if ((quotes_strings && !is_bare) || (may_have_nul && has_nul(text))) return false;
+  if (is_converted || (quotes_strings && !is_bare) || (may_have_nul && has_nul(text))) return false;
   if (storage) return fits_unchanged(text, number, *storage);
   if (kind == TypeKind::kBinary) return text.starts_with('\\');
   if (kind == TypeKind::kTimestamp && text.starts_with("0000")) return false;

@@ -15,11 +15,12 @@ namespace {
 // The other tables wait during a build, so a failed one pauses for this multiple of its duration.
 constexpr std::uint64_t kFailedBuildPause = 10;
 
-// A publication's readers need the key. The other conditions find a key that the table's owner has customized.
+// A publication's readers need the key, and a build needs temporary files. The other conditions find a key that the table's owner has
+// customized.
 constexpr const char* kDroppableKey = R"(
     SELECT conname FROM pg_constraint k JOIN pg_index ON indexrelid = conindid JOIN pg_class x ON x.oid = conindid
       JOIN pg_class c ON c.oid = conrelid JOIN pg_namespace n ON n.oid = c.relnamespace
-    WHERE conrelid = $1::regclass AND contype = 'p' AND NOT c.relhastriggers
+    WHERE conrelid = $1::regclass AND contype = 'p' AND NOT c.relhastriggers AND current_setting('temp_file_limit') = '-1'
       AND NOT EXISTS (SELECT FROM pg_publication_tables WHERE schemaname = nspname AND tablename = c.relname)
       AND conname = c.relname || '_pkey' AND NOT indisreplident AND NOT indisclustered AND x.reloptions IS NULL
       AND x.reltablespace = c.reltablespace AND NOT EXISTS (SELECT FROM pg_description WHERE objoid IN (k.oid, x.oid)))";
@@ -62,6 +63,7 @@ void DeferredKeys::build(const std::string& table, const sql::TrackedTable& trac
   if (const auto last = failures_.find(table); last != failures_.end() && !discards_rows && context_.monotonic_ns() < last->second.retry_ns)
     throw ConnectorError("postgres.setup", last->second.text, {.hint = last->second.hint});
   failures_.erase(table);
+  context_.log(LogLevel::kInfo, "building the primary key of table " + table);
   sql_.query(kKeyBuildSettings);
   // A mirror holds a locked table and retries. A one-off job would fail instead.
   if (context_.is_one_off()) {
@@ -75,12 +77,14 @@ void DeferredKeys::build(const std::string& table, const sql::TrackedTable& trac
   try {
     add_key(table, key);
   } catch (const SqlError& error) {
-    // A duplicate, or a key that is too large for an index.
-    if (!error.sqlstate().starts_with("23") && !error.sqlstate().starts_with("54")) throw;
+    // A duplicate, or a key that is too large for an index or for the disk.
+    if (!error.sqlstate().starts_with("23") && !error.sqlstate().starts_with("53") && !error.sqlstate().starts_with("54")) throw;
     const std::uint64_t end = context_.monotonic_ns();
     Failure& failure = failures_[table];
     failure = {.text = fmt::format("cannot add the primary key ({}) to table {} after loading it: {}", key, table, error.what()),
-               .hint = "Delete the wrong row at the target, or correct it at the source and copy the table again.",
+               .hint = error.sqlstate().starts_with("53")
+                           ? "Give the server more space for the index and its sort."
+                           : "Delete the wrong row at the target, or correct it at the source and copy the table again.",
                .retry_ns = end + ((end - start) * kFailedBuildPause)};
     throw ConnectorError("postgres.setup", failure.text, {.hint = failure.hint});
   }
@@ -114,7 +118,7 @@ void DeferredKeys::run_unlimited(const std::string& statement) {
   Rows last;
   while (PQstatus(sql_.get()) != CONNECTION_BAD) {
     while (PQisBusy(sql_.get()) != 0) {
-      context_.wake();  // restarts `process.call_timeout`
+      context_.wake();  // shows that the call is alive
       if (sql_.wait(POLLIN)) sql_.require(PQconsumeInput(sql_.get()) == 1);
     }
     Rows result = sql_.next_result();

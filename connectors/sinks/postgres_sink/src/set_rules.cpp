@@ -52,7 +52,7 @@ constexpr const char* kColumnFacts = R"(
       (SELECT k.oid >= 16384 AND castmethod = 'f' FROM pg_cast k WHERE castsource = 'text'::regtype AND casttarget = base),
       attnotnull, attgenerated = '' AND base = atttypid AND (atttypmod < 0 OR m.function IS NOT NULL), m.function,
       CASE WHEN m.takes_flag THEN atttypmod || ', false' ELSE atttypmod::text END,
-      base, (SELECT typarray FROM pg_type t WHERE t.oid = base)
+      base, (SELECT CASE WHEN typreceive::oid <> 0 THEN typarray ELSE 0 END FROM pg_type t WHERE t.oid = base)
     FROM pg_attribute, LATERAL (
       WITH RECURSIVE chain(base, depth) AS (
         SELECT atttypid, 0

@@ -103,6 +103,10 @@ TypedTable::TypedTable(Table definition, std::vector<StoredColumn> stored) : tab
   }
 }
 
+bool TypedTable::has_notation() const {
+  return std::ranges::any_of(columns, [](const auto& entry) { return static_cast<bool>(entry.second.notation); });
+}
+
 const TypedTable::Column* TypedTable::find(std::string_view name) const {
   const auto found = columns.find(name);
   return found == columns.end() ? nullptr : &found->second;
@@ -150,7 +154,7 @@ void TypedFields::add_originals() {
 
 void restore_originals(const TypedTable& table, bool checks, RowPage& page) {
   OriginalRestorer restorer(table, checks);
-  const bool has_notation = std::ranges::any_of(table.columns, [](const auto& entry) { return static_cast<bool>(entry.second.notation); });
+  const bool has_notation = table.has_notation();
   for (StoredRow& row : page.rows) {
     if (has_notation || row.values.find(values::kOriginalPrefix) != std::string::npos) row.values = restorer.restore(row.values);
   }

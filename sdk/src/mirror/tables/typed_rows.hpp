@@ -22,6 +22,7 @@ struct TypedTable {
   TypedTable(Table definition, std::vector<StoredColumn> stored);
   // Null if the column takes the events' values unchanged.
   [[nodiscard]] const Column* find(std::string_view name) const;
+  [[nodiscard]] bool has_notation() const;
 
   Table table;  // with the existing columns of originals
   std::map<std::string, Column, std::less<>> columns;

@@ -68,6 +68,12 @@ void TypedTarget::publish(const Table& staging, bool redefines) {
   uncached().publish(complete, redefines);
 }
 
+bool TypedTarget::write_block(const Table& table, const RowOperation& first, const BlockRows& rows) {
+  const TypedTable& found = typed(table);
+  // The target decodes a block itself, and would read the bits 101 as a decimal number.
+  return !found.has_notation() && target_.write_block(found.table, first, rows);
+}
+
 std::optional<std::string> TypedTarget::decode(const TypedTable& found, const RowOperation& operation) {
   key_.decode(found, operation.key, decoder_);
   values_.decode(found, operation.values, decoder_);

@@ -28,9 +28,7 @@ class TypedTarget final : public TableTarget {
   void drop(const Table& staging) override { uncached().drop(staging); }
 
   void write(const Table& table, const RowOperation& operation) override;
-  [[nodiscard]] bool write_block(const Table& table, const RowOperation& first, const BlockRows& rows) override {
-    return target_.write_block(typed(table).table, first, rows);
-  }
+  [[nodiscard]] bool write_block(const Table& table, const RowOperation& first, const BlockRows& rows) override;
   void flush() override { target_.flush(); }
   [[nodiscard]] RowPage read(const Table& table, const RowQuery& query) override;
 

@@ -82,7 +82,8 @@ class Mysql(Postgres):
     adapter = mysql.Adapter
     migrations = (
         """CREATE TABLE keyed (span time(1), n int, mask bit(64), PRIMARY KEY (span)); CREATE TABLE keyless (span time(1), n int, mask bit(64));
-           INSERT INTO keyed VALUES ('-838:59:59', 1, ~0), ('01:00:00.5', 2, 2), ('100:00', 3, 10); INSERT INTO keyless SELECT * FROM keyed""",
+           INSERT INTO keyed VALUES ('-838:59:59', 1, ~0), ('01:00:00.5', 2, 2), ('100:00', 3, 10); INSERT INTO keyless SELECT * FROM keyed;
+           CREATE TABLE in_a_block (n int PRIMARY KEY, mask bit(8)); INSERT INTO in_a_block SELECT seq, seq FROM seq_1_to_200""",
         f"""ALTER TABLE {TABLE} MODIFY grade enum('none', 'worst', 'low', 'it''s', 'high'), MODIFY extras set('c', 'b', 'a', 'd');
             UPDATE {TABLE} SET grade = 'worst', extras = 'a,d' WHERE id = 1;
             UPDATE keyed SET span = '00:00' WHERE n = 1; DELETE FROM keyed WHERE n = 2; DELETE FROM keyless WHERE n < 3""",

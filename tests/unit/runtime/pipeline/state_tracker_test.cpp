@@ -105,6 +105,17 @@ TEST(StateTracker, AHangingCallStallsByItself) {
   EXPECT_EQ(tracker.view(41s).state, State::kRunning);
 }
 
+TEST(StateTracker, ALongCallThatIsAliveDoesNotStall) {
+  StateTracker tracker = running();
+  tracker.set_lagging(true, 0s);
+  tracker.call_begins(10s);
+  tracker.call_is_alive(100s);
+  EXPECT_EQ(tracker.view(129s).state, State::kRunning);
+  tracker.call_ends();
+  tracker.call_is_alive(129s);
+  EXPECT_EQ(tracker.view(130s).state, State::kStalled);
+}
+
 TEST(StateTracker, RetryingLastsUntilASuccess) {
   StateTracker tracker = running();
   tracker.set_lagging(true, 0s);

@@ -36,6 +36,7 @@ bool Snapshots::step(std::uint64_t stored_revision) {
       if (progress == TableSnapshot::Progress::kFinished || !state_.table(oid)->shape->key.empty()) failures_.erase(oid);
       return true;
     } catch (const OutcomeError& error) {
+      events_.end_rows();  // the next table must not extend this one's block
       context_.throw_if_cancelled();
       Failure& failure = failures_[oid];
       if (failure.count > 0)
