@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <isa-l/crc.h>
 
+#include "core/base/vector_registers.hpp"
 #include "runtime/modules/kafka_api/protocol/decompress.hpp"
 #include "runtime/modules/kafka_api/protocol/wire.hpp"
 
@@ -40,7 +41,7 @@ constexpr std::int64_t kNoTimestamp = -1;
 std::uint32_t batch_crc(Bytes batch) {
   const Bytes covered = batch.subspan(batch_at::kAttributes);
   auto* data = const_cast<unsigned char*>(reinterpret_cast<const unsigned char*>(covered.data()));
-  return ~crc32_iscsi(data, narrow<int>(covered.size()), UINT32_MAX);
+  return ~clearing_vector_registers(crc32_iscsi(data, narrow<int>(covered.size()), UINT32_MAX));
 }
 
 std::unexpected<Refusal> invalid_batch(std::string message) {
