@@ -13,6 +13,7 @@ from tests.support.connector_files import connector_file
 from tests.support.daemon import Daemon
 
 LINES_PER_ROW = 3  # Fluent Bit flushes once a second, so its rate needs a longer run
+STEADY_LINES_MIN = 3_000_000  # a smaller output can appear all at once, so both programs are then timed from their start
 TAIL_BYTES = 4096
 
 
@@ -25,7 +26,7 @@ def log_lines(bed: Testbed, is_peer: bool) -> Cost:
             os.fsync(log)
         jobs.touch_memory(3 * jobs.size(source / "app.log"))
         figures = jobs.copy(copier, source, lines, directory)
-    seconds = lines / figures["lines/s"] if figures["lines/s"] else figures["seconds"]  # a small output appears all at once
+    seconds = lines / figures["lines/s"] if lines >= STEADY_LINES_MIN else figures["seconds"]
     return Cost(lines, seconds, figures["CPU s"], peak_mib=figures["peak MiB"])
 
 
