@@ -213,7 +213,11 @@ JobEnd object_sink_end(const CopyJob& job) {
     prefix = job.destination.path + "/";
   }
   settings["format"] = job.options.format == "jsonl" ? "raw" : "parquet";
-  if (job.options.format != "jsonl") settings["native_types"] = true;
+  if (job.options.format != "jsonl") {
+    settings["native_types"] = true;
+    // With the sink's default, a copy at full speed needs almost 200 MiB.
+    settings["parquet"] = json::object{{"row_group_size", "16MiB"}};
+  }
   settings["compression"] = nullptr;
   settings["path_template"] = config_literal(prefix + (job.source.is_database() ? "{table}" : job.table));
   settings["state_prefix"] = config_literal(prefix + "_sluice");
