@@ -7,6 +7,7 @@
 
 #include "core/base/checksum.hpp"
 #include "core/base/mutation.hpp"
+#include "core/entry/block_codec.hpp"
 #include "core/entry/frame.hpp"
 #include "core/entry/row_blocks.hpp"
 
@@ -30,11 +31,11 @@ BatchView::Buffer compression_scratch(std::size_t size) {
 }
 
 // Returns the codec that was used and the compressed frames, or kNone if compression is not worthwhile.
-std::pair<Codec, ByteVector> compress_frames(Codec codec, Bytes frames, std::uint32_t count) {
+std::pair<Codec, ByteVector> compress_frames(Codec codec, Bytes frames, std::uint32_t count, bool has_blocks) {
   if (codec == Codec::kNone || frames.size() < kCompressBytesMin) return {Codec::kNone, {}};
   const std::size_t size_max = frames.size() - frames.size() / 8;
   const BatchView::Buffer scratch = compression_scratch(size_max);
-  auto size = compress(codec, frames, {scratch.get(), size_max});
+  auto size = (has_blocks ? compress_blocks : compress)(codec, frames, {scratch.get(), size_max});
   // The format requires a byte per record, so that repair can bound a segment's offsets by its size. zstd can fall below that.
   if (size && *size < count) {
     codec = Codec::kLz4;
@@ -135,7 +136,7 @@ void BatchBuilder::rebase_timestamps() {
 void BatchBuilder::compress_ahead(Codec codec) {
   if (compressed_.requested == codec && compressed_.count == count_) return;
   rebase_timestamps();
-  auto [used, frames] = compress_frames(codec, Bytes(bytes_).subspan(kEntryHeaderBytes), count_);
+  auto [used, frames] = compress_frames(codec, Bytes(bytes_).subspan(kEntryHeaderBytes), count_, has_blocks());
   compressed_ = {.requested = codec, .count = count_, .codec = used, .frames = std::move(frames)};
 }
 

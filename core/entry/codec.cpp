@@ -8,12 +8,14 @@
 #include <lz4.h>
 #include <zstd.h>
 
+#include "core/entry/block_codec.hpp"
 #include "core/entry/errc.hpp"
 
 namespace sluice::entry {
 namespace {
 
 constexpr int kZstdLevel = 1;
+constexpr int kBlockAcceleration = 12;
 
 // Each thread that uses zstd keeps its contexts, because creating one costs more than compressing a small batch.
 template <typename Context, Context* (*Create)(), std::size_t (*Free)(Context*)>
@@ -61,6 +63,13 @@ std::optional<std::size_t> compress(Codec codec, Bytes input, MutableBytes outpu
   SLUICE_ASSERT(codec == Codec::kZstd, "codec {}", to_string(codec));
   auto* const context = zstd_context<ZSTD_CCtx, ZSTD_createCCtx, ZSTD_freeCCtx>();
   return zstd_size(ZSTD_compressCCtx(context, output.data(), output.size(), input.data(), input.size(), kZstdLevel));
+}
+
+std::optional<std::size_t> compress_blocks(Codec codec, Bytes input, MutableBytes output) {
+  const auto accelerated = [](const char* from, char* to, int size, int capacity) {
+    return LZ4_compress_fast(from, to, size, capacity, kBlockAcceleration);
+  };
+  return codec == Codec::kLz4 ? call_lz4(accelerated, input, output) : compress(codec, input, output);
 }
 
 Result<void> decompress(Codec codec, Bytes input, MutableBytes output) {

@@ -72,15 +72,16 @@ def catch_up(bed: Testbed, side: Side, changes: int, expected: object) -> Cost:
     daemon = side.daemon if isinstance(side, JobFile) else None
     last = side.source.value("SELECT max(id) FROM orders")
 
-    def wait_for_row(query: str) -> None:
-        wait_for(lambda: side.target(query) or (daemon and not daemon.running()), query, TIMEOUT_SECONDS, interval=0.02)
+    def is_complete() -> bool:
+        # Without the key, the second query would scan the table.
+        return bool(side.target("SELECT 1 FROM pg_index WHERE indrelid = to_regclass('orders') AND indisprimary")
+                    and side.target(f"SELECT 1 FROM orders WHERE id = {last}"))
 
     for database in (side.source, side.target):
         database("CHECKPOINT")
     with measure(changes, [bed.source], [bed.target], daemon) as cost:
         side.start()
-        wait_for_row("SELECT 1 FROM pg_index WHERE indrelid = to_regclass('orders') AND indisprimary")
-        wait_for_row(f"SELECT 1 FROM orders WHERE id = {last}")
+        wait_for(lambda: is_complete() or (daemon and not daemon.running()), "the last row", TIMEOUT_SECONDS, interval=0.02)
     data.require_equal(data.digest(side.target, "orders"), expected)
     side.stop()
     return cost

@@ -162,9 +162,9 @@ bool append_binary_array(BinaryType type, std::string_view text, std::string& ou
 }  // namespace
 
 void append_big_endian(std::int64_t value, unsigned bytes, std::string& out) {
-  std::array<char, 8> all{};
-  for (std::size_t i = 0; i < all.size(); ++i) all[i] = static_cast<char>(static_cast<std::uint64_t>(value) >> (56 - (8 * i)));
-  out.append(all.data() + all.size() - bytes, bytes);
+  static_assert(std::endian::native == std::endian::little);
+  const auto all = std::bit_cast<std::array<char, 8>>(__builtin_bswap64(static_cast<std::uint64_t>(value) << (64 - (8 * bytes))));
+  out.append(all.data(), bytes);
 }
 
 bool append_binary_value(BinaryType type, std::string_view text, std::string& out) {

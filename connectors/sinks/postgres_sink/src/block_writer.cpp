@@ -24,11 +24,10 @@ bool BlockWriter::write(const RowChange& first, const BlockRows& rows) {
   std::vector<blocks::Cursor> cursors = rows.block.cursors(rows.first + 1);
   cells_.resize(cursors.size());
   for (std::uint32_t row = 1; row < rows.count; ++row) {
+    // Two loops, because reading a cell right after storing it stalls the processor.
+    for (std::size_t i = 0; i < cells_.size(); ++i) cells_[i] = cursors[i].next();
     bool is_ready = true;
-    for (std::size_t i = 0; i < cells_.size(); ++i) {
-      cells_[i] = cursors[i].next();
-      is_ready = is_ready && rules_[i].passes(cells_[i]);
-    }
+    for (std::size_t i = 0; is_ready && i < cells_.size(); ++i) is_ready = rules_[i].passes(cells_[i]);
     if (!is_ready) {
       write_converted(first, shape);
       plan(rows.block);
