@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/parquet/file_writer.hpp"
 
+#include <algorithm>
+
 #include <sluice/outcome.hpp>
 
 #include "connectors/lib/parquet/library.hpp"
@@ -9,6 +11,7 @@ namespace sluice::parquet {
 namespace {
 
 constexpr std::size_t kBytesPerOpenColumn = 128;
+constexpr std::size_t kUsualFileBytes = 64U << 20;
 
 }  // namespace
 
@@ -52,7 +55,8 @@ std::size_t FileWriter::memory_bytes() const {
 
 void FileWriter::write_group() {
   // Growing the body would hold it twice. Pages that stay unused cost nothing.
-  if (writer_ == nullptr) body_.reserve(group_.bytes());
+  const bool more_may_follow = group_.bytes() >= settings_.row_group_size.bytes;
+  if (writer_ == nullptr) body_.reserve(std::max(group_.bytes(), more_may_follow ? std::min(4 * group_.bytes(), kUsualFileBytes) : 0));
   ExportedRows rows(group_, layout_);
   if (writer_ == nullptr) check(library().writer_open(rows.schema(), settings_.codec_name(), {this, append_to_body}, &writer_));
   if (group_.rows() > 0) check(library().writer_write(writer_, rows.array()));
