@@ -1,33 +1,34 @@
 # SPDX-License-Identifier: Apache-2.0
 """A job that copies lines from a file on n1 through s/lines to a file on n2. Bursts of lines become row blocks."""
 import json
+from pathlib import Path
 
-from tests.support.cluster import eventually
+from tests.support.cluster import Cluster, Node, eventually
 from tests.support.connector_files import connector
 
 
-def block_entries(node, directory=None):
+def block_entries(node: Node, directory: Path | None = None) -> int:
     """Counts the entries with row blocks in a node's data directory, or in a backup."""
     dumps = [node.run("log", "dump", group, "--json")[1] for group in (directory or node.data).glob("groups/*")]
     return sum("blocks" in json.loads(line).get("flags", "") for dump in dumps for line in dump.splitlines())
 
 
 class BlockJob:
-    def __init__(self, cluster):
-        self.cluster, self.lines = cluster, []
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.lines: list[str] = []
         self.input, self.output = cluster.root / "lines.log", cluster.root / "lines.out"
         self.input.touch()
         cluster.deploy("lines_in", connector("lines_in", "file_source", "s/lines", 'node = "n1"', f'paths = ["{self.input}"]'))
         cluster.deploy("lines_out", connector("lines_out", "file_sink", "s/lines", 'node = "n2"', f'path = "{self.output}"\nformat = "raw"'))
 
-    def write(self, count):
+    def write(self, count: int) -> None:
         lines = [f'line {number} with "quotes", a \\ and ü' for number in range(len(self.lines), len(self.lines) + count)]
         self.lines += lines
         with self.input.open("a", encoding="utf-8") as file:
             file.write("\n".join(lines) + "\n")
 
-    def check(self):
+    def check(self) -> None:
         eventually(lambda: self.output.exists() and self.output.stat().st_size >= self.input.stat().st_size, "the output")
         assert self.output.read_bytes() == self.input.read_bytes(), "the output differs from the input"
-        for node in self.cluster.nodes:
-            eventually(lambda node=node: node.payloads("s/lines") == self.lines, f"the lines on {node.name}")
+        eventually(lambda: all(node.payloads("s/lines") == self.lines for node in self.cluster.nodes), "the lines on every node")

@@ -115,7 +115,7 @@ class RowTables:
         self.daemon.write("csv-1", "id,x\n0,1.25\n")
         self.run_job()
         self.daemon.write("csv-2", "id,x\n1,007\n" + "2,1.10\n" * 100)
-        self.run_job()
+        self.assertIn("file.column_retyped", self.run_job(code=1))
         self.assertEqual(self.select("count(*)", "t WHERE _sluice_original_x = '1.10'"), [["100"]])
 
     def test_an_existing_column_rounds_nothing(self):

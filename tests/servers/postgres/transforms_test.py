@@ -29,7 +29,7 @@ class Transforms(MirrorCase):
         job = self.job("""CREATE TYPE mood AS ENUM ('ok'); CREATE TABLE items (id int PRIMARY KEY, kept mood, v mood, span interval, fee money);
                           INSERT INTO items VALUES (1, 'ok', 'ok', '1 day', 5)""", full_schema=True)
         job.sink["native_types"] = True
-        job.sink_options = """transforms = [{type = "mask", fields = ["*.v", "*.span"]}, {type = "hash", secret = "0123456789abcdef", fields = ["*.fee"]}]"""
+        job.sink_options = """transforms = [{type = "mask", fields = ["after.v", "after.span"]}, {type = "hash", secret = "0123456789abcdef", fields = ["after.fee"]}]"""
         job.start().settle()
         job.source("INSERT INTO items SELECT 2, kept, v, span, fee FROM items")
         job.settle()
