@@ -1,16 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """A job that copies lines from a file on n1 through s/lines to a file on n2. Bursts of lines become row blocks."""
 import json
+import subprocess
 from pathlib import Path
 
 from tests.support.cluster import Cluster, Node, eventually
 from tests.support.connector_files import connector
 
 
-def block_entries(node: Node, directory: Path | None = None) -> int:
-    """Counts the entries with row blocks in a node's data directory, or in a backup."""
-    dumps = [node.run("log", "dump", group, "--json")[1] for group in (directory or node.data).glob("groups/*")]
-    return sum("blocks" in json.loads(line).get("flags", "") for dump in dumps for line in dump.splitlines())
+def block_entries(node: Node, backup: Path) -> int:
+    """Writes a backup of a running node, and counts its entries with row blocks."""
+    node.cli("backup", backup)
+    dump = subprocess.check_output([node.program, "log", "dump", backup, "--json"], text=True)
+    return sum("blocks" in json.loads(line).get("flags", "") for line in dump.splitlines())
 
 
 class BlockJob:

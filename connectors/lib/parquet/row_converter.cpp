@@ -64,7 +64,8 @@ bool is_plain_number(std::string_view text) {
 }
 
 JsonValue only_element(JsonValue array) {
-  return array.begin() != array.end() && ++array.begin() == array.end() ? *array.begin() : JsonValue();
+  if (array.begin() == array.end()) return {};
+  return ++array.begin() == array.end() ? *array.begin() : JsonValue();
 }
 
 }  // namespace

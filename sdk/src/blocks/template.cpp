@@ -18,11 +18,11 @@ bool Template::is_plain_row() const {
 }
 
 bool Template::has_row_after(std::string_view prefix) const {
-  auto piece = payload.begin();
-  if (!prefix.empty() && (piece == payload.end() || *piece++ != Piece::literal(prefix))) return false;
-  if (piece == payload.end() || *piece++ != Piece::row(columns.size())) return false;
+  const std::uint8_t row = prefix.empty() ? 0 : 1;
+  if (payload.size() <= row || payload[row] != Piece::row(columns.size())) return false;
+  if (!prefix.empty() && payload.front() != Piece::literal(prefix)) return false;
   const auto reads_cells = [](const Piece& rest) { return rest.kind == Piece::Kind::kCell || rest.kind == Piece::Kind::kRow; };
-  if (std::any_of(piece, payload.end(), reads_cells)) return false;
+  if (std::any_of(payload.begin() + row + 1, payload.end(), reads_cells)) return false;
   std::vector<std::string_view> names(columns.begin(), columns.end());
   std::sort(names.begin(), names.end());
   return std::adjacent_find(names.begin(), names.end()) == names.end();

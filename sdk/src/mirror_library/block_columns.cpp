@@ -46,7 +46,8 @@ JsonValue parse_block_cell(const Cell& cell, JsonDocument& document) {
   }
   try {
     const JsonValue array = document.parse(text += ']');
-    const bool has_one_item = array.begin() != array.end() && ++array.begin() == array.end();
+    if (array.begin() == array.end()) return {};
+    const bool has_one_item = ++array.begin() == array.end();
     return has_one_item && is_ordinary_json(array, 0) ? *array.begin() : JsonValue();
   } catch (const RecordError&) {
     return {};
@@ -148,7 +149,8 @@ class TypedJsonLines {
 
   [[nodiscard]] bool add(std::uint32_t /*row*/, const Cell& cell) {
     const Field field{.name = column_.name, .value = parse_block_cell(cell, document_)};
-    if (!field.value.exists() || decoder_.append(column_, field, lines_ += R"({"value":)") != values::Fit::kExact) return false;
+    lines_ += R"({"value":)";
+    if (!field.value.exists() || decoder_.append(column_, field, lines_) != values::Fit::kExact) return false;
     lines_ += "}\n";
     return true;
   }

@@ -383,11 +383,11 @@ class From055c8a1a(From3522de02):
         job.write(5000)
         eventually(lambda: n1.run("reload")[0] == 0, "the reload")
         job.check()
-        self.assertEqual(block_entries(n1), 0)
+        self.assertEqual(block_entries(n1, self.cluster.root / "level_3"), 0)
         self.raise_level(n3)
         job.write(5000)
         job.check()
-        self.assertGreater(block_entries(n1), 0)
+        self.assertGreater(block_entries(n1, self.cluster.root / "level_4"), 0)
 
     def check_load(self):
         super().check_load()

@@ -6,12 +6,15 @@ import time
 from tests.support.block_job import BlockJob, block_entries
 from tests.support.cluster import ClusterTest, Node, eventually
 from tests.support.command_line import BUILD, main
-from tests.support.kafka_listener import KafkaCluster, bootstrap, kcat
+from tests.support.kafka_listener import KafkaCluster, kafka_address, kcat
 from tests.support.seed import choose_seed
 
 
 class RowBlocks(ClusterTest):
-    cluster_type = KafkaCluster
+    def setUp(self):
+        self.cluster.remove()
+        self.cluster = KafkaCluster(BUILD)
+        self.nodes = self.cluster.nodes
 
     def test_every_reader_gets_each_line_once(self):
         dice = random.Random(choose_seed())
@@ -31,11 +34,11 @@ class RowBlocks(ClusterTest):
         job.check()
 
         first = dice.randrange(len(job.lines))
-        fetched = kcat(bootstrap(n1), "-C", "-e", "-t", "s.lines", "-o", str(first), "-f", "%o %h %s\\n").splitlines()
+        host, port = kafka_address(n1)
+        fetched = kcat(f"{host}:{port}", "-C", "-e", "-t", "s.lines", "-o", str(first), "-f", "%o %h %s\\n").splitlines()
         self.assertTrue(fetched == [f"{offset} file.path={job.input} {line}" for offset, line in enumerate(job.lines)][first:], fetched[:3])
 
         backup = self.cluster.root / "backup"
-        n3.cli("backup", backup)
         self.assertGreater(block_entries(n3, backup), 0)
         restored = Node(BUILD, self.cluster.root / "restored", "")
         restored.cli("restore", backup)

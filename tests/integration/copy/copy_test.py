@@ -14,7 +14,7 @@ from tests.support.ports import reserve_port
 from tests.support.waiting import wait_for
 
 ORDERS = "id,zip,total\n1,007,10\n2,10115,19.99\n"
-ROWS = 30_000
+ROWS = 110_000  # more than one transaction takes
 SESSION_STATE = """SELECT pg_backend_pid(); SHOW ALL; TABLE pg_prepared_statements; SELECT * FROM pg_locks WHERE locktype = 'advisory';
     SELECT relname FROM pg_class WHERE relpersistence = 't'"""
 # Blocks the last row while `gate` has a row. The batches before it are committed.
@@ -175,7 +175,7 @@ class Interruptions(CopyCase):
     def test_rows_that_were_deleted_meanwhile_are_noticed(self):
         self.kill_and_unblock(self.start_and_block("numbers.csv", SHOP))
         self.sql("DELETE FROM numbers WHERE id = 1")
-        self.assertIn("29,999 rows", self.refusal("numbers.csv", SHOP))
+        self.assertIn(f"{ROWS - 1:,} rows", self.refusal("numbers.csv", SHOP))
         self.sql("DROP TABLE numbers")
         self.assertFalse(self.copy("numbers.csv", SHOP)["resumed"])
         self.assert_complete()

@@ -90,7 +90,8 @@ void BlockWriter::write_converted(const RowChange& first, const blocks::Template
   const JsonValue root = document_.parse(json_ += is_nested ? "}]" : "}");
   change_ = first;
   std::size_t count = 0;
-  bool is_intact = !is_nested || ++root.begin() == root.end();
+  const auto second = ++root.begin();
+  bool is_intact = !is_nested || second == root.end();
   for (const JsonValue value : is_nested ? *root.begin() : root) {
     is_intact = is_intact && count < cells_.size() && value.key() == shape.columns[count];
     if (is_intact) change_.values[count++].value = value;
