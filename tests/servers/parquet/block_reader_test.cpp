@@ -17,47 +17,54 @@ struct CellSamples {
   std::vector<std::string> cells;  // a leading ' makes one quoted
 };
 
-const std::vector<CellSamples> kFittingCells = {{"boolean", {"true", "false", "'t"}},
-                                                {"int32", {"0", "-17", "2147483647", "'12"}},
-                                                {"int64", {"1", "9007199254740993", "1e3"}},
-                                                {"float", {"1.5", "'NaN"}},
-                                                {"double", {"2", "-0.0", "1.25e-7", "'-Infinity"}},
-                                                {"decimal(10,2)", {"19.9", "'19.90", "-0.01"}},
-                                                {"string", {"'", "'paid", "'é\n\"\\", "12", "true"}},
-                                                {"binary", {"'\\x", "'\\x00ff"}},
-                                                {"json", {R"('{"a": [1, "é"]})", "'null", R"({"b": "\n"})", "7"}},
-                                                {"date", {"'2024-02-29", "'infinity", "'0044-03-15 BC"}},
-                                                {"time", {"'23:59:59.5"}},
-                                                {"timestamp", {"'2024-01-01 00:00:01.001"}},
-                                                {"timestamptz", {"'2024-01-01 00:00:01+05:30"}},
-                                                {"list<string>", {"'{}", R"('{a,NULL,"b \"c"})", R"(["x",null])"}},
-                                                {"list<int32>", {"'{1,2}", "[]"}},
-                                                {"map<int64>", {R"({"a":1,"b":null})"}},
-                                                {"struct<a:string>", {R"({"a":"x"})", "{}"}}};
-const std::vector<std::string> kUnusualCells = {"",
-                                                "-",
-                                                "01",
-                                                "1.",
-                                                "-.5",
-                                                "1.2.3",
-                                                " 1",
-                                                "null",
-                                                "t",
-                                                "\"x\"",
-                                                "1,2",
-                                                "1],[2",
-                                                "1,\"z\":2",
-                                                "\xEF\xBB\xBF[]",
-                                                "'\xC3",
-                                                "'{\xFF}",
-                                                "'\"\xFF\"",
-                                                "0.333",
-                                                "'{{1},{2}}",
-                                                "'[0:0]={1}",
-                                                "'{",
-                                                "'__debezium_unavailable_value",
-                                                R"({"a":1,"a":2})",
-                                                std::string(128, '[') + std::string(128, ']')};
+const std::vector<CellSamples>& fitting_cells() {
+  static const std::vector<CellSamples> kCells = {{"boolean", {"true", "false", "'t"}},
+                                                  {"int32", {"0", "-17", "2147483647", "'12"}},
+                                                  {"int64", {"1", "9007199254740993", "1e3"}},
+                                                  {"float", {"1.5", "'NaN"}},
+                                                  {"double", {"2", "-0.0", "1.25e-7", "'-Infinity"}},
+                                                  {"decimal(10,2)", {"19.9", "'19.90", "-0.01"}},
+                                                  {"string", {"'", "'paid", "'é\n\"\\", "12", "true"}},
+                                                  {"binary", {"'\\x", "'\\x00ff"}},
+                                                  {"json", {R"('{"a": [1, "é"]})", "'null", R"({"b": "\n"})", "7"}},
+                                                  {"date", {"'2024-02-29", "'infinity", "'0044-03-15 BC"}},
+                                                  {"time", {"'23:59:59.5"}},
+                                                  {"timestamp", {"'2024-01-01 00:00:01.001"}},
+                                                  {"timestamptz", {"'2024-01-01 00:00:01+05:30"}},
+                                                  {"list<string>", {"'{}", R"('{a,NULL,"b \"c"})", R"(["x",null])"}},
+                                                  {"list<int32>", {"'{1,2}", "[]"}},
+                                                  {"map<int64>", {R"({"a":1,"b":null})"}},
+                                                  {"struct<a:string>", {R"({"a":"x"})", "{}"}}};
+  return kCells;
+}
+
+const std::vector<std::string>& unusual_cells() {
+  static const std::vector<std::string> kCells = {"",
+                                                  "-",
+                                                  "01",
+                                                  "1.",
+                                                  "-.5",
+                                                  "1.2.3",
+                                                  " 1",
+                                                  "null",
+                                                  "t",
+                                                  "\"x\"",
+                                                  "1,2",
+                                                  "1],[2",
+                                                  "1,\"z\":2",
+                                                  "\xEF\xBB\xBF[]",
+                                                  "'\xC3",
+                                                  "'{\xFF}",
+                                                  "'\"\xFF\"",
+                                                  "0.333",
+                                                  "'{{1},{2}}",
+                                                  "'[0:0]={1}",
+                                                  "'{",
+                                                  "'__debezium_unavailable_value",
+                                                  R"({"a":1,"a":2})",
+                                                  std::string(128, '[') + std::string(128, ']')};
+  return kCells;
+}
 
 blocks::Pattern event_pattern(std::size_t columns, std::uint64_t first_index, std::string_view rest = R"(},"op":"r"})") {
   return {Piece::literal(R"({"before":null,"after":)"), Piece::row(columns), Piece::literal(R"(,"source":{"db":"shop","index":)"),
@@ -76,7 +83,7 @@ void compare_random_block(std::mt19937_64& random, bool is_usual) {
   const std::uint64_t first_index = is_usual || random() % 8 > 0 ? 95 : kExactInDouble - 20;
   blocks::Template shape{.payload = is_event ? event_pattern(columns.size(), first_index) : blocks::Pattern{Piece::row(columns.size())}};
   for (CellSamples& column : columns) {
-    column = pick(kFittingCells);
+    column = pick(fitting_cells());
     shape.columns.push_back("c" + std::to_string(shape.columns.size()));
     if (!is_usual && random() % 4 == 0) continue;
     const ColumnId id = schema->member(parent, shape.columns.back());
@@ -92,7 +99,7 @@ void compare_random_block(std::mt19937_64& random, bool is_usual) {
   for (; builder.rows() < kRows; builder.end_row()) {
     for (std::size_t i = 0; i < columns.size(); ++i) {
       std::string_view text = pick(columns[i].cells);
-      if (!is_usual && random() % 12 == 0) text = pick(random() % 2 == 0 ? kUnusualCells : pick(kFittingCells).cells);
+      if (!is_usual && random() % 12 == 0) text = pick(random() % 2 == 0 ? unusual_cells() : pick(fitting_cells()).cells);
       if (random() % 8 == 0) {
         builder.add(i, blocks::CellKind::kNull);
       } else if (text.starts_with('\'')) {

@@ -19,11 +19,11 @@ class FileSourceBlocks : public ::testing::Test {
     std::size_t records = 0;
   };
 
-  FileSourceBlocks() {
+  static std::uint64_t printed_seed() {
     const char* given = std::getenv("SLUICE_TEST_SEED");
     const std::uint64_t seed = given != nullptr ? std::stoull(given) : std::random_device()();
     fmt::print("SLUICE_TEST_SEED={}\n", seed);
-    random_.seed(seed);
+    return seed;
   }
 
   std::string pick(std::initializer_list<std::string_view> texts) { return std::string(texts.begin()[random_() % texts.size()]); }
@@ -99,7 +99,7 @@ class FileSourceBlocks : public ::testing::Test {
   }
 
   testing::TempFolder folder_;
-  std::mt19937_64 random_;
+  std::mt19937_64 random_{printed_seed()};
   std::uint32_t blocks_ = 0;
 };
 
