@@ -53,6 +53,8 @@ class Standalone(unittest.TestCase):
         self.addCleanup(self.daemon.kill)
         self.daemon.start()
         self.daemon.post("topics", name="s/t", **TOPIC)
+        # The first sample precedes the daemon's own files, which exceed the safety margin of so small a disk.
+        eventually(lambda: self.daemon.get("nodes")["nodes"][0]["disk"]["free_bytes"] <= free(self.daemon), "a sample of the free space")
 
     def next_offset(self):
         return self.daemon.get("topics/s/t")["partitions"][0]["next_offset"]
