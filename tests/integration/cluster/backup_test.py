@@ -195,7 +195,9 @@ class Backups(ClusterTest):
             partition.update(positions=early["partitions"].get(name, partition)["positions"], settled_sources=["one"])
 
         client = Node(BUILD, self.cluster.root / "client", "")
-        client.write("sluice.toml", f'data_dir = "{n1.data}"\n[http]\naddress = "127.0.0.1:{self.serve_cut(cut)}"\n')
+        port = self.serve_cut(cut)
+        n1.write("data/http.port", str(port))  # a command prefers the port that the running daemon has recorded
+        client.write("sluice.toml", f'data_dir = "{n1.data}"\n[http]\naddress = "127.0.0.1:{port}"\n')
         node = self.standalone_from(self.back_up(client, "stretched"))
         restored = {key: all_payloads(node, "s/" + key) for key in before}
         for key, payloads in before.items():
