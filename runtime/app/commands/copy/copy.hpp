@@ -17,6 +17,14 @@ struct CopyOptions {
   bool follow = false;
   bool replace = false;
   bool append = false;
+  bool upsert = false;
+  std::vector<std::string> key{};
+  std::vector<std::string> types{};  // COLUMN=TYPE
+  bool snake_case = false;
+  bool dry_run = false;
+  std::filesystem::path bad_rows{};
+  std::string query{};
+  bool spreadsheet = false;
   bool fresh = false;
   std::filesystem::path save{};
   std::vector<std::string> source_settings{};  // KEY=VALUE
