@@ -49,6 +49,7 @@ class Transforms(DebeziumCase):
         job.sink_options += f'transforms = [{{ type = "jq", program = \'if .op == "{operation}" then error("no") else . end\' }}]'
         job.reload()
         job.source(statement)
+        job.settle()  # after an earlier kill, the corrected transform would deliver the change
         job.complains("change_not_transformed.*public.items")
         job.sink_options = CONNECT + 'transforms = [{ type = "delete_fields", fields = ["ts_ns"] }]'
         job.crash()
