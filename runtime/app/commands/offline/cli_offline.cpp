@@ -95,20 +95,6 @@ void add_daemon_commands(CLI::App& app, CommandLine& line) {
   CLI::Option* drained =
       command->add_flag("--until-drained", run.until_drained, "Exit when the sources have finished and all records are delivered");
   command->add_flag("--strict", run.strict, "Exit with 1 on dead letters, skipped records, missing input and warnings")->needs(drained);
-  command->add_flag("--upsert", copy.upsert, "Update the rows whose key is in the table, and add the others")
-      ->excludes(replace, "--append");
-  command->add_option("--key", copy.key, "A column of the key for --upsert, or of a new table's primary key; repeatable")
-      ->type_name("COLUMN")
-      ->allow_extra_args(false);
-  command->add_option("--type", copy.types, "The type of a new column, such as zip=text; repeatable")
-      ->type_name("COLUMN=TYPE")
-      ->allow_extra_args(false);
-  command->add_flag("--snake-case", copy.snake_case, "Give a new table and new columns names that need no quotes");
-  command->add_flag("--dry-run", copy.dry_run, "Print the plan, and write nothing");
-  command->add_option("--bad-rows", copy.bad_rows, "Write malformed and rejected rows to this file, and load the others")
-      ->type_name("FILE");
-  command->add_option("--query", copy.query, "Export the result of this query")->type_name("SQL");
-  command->add_flag("--spreadsheet", copy.spreadsheet, "In exported CSV, put an apostrophe before text that a spreadsheet would evaluate");
   command->add_flag("--fresh", run.fresh, "First discard the job's topics, positions and dead letters, to load everything again")
       ->needs(drained);
   command
