@@ -86,6 +86,12 @@ bool looks_generated(std::string_view part) {
   return part.size() >= 2 * kDistinctiveBytesMin || (part.size() >= kDistinctiveBytesMin && part.find_first_of("0123456789") != part.npos);
 }
 
+// Whether userinfo without a password, after this text, is only a user's name. In other schemes it can be a token.
+bool is_database_user(std::string_view before) {
+  constexpr std::array kSchemes{"postgres://", "postgresql://", "mysql://", "mariadb://", "mongodb://", "mongodb+srv://", "clickhouse://"};
+  return std::ranges::any_of(kSchemes, [&](const char* scheme) { return before.ends_with(scheme); });
+}
+
 }  // namespace
 
 std::string percent_decoded(std::string_view text) {
@@ -110,7 +116,7 @@ std::vector<std::string> url_secrets(std::string_view text) {
       add_with_decoded({value.size() >= kDistinctiveBytesMin ? value : std::string(name) + '=' + value}, out);
     } else if (const std::size_t colon = value.find(':'); colon != std::string::npos && colon + 1 < value.size()) {
       add_with_decoded({value, value.substr(colon + 1)}, out);
-    } else {
+    } else if (!is_database_user(text.substr(0, static_cast<std::size_t>(whole.data() - text.data())))) {
       add_with_decoded({value}, out);
     }
   }

@@ -39,6 +39,7 @@ struct CopyAddress {
   std::string database{};  // of a SQL server; empty if only libpq knows it
   std::string scheme{};    // with `url`, of a kDeclared address, which a UrlSink interprets
   ServerUrl url{};
+  bool is_spooled = false;  // a kLocal source; see spooled_input.hpp
 
   [[nodiscard]] bool is_sql() const { return kind == Kind::kPostgres || kind == Kind::kMysql; }
   [[nodiscard]] bool is_declared() const { return kind == Kind::kDeclared; }

@@ -21,6 +21,7 @@
 #include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
+#include "runtime/app/commands/copy/spooled_input.hpp"
 #include "runtime/app/daemon/daemon.hpp"
 #include "runtime/base/log_access.hpp"
 #include "runtime/base/printable.hpp"
@@ -347,7 +348,7 @@ class CopyRun {
 
 Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
   const config::Environment environment = config::process_environment();
-  const Result<CopyJob> job = make_copy_job(options, environment);
+  Result<CopyJob> job = make_copy_job(options, environment);
   if (!job) {
     console.report(job.error());
     return ExitCode::kUsage;
@@ -362,6 +363,10 @@ Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
   if (!work) {
     const ExitCode code = console.report(work.error());
     return work.error().is(CopyErrc::kRunning) ? ExitCode::kLocked : code;
+  }
+  if (const auto spooled = job->source.is_spooled ? spool_input(console, **work, *job) : Result<void>(); !spooled) {
+    (*work)->remove_if_unused();
+    return fail(spooled.error());
   }
   CopyRun run(console, *job, **work);
   if (const auto prepared = run_with_signals_blocked([&] { return run.prepare(); }); !prepared) {

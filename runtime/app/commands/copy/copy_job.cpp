@@ -12,6 +12,8 @@
 
 #include "core/base/checksum.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
+#include "runtime/app/commands/copy/spooled_input.hpp"
+#include "runtime/app/commands/copy/table_name.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/url_secrets.hpp"
 
@@ -22,61 +24,13 @@ namespace {
 
 using AddressKind = CopyAddress::Kind;
 
-constexpr std::size_t kCopyTableBytesMax = 63;
-constexpr std::string_view kCopyWildcards = "*?[{";
-
-// Removes the extensions of a data file, such as `.csv.gz`.
-std::string without_data_extension(std::string name) {
-  for (const std::string_view extension :
-       {".gz", ".zst", ".csv", ".tsv", ".psv", ".txt", ".json", ".jsonl", ".ndjson", ".parquet", ".avro"}) {
-    const auto is_same = [](char lower, unsigned char any) { return lower == std::tolower(any); };
-    if (name.size() > extension.size() && std::ranges::equal(extension, name.substr(name.size() - extension.size()), is_same))
-      name.resize(name.size() - extension.size());
-  }
-  return name;
-}
-
-// The name of the file or directory, or the text before a pattern's first wildcard: `orders-*.csv` and `orders/*.csv` give `orders`.
-std::string default_table_name(const CopyAddress& source) {
-  std::error_code ignored;
-  const bool is_local = source.kind == AddressKind::kLocal;
-  const std::string& text = is_local ? source.shown : source.path;
-  const std::size_t wildcard = is_local && fs::exists(source.path, ignored) ? std::string::npos : text.find_first_of(kCopyWildcards);
-  if (wildcard == std::string::npos) return without_data_extension(fs::path(source.path).filename().string());
-  const std::size_t last = text.substr(0, wildcard).find_last_not_of("/-_. ");
-  return last == std::string::npos ? "" : without_data_extension(fs::path(text.substr(0, last + 1)).filename().string());
-}
-
-Result<void> choose_copy_table(CopyJob& job) {
-  const std::vector<std::string>& given = job.options.tables;
-  if (given.size() > 1) return fail(Errc::kInvalidArgument, "files are copied into one table; pass --table once");
-  if (!given.empty()) {
-    job.table = given.front();
-    if (const std::size_t dot = job.table.find('.'); dot != std::string::npos && job.destination.kind == AddressKind::kPostgres) {
-      job.schema = job.table.substr(0, dot);
-      job.table.erase(0, dot + 1);
-    }
-  } else if (job.paths.size() <= 1) {
-    job.table = default_table_name(job.source);
-  }
-  if (job.table.empty()) return fail(Errc::kInvalidArgument, "these files are copied into one table; name it with --table");
-  if (job.destination.is_declared() && job.table.find_first_of("{}") != std::string::npos)
-    return fail(Errc::kInvalidArgument, fmt::format("`{}` cannot name a table; pass --table without braces", job.table));
-  if (job.table.size() > kCopyTableBytesMax || job.table.find_first_of("{/") != std::string::npos || job.table.starts_with("sluice_")) {
-    return fail(Errc::kInvalidArgument, fmt::format("`{}` cannot name a table; pass --table with at most {} bytes, without {{ and /, that "
-                                                    "do not start with sluice_",
-                                                    job.table, kCopyTableBytesMax));
-  }
-  return {};
-}
-
 bool is_at_or_below(const std::string& path, const std::string& directory) {
   return directory.empty() || path == directory || path.starts_with(directory + "/");
 }
 
 // The job would otherwise read its own output, or --replace would delete its input.
 Result<void> check_files_do_not_overlap(const CopyJob& job) {
-  if (job.source.kind != job.destination.kind) return {};
+  if (job.source.kind != job.destination.kind || job.source.is_spooled) return {};
   const bool is_local = job.source.kind == AddressKind::kLocal;
   if (!is_local && job.source.settings.at("bucket") != job.destination.settings.at("bucket")) return {};
   const auto resolved = [&](const fs::path& path) {
@@ -254,7 +208,7 @@ Result<void> apply_copy_settings(const std::vector<std::string>& assignments, js
       key.remove_prefix(dot + 1);
     }
     boost::system::error_code is_text;
-    json::value value = json::parse(assignment.substr(equals + 1), is_text);
+    json::value value = json::parse(assignment.ends_with(R"(delimiter=\t)") ? R"("\t")" : assignment.substr(equals + 1), is_text);
     (*table)[key] = is_text ? json::value(assignment.substr(equals + 1)) : std::move(value);
   }
   return {};
@@ -267,12 +221,17 @@ Result<void> parse_copy_addresses(CopyJob& job, const config::Environment& envir
     if (!address) address.error().with("argument", role);
     return address;
   };
-  SLUICE_TRY(job.source, parse(job.options.source, "SOURCE", "SLUICE_SOURCE_PASSWORD"));
+  const std::optional<CopyAddress> spooled = parse_spooled_address(job.options.source);
+  if (spooled && (job.options.follow || !job.options.save.empty() || rest.size() > 1))
+    return fail(Errc::kInvalidArgument,
+                fmt::format("{} is read once, so it cannot have --follow, --save or further sources", spooled->shown));
+  SLUICE_TRY(job.source, spooled ? Result<CopyAddress>(*spooled) : parse(job.options.source, "SOURCE", "SLUICE_SOURCE_PASSWORD"));
   if (job.source.is_declared())
-    return fail(
-        Error(Errc::kInvalidArgument, "a source's URL must start with postgres://, mysql:// or s3://; `sluice init` connects other systems")
-            .with("argument", "SOURCE"));
+    return fail(Error(Errc::kInvalidArgument,
+                      "a source's URL must start with postgres://, mysql://, s3:// or http(s)://; `sluice init` connects other systems")
+                    .with("argument", "SOURCE"));
   SLUICE_TRY(job.destination, parse(rest.back(), "DESTINATION", "SLUICE_DESTINATION_PASSWORD"));
+  if (job.destination.kind == AddressKind::kLocal) SLUICE_CHECK(check_not_a_workbook(job.destination.path));
   if (job.source.kind == AddressKind::kLocal) job.paths.push_back(job.source.path);
   for (std::size_t i = 0; i + 1 < rest.size(); ++i) {
     SLUICE_TRY(const CopyAddress further, parse(rest[i], "SOURCE", "SLUICE_SOURCE_PASSWORD"));

@@ -6,14 +6,10 @@
 #include <ranges>
 #include <utility>
 
-#include <unistd.h>
-
 #include <fmt/format.h>
 
 #include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
-#include "runtime/app/commands/table.hpp"
-#include "runtime/base/printable.hpp"
 
 namespace sluice::app {
 namespace {
@@ -24,8 +20,6 @@ using pipeline::ConnectorStatus;
 constexpr std::chrono::seconds kCopyRetryLimit{10};
 // The rest of the shutdown deadline must suffice to cancel a blocked sink.
 constexpr std::chrono::seconds kCopyCatchUpLimit{5};
-constexpr std::chrono::milliseconds kCopyProgressInterval{200};
-constexpr std::size_t kCopyProgressColumns = 78;
 constexpr std::size_t kCopyMessagesMax = 10;
 
 // Warnings that do not mean that data is missing or wrong. Every other warning fails a copy.
@@ -117,14 +111,8 @@ void add_copy_problems(const ConnectorStatus& status, const CopyJob& job, bool h
 
 }  // namespace
 
-std::string counted_noun(std::uint64_t count, std::string_view noun) {
-  std::string digits = fmt::to_string(count);
-  for (std::size_t end = digits.size(); end > 3; end -= 3) digits.insert(end - 3, ",");
-  return fmt::format("{} {}{}", digits, noun, count == 1 ? "" : "s");
-}
-
 CopyWatch::CopyWatch(const Console& console, const CopyJob& job, const config::ConnectorConfig& sink, Finish finish)
-    : console_(console), job_(job), sink_(sink), finish_(std::move(finish)), is_terminal_(!console.json() && isatty(STDERR_FILENO) != 0) {}
+    : console_(console), job_(job), sink_(sink), finish_(std::move(finish)), line_(console) {}
 
 void CopyWatch::hold_sink(std::string key, std::function<Result<void>()> prepare) {
   held_sink_ = std::move(key);
@@ -170,7 +158,7 @@ void CopyWatch::show_new_problems(std::span<const ConnectorStatus> statuses) {
     std::erase_if(identity, [](char c) { return c >= '0' && c <= '9'; });
     if (!shown.insert(identity).second || shown_problems_.contains(identity)) continue;
     const std::lock_guard lock(mutex_);
-    if (is_terminal_) fmt::print(stderr, "\r\x1b[K");
+    line_.clear();
     console_.warn(fmt::format("error: {}: {}", problem.side, problem.text));
     if (const std::string hint = copy_hint(problem); !hint.empty()) console_.warn("  " + hint);
   }
@@ -218,9 +206,9 @@ bool CopyWatch::observe(std::span<const ConnectorStatus> statuses) {
 }
 
 void CopyWatch::show_progress(std::span<const ConnectorStatus> statuses, Steady::time_point now) {
-  if (!is_terminal_ || now - shown_at_ < kCopyProgressInterval) return;
-  shown_at_ = now;
-  std::string line = counted_noun(outcome_.delivered, job_.source.is_database() ? "record" : "row") + " copied";
+  if (!line_.is_due()) return;
+  std::string line;
+  std::uint64_t total = expected_rows_;
   std::uint64_t waiting = 0;
   std::string note;
   for (const ConnectorStatus& status : statuses) {
@@ -228,12 +216,16 @@ void CopyWatch::show_progress(std::span<const ConnectorStatus> statuses, Steady:
     if (const pipeline::Problem* const problem = retried_problem(status)) note = "; retrying: " + problem->text;
     if (status.type != config::ConnectorType::kSource || status.tables.empty()) continue;
     const auto is_read = [](const plugin::TableStatus& table) { return table.is_streaming() || table.state == "done"; };
+    for (const plugin::TableStatus& table : status.tables) total += is_read(table) ? table.rows_done : table.rows_total;
     line += fmt::format(", {} of {} read", std::ranges::count_if(status.tables, is_read), counted_noun(status.tables.size(), "table"));
   }
-  if (waiting > 0) line += fmt::format(", {} waiting", counted_noun(waiting, "record"));
+  if (job_.options.follow && waiting > 0) line += fmt::format(", {} waiting", counted_noun(waiting, "record"));
   if (waiting == 0 && note.empty() && job_.options.follow) note = "; following";
+  const char* const unit = job_.follows_database() ? "record" : "row";
+  if (note.empty() && (!job_.options.follow || outcome_.delivered < total))
+    line.insert(0, meter_.sample(outcome_.delivered, total, unit, now));
   const std::lock_guard lock(mutex_);
-  fmt::print(stderr, "\r{}\x1b[K", shorten(printable(line + note), kCopyProgressColumns));
+  line_.show(fmt::format("{} copied{}{}", counted_noun(outcome_.delivered, unit), line, note));
 }
 
 std::optional<Error> CopyWatch::find_failure(std::span<const ConnectorStatus> statuses) const {
@@ -280,7 +272,7 @@ ExitCode CopyWatch::finish(ExitCode code) {
   }
   {
     const std::lock_guard lock(mutex_);
-    if (is_terminal_) fmt::print(stderr, "\r\x1b[K");
+    line_.clear();
     outcome_.warnings = logged_;
   }
   for (const ConnectorStatus& status : latest_) add_misfit_warnings(status, outcome_.warnings);
@@ -299,7 +291,7 @@ void CopyWatch::on_log(logging::Level level, std::string_view connector, std::st
   if (has_code("csv.guessed_header") && !job_.options.follow) {
     guessed_header_ = message;
   } else if (connector.empty() || job_.options.follow) {
-    if (is_terminal_) fmt::print(stderr, "\r\x1b[K");
+    line_.clear();
     console_.warn(fmt::format("{}: {}", level == logging::Level::kError ? "error" : "warning", text));
   } else if (logged_.size() < kCopyMessagesMax) {
     logged_.push_back(text);

@@ -13,6 +13,7 @@
 
 #include "runtime/app/commands/copy/catch_up.hpp"
 #include "runtime/app/commands/copy/copy_job.hpp"
+#include "runtime/app/commands/copy/progress.hpp"
 #include "runtime/app/daemon/job_observer.hpp"
 #include "runtime/base/logging.hpp"
 
@@ -29,9 +30,6 @@ struct CopyOutcome {
   std::vector<std::string> warnings{};
 };
 
-// "1 row", "12,345 rows".
-[[nodiscard]] std::string counted_noun(std::uint64_t count, std::string_view noun);
-
 // Shows the progress of a copy and decides whether everything has arrived.
 class CopyWatch final : public JobObserver {
  public:
@@ -43,6 +41,8 @@ class CopyWatch final : public JobObserver {
   // Keeps the sink paused until the source has read all its input, or as much as the log may hold. Then calls `prepare`, and resumes
   // the sink. If the source fails before that, `prepare` is never called.
   void hold_sink(std::string key, std::function<Result<void>()> prepare);
+  // Gives the progress line its total.
+  void expect_rows(std::uint64_t rows) { expected_rows_ = rows; }
 
   Result<void> start(pipeline::Supervisor& supervisor, const store::Store& store) override;
   bool observe(std::span<const pipeline::ConnectorStatus> statuses) override;
@@ -68,7 +68,9 @@ class CopyWatch final : public JobObserver {
   const CopyJob& job_;
   const config::ConnectorConfig& sink_;
   Finish finish_;
-  const bool is_terminal_;
+  ProgressLine line_;
+  ProgressMeter meter_;
+  std::uint64_t expected_rows_ = 0;
   CopyOutcome outcome_;
   std::vector<pipeline::ConnectorStatus> latest_;
   std::map<std::string, Steady::time_point> failing_since_;  // by connector; reset when records move
@@ -79,7 +81,6 @@ class CopyWatch final : public JobObserver {
   std::function<Result<void>()> prepare_sink_;
   bool source_was_ready_ = false;
   std::set<std::string> shown_problems_;
-  Steady::time_point shown_at_;
   std::mutex mutex_;  // guards stderr and the members below
   std::vector<std::string> logged_;
   std::string guessed_header_;  // the CSV reader's warning, which only the log has

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
+#include "runtime/app/commands/copy/advice.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
@@ -60,9 +61,9 @@ bool has_bundled_plugins(const CopyJob& job) {
 }  // namespace
 
 Error copy_failure(std::string_view side, const std::string& code, const std::string& text, const std::string& hint) {
-  Error error(CopyErrc::kFailed, fmt::format("{}: {}", side, text));
+  Error error(CopyErrc::kFailed, fmt::format("{}: {}", side, in_command_terms(text)));
   if (!code.empty()) error.with("cause", code);
-  if (!hint.empty()) error.with("hint", hint);
+  if (!hint.empty()) error.with("hint", in_command_terms(hint));
   return error;
 }
 

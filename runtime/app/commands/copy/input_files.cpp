@@ -2,8 +2,10 @@
 #include "runtime/app/commands/copy/input_files.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <cerrno>
 #include <filesystem>
+#include <fstream>
 #include <iterator>
 #include <system_error>
 
@@ -14,6 +16,7 @@
 #include <fmt/format.h>
 
 #include "core/base/checksum.hpp"
+#include "runtime/app/commands/copy/advice.hpp"
 
 namespace sluice::app {
 namespace fs = std::filesystem;
@@ -44,13 +47,34 @@ void add_matching_files(const std::string& pattern, std::vector<std::string>& fi
   }
 }
 
+bool has_workbook_name(const std::string& path) {
+  std::string extension = fs::path(path).extension();
+  for (char& c : extension) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return extension.starts_with(".xls") || extension == ".ods";
+}
+
+// Why a file that users often mistake for CSV cannot be read, or "".
+std::string_view unsupported_content(const std::string& file) {
+  std::string head(2048, '\0');
+  std::ifstream(file, std::ios::binary).read(head.data(), static_cast<std::streamsize>(head.size()));
+  const bool is_zip = head.starts_with("PK\x03\x04");
+  if (head.starts_with("\xD0\xCF\x11\xE0") ||
+      (is_zip && (has_workbook_name(file) || head.contains("[Content_Types].xml") || head.contains("xl/"))))
+    return "Excel and OpenDocument workbooks are not supported; save the sheet as CSV first";
+  if (is_zip) return "it is a ZIP archive; unpack it first";
+  if (file.ends_with(".xz") || file.ends_with(".bz2")) return "only gzip and zstd are supported; decompress it first";
+  head.erase(0, head.find_first_not_of(" \t\r\n"));
+  const bool is_page = head.starts_with("<!DOCTYPE html") || head.starts_with("<!doctype html") || head.starts_with("<html");
+  return is_page && !file.ends_with(".html") ? "it is a web page; download the raw file instead" : "";
+}
+
 Result<std::string> describe_input_file(const std::string& file) {
   struct stat facts{};
   if (stat(file.c_str(), &facts) != 0 || access(file.c_str(), R_OK) != 0) return fail(errno_error(errno, "cannot read " + file));
   if (!S_ISREG(facts.st_mode))
     return fail(Errc::kInvalidArgument, fmt::format("{} is not a regular file; write its content to a file first", file));
-  if (file.ends_with(".xz") || file.ends_with(".bz2"))
-    return fail(Errc::kInvalidArgument, fmt::format("cannot read {}: only gzip and zstd are supported; decompress it first", file));
+  if (const std::string_view cause = unsupported_content(file); !cause.empty())
+    return fail(Errc::kInvalidArgument, fmt::format("cannot read {}: {}", in_command_terms(file), cause));
   return fmt::format("{} {} {} {}.{}\n", file, facts.st_ino, facts.st_size, facts.st_mtim.tv_sec, facts.st_mtim.tv_nsec);
 }
 
@@ -88,6 +112,12 @@ std::string input_pattern(const std::string& path) {
   while (!fs::exists(existing, ignored) && existing.has_relative_path()) existing = existing.parent_path();
   const std::string pattern = literal_pattern(existing.string()) + path.substr(existing.string().size());
   return pattern.ends_with("/**") ? pattern + "/*" : pattern;
+}
+
+Result<void> check_not_a_workbook(const std::string& destination) {
+  std::error_code ignored;
+  if (!has_workbook_name(destination) || fs::is_directory(destination, ignored)) return {};
+  return fail(Errc::kInvalidArgument, "Excel and OpenDocument workbooks cannot be written; export to a .csv file with --spreadsheet");
 }
 
 Result<std::string> input_digest(const std::vector<std::string>& paths) {

@@ -19,4 +19,7 @@ namespace sluice::app {
 // A digest of the names, inodes, sizes and modification times of the files. Fails if a path has no file, or one cannot be copied.
 [[nodiscard]] Result<std::string> input_digest(const std::vector<std::string>& paths);
 
+// Refuses the name of an Excel or OpenDocument file as the destination, unless it is an existing directory.
+[[nodiscard]] Result<void> check_not_a_workbook(const std::string& destination);
+
 }  // namespace sluice::app

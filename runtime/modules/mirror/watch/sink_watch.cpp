@@ -7,11 +7,11 @@
 
 #include <fmt/format.h>
 
+#include "runtime/app/shell_word.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/changes/json_fields.hpp"
 #include "runtime/changes/settings.hpp"
-#include "runtime/modules/mirror/watch/shell_word.hpp"
 #include "runtime/pipeline/health/host_state.hpp"
 
 namespace sluice::app {

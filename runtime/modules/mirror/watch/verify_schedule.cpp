@@ -8,12 +8,12 @@
 #include <pthread.h>
 
 #include "runtime/api/http/errc.hpp"
+#include "runtime/app/shell_word.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/changes/json_fields.hpp"
 #include "runtime/modules/mirror/commands/survey.hpp"
 #include "runtime/modules/mirror/commands/table_verifier.hpp"
-#include "runtime/modules/mirror/watch/shell_word.hpp"
 #include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::app {

@@ -12,6 +12,7 @@ using testing::ElementsAre;
 TEST(UrlSecrets, AreTheUserinfoAndThePasswordRawAndDecoded) {
   EXPECT_THAT(url_secrets("postgres://me:p%40ss@db:5432/x"), ElementsAre("me:p%40ss", "p%40ss", "me:p@ss", "p@ss"));
   EXPECT_THAT(url_secrets("mongodb://me:a@b@h1,h2/x"), ElementsAre("me:a@b", "a@b"));
+  EXPECT_THAT(url_secrets("postgres://postgres@host"), ElementsAre());
   EXPECT_THAT(url_secrets("https://token@host"), ElementsAre("token"));
 }
 

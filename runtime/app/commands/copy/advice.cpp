@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/advice.hpp"
+
+#include <fmt/format.h>
+
+#include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/app/shell_word.hpp"
+#include "runtime/base/text.hpp"
+#include "runtime/base/url_secrets.hpp"
+
+namespace sluice::app {
+namespace {
+
+void append_copy_argument(const std::string& text, std::string& line) {
+  line += ' ' + as_shell_word(url_secrets(text).empty() ? text : mask_urls(text), "-/:=@,");
+}
+
+}  // namespace
+
+std::string copy_command_line(const CopyOptions& options) {
+  std::string line = "sluice copy";
+  append_copy_argument(options.source, line);
+  for (const std::string& argument : options.rest) append_copy_argument(argument, line);
+  const auto add = [&](const char* option, const std::string& value) {
+    if (!value.empty()) append_copy_argument(value, line.append(" --").append(option));
+  };
+  for (const std::string& table : options.tables) add("table", table);
+  add("format", options.format);
+  for (const auto& [flag, is_set] : {std::pair{" --replace", options.replace},
+                                     {" --append", options.append},
+                                     {" --upsert", options.upsert},
+                                     {" --snake-case", options.snake_case},
+                                     {" --spreadsheet", options.spreadsheet},
+                                     {" --dry-run", options.dry_run}}) {
+    if (is_set) line += flag;
+  }
+  for (const std::string& column : options.key) add("key", column);
+  for (const std::string& type : options.types) add("type", type);
+  for (const std::filesystem::path& directory : options.plugin_path) add("plugin-path", directory);
+  // make_copy_job() has replaced each secret with a reference to a variable that the user has not set.
+  const auto masked = [](const std::string& setting) {
+    const std::size_t reference = setting.find("${env:SLUICE_");
+    return setting.substr(0, reference).append(reference == std::string::npos ? "" : kSecretMask);
+  };
+  for (const std::string& setting : options.destination_settings) add("destination-option", masked(setting));
+  for (const std::string& setting : options.source_settings) add("source-option", masked(setting));
+  add("bad-rows", options.bad_rows);
+  return line;
+}
+
+Error survey_failure(const CopyOptions& options, const boost::json::value& problem) {
+  Error error(CopyErrc::kFailed, "source: " + in_command_terms(text_field(problem, "text")));
+  error.with("cause", options.source.starts_with("s3://") ? "s3.unreadable" : "file.unreadable");
+  for (const boost::json::value& choice : array_field(problem, "choices")) {
+    CopyOptions corrected = options;
+    for (const boost::json::value& setting : array_field(choice, "options")) corrected.source_settings.emplace_back(setting.as_string());
+    error.with("if " + text_field(choice, "when"), copy_command_line(corrected));
+  }
+  if (value_field(problem, "is_bad_row") == true && options.bad_rows.empty())
+    error.with("to load the other rows", copy_command_line(options) + " --bad-rows bad-rows.jsonl");
+  return error.with("hint", "Nothing was written. If the input is wrong, correct it and run the same command again.");
+}
+
+std::string in_command_terms(std::string text) {
+  constexpr std::string_view kSettings = "plugin_config.";
+  for (std::size_t at = text.find(kSettings); at != std::string::npos; at = text.find(kSettings, at)) text.erase(at, kSettings.size());
+  constexpr std::string_view kSpool = "/spooled-input/";
+  for (std::size_t at = text.find(kSpool); at != std::string::npos; at = text.find(kSpool)) {
+    const std::size_t start = text.find_last_of(" '\"`", at) + 1;
+    text.erase(start, at + kSpool.size() - start);
+  }
+  return text;
+}
+
+}  // namespace sluice::app

@@ -1,0 +1,283 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/load_plan.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cctype>
+#include <stdexcept>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <sluice/change/type.hpp>
+
+#include "runtime/app/commands/copy/advice.hpp"
+#include "runtime/app/commands/copy/column_names.hpp"
+#include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/copy/progress.hpp"
+#include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/app/commands/table.hpp"
+#include "runtime/base/printable.hpp"
+
+namespace sluice::app {
+namespace json = boost::json;
+namespace {
+
+constexpr std::size_t kPlanCellColumnsMax = 40;
+
+// SQL's names for the types of --type.
+constexpr auto kSqlTypeNames = std::to_array<std::pair<std::string_view, std::string_view>>({{"text", "string"},
+                                                                                             {"varchar", "string"},
+                                                                                             {"smallint", "int16"},
+                                                                                             {"int", "int32"},
+                                                                                             {"integer", "int32"},
+                                                                                             {"bigint", "int64"},
+                                                                                             {"numeric", "decimal"},
+                                                                                             {"real", "float"},
+                                                                                             {"double precision", "double"},
+                                                                                             {"bool", "boolean"},
+                                                                                             {"datetime", "timestamp"},
+                                                                                             {"jsonb", "json"},
+                                                                                             {"bytea", "binary"},
+                                                                                             {"blob", "binary"}});
+
+Type plan_type(std::string_view text) {
+  try {
+    return parse_type(text);
+  } catch (const std::invalid_argument&) {
+    return {};
+  }
+}
+
+Result<std::string> requested_type(const std::string& given) {
+  std::string text = given;
+  const std::size_t length = std::min(text.find_first_of("(<"), text.size());
+  for (std::size_t i = 0; i < length; ++i) text[i] = static_cast<char>(std::tolower(static_cast<unsigned char>(text[i])));
+  const std::string word = text.substr(0, length);
+  for (const auto& [sql, own] : kSqlTypeNames) {
+    if (word == sql) text.replace(0, length, own);
+  }
+  if (const Type type = plan_type(text); type.kind > TypeKind::kOther) return format_type(type);
+  return fail(Errc::kInvalidArgument, fmt::format("--type does not know `{}`; use text, bigint, decimal(P,S), double, boolean, date, time, "
+                                                  "timestamp, timestamptz, uuid, json or binary",
+                                                  given));
+}
+
+// All numbers count as decimals.
+TypeKind plan_kind(std::string_view type) {
+  const TypeKind kind = plan_type(type).kind;
+  return kind >= TypeKind::kInt16 && kind <= TypeKind::kDecimal ? TypeKind::kDecimal : kind;
+}
+
+std::string plan_string(const json::value& object, std::string_view member) {
+  const json::value& value = value_field(object, member);
+  return value.is_string() ? std::string(value.get_string()) : "";
+}
+
+std::vector<std::string> plan_strings(const json::array& objects, std::string_view member) {
+  std::vector<std::string> strings;
+  for (const json::value& object : objects) strings.push_back(plan_string(object, member));
+  return strings;
+}
+
+class LoadPlanner {
+ public:
+  LoadPlanner(const CopyOptions& options, json::object survey, const json::object& table)
+      : options_(options), survey_(std::move(survey)), table_(table), table_name_(plan_string(table_, "name")) {}
+
+  Result<LoadPlan> plan() {
+    if (const json::value& problem = value_field(survey_, "problem"); !problem.is_null()) return fail(survey_failure(options_, problem));
+    for (const json::value& note : array_field(survey_, "notes")) notes_.emplace_back(in_command_terms(std::string(note.as_string())));
+    SLUICE_CHECK(match_columns());
+    SLUICE_CHECK(read_requested_types());
+    for (Column& column : columns_) SLUICE_CHECK(choose_type(column));
+    SLUICE_TRY(const json::array key, choose_key());
+    const char* const mode = options_.replace ? "replace" : options_.append ? "append" : options_.upsert ? "upsert" : "create";
+    json::array loaded;
+    json::array shown;
+    for (Column& column : columns_) {
+      const json::value name = column.is_generated() ? json::value() : json::value(column.name);
+      const std::string native = column.existing == nullptr || column.is_retyped ? "" : plan_string(*column.existing, "native");
+      shown.emplace_back(json::object{{"source", column.source},
+                                      {"name", name},
+                                      {"type", native.empty() ? column.type : native},
+                                      {"is_new", column.existing == nullptr},
+                                      {"note", note_on(column)}});
+      column.surveyed->as_object()["name"] = name;
+      column.surveyed->as_object()["type"] = column.type;
+      if (!name.is_null()) loaded.emplace_back(json::object{{"name", name}, {"type", column.type}, {"is_new", column.existing == nullptr}});
+    }
+    const bool retypes = std::ranges::any_of(columns_, &Column::is_retyped);
+    LoadPlan plan{.source = survey_.as_object(),
+                  .load = {{"mode", mode}, {"key", key}, {"columns", loaded}, {"retype", retypes}},
+                  .shown = {{"table", table_name_},
+                            {"mode", mode},
+                            {"rows", number_or_zero(survey_, "rows")},
+                            {"key", key},
+                            {"columns", shown},
+                            {"notes", notes_}}};
+    plan.text = text_of(shown);
+    return plan;
+  }
+
+ private:
+  struct Column {
+    json::value* surveyed = nullptr;
+    const json::value* existing = nullptr;  // in the table
+    std::string source{};
+    std::string name{};
+    std::string type{};
+    bool is_requested = false;  // `type` comes from --type
+    bool is_retyped = false;
+
+    [[nodiscard]] bool is_generated() const { return existing != nullptr && value_field(*existing, "generated") == true; }
+  };
+
+  [[nodiscard]] bool table_exists() const { return value_field(table_, "exists") == true; }
+
+  Result<void> match_columns() {
+    const std::vector<std::string> sources = plan_strings(array_field(survey_, "columns"), "source");
+    if (sources.empty()) return {};
+    const std::vector<std::string> names = options_.snake_case ? snake_case_names(sources) : sources;
+    const json::array& existing = array_field(table_, "columns");
+    std::vector<std::string> unfilled = plan_strings(existing, "name");
+    SLUICE_TRY(const auto matches, match_column_names(names, unfilled));
+    for (std::size_t i = 0; i < sources.size(); ++i) {
+      json::value& surveyed = survey_.as_object()["columns"].as_array()[i];
+      const std::optional<std::size_t> match = matches[i];
+      columns_.push_back({.surveyed = &surveyed,
+                          .existing = match ? &existing[*match] : nullptr,
+                          .source = sources[i],
+                          .name = match ? std::exchange(unfilled[*match], {}) : names[i],
+                          .type = plan_string(surveyed, "type")});
+    }
+    std::erase(unfilled, "");
+    if (unfilled.empty()) return {};
+    if (unfilled.size() == existing.size()) {
+      return fail(
+          Error(CopyErrc::kFailed, fmt::format("no column of the input matches table {}; nothing was copied", table_name_))
+              .with("the input has", fmt::to_string(fmt::join(sources, ", ")))
+              .with("the table has", fmt::to_string(fmt::join(unfilled, ", ")))
+              .with("hint",
+                    R"(Choose another table with --table. If the input has no header, pass --source-option 'csv.columns=["a","b"]'.)"));
+    }
+    notes_.emplace_back(fmt::format("The input has no values for {}.", fmt::join(unfilled, ", ")));
+    return {};
+  }
+
+  // An option can name a column as the input or as the table does.
+  Result<Column*> find(std::string_view option, const std::string& name) {
+    std::vector<std::string> sources;
+    for (const auto member : {&Column::source, &Column::name}) {
+      if (const auto found = std::ranges::find(columns_, name, member); found != columns_.end()) return &*found;
+    }
+    sources.reserve(columns_.size());
+    for (const Column& column : columns_) sources.push_back(column.source);
+    SLUICE_TRY(const auto matches, match_column_names({name}, sources));
+    if (const auto match = matches.front()) return &columns_[*match];
+    return fail(Errc::kInvalidArgument, fmt::format("{} names the column `{}`, but the input has {}", option, name,
+                                                    sources.empty() ? "no columns" : fmt::format("only {}", fmt::join(sources, ", "))));
+  }
+
+  Result<void> read_requested_types() {
+    for (const std::string& assignment : options_.types) {
+      const std::size_t equals = assignment.rfind('=');
+      if (equals == std::string::npos) return fail(Errc::kInvalidArgument, "write --type COLUMN=TYPE, such as --type zip=text");
+      SLUICE_TRY(Column* const column, find("--type", assignment.substr(0, equals)));
+      SLUICE_TRY(column->type, requested_type(assignment.substr(equals + 1)));
+      column->is_requested = true;
+    }
+    return {};
+  }
+
+  Result<void> choose_type(Column& column) const {
+    if (column.existing != nullptr) SLUICE_CHECK(follow_table(column));
+    const json::value& tie = value_field(*column.surveyed, "tie");
+    if (tie.is_null() || column.is_generated() || plan_kind(column.type) == TypeKind::kString) return {};
+    return fail(survey_failure(options_, tie));
+  }
+
+  Result<void> follow_table(Column& column) const {
+    const std::string declared = plan_string(*column.existing, "type");
+    const TypeKind kind = plan_kind(column.type);
+    const bool is_same_kind = kind == plan_kind(declared);
+    const bool leaves_text = plan_kind(declared) == TypeKind::kString && !is_same_kind && kind > TypeKind::kOther;
+    column.is_retyped =
+        options_.replace && value_field(table_, "is_ours") == true && (column.is_requested ? column.type != declared : leaves_text);
+    if (column.is_retyped) return {};
+    if (column.is_requested && !is_same_kind) {
+      return fail(Errc::kInvalidArgument,
+                  fmt::format("column {} of table {} already has the type {}; alter or drop the table, or leave out --type", column.name,
+                              table_name_, plan_string(*column.existing, "native")));
+    }
+    // The sink needs the input's own type to widen a numeric column.
+    if (!is_same_kind || kind != TypeKind::kDecimal) column.type = declared;
+    return {};
+  }
+
+  Result<json::array> choose_key() {
+    std::vector<std::string> names = options_.key;
+    if (names.empty() && options_.upsert) names = json::value_to<std::vector<std::string>>(json::value(array_field(table_, "key")));
+    if (names.empty() && options_.upsert)
+      return fail(Errc::kInvalidArgument, fmt::format("table {} has no primary key; name the key's columns with --key", table_name_));
+    json::array key;
+    for (const std::string& name : names) {
+      SLUICE_TRY(const Column* const column, find(options_.key.empty() ? "the primary key" : "--key", name));
+      key.emplace_back(column->name);
+    }
+    return key;
+  }
+
+  [[nodiscard]] std::string note_on(const Column& column) const {
+    if (column.is_generated()) return "not loaded, because the table computes it";
+    const json::value& surveyed = *column.surveyed;
+    const bool is_text = plan_kind(column.type) == TypeKind::kString;
+    const bool is_inferred = column.existing == nullptr && !column.is_requested;
+    std::vector<std::string> parts;
+    if (column.name != column.source) parts.push_back(fmt::format("from \"{}\"", column.source));
+    if (column.existing == nullptr && table_exists()) parts.emplace_back("a new column, which is added to the table");
+    if (column.is_retyped) parts.push_back("was " + plan_string(*column.existing, "native"));
+    if (value_field(surveyed, "guess").is_string() && (is_inferred || !is_text)) parts.push_back(plan_string(surveyed, "guess"));
+    if (const json::value& tie = value_field(surveyed, "tie"); is_inferred && !tie.is_null()) {
+      std::vector<std::string> settings;
+      for (const json::value& choice : array_field(tie, "choices")) {
+        for (const json::value& setting : array_field(choice, "options")) settings.emplace_back(setting.as_string());
+      }
+      parts.push_back(fmt::format("{}; choose with --source-option {}", plan_string(tie, "text"), fmt::join(settings, " or ")));
+    } else if (const json::value& cell = value_field(surveyed, "forced_by"); is_inferred && !cell.is_null()) {
+      parts.push_back(fmt::format("text because of \"{}\" in line {} of {}", shorten(plan_string(cell, "text"), kPlanCellColumnsMax),
+                                  number_or_zero(cell, "line"), std::filesystem::path(plan_string(cell, "file")).filename().string()));
+    }
+    return in_command_terms(fmt::to_string(fmt::join(parts, "; ")));
+  }
+
+  [[nodiscard]] std::string text_of(const json::array& shown) const {
+    const char* const table = !value_field(table_, "exists").is_bool() ? "" : table_exists() ? "the table " : "the new table ";
+    const char* const effect = !table_exists() ? "" : options_.replace ? ", in place of its rows" : options_.upsert ? ", by key" : "";
+    std::string text = fmt::format("Plan: load {} into {}{}{}.\n", counted_noun(number_or_zero(survey_, "rows"), "row"), table,
+                                   printable(table_name_), effect);
+    for (const json::value& note : notes_) text += printable(note.get_string()) + '\n';
+    Table columns({"COLUMN", "TYPE", "NOTE"});
+    for (const json::value& column : shown) {
+      const std::string name = text_field(column, value_field(column, "name").is_null() ? "source" : "name");
+      columns.add(
+          {shorten(name, kPlanCellColumnsMax), shorten(text_field(column, "type"), kPlanCellColumnsMax), text_field(column, "note")});
+    }
+    return columns.empty() ? text : text + columns.text();
+  }
+
+  const CopyOptions& options_;
+  json::value survey_;
+  json::value table_;
+  std::string table_name_;
+  std::vector<Column> columns_;
+  json::array notes_;
+};
+
+}  // namespace
+
+Result<LoadPlan> plan_load(const CopyOptions& options, json::object survey, const json::object& table) {
+  return LoadPlanner(options, std::move(survey), table).plan();
+}
+
+}  // namespace sluice::app

@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/table_name.hpp"
+
+#include <algorithm>
+#include <cctype>
+
+#include <fmt/format.h>
+
+#include <sluice/utf8.hpp>
+
+#include "runtime/app/commands/copy/column_names.hpp"
+
+namespace sluice::app {
+namespace fs = std::filesystem;
+namespace {
+
+using AddressKind = CopyAddress::Kind;
+
+constexpr std::size_t kCopyTableBytesMax = 63;
+
+// The name of the file or directory, or the text before a pattern's first wildcard: `orders-*.csv` and `orders/*.csv` give `orders`.
+std::string default_table_name(const CopyAddress& source) {
+  std::error_code ignored;
+  const bool is_local = source.kind == AddressKind::kLocal;
+  const std::string& text = is_local ? source.shown : source.path;
+  const std::size_t wildcard =
+      source.is_spooled || (is_local && fs::exists(source.path, ignored)) ? std::string::npos : text.find_first_of(kCopyWildcards);
+  if (wildcard == std::string::npos) return without_data_extension(fs::path(source.path).filename().string());
+  const std::size_t last = text.substr(0, wildcard).find_last_not_of("/-_. ");
+  return last == std::string::npos ? "" : without_data_extension(fs::path(text.substr(0, last + 1)).filename().string());
+}
+
+// Changes only a name that the destination would refuse.
+std::string possible_table_name(std::string name, const CopyAddress& destination) {
+  const bool has_template = name.contains('{') || destination.is_declared();
+  for (char& c : name) {
+    if ((has_template && (c == '{' || c == '}')) || (c == '.' && destination.kind == AddressKind::kPostgres)) c = '_';
+  }
+  if (name.starts_with("sluice_")) name.insert(0, 1, '_');
+  name.resize(std::min(name.size(), kCopyTableBytesMax));
+  while (!is_utf8(name)) name.pop_back();
+  return name;
+}
+
+}  // namespace
+
+std::string without_data_extension(std::string name) {
+  for (const std::string_view extension :
+       {".gz", ".zst", ".csv", ".tsv", ".psv", ".txt", ".json", ".jsonl", ".ndjson", ".parquet", ".avro"}) {
+    const auto is_same = [](char lower, unsigned char any) { return lower == std::tolower(any); };
+    if (name.size() > extension.size() && std::ranges::equal(extension, name.substr(name.size() - extension.size()), is_same))
+      name.resize(name.size() - extension.size());
+  }
+  return name;
+}
+
+Result<void> choose_copy_table(CopyJob& job) {
+  const std::vector<std::string>& given = job.options.tables;
+  if (given.size() > 1) return fail(Errc::kInvalidArgument, "files are copied into one table; pass --table once");
+  if (!given.empty()) {
+    job.table = given.front();
+    if (const std::size_t dot = job.table.find('.'); dot != std::string::npos && job.destination.kind == AddressKind::kPostgres) {
+      job.schema = job.table.substr(0, dot);
+      job.table.erase(0, dot + 1);
+    }
+  } else if (job.source.path == "/dev/stdin" && job.destination.is_database()) {
+    return fail(Errc::kInvalidArgument, fmt::format("name the table for {} with --table", job.source.shown));
+  } else if (job.paths.size() <= 1) {
+    const std::string name = default_table_name(job.source);
+    job.table = possible_table_name(job.options.snake_case ? snake_case_name(name) : name, job.destination);
+  }
+  if (job.table.empty()) return fail(Errc::kInvalidArgument, "these files are copied into one table; name it with --table");
+  if (job.destination.is_declared() && job.table.find_first_of("{}") != std::string::npos)
+    return fail(Errc::kInvalidArgument, fmt::format("`{}` cannot name a table; pass --table without braces", job.table));
+  if (job.table.size() > kCopyTableBytesMax || job.table.find_first_of("{/") != std::string::npos || job.table.starts_with("sluice_")) {
+    return fail(Errc::kInvalidArgument, fmt::format("`{}` cannot name a table; pass --table with at most {} bytes, without {{ and /, that "
+                                                    "do not start with sluice_",
+                                                    job.table, kCopyTableBytesMax));
+  }
+  return {};
+}
+
+}  // namespace sluice::app
