@@ -105,7 +105,9 @@ class LoadPlanner {
                                       {"note", note_on(column)}});
       column.surveyed->as_object()["name"] = name;
       column.surveyed->as_object()["type"] = column.type;
-      if (!name.is_null()) loaded.emplace_back(json::object{{"name", name}, {"type", column.type}, {"is_new", column.existing == nullptr}});
+      if (!name.is_null())
+        loaded.emplace_back(
+            json::object{{"name", name}, {"type", column.type}, {"is_new", column.existing == nullptr}, {"retype", column.is_retyped}});
     }
     const bool retypes = std::ranges::any_of(columns_, &Column::is_retyped);
     LoadPlan plan{.source = survey_.as_object(),
@@ -201,7 +203,9 @@ class LoadPlanner {
     const std::string declared = plan_string(*column.existing, "type");
     const TypeKind kind = plan_kind(column.type);
     const bool is_same_kind = kind == plan_kind(declared);
-    const bool leaves_text = plan_kind(declared) == TypeKind::kString && !is_same_kind && kind > TypeKind::kOther;
+    // Otherwise a regular load would change a column's type whenever its texts happen to be numbers.
+    const bool leaves_text =
+        plan_kind(declared) == TypeKind::kString && !is_same_kind && value_field(*column.surveyed, "typed_by_option") == true;
     column.is_retyped =
         options_.replace && value_field(table_, "is_ours") == true && (column.is_requested ? column.type != declared : leaves_text);
     if (column.is_retyped) return {};
@@ -244,9 +248,11 @@ class LoadPlanner {
         for (const json::value& setting : array_field(choice, "options")) settings.emplace_back(setting.as_string());
       }
       parts.push_back(fmt::format("{}; choose with --source-option {}", plan_string(tie, "text"), fmt::join(settings, " or ")));
-    } else if (const json::value& cell = value_field(surveyed, "forced_by"); is_inferred && !cell.is_null()) {
-      parts.push_back(fmt::format("text because of \"{}\" in line {} of {}", shorten(plan_string(cell, "text"), kPlanCellColumnsMax),
-                                  number_or_zero(cell, "line"), std::filesystem::path(plan_string(cell, "file")).filename().string()));
+    } else if (const json::value& cell = value_field(surveyed, "forced_by");
+               (is_inferred || plan_kind(column.type) == TypeKind::kDecimal) && !cell.is_null()) {
+      parts.push_back(fmt::format("{} \"{}\" in line {} of {}", is_inferred ? "text because of" : "the table must convert",
+                                  shorten(plan_string(cell, "text"), kPlanCellColumnsMax), number_or_zero(cell, "line"),
+                                  std::filesystem::path(plan_string(cell, "file")).filename().string()));
     }
     return in_command_terms(fmt::to_string(fmt::join(parts, "; ")));
   }

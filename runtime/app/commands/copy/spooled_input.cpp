@@ -19,6 +19,7 @@
 #include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
 #include "runtime/app/commands/copy/progress.hpp"
+#include "runtime/base/printable.hpp"
 #include "runtime/base/url_secrets.hpp"
 
 namespace sluice::app {
@@ -85,6 +86,12 @@ std::optional<CopyAddress> parse_spooled_address(const std::string& text) {
   std::error_code ignored;
   if (text == "-" || fs::is_fifo(text, ignored))
     return CopyAddress{.shown = text == "-" ? "standard input" : text, .path = "/dev/stdin", .identity = text, .is_spooled = true};
+  // The job's configuration cannot hold such a name.
+  if (!is_utf8(text) && fs::is_regular_file(text, ignored)) {
+    std::string name = fs::path(text).filename();
+    std::erase_if(name, [](unsigned char c) { return c >= 0x80U; });
+    return CopyAddress{.shown = printable(text), .path = "/" + name, .identity = fs::absolute(text, ignored), .is_spooled = true};
+  }
   if (!is_web_address(text)) return std::nullopt;
   // A query can hold a signature.
   const std::string location = mask_urls(text.substr(0, text.find_first_of("?#")));
