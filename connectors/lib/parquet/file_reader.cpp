@@ -73,6 +73,16 @@ void FileReader::prefetch(std::uint64_t begin, std::uint64_t end) {
   read_(begin, window_.data(), window_.size());
 }
 
+std::uint64_t FileReader::count_rows() {
+  std::uint64_t rows = 0;
+  for (std::int32_t index = 0; index < file_.row_groups; ++index) {
+    sluice_parquet_row_group group{};
+    check(library().reader_describe(cursor_.reader, index, &group));
+    rows += group.rows;
+  }
+  return rows;
+}
+
 bool FileReader::start_group() {
   for (; next_group_ < file_.row_groups; ++next_group_) {
     sluice_parquet_row_group group{};

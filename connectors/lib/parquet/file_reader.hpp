@@ -23,6 +23,8 @@ class FileReader {
   FileReader& operator=(const FileReader&) = delete;
   ~FileReader() = default;
 
+  // The rows of the whole file, according to its footer.
+  [[nodiscard]] std::uint64_t count_rows();
   // Decodes the next batch, which has no rows if it ends before `first_row`. Returns false at the end of the file.
   [[nodiscard]] bool load();
   [[nodiscard]] bool has_row() const { return row_ < loaded_rows_; }

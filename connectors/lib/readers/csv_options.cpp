@@ -23,10 +23,16 @@ void CsvOptions::bind(Binding<CsvOptions>& b) {
              "Deliver a malformed row as text with a `csv_error` header, instead of stopping the file there.");
   b.optional("infer_types", &CsvOptions::infer_types, false,
              "Read each file as a table: find the column types in a first pass, and deliver typed values with their description.");
+  b.optional("date_order", &CsvOptions::date_order, DateOrder::kAuto,
+             "For a one-off `sluice copy`: the order of a date such as 01/02/2026.");
+  b.optional("decimal_separator", &CsvOptions::decimal_separator, DecimalSeparator::kAuto,
+             "For a one-off `sluice copy`: the decimal separator. The other character groups thousands.");
 }
 
 void CsvOptions::check(bool used) const {
-  if (!used && *this != CsvOptions{}) throw ConfigError("/csv", "the csv settings need format = \"csv\" or \"auto\"");
+  // The two spellings also apply to strings in other formats.
+  if (!used && *this != CsvOptions{.date_order = date_order, .decimal_separator = decimal_separator})
+    throw ConfigError("/csv", "the csv settings need format = \"csv\" or \"auto\"");
   if (delimiter != "auto" && !is_csv_delimiter(delimiter)) {
     throw ConfigError("/csv/delimiter", "the delimiter must be \"auto\", \"\\t\" or one punctuation character other than a quote");
   }

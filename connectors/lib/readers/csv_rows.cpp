@@ -19,17 +19,8 @@ constexpr std::uint32_t kHeaderSearchLines = 20;
 constexpr const char* kQuoteAdvice = R"(; if the file has no quoting, set csv.quoting = "none", and for \" inside quotes, set csv.escape)";
 constexpr const char* kNotUtf8 = "is not valid UTF-8; set `encoding`, for example to \"windows-1252\"";
 
-std::string_view trim_cell(std::string_view cell) {
-  const std::size_t first = cell.find_first_not_of(" \t");
-  return first == std::string_view::npos ? std::string_view() : cell.substr(first, cell.find_last_not_of(" \t") - first + 1);
-}
-
 std::ptrdiff_t count_filled(std::span<const std::string> cells) {
   return std::ranges::count_if(cells, [](const std::string& cell) { return !trim_cell(cell).empty(); });
-}
-
-bool has_filled(std::span<const CsvCell> cells) {
-  return std::ranges::any_of(cells, [](const CsvCell& cell) { return !trim_cell(cell.text).empty(); });
 }
 
 bool is_number_or_date(std::string_view cell) {
@@ -38,6 +29,34 @@ bool is_number_or_date(std::string_view cell) {
 }
 
 }  // namespace
+
+// Databases separate with tabs or vertical bars without quoting. A cell that starts with a quote then swallows the rows up to the next
+// quote.
+bool looks_like_several_rows(std::string_view row, char delimiter, std::size_t columns) {
+  if ((delimiter != '\t' && delimiter != '|') || columns < 2) return false;
+  std::size_t rows = 0;
+  for (std::size_t start = 0, end = 0; start < row.size(); start = end + 1) {
+    end = std::min(row.find('\n', start), row.size());
+    const std::string_view line = row.substr(start, end - start);
+    if (line.empty()) continue;
+    if (line.size() == row.size() || std::ranges::count(line, delimiter) + 1 < static_cast<std::ptrdiff_t>(columns)) return false;
+    ++rows;
+  }
+  return rows > 1;
+}
+
+// Ignores case, as MySQL and most query engines do. A new name never takes that of a later column.
+void rename_duplicates(std::vector<std::string>& names) {
+  std::set<std::string> taken;
+  for (const std::string& name : names) taken.insert(folded_name(name));
+  std::map<std::string, std::size_t> uses;
+  for (std::string& name : names) {
+    std::size_t& number = uses[folded_name(name)];
+    if (++number == 1) continue;
+    while (!taken.insert(folded_name(fmt::format("{}_{}", name, number))).second) ++number;
+    name = fmt::format("{}_{}", name, number);
+  }
+}
 
 CsvRows::CsvRows(const CsvOptions& options, CsvTable* table)
     : options_(options),
@@ -88,28 +107,13 @@ CsvRows::Step CsvRows::add_line(std::string_view line, bool crlf) {
   if (open_) return Step::kPending;
   if (parser_->has_too_many_fields()) return reject("has more fields than the limit of 16384");
   if (row == CsvParser::Row::kMalformed) return reject(fmt::format("has a misplaced quote{}", kQuoteAdvice));
-  if (may_be_several_rows()) {
+  if (options_.quoting == Quoting::kAuto && looks_like_several_rows(row_, delimiter_, names_.size())) {
     return reject(
         R"(has a quoted cell whose lines each look like a row; set csv.quoting to "none" if they are rows, otherwise to "double")");
   }
   cells_.clear();
   for (const std::string& field : parser_->fields()) cells_.push_back({.text = field, .is_null = parser_->is_null(cells_.size())});
   return convert();
-}
-
-// Databases separate with tabs or vertical bars without quoting. A cell that starts with a quote then swallows the rows up to the next
-// quote.
-bool CsvRows::may_be_several_rows() const {
-  if (options_.quoting != Quoting::kAuto || (delimiter_ != '\t' && delimiter_ != '|') || names_.size() < 2) return false;
-  std::size_t rows = 0;
-  for (std::size_t start = 0, end = 0; start < row_.size(); start = end + 1) {
-    end = std::min(row_.find('\n', start), row_.size());
-    const std::string_view line = std::string_view(row_).substr(start, end - start);
-    if (line.empty()) continue;
-    if (line.size() == row_.size() || std::ranges::count(line, delimiter_) + 1 < std::ssize(names_)) return false;
-    ++rows;
-  }
-  return rows > 1;
 }
 
 // With null markers or without quoting, a row of empty cells is a row of a table, not a spreadsheet's padding.
@@ -200,23 +204,10 @@ void CsvRows::set_header(const std::vector<std::string>& cells) {
     }
   }
   if (table_ != nullptr) {
-    rename_duplicates();
+    rename_duplicates(names_);
     table_->set_header(names_);
   }
   prepare_members();
-}
-
-// Ignores case, as MySQL and most query engines do. A new name never takes that of a later column.
-void CsvRows::rename_duplicates() {
-  std::set<std::string> taken;
-  for (const std::string& name : names_) taken.insert(folded_name(name));
-  std::map<std::string, std::size_t> uses;
-  for (std::string& name : names_) {
-    std::size_t& number = uses[folded_name(name)];
-    if (++number == 1) continue;
-    while (!taken.insert(folded_name(fmt::format("{}_{}", name, number))).second) ++number;
-    name = fmt::format("{}_{}", name, number);
-  }
 }
 
 void CsvRows::prepare_members() {

@@ -10,6 +10,7 @@
 #include <sluice/blocks/builder.hpp>
 #include <sluice/csv_parser.hpp>
 
+#include "connectors/lib/readers/cell_row.hpp"
 #include "connectors/lib/readers/csv_scanner.hpp"
 #include "connectors/lib/readers/csv_table.hpp"
 #include "connectors/lib/readers/reader.hpp"
@@ -26,9 +27,14 @@ struct CsvHeaderMissing : CsvError {
   using CsvError::CsvError;
 };
 
+// Whether each line of a row with a quoted cell has enough delimiters to be a row itself.
+[[nodiscard]] bool looks_like_several_rows(std::string_view row, char delimiter, std::size_t columns);
+// Numbers the repeated names: name, name_2.
+void rename_duplicates(std::vector<std::string>& names);
+
 // Turns the lines of one CSV file into JSON objects. The choice of header never depends on later lines, so rereading the
 // start of the file finds the same header however much has been appended.
-class CsvRows {
+class CsvRows final : public CellRow {
  public:
   enum class Step : std::uint8_t { kPending, kSkip, kRow, kBadRow };
 
@@ -47,11 +53,10 @@ class CsvRows {
   [[nodiscard]] std::uint64_t last_title_line() const { return last_title_line_; }
   [[nodiscard]] std::size_t open_row_bytes() const { return open_ ? row_.size() : 0; }
   // After kRow, the JSON object. After kBadRow, the row as it was written.
-  [[nodiscard]] std::string_view text();
-  // After kRow, adds one cell for each of names(). They expand to text(), and have at most row_bytes() of text.
-  void add_cells(blocks::Builder& builder) const;
-  [[nodiscard]] const std::vector<std::string>& names() const { return names_; }
-  [[nodiscard]] std::size_t row_bytes() const { return row_.size() + kept_returns_; }
+  [[nodiscard]] std::string_view text() override;
+  void add_cells(blocks::Builder& builder) const override;
+  [[nodiscard]] const std::vector<std::string>& names() const override { return names_; }
+  [[nodiscard]] std::size_t row_bytes() const override { return row_.size() + kept_returns_; }
   // After kRow, the value of cdc::kTableSchemaHeader. Empty without a table.
   [[nodiscard]] std::string_view description() const { return table_ != nullptr ? table_->description(names_) : std::string_view(); }
   [[nodiscard]] bool is_surveying() const { return table_ != nullptr && table_->is_surveying; }
@@ -62,11 +67,9 @@ class CsvRows {
   [[nodiscard]] CsvDialect dialect(char delimiter, bool padded = false) const;
   [[nodiscard]] bool is_empty_row() const;
   [[nodiscard]] bool is_repeated_header() const;
-  [[nodiscard]] bool may_be_several_rows() const;
   void set_dialect(char delimiter, bool padded);
   void skip_title();
   void set_header(const std::vector<std::string>& cells);
-  void rename_duplicates();
   void prepare_members();
   [[nodiscard]] Step convert();
   [[nodiscard]] blocks::Cell json_cell(std::size_t index) const;

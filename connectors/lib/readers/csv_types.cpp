@@ -20,12 +20,6 @@ constexpr unsigned kCsvOffsetHoursMax = 14;
 constexpr std::array kStoredCsvKinds = {TypeKind::kUnknown, TypeKind::kString, TypeKind::kInt64,     TypeKind::kDecimal,
                                         TypeKind::kBool,    TypeKind::kDate,   TypeKind::kTimestamp, TypeKind::kTimestampTz};
 
-struct PlainNumber {
-  std::size_t whole_digits = 0;
-  std::size_t scale = 0;
-  bool is_int64 = false;
-};
-
 // Each cell is classified in both passes. These functions only check its spelling, which is several times faster than parsing its value.
 
 unsigned csv_digit(char c) {
@@ -44,7 +38,18 @@ unsigned two_csv_digits(std::string_view text, std::size_t at) {
   return tens <= 9 && ones <= 9 ? tens * 10 + ones : 100;
 }
 
-// Accepts only the spellings that a database prints back unchanged, so not 007, +1, .5, 1e5 or -0.
+bool starts_with_csv_date(std::string_view text) {
+  if (text.size() < 10 || text[4] != '-' || text[7] != '-') return false;
+  const unsigned century = two_csv_digits(text, 0);
+  const unsigned year = two_csv_digits(text, 2);
+  const unsigned month = two_csv_digits(text, 5);
+  const unsigned day = two_csv_digits(text, 8);
+  if (century > 99 || year > 99 || century + year == 0 || month == 0 || month > 12 || day == 0) return false;
+  return day <= 28 || values::parse_moment(text.substr(0, 10)).has_value();
+}
+
+}  // namespace
+
 std::optional<PlainNumber> read_plain_number(std::string_view text) {
   constexpr std::string_view kInt64Max = "9223372036854775807";
   const bool negative = text.starts_with('-');
@@ -58,24 +63,12 @@ std::optional<PlainNumber> read_plain_number(std::string_view text) {
   return PlainNumber{.whole_digits = whole, .scale = text.size() - whole - 1};
 }
 
-bool starts_with_csv_date(std::string_view text) {
-  if (text.size() < 10 || text[4] != '-' || text[7] != '-') return false;
-  const unsigned century = two_csv_digits(text, 0);
-  const unsigned year = two_csv_digits(text, 2);
-  const unsigned month = two_csv_digits(text, 5);
-  const unsigned day = two_csv_digits(text, 8);
-  if (century > 99 || year > 99 || century + year == 0 || month == 0 || month > 12 || day == 0) return false;
-  return day <= 28 || values::parse_moment(text.substr(0, 10)).has_value();
-}
-
-// Z, +01, +0130 or +01:30.
 bool is_csv_offset(std::string_view text) {
   if (text.size() < 3) return text == "Z";
   if ((text[0] != '+' && text[0] != '-') || two_csv_digits(text, 1) > kCsvOffsetHoursMax) return false;
   return text.size() == 3 || (text.size() == (text[3] == ':' ? 6U : 5U) && two_csv_digits(text, text.size() - 2) <= 59);
 }
 
-// kString unless the text is an ISO 8601 date of the years 1 to 9999, or a timestamp with seconds and at most microseconds.
 TypeKind kind_of_time(std::string_view text) {
   constexpr std::size_t kSecondsEnd = 19;
   if (!starts_with_csv_date(text)) return TypeKind::kString;
@@ -96,7 +89,14 @@ bool is_boolean_word(std::string_view text) {
   return text == "true" || text == "false" || text == "True" || text == "False" || text == "TRUE" || text == "FALSE";
 }
 
-}  // namespace
+std::string_view trim_cell(std::string_view cell) {
+  const std::size_t first = cell.find_first_not_of(" \t");
+  return first == std::string_view::npos ? std::string_view() : cell.substr(first, cell.find_last_not_of(" \t") - first + 1);
+}
+
+bool has_filled(std::span<const CsvCell> cells) {
+  return std::ranges::any_of(cells, [](const CsvCell& cell) { return !trim_cell(cell.text).empty(); });
+}
 
 TypeKind CsvColumn::widened_by(std::string_view text) {
   using enum TypeKind;

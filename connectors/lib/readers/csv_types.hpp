@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -14,6 +16,23 @@ struct CsvCell {
   std::string_view text = {};
   bool is_null = false;
 };
+
+struct PlainNumber {
+  std::size_t whole_digits = 0;
+  std::size_t scale = 0;
+  bool is_int64 = false;
+};
+
+// Accepts only the spellings that a database prints back unchanged, so not 007, +1, .5, 1e5 or -0.
+[[nodiscard]] std::optional<PlainNumber> read_plain_number(std::string_view text);
+// kString unless the text is an ISO 8601 date of the years 1 to 9999, or a timestamp with seconds and at most microseconds.
+[[nodiscard]] TypeKind kind_of_time(std::string_view text);
+// Z, +01, +0130 or +01:30.
+[[nodiscard]] bool is_csv_offset(std::string_view text);
+[[nodiscard]] bool is_boolean_word(std::string_view text);
+// Removes the spaces and tabs at both ends.
+[[nodiscard]] std::string_view trim_cell(std::string_view cell);
+[[nodiscard]] bool has_filled(std::span<const CsvCell> cells);
 
 // The narrowest type that holds every cell of one CSV column. It only ever widens.
 class CsvColumn {

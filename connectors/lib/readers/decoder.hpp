@@ -56,5 +56,11 @@ class Decoder {
 [[nodiscard]] std::unique_ptr<Decoder> make_json_decoder(const Start& start);
 [[nodiscard]] std::unique_ptr<Decoder> make_avro_decoder(const Start& start);
 [[nodiscard]] std::unique_ptr<Decoder> make_container_decoder(const Start& start);
+[[nodiscard]] std::unique_ptr<Decoder> make_planned_decoder(const Start& start, PlannedValues& values);
+
+// Returns ".csv" for "Orders.CSV.gz".
+[[nodiscard]] std::string format_extension(std::string_view name);
+// kUnknown if the content decides.
+[[nodiscard]] Kind configured_kind(const Options& options);
 
 }  // namespace sluice::readers

@@ -6,6 +6,7 @@
 #include <system_error>
 
 #include "connectors/lib/readers/decoder.hpp"
+#include "connectors/lib/readers/plan/planned_values.hpp"
 
 namespace sluice::readers {
 namespace {
@@ -39,12 +40,13 @@ Position parquet_end(std::uint64_t size) {
 }
 
 ParquetReader::ParquetReader(parquet::ReadAt read, std::uint64_t size, const Position& start,
-                             std::vector<parquet::PartitionColumn> partitions)
+                             std::vector<parquet::PartitionColumn> partitions, const Options& options, std::string_view name)
     : read_(std::move(read)),
       size_(size),
       rows_(detail_of(start, Kind::kParquet) >> 1),
       finished_(start == parquet_end(size)),
-      partitions_(std::move(partitions)) {}
+      partitions_(std::move(partitions)),
+      planned_(options.plan ? std::make_shared<PlannedValues>(*options.plan, name) : nullptr) {}
 
 void ParquetReader::load() {
   try {
@@ -63,9 +65,11 @@ Step ParquetReader::step(Consumer& consumer) {
     with_parquet_errors(rows_, [&] { load(); });
     return Step::kMore;
   }
+  PlannedConsumer converter(planned_.get(), consumer);
   for (; file_->has_row(); file_->advance(), ++rows_) {
     const std::string_view json = with_parquet_errors(rows_, [&] { return file_->json(); });
-    if (!consumer.consume({.text = json, .end_offset = rows_ + 1, .json = true, .table_schema = file_->table_schema()})) return Step::kFull;
+    if (!converter.consume({.text = json, .end_offset = rows_ + 1, .json = true, .table_schema = file_->table_schema()}))
+      return Step::kFull;
   }
   return Step::kMore;
 }

@@ -19,7 +19,8 @@ inline constexpr std::size_t kParquetHeadBytes = 5;
 // number of consumed rows, and a record's end_offset is its row number, counted from 1. Not thread-safe.
 class ParquetReader {
  public:
-  ParquetReader(parquet::ReadAt read, std::uint64_t size, const Position& start, std::vector<parquet::PartitionColumn> partitions);
+  ParquetReader(parquet::ReadAt read, std::uint64_t size, const Position& start, std::vector<parquet::PartitionColumn> partitions,
+                const Options& options, std::string_view name);
 
   // Either decodes a batch of rows, or offers the decoded rows to the consumer. Returns kMore or kFull.
   // Throws ReadError and what `read` throws; the call can then be repeated.
@@ -36,6 +37,7 @@ class ParquetReader {
   bool finished_;
   std::vector<parquet::PartitionColumn> partitions_;
   std::optional<parquet::FileReader> file_;
+  std::shared_ptr<PlannedValues> planned_;  // null without a plan
 };
 
 }  // namespace sluice::readers

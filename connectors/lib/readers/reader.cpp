@@ -8,6 +8,7 @@
 #include "connectors/lib/parquet/library.hpp"
 #include "connectors/lib/readers/decoder.hpp"
 #include "connectors/lib/readers/detection.hpp"
+#include "connectors/lib/readers/plan/planned_values.hpp"
 
 namespace sluice::readers {
 namespace {
@@ -15,39 +16,8 @@ namespace {
 // Enough for the encoding and the kind of line end.
 constexpr std::size_t kKnownHeadBytes = 1024;
 
-// Returns ".csv" for "Orders.CSV.gz".
-std::string format_extension(std::string_view name) {
-  for (const std::string_view suffix : {".gz", ".zst"}) {
-    if (name.ends_with(suffix)) name.remove_suffix(suffix.size());
-  }
-  std::string extension(name.substr(std::min(name.rfind('.'), name.size())));
-  std::ranges::transform(extension, extension.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
-  return extension;
-}
-
 bool reads_raw_bytes(const Options& options) {
   return options.allows_binary || options.lines.encoding == "binary";
-}
-
-Kind configured_kind(const Options& options) {
-  switch (options.format) {
-    case FileFormat::kDetected:
-    case FileFormat::kAuto:
-      return reads_raw_bytes(options) ? Kind::kLines : Kind::kUnknown;
-    case FileFormat::kLines:
-      return Kind::kLines;
-    case FileFormat::kCsv:
-      return Kind::kCsv;
-    case FileFormat::kJsonValues:
-      return Kind::kJson;
-    case FileFormat::kAvro:
-      return Kind::kAvro;
-    case FileFormat::kContainer:
-      return Kind::kContainer;
-    case FileFormat::kParquet:
-      break;  // see ParquetReader
-  }
-  return Kind::kUnknown;
 }
 
 // The kind, if the content need not be examined. An input keeps the kind that was detected at its start.
@@ -79,6 +49,36 @@ std::unique_ptr<Decoder> make_decoder(Kind kind, const Start& start) {
 
 }  // namespace
 
+std::string format_extension(std::string_view name) {
+  for (const std::string_view suffix : {".gz", ".zst"}) {
+    if (name.ends_with(suffix)) name.remove_suffix(suffix.size());
+  }
+  std::string extension(name.substr(std::min(name.rfind('.'), name.size())));
+  std::ranges::transform(extension, extension.begin(), [](unsigned char c) { return static_cast<char>(std::tolower(c)); });
+  return extension;
+}
+
+Kind configured_kind(const Options& options) {
+  switch (options.format) {
+    case FileFormat::kDetected:
+    case FileFormat::kAuto:
+      return reads_raw_bytes(options) ? Kind::kLines : Kind::kUnknown;
+    case FileFormat::kLines:
+      return Kind::kLines;
+    case FileFormat::kCsv:
+      return Kind::kCsv;
+    case FileFormat::kJsonValues:
+      return Kind::kJson;
+    case FileFormat::kAvro:
+      return Kind::kAvro;
+    case FileFormat::kContainer:
+      return Kind::kContainer;
+    case FileFormat::kParquet:
+      break;  // see ParquetReader
+  }
+  return Kind::kUnknown;
+}
+
 void Options::check() const {
   try {
     validate_encoding(lines.encoding);
@@ -95,11 +95,12 @@ void Options::check() const {
 }
 
 Reader::Reader(const Options& options, std::string_view name, Position start, CsvTable* csv_table)
-    : options_(options),
+    : options_(options.plan ? options.plan->file(name).options : options),
       start_(start),
       csv_table_(csv_table),
       extension_(format_extension(name)),
-      needs_review_(resume_offset(start) > 0) {}
+      needs_review_(resume_offset(start) > 0),
+      planned_(options.plan ? std::make_unique<PlannedValues>(*options.plan, name) : nullptr) {}
 
 Reader::~Reader() = default;
 
@@ -131,13 +132,13 @@ void Reader::choose(bool idle, bool complete) {
   // A resumed reader sees the NUL bytes too, and must find the same encoding and line end.
   const std::string after_hole = hole_ > 0 && line_based_ ? std::string(4, '\0') + head_ : std::string();
   const std::string_view head = after_hole.empty() ? head_ : after_hole;
-  decoder_ =
-      make_decoder(kind, {.options = options_,
-                          .head = head,
-                          .position = hole_ > 0 ? Position{hole_, 0} : start_,
-                          .detected = detected,
-                          .joins_quotes = detected && extension_ == ".csv" && !options_.multiline.enabled() && !reads_raw_bytes(options_),
-                          .csv_table = csv_table_});
+  const Start start{.options = options_,
+                    .head = head,
+                    .position = hole_ > 0 ? Position{hole_, 0} : start_,
+                    .detected = detected,
+                    .joins_quotes = detected && extension_ == ".csv" && !options_.multiline.enabled() && !reads_raw_bytes(options_),
+                    .csv_table = csv_table_};
+  decoder_ = planned_ && line_based_ ? make_planned_decoder(start, *planned_) : make_decoder(kind, start);
 }
 
 void Reader::review(std::string_view chunk) {
@@ -188,13 +189,15 @@ void Reader::choose_and_feed(bool idle, bool complete, Consumer& consumer) {
 
 Step Reader::drain(Consumer& consumer) {
   choose_and_feed(/*idle=*/false, /*complete=*/false, consumer);
-  return decoder_ ? decoder_->drain(consumer) : Step::kMore;
+  if (!decoder_) return Step::kMore;
+  PlannedConsumer converter(planned_.get(), consumer);
+  return decoder_->drain(planned_ && !line_based_ ? converter : consumer);
 }
 
 Step Reader::flush(const Flush& flush, Consumer& consumer) {
   choose_and_feed(/*idle=*/true, flush.end, consumer);
   if (!decoder_) return Step::kMore;
-  const Step step = decoder_->drain(consumer);
+  const Step step = drain(consumer);
   return step == Step::kMore ? decoder_->flush(flush, consumer) : step;
 }
 

@@ -35,14 +35,18 @@ constexpr auto enum_names(LongLine) {
   return std::to_array<EnumName<LongLine>>({{"cut", LongLine::kCut}, {"skip", LongLine::kSkip}, {"stop", LongLine::kStop}});
 }
 
+class Plan;
+class PlannedValues;
+
 struct Options {
   FileFormat format = FileFormat::kDetected;
   LineOptions lines = {.cut_long_lines = true};
   LongLine long_line = LongLine::kCut;
   MultilineRule multiline = {};
   CsvOptions csv = {};
-  std::string array_field = {};  // for kJsonValues: the member of each top-level object that holds the records
-  bool allows_binary = false;    // binary content is split at LF bytes like text
+  std::string array_field = {};           // for kJsonValues: the member of each top-level object that holds the records
+  bool allows_binary = false;             // binary content is split at LF bytes like text
+  std::shared_ptr<const Plan> plan = {};  // decides the format, the layout and the columns of each input
 
   [[nodiscard]] bool detects() const { return format == FileFormat::kDetected || format == FileFormat::kAuto; }
   // Throws ConfigError, with pointers to the keys that both connectors use.
@@ -73,7 +77,10 @@ struct Position {
 // In an unfinished Parquet file it is 0.
 [[nodiscard]] std::uint64_t resume_offset(const Position& position);
 
-class CsvRows;
+class CellRow;
+
+// The header of a row that a plan cannot load. Its value names the input, the line and the cause.
+inline constexpr std::string_view kBadRowHeader = "sluice.bad_row";
 
 struct Record {
   std::string_view text = {};
@@ -82,9 +89,11 @@ struct Record {
   bool partial = false;           // its end has not been seen
   bool continued = false;         // the rest of a record that was delivered as partial
   bool json = false;
+  bool is_json_line = false;  // a line that a survey has validated
   std::string_view csv_error = {};
+  std::string_view bad_row = {};       // the value of kBadRowHeader
   std::string_view table_schema = {};  // the value of cdc::kTableSchemaHeader, if the file knows its types
-  CsvRows* csv_row = nullptr;          // replaces `text` if the consumer takes_cells()
+  CellRow* csv_row = nullptr;          // replaces `text` if the consumer takes_cells()
 };
 
 class Consumer {
@@ -181,6 +190,7 @@ class Reader {
   std::uint64_t hole_ = 0;
   std::string head_;
   std::string warning_;
+  std::unique_ptr<PlannedValues> planned_;  // null without a plan
   std::unique_ptr<Decoder> decoder_;
 };
 

@@ -29,12 +29,11 @@ void sort_oldest_first(std::vector<FoundFile>& found) {
   });
 }
 
-// file_sink replaces this file at every flush.
+}  // namespace
+
 bool is_sink_position(const std::string& path, std::string_view head) {
   return path.ends_with(".position.tmp") || (path.ends_with(".position") && head.starts_with("{\"version\":"));
 }
-
-}  // namespace
 
 FileSet::FileSet(FileSetOptions options, const SourceState& state, const Context& context)
     : options_(std::move(options)),

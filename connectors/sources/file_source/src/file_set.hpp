@@ -124,4 +124,7 @@ class FileSet {
   Scan scan_;
 };
 
+// file_sink replaces this file at every flush.
+[[nodiscard]] bool is_sink_position(const std::string& path, std::string_view head);
+
 }  // namespace sluice::file_source

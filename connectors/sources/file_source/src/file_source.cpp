@@ -13,6 +13,7 @@
 
 #include <sluice/split_name.hpp>
 
+#include "connectors/lib/readers/plan/plan.hpp"
 #include "file_reader.hpp"
 
 namespace sluice::file_source {
@@ -123,6 +124,8 @@ void FileSourceConfig::bind(Binding<FileSourceConfig>& b) {
   b.optional("array_field", &FileSourceConfig::array_field, "", {.min = 0, .max = 1024},
              "For `json_values`: the member of each top-level object whose array holds the records.");
   b.section("csv", &FileSourceConfig::csv, "How to read CSV files.");
+  b.optional("plan_file", &FileSourceConfig::plan_file, "", "Set by `sluice copy`: a file with the layout and the columns of its input.");
+  b.path("plan_file");
 }
 
 void FileSourceConfig::validate() const {
@@ -154,7 +157,12 @@ std::string FileSource::migrate_state(std::uint32_t from_version, std::string_vi
   return encode_state(read_state(state, from_version));
 }
 
+std::string FileSource::act_detached(const Config& config, Context& context, const ActionRequest& request) {
+  return survey_files(file_set_options(config, context), request.arguments, context.stop());
+}
+
 void FileSource::open(std::optional<std::string_view> state) {
+  options_.tail.scan = readers::with_plan(tail_options(config_).scan, config_.plan_file);
   context_.set_finished(false);
   if (state) before_ = read_state(*state);
   // `sluice doctor` opens the connector without starting a reader.

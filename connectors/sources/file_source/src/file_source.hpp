@@ -17,6 +17,7 @@
 #include <sluice/split_source.hpp>
 
 #include "all_folders.hpp"
+#include "connectors/lib/readers/survey/survey.hpp"
 #include "file_set.hpp"
 #include "reading/block_writer.hpp"
 #include "shared_watch.hpp"
@@ -41,6 +42,7 @@ struct FileSourceConfig {
   bool detect_format = true;
   readers::CsvOptions csv;
   std::string array_field;
+  std::string plan_file;
   Size max_line_bytes;
   readers::LongLine long_line = readers::LongLine::kCut;
   Duration rotated_wait{0};
@@ -53,6 +55,9 @@ struct FileSourceConfig {
   void validate() const;
 };
 
+// The action `survey` on the files that the options select.
+[[nodiscard]] std::string survey_files(const FileSetOptions& options, std::string_view arguments, const std::stop_token& stop);
+
 // Says what is read side by side: all files as one whole, or the files of each folder by themselves. A FileReader does the rest.
 class FileSource final : public SplitSource {
  public:
@@ -63,10 +68,12 @@ class FileSource final : public SplitSource {
                                           .state_version = kStateVersion,
                                           .node_local = true,
                                           .bulk = true};
+  static constexpr std::array kActions{readers::kSurvey};
 
   FileSource(Config config, Context& context);
 
   [[nodiscard]] static std::string migrate_state(std::uint32_t from_version, std::string_view state);
+  [[nodiscard]] static std::string act_detached(const Config& config, Context& context, const ActionRequest& request);
   void open(std::optional<std::string_view> state) override;
   [[nodiscard]] std::vector<std::string> splits() override;
   [[nodiscard]] std::unique_ptr<SplitReader> read_split(const Split& split) override;

@@ -22,7 +22,7 @@ ObjectReader::ObjectReader(Client& client, ObjectInfo object, readers::Position 
 void ObjectReader::detect_parquet() {
   if (!readers::is_parquet(options_, object_.key, range_, position())) return;
   parquet_.emplace([this](std::uint64_t offset, char* out, std::size_t size) { read_range(offset, out, size); }, object_.size, position(),
-                   partitions_);
+                   partitions_, options_, object_.key);
 }
 
 void ObjectReader::read_range(std::uint64_t offset, char* out, std::size_t size) {

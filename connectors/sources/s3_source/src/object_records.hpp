@@ -21,8 +21,9 @@ class ObjectRecords final : public readers::Consumer {
 
   bool consume(const readers::Record& record) override {
     const std::string end_offset = std::to_string(record.end_offset);
-    const Header last =
-        record.csv_error.empty() ? Header(cdc::kTableSchemaHeader, record.table_schema) : Header("s3.csv_error", record.csv_error);
+    const Header last = !record.bad_row.empty()    ? Header(readers::kBadRowHeader, record.bad_row)
+                        : record.csv_error.empty() ? Header(cdc::kTableSchemaHeader, record.table_schema)
+                                                   : Header("s3.csv_error", record.csv_error);
     const std::array headers{Header("s3.etag", object_.etag), Header("s3.end_offset", end_offset), last};
     return writer_.append({.key = object_.key,
                            .payload = record.text,

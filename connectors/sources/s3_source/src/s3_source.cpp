@@ -11,6 +11,7 @@
 #include <sluice/time/rfc3339.hpp>
 
 #include "connectors/lib/parquet/data_set.hpp"
+#include "connectors/lib/readers/plan/plan.hpp"
 #include "object_records.hpp"
 
 namespace sluice::s3 {
@@ -46,6 +47,7 @@ std::uint64_t due_after(const Context& context, Duration pause) {
 }  // namespace
 
 void S3Source::open(std::optional<std::string_view> state) {
+  reader_options_ = readers::with_plan(settings_.reader_options(), settings_.plan_file);
   context_.set_finished(false);
   if (state) state_ = SourceState::decode(*state);
   csv_columns_ = readers::CsvColumns(state_.csv_columns);

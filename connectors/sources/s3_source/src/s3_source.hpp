@@ -6,6 +6,7 @@
 
 #include <sluice/plugin.hpp>
 
+#include "connectors/lib/readers/survey/survey.hpp"
 #include "late_key_audit.hpp"
 #include "ledger.hpp"
 #include "object_reader.hpp"
@@ -44,9 +45,11 @@ class S3Source final : public Source {
  public:
   using Config = SourceSettings;
   static constexpr Descriptor kDescriptor{.id = "s3_source", .summary = "Reads the lines of new objects in an S3 bucket"};
+  static constexpr std::array kActions{readers::kSurvey};
 
   S3Source(Config settings, Context& context) : settings_(std::move(settings)), context_(context), client_(settings_, context) {}
 
+  [[nodiscard]] static std::string act_detached(const Config& settings, Context& context, const ActionRequest& request);
   void open(std::optional<std::string_view> state) override;
   void poll(const PollRequest& request, SourceWriter& writer) override;
   void on_result(std::uint64_t batch_id, BatchResult result) override;

@@ -39,6 +39,8 @@ void SourceSettings::bind(Binding<SourceSettings>& b) {
   b.section("csv", &SourceSettings::csv, "How to read CSV objects.");
   b.optional("encoding", &SourceSettings::encoding, "auto",
              "`auto` (UTF-8, UTF-16 or UTF-32), `binary`, or an iconv name such as `windows-1252`.");
+  b.optional("plan_file", &SourceSettings::plan_file, "", "Set by `sluice copy`: a file with the layout and the columns of its input.");
+  b.path("plan_file");
   b.required<std::string>("bucket", &SourceSettings::bucket, {.min = 3, .max = 255}, "Name of an existing bucket.");
   bind_client(b);
 }

@@ -53,6 +53,7 @@ struct SourceSettings : ClientSettings, GapSettings {
   readers::CsvOptions csv{};
   std::string array_field{};
   std::string encoding{};
+  std::string plan_file{};
 
   static void bind(Binding<SourceSettings>& b);
   void validate() const;

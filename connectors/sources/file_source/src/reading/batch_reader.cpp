@@ -9,7 +9,7 @@
 #include <sluice/change/headers.hpp>
 #include <sluice/utf8.hpp>
 
-#include "connectors/lib/readers/csv_rows.hpp"
+#include "connectors/lib/readers/cell_row.hpp"
 
 namespace sluice::file_source {
 namespace {
@@ -183,6 +183,7 @@ bool BatchReader::append_record(const readers::Record& record) {
   if (record.partial) headers_.emplace_back("file.partial", "true");
   if (record.continued) headers_.emplace_back("file.continued", "true");
   if (!record.csv_error.empty()) headers_.emplace_back("file.csv_error", record.csv_error);
+  if (!record.bad_row.empty()) headers_.emplace_back(readers::kBadRowHeader, record.bad_row);
   if (!record.table_schema.empty()) headers_.emplace_back(cdc::kTableSchemaHeader, record.table_schema);
   SourceRecord out = envelope();
   out.payload = record.csv_row != nullptr ? record.csv_row->text() : record.text;

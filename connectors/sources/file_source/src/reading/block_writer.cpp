@@ -7,7 +7,7 @@
 #include <sluice/change/headers.hpp>
 #include <sluice/utf8.hpp>
 
-#include "connectors/lib/readers/csv_rows.hpp"
+#include "connectors/lib/readers/cell_row.hpp"
 
 namespace sluice::file_source {
 namespace {
@@ -23,8 +23,8 @@ constexpr std::size_t kColumnFramingBytes = 12;
 constexpr std::size_t kCellFramingBytes = 4;
 
 bool is_ordinary(const readers::Record& record) {
-  if (record.partial || record.continued || record.uncut_bytes > 0 || !record.csv_error.empty()) return false;
-  if (record.csv_row == nullptr) return !record.json && is_utf8(record.text);
+  if (record.partial || record.continued || record.uncut_bytes > 0 || !record.csv_error.empty() || !record.bad_row.empty()) return false;
+  if (record.csv_row == nullptr) return (!record.json || record.is_json_line) && is_utf8(record.text);
   return !record.csv_row->names().empty() && record.csv_row->names().size() <= blocks::kColumnsMax;
 }
 
@@ -53,7 +53,7 @@ void BlockWriter::begin_block(const readers::Record& record) {
   blocks::Template shape = file_shape_;
   shape.columns = is_row ? record.csv_row->names() : std::vector<std::string>(1);
   shape.payload = {is_row ? blocks::Piece::row(shape.columns.size()) : blocks::Piece::cell(0)};
-  shape.format = static_cast<std::uint16_t>(is_row ? Format::kJson : Format::kText);
+  shape.format = static_cast<std::uint16_t>(record.json ? Format::kJson : Format::kText);
   table_schema_ = record.table_schema;
   if (!table_schema_.empty()) shape.headers.push_back({std::string(cdc::kTableSchemaHeader), {blocks::Piece::literal(table_schema_)}});
 
@@ -70,7 +70,7 @@ BlockWriter::Added BlockWriter::add(const readers::Record& record) {
   if (!is_active_) return Added::kNeedsRecord;
   if (builder_.rows() == 0) begin_block(record);
 
-  const readers::CsvRows* const row = record.csv_row;
+  const readers::CellRow* const row = record.csv_row;
   const std::size_t bytes =
       row != nullptr ? row->row_bytes() + row->names().size() * kCellFramingBytes : record.text.size() + kCellFramingBytes;
   if (bytes > blocks::kRowTextBytesMax || template_bytes_ + bytes > request_.max_record_bytes) return switch_to_records();

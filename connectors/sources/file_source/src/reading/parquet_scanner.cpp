@@ -22,7 +22,8 @@ Point parquet_identity(FileContent& content, const Point& point) {
 
 }  // namespace
 
-ParquetScanner::ParquetScanner(FileContent& content, Point& point, std::vector<parquet::PartitionColumn> partitions)
+ParquetScanner::ParquetScanner(FileContent& content, Point& point, std::vector<parquet::PartitionColumn> partitions,
+                               const readers::Options& options)
     : content_(content),
       point_(point),
       file_(parquet_identity(content, point)),
@@ -30,7 +31,7 @@ ParquetScanner::ParquetScanner(FileContent& content, Point& point, std::vector<p
           [&content](std::uint64_t offset, char* out, std::size_t size) {
             if (content.read(offset, out, size) < size) throw std::runtime_error("it was truncated while it was read");
           },
-          file_.offset, parquet_start(point, file_), std::move(partitions)) {}
+          file_.offset, parquet_start(point, file_), std::move(partitions), options, content.path()) {}
 
 void ParquetScanner::update_point() {
   const readers::Position position = reader_.position();

@@ -10,7 +10,7 @@ namespace sluice::file_source {
 class ParquetScanner {
  public:
   // `content` and `point` must outlive the scanner.
-  ParquetScanner(FileContent& content, Point& point, std::vector<parquet::PartitionColumn> partitions);
+  ParquetScanner(FileContent& content, Point& point, std::vector<parquet::PartitionColumn> partitions, const readers::Options& options);
 
   [[nodiscard]] ScanResult scan(readers::Consumer& consumer);
   // The point after the last row.

@@ -63,7 +63,7 @@ void RecordScanner::detect_parquet() {
   if (!readers::is_parquet(options_, content_.path(), head, {point_.offset, point_.detail})) return;
   if (content_.is_compressed()) throw readers::ReadError(readers::ReadError::Cause::kParquet, "the whole file is compressed; unpack it");
   head_ = content_.read(0, kFingerprintBytes);
-  parquet_ = std::make_unique<ParquetScanner>(content_, point_, partitions_);
+  parquet_ = std::make_unique<ParquetScanner>(content_, point_, partitions_, options_);
 }
 
 bool RecordScanner::start() {

@@ -1,0 +1,154 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/plan/plan.hpp"
+
+#include <fmt/format.h>
+
+#include <fstream>
+#include <sstream>
+
+#include <sluice/change/table.hpp>
+#include <sluice/json_document.hpp>
+#include <sluice/utf8.hpp>
+
+namespace sluice::readers {
+namespace {
+
+template <typename Number>
+Number plan_number(JsonValue object, std::string_view name, Number max) {
+  const std::int64_t number = object[name].as_int64().value_or(-1);
+  if (number < 0 || number > static_cast<std::int64_t>(max)) throw std::invalid_argument(fmt::format("`{}` is missing or invalid", name));
+  return static_cast<Number>(number);
+}
+
+std::vector<std::string> plan_strings(JsonValue array) {
+  std::vector<std::string> texts;
+  for (const JsonValue item : array) texts.emplace_back(item.text());
+  return texts;
+}
+
+PlanColumn read_plan_column(JsonValue column) {
+  const JsonValue spelling = column["spelling"];
+  return {.source = std::string(column["source"].text()),
+          .name = column["name"].is_null() ? std::nullopt : std::optional<std::string>(column["name"].text()),
+          .type = parse_type(column["type"].text()),
+          .spelling = {.found = plan_number(spelling, "found", TypeKind::kStruct),
+                       .decimal_separator = plan_number(spelling, "separator", '.'),
+                       .date_orders = plan_number(spelling, "orders", kAnyOrder),
+                       .is_iso = spelling["iso"].as_bool() == true,
+                       .is_base64 = spelling["base64"].as_bool() == true,
+                       .is_free_form = spelling["free_form"].as_bool() == true}};
+}
+
+FileLayout read_file_layout(JsonValue layout) {
+  return {.format = plan_number(layout, "format", FileFormat::kParquet),
+          .encoding = std::string(layout["encoding"].text()),
+          .has_bad_rows = layout["bad_rows"].as_bool() == true,
+          .csv = {.delimiter = plan_number(layout, "delimiter", '~'),
+                  .style = plan_number(layout, "style", QuoteStyle::kUnquoted),
+                  .is_padded = layout["padded"].as_bool() == true,
+                  .keeps_crlf = layout["crlf"].as_bool() == true,
+                  .is_strict = layout["strict"].as_bool() == true,
+                  .top_lines = plan_number<std::uint64_t>(layout, "top_lines", INT64_MAX),
+                  .cells_min = plan_number(layout, "cells_min", CsvParser::kFieldsMax),
+                  .usual_cells = plan_number(layout, "usual_cells", CsvParser::kFieldsMax),
+                  .names = plan_strings(layout["names"]),
+                  .header = plan_strings(layout["header"])}};
+}
+
+}  // namespace
+
+std::string json_quoted(std::string_view text) {
+  std::string valid;
+  while (!text.empty()) {
+    const std::size_t size = utf8_character_bytes(text);
+    valid += size == 0 ? "\uFFFD" : text.substr(0, size);
+    text.remove_prefix(std::max<std::size_t>(size, 1));
+  }
+  std::string json;
+  append_json_string(valid, json);
+  return json;
+}
+
+std::string json_list(const std::vector<std::string>& texts) {
+  std::string json = "[";
+  for (const std::string& text : texts) json.append(json.size() > 1 ? "," : "").append(json_quoted(text));
+  return json + "]";
+}
+
+std::string ColumnSpelling::to_json() const {
+  return fmt::format(R"({{"found":{},"separator":{:d},"orders":{},"iso":{},"base64":{},"free_form":{}}})", static_cast<int>(found),
+                     decimal_separator, date_orders, is_iso, is_base64, is_free_form);
+}
+
+std::string FileLayout::to_json() const {
+  return fmt::format(R"({{"format":{},"encoding":{},"bad_rows":{},"delimiter":{:d},"style":{},"padded":{},"crlf":{},"strict":{},)"
+                     R"("top_lines":{},"cells_min":{},"usual_cells":{},"names":{},"header":{}}})",
+                     static_cast<int>(format), json_quoted(encoding), has_bad_rows, csv.delimiter, static_cast<int>(csv.style),
+                     csv.is_padded, csv.keeps_crlf, csv.is_strict, csv.top_lines, csv.cells_min, csv.usual_cells, json_list(csv.names),
+                     json_list(csv.header));
+}
+
+Plan::Plan(std::string_view json, const Options& options) {
+  JsonDocument document;
+  JsonValue plan;
+  try {
+    plan = document.parse(json);
+  } catch (const RecordError& error) {
+    throw std::invalid_argument(error.what());
+  }
+  table_ = plan["source_table"].text();
+  keeps_bad_rows_ = plan["keeps_bad_rows"].as_bool() == true;
+  std::vector<const PlanColumn*> kept;
+  for (const JsonValue entry : plan["columns"]) {
+    const PlanColumn& added = columns_.emplace(entry["source"].text(), read_plan_column(entry)).first->second;
+    changes_columns_ = changes_columns_ || added.name != added.source || added.type.kind != added.spelling.found;
+    if (added.name) kept.push_back(&added);
+  }
+  description_ = describe(kept);
+  for (const JsonValue entry : plan["layouts"]) {
+    File added{read_file_layout(entry), options};
+    added.options.format = added.layout.format;
+    added.options.lines.encoding = added.layout.encoding;
+    for (const std::string& name : added.layout.csv.names) {
+      if (column(name) == nullptr) throw std::invalid_argument(fmt::format("the column {:?} is missing", name));
+    }
+    layouts_.push_back(std::move(added));
+  }
+  if (layouts_.empty()) throw std::invalid_argument("it is not the survey of a table");
+  for (const JsonValue entry : plan["files"]) files_[json_quoted(entry["name"].text())] = plan_number(entry, "layout", layouts_.size() - 1);
+}
+
+const Plan::File& Plan::file(std::string_view name) const {
+  const auto found = files_.find(json_quoted(name));
+  return layouts_[found == files_.end() ? 0 : found->second];
+}
+
+const PlanColumn* Plan::column(std::string_view source) const {
+  const auto found = columns_.find(source);
+  return found == columns_.end() ? nullptr : &found->second;
+}
+
+std::string Plan::describe(const std::vector<const PlanColumn*>& columns) const {
+  TableSchema table{.name = table_};
+  for (const PlanColumn* each : columns) {
+    const bool is_open = each->spelling.is_free_form && each->type.kind == each->spelling.found;
+    table.columns.push_back({.name = *each->name, .type = is_open ? Type{} : each->type});
+  }
+  return format_table_schema(table);
+}
+
+Options with_plan(Options options, const std::string& path) {
+  if (path.empty()) return options;
+  const std::ifstream file(path);
+  std::ostringstream json;
+  if (!(json << file.rdbuf())) throw ConfigError("/plan_file", fmt::format("{} is missing, empty or not readable", path));
+  try {
+    options.plan = std::make_shared<const Plan>(json.str(), options);
+  } catch (const std::invalid_argument& error) {
+    throw ConfigError("/plan_file", fmt::format("{} is not a valid plan: {}", path, error.what()));
+  }
+  options.csv.infer_types = false;  // the plan replaces the first pass, and has its own copy of the settings
+  return options;
+}
+
+}  // namespace sluice::readers

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+// The setting `plan_file`: a survey's result, in which `sluice copy` has chosen the names and types.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <sluice/change/type.hpp>
+
+#include "connectors/lib/readers/plan/row_splitter.hpp"
+#include "connectors/lib/readers/plan/spellings.hpp"
+#include "connectors/lib/readers/reader.hpp"
+
+namespace sluice::readers {
+
+// How the values of a column are written.
+struct ColumnSpelling {
+  TypeKind found = TypeKind::kString;  // the kind that the survey proposed
+  char decimal_separator = '\0';       // '\0' if the values do not show it
+  unsigned date_orders = kAnyOrder;
+  bool is_iso = false;        // every value is an ISO 8601 date or timestamp
+  bool is_base64 = false;     // every value is a JSON string in base64
+  bool is_free_form = false;  // nested or mixed JSON, for which a sink may know a better type
+
+  [[nodiscard]] std::string to_json() const;
+};
+
+struct PlanColumn {
+  std::string source = {};
+  std::optional<std::string> name = {};  // nothing leaves the column out
+  Type type = {};
+  ColumnSpelling spelling = {};
+};
+
+struct FileLayout {
+  FileFormat format = FileFormat::kLines;  // kLines is JSON Lines
+  std::string encoding = {};
+  bool has_bad_rows = false;
+  CsvLayout csv = {};
+
+  [[nodiscard]] std::string to_json() const;
+};
+
+// Immutable, so that all readers of a source share it.
+class Plan {
+ public:
+  struct File {
+    FileLayout layout;
+    Options options;  // the connector's, with the file's format and encoding
+  };
+
+  // Throws std::invalid_argument.
+  Plan(std::string_view json, const Options& options);
+
+  // `name` is what a Reader gets.
+  [[nodiscard]] const File& file(std::string_view name) const;
+  // Null if the survey has not seen the column.
+  [[nodiscard]] const PlanColumn* column(std::string_view source) const;
+  // The value of cdc::kTableSchemaHeader for JSON, Parquet and Avro, or for a CSV file with these columns.
+  [[nodiscard]] const std::string& description() const { return description_; }
+  [[nodiscard]] std::string describe(const std::vector<const PlanColumn*>& columns) const;
+  [[nodiscard]] bool changes_columns() const { return changes_columns_; }
+  [[nodiscard]] bool keeps_bad_rows() const { return keeps_bad_rows_; }
+
+ private:
+  std::map<std::string, PlanColumn, std::less<>> columns_;
+  std::vector<File> layouts_;
+  std::map<std::string, std::size_t, std::less<>> files_;  // those that do not have the first layout
+  std::string table_;
+  std::string description_;
+  bool changes_columns_ = false;
+  bool keeps_bad_rows_ = false;
+};
+
+// Returns the options with the plan in that file, unless `path` is empty. Throws ConfigError.
+[[nodiscard]] Options with_plan(Options options, const std::string& path);
+
+// Bytes that are not UTF-8 become U+FFFD.
+[[nodiscard]] std::string json_quoted(std::string_view text);
+[[nodiscard]] std::string json_list(const std::vector<std::string>& texts);
+
+}  // namespace sluice::readers

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/plan/planned_values.hpp"
+
+#include <fmt/format.h>
+
+#include <bit>
+
+#include <sluice/base64.hpp>
+#include <sluice/utf8.hpp>
+#include <sluice/values/bytes.hpp>
+#include <sluice/values/widening.hpp>
+
+#include "connectors/lib/readers/csv_table.hpp"
+
+namespace sluice::readers {
+namespace {
+
+using blocks::CellKind;
+
+bool is_text_kind(TypeKind kind) {
+  return kind == TypeKind::kString || kind == TypeKind::kOther || kind == TypeKind::kUnknown;
+}
+
+blocks::Cell planned_number(const PlanColumn& column, std::string_view text, std::string& scratch) {
+  const char separator = column.spelling.decimal_separator;
+  const bool is_integer = values::is_integer_kind(column.type.kind);
+  if (const auto plain = read_plain_number(text); plain && (plain->scale == 0 || (separator != ',' && !is_integer)))
+    return {CellKind::kBare, text};
+  // MySQL's booleans are integers.
+  if (column.spelling.found == TypeKind::kBool) return {CellKind::kBare, trim_cell(text).size() == 4 ? "1" : "0"};
+  const std::optional<SpeltNumber> number = read_spelt_number(trim_cell(text), separator == ',' ? ',' : '.');
+  if (!number && separator == ',' && text.find('.') != std::string_view::npos)
+    throw BadRow(fmt::format("column {:?} has decimal commas, but also {:.60}", column.source, text));
+  if (!number || (number->is_grouped && separator == '\0')) return {CellKind::kQuoted, text};
+  scratch.clear();
+  number->append(column.type.kind == TypeKind::kFloat || column.type.kind == TypeKind::kDouble, scratch);
+  // pandas writes the integers of a column with nulls as 1.0.
+  if (const std::size_t last = scratch.find_last_not_of('0'); is_integer && last != std::string::npos && scratch[last] == '.')
+    scratch.resize(last);
+  return {CellKind::kBare, scratch};
+}
+
+blocks::Cell planned_boolean(std::string_view text) {
+  if (is_boolean_word(text)) return {CellKind::kBare, text.size() == 4 ? "true" : "false"};
+  const std::string word = folded_name(std::string(trim_cell(text)));
+  for (const std::string_view yes : {"t", "1", "true", "y", "yes", "on"}) {
+    if (word == yes) return {CellKind::kBare, "true"};
+  }
+  for (const std::string_view no : {"f", "0", "false", "n", "no", "off"}) {
+    if (word == no) return {CellKind::kBare, "false"};
+  }
+  return {CellKind::kQuoted, text};
+}
+
+blocks::Cell planned_time(const PlanColumn& column, std::string_view text, std::string& scratch) {
+  if (column.spelling.is_iso || kind_of_time(text) != TypeKind::kString) return {CellKind::kQuoted, text};
+  const std::string_view trimmed = trim_cell(text);
+  std::optional<SpeltTime> time = read_spelt_time(trimmed);
+  // Even before a clock that only the destination can read, the destination must not choose the order of the date.
+  const std::string_view rest = time ? "" : trimmed.substr(std::min(trimmed.find_first_of(" T"), trimmed.size()));
+  if (!rest.empty()) time = read_spelt_time(trimmed.substr(0, trimmed.size() - rest.size()));
+  if (!time) return {CellKind::kQuoted, text};
+  const unsigned order = time->orders & (time->is_evident ? kAnyOrder : column.spelling.date_orders);
+  if (!std::has_single_bit(order)) {
+    throw BadRow(
+        fmt::format("the date {:.60} in column {:?} {} csv.date_order", text, column.source, order == 0 ? "does not fit" : "needs"));
+  }
+  scratch.clear();
+  time->append(order, scratch);
+  return {CellKind::kQuoted, scratch.append(rest)};
+}
+
+blocks::Cell planned_bytes(std::string_view text, std::string& scratch) {
+  scratch.clear();
+  const bool is_hex = text.starts_with("\\x") && values::decode_hex(text.substr(2), scratch);
+  scratch = base64_encode(is_hex ? scratch : text);
+  return {CellKind::kQuoted, scratch};
+}
+
+}  // namespace
+
+JsonValue parse_json_row(JsonDocument& document, std::string_view text) {
+  try {
+    const JsonValue row = document.parse(text);
+    if (row.kind() != JsonKind::kObject) throw BadRow("the row is not a JSON object");
+    return row;
+  } catch (const RecordError& error) {
+    throw BadRow(is_utf8(text) ? error.what() : "the row is not valid UTF-8");
+  }
+}
+
+void append_json_cell(const blocks::Cell& cell, std::string& out) {
+  if (cell.kind == CellKind::kQuoted) return append_json_string(cell.text, out);
+  out += cell.kind == CellKind::kNull ? "null" : cell.text;
+}
+
+blocks::Cell PlannedValues::convert(const PlanColumn& column, std::string_view text, std::string& scratch) {
+  using enum TypeKind;
+  const TypeKind kind = column.type.kind;
+  if (is_text_kind(kind)) return {CellKind::kQuoted, text};
+  if (kind == kBinary) return planned_bytes(text, scratch);
+  if (text.empty()) return {};
+  if (values::is_number_kind(kind)) return planned_number(column, text, scratch);
+  if (kind == kBool) return planned_boolean(text);
+  if (kind == kDate || kind == kTimestamp || kind == kTimestampTz) return planned_time(column, text, scratch);
+  if (kind == kUuid || kind == kTime) return {CellKind::kQuoted, text};
+  return convert_nested(column, text, scratch);
+}
+
+blocks::Cell PlannedValues::convert_nested(const PlanColumn& column, std::string_view text, std::string& scratch) {
+  // PostgreSQL writes an array as {1,2} or [0:1]={1,2}.
+  if (column.type.kind == TypeKind::kList && !trim_cell(text).ends_with(']')) return {CellKind::kQuoted, text};
+  try {
+    const JsonValue value = cell_.parse(text);
+    if (value.is_null()) return {};
+    if (value.kind() == JsonKind::kString) return {CellKind::kQuoted, scratch.assign(value.text())};
+    scratch.clear();
+    value.append_json(scratch);
+  } catch (const RecordError& error) {
+    throw BadRow(fmt::format("column {:?} needs JSON: {}", column.source, error.what()));
+  }
+  return {CellKind::kBare, scratch};
+}
+
+void PlannedValues::append_member(const PlanColumn& column, JsonValue value) {
+  const TypeKind kind = column.type.kind;
+  if (kind == column.spelling.found || value.is_null()) return value.append_json(json_);
+  if (value.kind() == JsonKind::kString) {
+    // In a file with types, only a column of strings can hold the text of a JSON document.
+    const bool has_types = layout_.format == FileFormat::kParquet || layout_.format == FileFormat::kAvro;
+    const bool is_json = kind == TypeKind::kJson && !(has_types && column.spelling.found == TypeKind::kString);
+    if (is_json || (kind == TypeKind::kBinary && column.spelling.is_base64)) return value.append_json(json_);
+    return append_json_cell(convert(column, value.text(), scratch_), json_);
+  }
+  if (is_text_kind(kind)) {
+    scratch_.clear();
+    value.append_json(scratch_);
+    return append_json_string(scratch_, json_);
+  }
+  if (value.text().empty() || (kind != TypeKind::kBool && !values::is_integer_kind(kind))) return value.append_json(json_);
+  // A JSON number has a decimal point, whatever the column's strings have.
+  append_json_cell(convert({.type = {.kind = kind}, .spelling = {.found = column.spelling.found}}, value.text(), scratch_), json_);
+}
+
+std::string_view PlannedValues::convert_object(std::string_view text) {
+  if (!plan_.changes_columns() && !layout_.has_bad_rows) return text;
+  json_ = '{';
+  for (const JsonValue member : parse_json_row(row_, text)) {
+    const PlanColumn* const column = plan_.column(member.key());
+    if (column != nullptr && !column->name) continue;
+    if (json_.size() > 1) json_ += ',';
+    append_json_string(column != nullptr ? *column->name : member.key(), json_);
+    json_ += ':';
+    column != nullptr ? append_member(*column, member) : member.append_json(json_);
+  }
+  return json_ += '}';
+}
+
+Record PlannedValues::bad_record(std::string_view text, std::string_view place, std::string_view cause) {
+  if (!plan_.keeps_bad_rows()) {
+    using enum ReadError::Cause;
+    const FileFormat format = layout_.format;
+    throw ReadError(format == FileFormat::kCsv       ? kCsv
+                    : format == FileFormat::kAvro    ? kAvro
+                    : format == FileFormat::kParquet ? kParquet
+                                                     : kJson,
+                    fmt::format("{}: {}", place, cause));
+  }
+  problem_ = fmt::format("{} {}: {}", name_, place, cause);
+  return {.text = text, .bad_row = problem_};
+}
+
+Record PlannedValues::convert_record(const Record& record) {
+  Record converted = record;
+  try {
+    converted.text = convert_object(record.text);
+    converted.table_schema = plan_.description();
+  } catch (const BadRow& error) {
+    const char* const unit = layout_.format == FileFormat::kParquet ? "row" : "before byte";
+    converted = bad_record(record.text, fmt::format("{} {}", unit, record.end_offset), error.what());
+    converted.end_offset = record.end_offset;
+  }
+  return converted;
+}
+
+}  // namespace sluice::readers

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+// Gives values the names and types of a plan.
+#pragma once
+
+#include <stdexcept>
+#include <string>
+
+#include <sluice/json_document.hpp>
+
+#include "connectors/lib/readers/plan/plan.hpp"
+
+namespace sluice::readers {
+
+// One row cannot be loaded. what() is the cause.
+struct BadRow : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
+
+// Throws BadRow.
+[[nodiscard]] JsonValue parse_json_row(JsonDocument& document, std::string_view text);
+void append_json_cell(const blocks::Cell& cell, std::string& out);
+
+// The functions throw BadRow. Not thread-safe.
+class PlannedValues {
+ public:
+  // `name` is the path or key of the input.
+  PlannedValues(const Plan& plan, std::string_view name) : plan_(plan), layout_(plan.file(name).layout), name_(name) {}
+
+  // The result points into `text` or `scratch`. A value of unknown spelling stays text, which the destination validates.
+  [[nodiscard]] blocks::Cell convert(const PlanColumn& column, std::string_view text, std::string& scratch);
+  // Converts a JSON object. The result is valid as long as `text`, and until the next call.
+  [[nodiscard]] std::string_view convert_object(std::string_view text);
+  // The record of a bad row at `place`, such as "line 3". Throws ReadError unless the plan keeps bad rows.
+  [[nodiscard]] Record bad_record(std::string_view text, std::string_view place, std::string_view cause);
+  // Converts a record of a JSON array, an Avro file or a Parquet file. Throws as bad_record does.
+  [[nodiscard]] Record convert_record(const Record& record);
+
+  [[nodiscard]] const Plan& plan() const { return plan_; }
+  [[nodiscard]] const FileLayout& layout() const { return layout_; }
+
+ private:
+  [[nodiscard]] blocks::Cell convert_nested(const PlanColumn& column, std::string_view text, std::string& scratch);
+  void append_member(const PlanColumn& column, JsonValue value);
+
+  const Plan& plan_;
+  const FileLayout& layout_;
+  std::string name_;
+  JsonDocument row_;
+  JsonDocument cell_;
+  std::string json_;
+  std::string scratch_;
+  std::string problem_;
+};
+
+// Passes records on, converted if there are `values`.
+class PlannedConsumer final : public Consumer {
+ public:
+  PlannedConsumer(PlannedValues* values, Consumer& next) : values_(values), next_(next) {}
+
+  bool consume(const Record& record) override { return next_.consume(values_ != nullptr ? values_->convert_record(record) : record); }
+
+ private:
+  PlannedValues* values_;
+  Consumer& next_;
+};
+
+}  // namespace sluice::readers

@@ -1,0 +1,161 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/plan/row_splitter.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "connectors/lib/readers/csv_rows.hpp"
+
+namespace sluice::readers {
+namespace {
+
+CsvDialect dialect_of_layout(const CsvLayout& layout, const CsvOptions& options) {
+  CsvDialect dialect{.delimiter = layout.delimiter,
+                     .trim_spaces = layout.is_padded,
+                     .quoting = options.quoting != Quoting::kNone && layout.style != QuoteStyle::kUnquoted,
+                     .escape = options.escape.empty() ? '\0' : options.escape.front(),
+                     .null_values = options.null_values};
+  if (layout.style == QuoteStyle::kEscapedQuotes || layout.style == QuoteStyle::kEscapes) dialect.escape = '\\';
+  if (options.infer_types) dialect.null_values.emplace_back();
+  return dialect;
+}
+
+void swap_quote_characters(std::string& text) {
+  for (char& c : text) c = c == '"' ? '\'' : c == '\'' ? '"' : c;
+}
+
+bool is_in_quotes(const CsvCell& cell) {
+  return cell.text.size() > 1 && cell.text.starts_with('"') && cell.text.ends_with('"');
+}
+
+}  // namespace
+
+RowSplitter::RowSplitter(const CsvLayout& layout, const CsvOptions& options)
+    : layout_(layout), options_(options), scanner_(dialect_of_layout(layout, options)), parser_(dialect_of_layout(layout, options)) {}
+
+RowSplitter::Row RowSplitter::add(std::string_view line, bool crlf, bool is_valid) {
+  is_valid_ = is_valid && (is_valid_ || !is_open_);
+  is_irregular_ = false;
+  if (is_open_) {
+    text_ = joined_.append("\n").append(line);
+    return parse(line, crlf);
+  }
+  text_ = line;
+  if (layout_.style != QuoteStyle::kApostrophes && scanner_.split(line, cells_)) return check();
+  text_ = joined_.assign(line);
+  return parse(line, crlf);
+}
+
+// Rewrites the two styles that the parser lacks.
+std::string_view RowSplitter::for_parser(std::string_view line) {
+  if (layout_.style == QuoteStyle::kApostrophes) {
+    swap_quote_characters(rewritten_.assign(line));
+    return rewritten_;
+  }
+  if (layout_.style != QuoteStyle::kEscapedQuotes) return line;
+  rewritten_.clear();
+  for (std::size_t at = 0; at < line.size(); ++at) {
+    rewritten_ += line[at];
+    if (line[at] != '\\') continue;
+    const std::string_view rest = line.substr(at + 1);
+    const bool is_null =
+        (at == 0 || line[at - 1] == layout_.delimiter) && rest.substr(0, 2).substr(0, rest.substr(0, 2).find(layout_.delimiter)) == "N";
+    if (is_null || rest.starts_with('"') || rest.starts_with('\\')) ++at;
+    rewritten_ += line[at];
+  }
+  return rewritten_;
+}
+
+bool RowSplitter::is_kept_as_written(std::string_view cell) const {
+  if (!cell.starts_with('"') || cell.find_first_not_of('"') == std::string_view::npos || std::ranges::count(cell, '"') < 2) return false;
+  if (cell.find(layout_.delimiter) != std::string_view::npos) return false;
+  for (std::size_t at = text_.find(cell); at != std::string_view::npos; at = text_.find(cell, at + 1)) {
+    const std::size_t end = at + cell.size();
+    const bool starts_cell = at == 0 || text_[at - 1] == layout_.delimiter || (layout_.is_padded && text_[at - 1] == ' ');
+    if (starts_cell && (end == text_.size() || text_[end] == layout_.delimiter)) return true;
+  }
+  return false;
+}
+
+RowSplitter::Row RowSplitter::parse(std::string_view line, bool crlf) {
+  const CsvParser::Row row = parser_.parse(for_parser(line));
+  is_open_ = row == CsvParser::Row::kOpenQuote;
+  if (is_open_ && crlf && layout_.keeps_crlf) parser_.keep_return();
+  if (is_open_) return Row::kOpen;
+  if (row == CsvParser::Row::kMalformed) return reject(parser_.has_too_many_fields() ? Fault::kTooWide : Fault::kQuote);
+  const bool is_swapped = layout_.style == QuoteStyle::kApostrophes;
+  if (is_swapped) {
+    swapped_ = parser_.fields();
+    std::ranges::for_each(swapped_, swap_quote_characters);
+  }
+  cells_.clear();
+  for (const std::string& field : is_swapped ? swapped_ : parser_.fields())
+    cells_.push_back({.text = field, .is_null = parser_.is_null(cells_.size())});
+  if (options_.quoting != Quoting::kAuto || is_swapped || layout_.style == QuoteStyle::kUnquoted) return check();
+  if (looks_like_several_rows(text_, layout_.delimiter, layout_.cells_min)) return reject(Fault::kSeveralRows);
+  for (const CsvCell& cell : cells_) {
+    if (!is_kept_as_written(cell.text)) continue;
+    is_irregular_ = true;
+    // The outer quotes of such a cell are probably not part of its value.
+    if (is_in_quotes(cell) && (std::ranges::count(cell.text, '"') % 2 != 0 || cell.text.find("\\\"") != std::string_view::npos))
+      return reject(Fault::kOddQuote);
+  }
+  return check();
+}
+
+RowSplitter::Row RowSplitter::check() {
+  const std::size_t width = layout_.names.size();
+  if (width == 0) return Row::kCells;
+  if (!is_valid_) return reject(Fault::kEncoding);
+  if (layout_.style == QuoteStyle::kUnquoted && std::ranges::any_of(cells_, is_in_quotes)) return reject(Fault::kQuote);
+  // Databases write the null of a single column as an empty line.
+  if (cells_.empty() && layout_.usual_cells == 1 && options_.infer_types) cells_.push_back({.is_null = true});
+  const std::size_t count = cells_.size();
+  const bool has_nulls = options_.infer_types || !options_.null_values.empty() || options_.quoting == Quoting::kNone;
+  if ((count != layout_.cells_min || !has_nulls) && !has_filled(cells_)) return Row::kEmpty;
+  if (std::ranges::equal(cells_, layout_.header, {}, &CsvCell::text)) return Row::kHeader;
+  if (count == layout_.cells_min && count == width) return Row::kCells;
+  if (count < layout_.cells_min || (count > width && has_filled(cells().subspan(width)))) return reject(Fault::kWidth);
+  if (layout_.is_strict && count > layout_.usual_cells) return reject(Fault::kShifted);
+  if (count < width) cells_.resize(width, {.is_null = true});
+  return Row::kCells;
+}
+
+RowSplitter::Row RowSplitter::abandon() {
+  is_open_ = false;
+  parser_ = CsvParser(dialect_of_layout(layout_, options_));
+  return reject(Fault::kOpenQuote);
+}
+
+RowSplitter::Row RowSplitter::reject(Fault fault) {
+  fault_ = fault;
+  return Row::kBad;
+}
+
+std::string RowSplitter::problem() const {
+  const char* const plural = cells_.size() == 1 ? "" : "s";
+  switch (fault_) {
+    case Fault::kWidth:
+      if (layout_.top_lines == 0) return fmt::format("the row has {} field{} instead of {}", cells_.size(), plural, layout_.cells_min);
+      return fmt::format("the row has {} field{}, but the header in line {} has {}", cells_.size(), plural, layout_.top_lines,
+                         layout_.cells_min);
+    case Fault::kShifted:
+      return fmt::format("the row has {} fields, but the other rows have {}", cells_.size(), layout_.usual_cells);
+    case Fault::kQuote:
+      return "the row has a misplaced quote";
+    case Fault::kOddQuote:
+      return "a quoted cell contains a quote that is not doubled";
+    case Fault::kOpenQuote:
+      return "the row has a quote that is never closed";
+    case Fault::kSeveralRows:
+      return "the row has a quoted cell whose lines each look like a row";
+    case Fault::kEncoding:
+      return "the row is not valid UTF-8";
+    case Fault::kTooWide:
+      break;
+  }
+  return "the row has more fields than the limit of 16384";
+}
+
+}  // namespace sluice::readers

@@ -1,0 +1,293 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/survey/column_survey.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <bit>
+
+#include <sluice/base64.hpp>
+#include <sluice/values/widening.hpp>
+
+#include "connectors/lib/readers/survey/problem.hpp"
+
+namespace sluice::readers {
+namespace {
+
+constexpr int kDecimalDigitsMax = 38;
+constexpr int kDecimalScaleMax = 30;
+constexpr int kInt64DigitsMax = 18;
+// NumPy prints a double with 19 digits.
+constexpr int kDoubleDigitsMax = 19;
+constexpr int kDoubleExponentMax = 308;
+constexpr std::size_t kExampleBytesMax = 80;
+
+struct OrderName {
+  unsigned order;
+  const char* setting;
+  const char* text;
+};
+constexpr std::array<OrderName, 3> kOrderNames{{{kDayFirst, "dmy", "dates are day/month/year"},
+                                                {kMonthFirst, "mdy", "dates are month/day/year"},
+                                                {kYearFirst, "ymd", "dates are year/month/day"}}};
+
+bool fits_double(const SpeltNumber& number) {
+  const bool is_small = number.whole.empty() || number.whole == "0";
+  const auto zeros = static_cast<int>(is_small ? std::min(number.fraction.find_first_not_of('0'), number.fraction.size()) : 0);
+  const int whole = is_small ? -zeros : number.whole_digits;
+  // A long integer is exact, and not the print of a double.
+  const int limit = number.has_exponent ? kDoubleDigitsMax : number.fraction.empty() ? 15 : 17;
+  return whole + static_cast<int>(number.fraction.size()) <= limit && std::abs(whole + number.exponent) <= kDoubleExponentMax;
+}
+
+}  // namespace
+
+void ColumnSurvey::note_first(Form form, std::string_view text, const Place& place) {
+  forms_ |= 1U << form;
+  std::size_t size = std::min(text.size(), kExampleBytesMax);
+  while (size > 0 && size < text.size() && (text[size] & 0xC0) == 0x80) --size;
+  examples_.push_back({form, std::string(text.substr(0, size)), place});
+}
+
+const ColumnSurvey::Example& ColumnSurvey::example(Form form) const {
+  return *std::ranges::find(examples_, form, &Example::form);
+}
+
+inline void ColumnSurvey::add_plain_number(const PlainNumber& number, std::string_view text, const Place& place) {
+  const auto whole = static_cast<int>(number.whole_digits);
+  const auto scale = static_cast<int>(number.scale);
+  note(kNumber, text, place);
+  auto& [point, comma] = digits_;
+  point = {std::max(point.whole, whole), std::max(point.scale, scale), point.is_int64 && number.is_int64};
+  if (scale == 0) {
+    comma = {std::max(comma.whole, whole), comma.scale, comma.is_int64 && number.is_int64};
+    note(whole > 3 ? kLongInteger : kShortInteger, text, place);
+  } else if (scale == 3 && whole <= 3 && text[text.size() - 4 - number.whole_digits] != '0') {
+    comma.whole = std::max(comma.whole, whole + scale);
+    note(kEitherPoint, text, place);
+    if (text.ends_with('0')) note(kRoundEither, text, place);
+  } else {
+    note(kPoint, text, place);
+  }
+  if (text.front() == '-') note(kSigned, text, place);
+  if (whole + scale > (scale == 0 ? 15 : 17) && !has(kInexact) && !fits_double(*read_spelt_number(text, '.'))) note(kInexact, text, place);
+}
+
+bool ColumnSurvey::add_spelt_number(std::string_view text, const Place& place) {
+  const std::array readings{read_spelt_number(text, '.'), read_spelt_number(text, ',')};
+  if (!readings[0] && !readings[1]) return false;
+  note(kNumber, text, place);
+  for (std::size_t i = 0; i < readings.size(); ++i) {
+    if (!readings[i]) continue;
+    const SpeltNumber& reading = *readings[i];
+    Digits& digits = digits_[i];
+    digits.whole = std::max(digits.whole, reading.whole_digits + reading.exponent);
+    digits.scale = std::max(digits.scale, static_cast<int>(reading.fraction.size()) - reading.exponent);
+    digits.is_int64 = digits.is_int64 && reading.fraction.empty() && !reading.has_exponent && reading.whole_digits <= kInt64DigitsMax;
+  }
+  const SpeltNumber& number = *readings[readings[0] ? 0 : 1];
+  if (!readings[0] || !readings[1]) {
+    note(readings[0] ? kPoint : kComma, text, place);
+  } else if (readings[0]->is_grouped != readings[1]->is_grouped) {
+    note(number.is_grouped ? kEitherComma : kEitherPoint, text, place);
+  }
+  if (number.is_grouped) note(kGrouped, text, place);
+  if (number.may_be_code) note(kCode, text, place);
+  if (number.has_exponent && (!number.may_be_code || has_json_value_)) note(kExponent, text, place);
+  if (!fits_double(number)) note(kInexact, text, place);
+  return true;
+}
+
+bool ColumnSurvey::add_spelt_time(std::string_view text, const Place& place) {
+  const std::optional<SpeltTime> time = read_spelt_time(text);
+  if (!time) return false;
+  // A timestamp column would round more than microseconds.
+  note(time->fraction.size() > 7 ? kText : !time->has_clock ? kDate : time->offset.empty() ? kTimestamp : kZoned, text, place);
+  note(kRespelt, text, place);
+  if (time->has_short_year) note(kShortYear, text, place);
+  if (time->is_evident) return true;
+  note(kOrdered, text, place);
+  if (!time->is_dotted) note(kUndotted, text, place);
+  orders_ &= time->orders;
+  if (orders_ == 0) note(kOtherOrder, text, place);
+  return true;
+}
+
+void ColumnSurvey::add_text(std::string_view text, const Place& place) {
+  if (const std::optional<PlainNumber> number = read_plain_number(text)) {
+    add_plain_number(*number, text, place);
+  } else if (const TypeKind kind = kind_of_time(text); kind != TypeKind::kString) {
+    return note(kind == TypeKind::kDate ? kDate : kind == TypeKind::kTimestamp ? kTimestamp : kZoned, text, place);
+  } else if (is_boolean_word(text)) {
+    return note(kBoolean, text, place);
+  } else if (has(kText) && std::ranges::none_of(text.substr(0, 12), [](char c) { return c == '.' || c == ',' || c == '/'; }) &&
+             text.substr(0, 3).find('-') == std::string_view::npos) {
+    return;  // an identifier, which shows neither a decimal separator nor a date order
+  } else if (const std::string_view trimmed = trim_cell(text); !add_spelt_number(trimmed, place)) {
+    if (!add_spelt_time(trimmed, place)) note(is_boolean_word(trimmed) ? kBoolean : kText, text, place);
+    return;
+  }
+  for (const Digits& digits : digits_) {
+    if (digits.whole + digits.scale > kDecimalDigitsMax || digits.scale > kDecimalScaleMax) note(kHuge, text, place);
+  }
+}
+
+void ColumnSurvey::add(JsonValue value, const Place& place) {
+  const JsonKind kind = value.kind();
+  if (kind == JsonKind::kNull) return;
+  const std::string_view text = value.text();
+  if (kind != JsonKind::kString) {
+    has_json_value_ = true;
+    return text.empty() ? note(kNested, kind == JsonKind::kArray ? "[...]" : "{...}", place) : add_text(text, place);
+  }
+  has_json_string_ = true;
+  is_base64_ = is_base64_ && base64_decode(text).has_value();
+  // The writer chose a string, so only a time, for which JSON has no type, becomes something else.
+  if (!has(kText) && kind_of_time(text) == TypeKind::kString) note(kText, text, place);
+  if (!text.empty()) add(CsvCell{.text = text}, place);
+}
+
+void ColumnSurvey::add(const Type& type) {
+  described_ = described_ ? values::common_type(*described_, type).value_or(Type{.kind = TypeKind::kString}) : type;
+}
+
+void ColumnSurvey::contribute(Conventions& conventions) const {
+  if (has(kOrdered) && std::has_single_bit(orders_) && !has(kText)) conventions.date_orders &= orders_;
+  if (has(kText) || has_json_value_ || has(kPoint) == has(kComma)) return;
+  // In a file with commas, 1,2 is often a list.
+  if (has(kPoint) || conventions.has_semicolons || has(kGrouped) || digits_[1].scale > 1)
+    (has(kPoint) ? conventions.has_decimal_point : conventions.has_decimal_comma) = true;
+}
+
+std::optional<ColumnSurvey::Form> ColumnSurvey::choose_separator(const Conventions& conventions, const CsvOptions& options,
+                                                                 Verdict& verdict) const {
+  char& separator = verdict.spelling.decimal_separator;
+  separator = '.';
+  if (!has(kNumber) || (has_json_value_ && !has_json_string_)) return std::nullopt;
+  if (options.decimal_separator != DecimalSeparator::kAuto) {
+    if (options.decimal_separator == DecimalSeparator::kComma) separator = ',';
+    const Form other = separator == '.' ? kComma : kPoint;
+    return has(other) ? std::optional(other) : std::nullopt;
+  }
+  if (has(kPoint) != has(kComma)) {
+    separator = has(kPoint) ? '.' : ',';
+    return std::nullopt;
+  }
+  const Form doubt = has(kComma) ? kComma : has(kEitherComma) ? kEitherComma : kEitherPoint;
+  if (!has(doubt)) return std::nullopt;
+  // A program that writes 500 without a fraction would not write 100 as 100.000.
+  const bool may_group = has(kRoundEither) && has(kShortInteger) && !has(kLongInteger);
+  if (doubt != kComma && !conventions.has_decimal_comma && !may_group) {
+    if (conventions.has_decimal_point) return std::nullopt;
+    if (doubt == kEitherPoint && (!conventions.has_semicolons || has(kLongInteger))) {
+      verdict.guess = fmt::format("{} has a decimal point; if it groups thousands, set csv.decimal_separator=comma", example(doubt).text);
+      return std::nullopt;
+    }
+  }
+  if (doubt != kComma && conventions.has_decimal_comma && !conventions.has_decimal_point && conventions.has_semicolons) {
+    separator = ',';
+    return std::nullopt;
+  }
+  separator = '\0';
+  const Example& cell = example(doubt);
+  verdict.tie = Problem(cell.place.line, fmt::format("the decimal separator of {} is uncertain", cell.text),
+                        {{"numbers are written like 1,234.5", {"csv.decimal_separator=point"}},
+                         {"numbers are written like 1.234,5", {"csv.decimal_separator=comma"}}})
+                    .to_json(*cell.place.file);
+  return doubt;
+}
+
+std::optional<ColumnSurvey::Form> ColumnSurvey::choose_order(const Conventions& conventions, const CsvOptions& options,
+                                                             Verdict& verdict) const {
+  unsigned& orders = verdict.spelling.date_orders;
+  if (options.date_order != DateOrder::kAuto) {
+    orders = kOrderNames[static_cast<std::size_t>(options.date_order) - 1].order;
+    return (orders & orders_) != 0 ? std::nullopt : std::optional(has(kOtherOrder) ? kOtherOrder : kOrdered);
+  }
+  const std::optional<Form> century = has(kShortYear) ? std::optional(kShortYear) : std::nullopt;
+  if (!has(kOrdered)) return century;
+  orders = orders_;
+  if ((orders & conventions.date_orders) != 0) orders &= conventions.date_orders;
+  // No country writes the month first with dots.
+  if (!has(kUndotted) && orders == (kDayFirst | kMonthFirst)) orders = kDayFirst;
+  std::vector<Choice> choices;
+  for (const OrderName& name : kOrderNames) {
+    if (orders == name.order) verdict.guess = name.text;
+    if (((orders == 0 ? kDayFirst | kMonthFirst : orders) & name.order) != 0)
+      choices.push_back({name.text, {fmt::format("csv.date_order={}", name.setting)}});
+  }
+  if (std::has_single_bit(orders)) return century;
+  const Example& cell = example(orders == 0 ? kOtherOrder : kOrdered);
+  const char* const cause = orders == 0 ? "has another order than the dates before it" : "can be read in more than one order";
+  verdict.tie = Problem(cell.place.line, fmt::format("the date {} {}", cell.text, cause), choices).to_json(*cell.place.file);
+  return cell.form;
+}
+
+std::optional<ColumnSurvey::Form> ColumnSurvey::choose_number(const Conventions& conventions, const CsvOptions& options,
+                                                              Verdict& verdict) const {
+  const bool has_comma = verdict.spelling.decimal_separator == ',';
+  const Digits& digits = digits_[has_comma ? 1 : 0];
+  if (has(kCode) && digits.scale == 0 && !has(kExponent) && !has(kSigned)) return kCode;
+  if (options.decimal_separator == DecimalSeparator::kAuto) {
+    // 1,2 may be a list, and 192.168.100.200 or 612 345 678 an identifier.
+    if (has(kComma) && !conventions.has_semicolons && !has(kGrouped)) return kComma;
+    if (has(kGrouped) && digits.scale == 0 && !has(has_comma ? kEitherPoint : kEitherComma)) return kGrouped;
+  }
+  if (has(kHuge) && (has(kInexact) || !has(kExponent))) return kHuge;
+  verdict.type = {.kind = has(kHuge) ? TypeKind::kDouble : TypeKind::kInt64};
+  if (!has(kHuge) && !digits.is_int64) verdict.type = {.kind = TypeKind::kDecimal, .precision = kDecimalDigitsMax, .scale = digits.scale};
+  return std::nullopt;
+}
+
+ColumnSurvey::Verdict ColumnSurvey::conclude_values(const Conventions& conventions, const CsvOptions& options) const {
+  Verdict verdict;
+  const std::optional<Form> not_number = choose_separator(conventions, options, verdict);
+  if (options.decimal_separator == DecimalSeparator::kAuto && !not_number && (verdict.spelling.decimal_separator == ',' || has(kGrouped)))
+    verdict.guess = verdict.spelling.decimal_separator == ',' ? "numbers are written like 1.234,5" : "numbers are written like 1,234.5";
+  const std::optional<Form> not_time = choose_order(conventions, options, verdict);
+  std::vector<Form> kinds;
+  for (const Example& each : examples_) {
+    // Only text can tell a null from an empty string.
+    if (each.form < kEmpty || (each.form == kEmpty && has_null_)) kinds.push_back(each.form);
+  }
+  const bool is_json = has_json_value_ || has_json_string_;
+  verdict.spelling.is_base64 = has_json_string_ && is_base64_;
+  verdict.spelling.is_iso = !kinds.empty() && !has(kText) && !has(kRespelt);
+  if (has(kNested)) return {.type = {.kind = TypeKind::kJson}, .spelling = {.is_free_form = true}};
+  const bool has_typed = std::ranges::any_of(kinds, [](Form form) { return form != kText && form != kEmpty; });
+  if (!has_typed || (!is_json && !options.infer_types)) return verdict;
+  std::optional<Form> obstacle = kinds.front() == kNumber ? not_number : not_time;
+  if (kinds.size() > 1) obstacle = has(kText) ? kText : kinds.front() == kEmpty ? kEmpty : kinds[1];
+  if (!obstacle && kinds.front() == kNumber) obstacle = choose_number(conventions, options, verdict);
+  if (obstacle == kHuge && is_json) {
+    verdict.type = {.kind = TypeKind::kDecimal};
+    verdict.spelling.is_free_form = true;
+  } else if (obstacle) {
+    const Example& cell = example(*obstacle);
+    verdict.spelling.is_free_form = has_json_value_;
+    if (has_json_string_ && !has_json_value_ && kinds.front() == kText) return verdict;
+    verdict.forced_by =
+        fmt::format(R"({{"text":{},"file":{},"line":{}}})", json_quoted(cell.text), json_quoted(*cell.place.file), cell.place.line);
+  } else if (kinds.front() == kTimestamp || kinds.front() == kZoned) {
+    verdict.type = {.kind = has(kZoned) ? TypeKind::kTimestampTz : TypeKind::kTimestamp, .scale = 6};
+  } else if (kinds.front() != kNumber) {
+    verdict.type = {.kind = has(kDate) ? TypeKind::kDate : TypeKind::kBool};
+  }
+  return verdict;
+}
+
+ColumnSurvey::Verdict ColumnSurvey::conclude(const Conventions& conventions, const CsvOptions& options) const {
+  Verdict verdict = conclude_values(conventions, options);
+  verdict.is_typed_by_option =
+      verdict.type.kind != TypeKind::kString && ((has_null_word_ && !options.null_values.empty()) ||
+                                                 conclude_values(conventions, {.infer_types = true}).type.kind == TypeKind::kString);
+  if (described_ && described_->kind != TypeKind::kUnknown) {
+    verdict.type = forms_ == 0 ? *described_ : values::common_type(*described_, verdict.type).value_or(Type{.kind = TypeKind::kString});
+    verdict.spelling.is_iso = false;
+    if (!has(kNumber) && options.decimal_separator == DecimalSeparator::kAuto) verdict.spelling.decimal_separator = '\0';
+  }
+  verdict.spelling.found = verdict.type.kind;
+  return verdict;
+}
+
+}  // namespace sluice::readers

@@ -1,0 +1,329 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/survey/file_survey.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "connectors/lib/readers/csv_table.hpp"
+#include "connectors/lib/readers/detection.hpp"
+#include "connectors/lib/readers/parquet_reader.hpp"
+#include "connectors/lib/readers/plan/planned_values.hpp"
+#include "connectors/lib/readers/survey/csv_layout.hpp"
+
+namespace sluice::readers {
+namespace {
+
+// What one pass over a file assumes. A file is read again only if one of its rows refutes that.
+struct Assumptions {
+  bool guesses_encoding = true;
+  bool doubts_quoting = true;
+  std::optional<QuoteStyle> style = {};
+};
+
+// The first bad row might be valid in one of these styles.
+struct DoubtfulQuoting : std::exception {
+  explicit DoubtfulQuoting(std::vector<QuoteStyle> others) : styles(std::move(others)) {}
+  std::vector<QuoteStyle> styles;
+};
+
+std::vector<QuoteStyle> styles_for_row(const RowSplitter& splitter, const CsvLayout& layout) {
+  const std::string row = fmt::format("{0}{1}{0}", layout.delimiter, splitter.text());
+  const auto contains = [&](char first, char second) { return row.find(std::string{first, second}) != std::string::npos; };
+  std::vector<QuoteStyle> styles;
+  if (splitter.fault() == RowSplitter::Fault::kSeveralRows || splitter.fault() == RowSplitter::Fault::kEncoding) return styles;
+  if (contains('\\', '"')) styles.push_back(QuoteStyle::kEscapedQuotes);
+  if (contains('\\', layout.delimiter)) styles.push_back(QuoteStyle::kEscapes);
+  if (contains(layout.delimiter, '\'') && contains('\'', layout.delimiter)) styles.push_back(QuoteStyle::kApostrophes);
+  if ((layout.delimiter < ' ' || layout.delimiter == '|') && contains(layout.delimiter, '"')) styles.push_back(QuoteStyle::kUnquoted);
+  return styles;
+}
+
+std::vector<Choice> choices_for_row(RowSplitter::Fault fault, const ChosenLayout& chosen) {
+  using enum RowSplitter::Fault;
+  const Choice unquoted{"quotes are ordinary characters in this file", {"csv.quoting=none"}};
+  if (fault == kWidth) return chosen.other_headers;
+  if (fault == kShifted) return {{"the surplus fields are only padding", {delimiter_option(chosen.layout.delimiter)}}};
+  if (fault == kEncoding) return encoding_choices();
+  if (fault == kOddQuote) return {{"such cells should keep all their quotes", {"csv.quoting=double"}}};
+  if (fault == kSeveralRows) return {unquoted, {"the lines are one cell", {"csv.quoting=double"}}};
+  return fault == kTooWide ? std::vector<Choice>() : std::vector{unquoted};
+}
+
+class FilePass final : private Consumer {
+ public:
+  FilePass(const SurveyInput& input, const SurveyRules& rules, const Assumptions& assumed, SurveyedColumns& columns)
+      : input_(input),
+        rules_(rules),
+        options_(rules.options),
+        assumed_(assumed),
+        columns_(columns),
+        extension_(format_extension(input.name)),
+        place_{.file = &input.shown},
+        file_{.layout = {.encoding = options_.lines.encoding}} {}
+
+  SurveyedFile run() && {
+    if (options_.format == FileFormat::kParquet ||
+        (is_named_parquet(options_, input_.name) && input_.read(0, std::min<std::uint64_t>(4, input_.size)) == "PAR1")) {
+      read_parquet();
+    } else {
+      InputBytes bytes(input_);
+      !bytes.is_compressed() && is_parquet(options_, input_.name, bytes.head(), {}) ? read_parquet() : read_stream(bytes);
+    }
+    file_.layout.has_bad_rows = file_.bad_rows > 0;
+    return std::move(file_);
+  }
+
+ private:
+  [[nodiscard]] bool is_named_json() const { return extension_ == ".json" || extension_ == ".jsonl" || extension_ == ".ndjson"; }
+
+  void read_stream(InputBytes& bytes) {
+    const bool is_auto = options_.format == FileFormat::kAuto;
+    const auto detect = [&](std::string_view extension) {
+      return detect_kind({.head = bytes.head(), .encoding = options_.lines.encoding, .complete = true, .extension = extension},
+                         configured_kind(options_));
+    };
+    if (options_.multiline.enabled() || options_.allows_binary ||
+        (options_.lines.encoding == "binary" && options_.format != FileFormat::kCsv)) {
+      file_.is_tabular = false;
+      return;
+    }
+    Kind kind = options_.format == FileFormat::kAvro ? Kind::kAvro : detect(is_auto ? std::string_view(extension_) : "");
+    const bool goes_by_content = is_auto && kind == Kind::kLines && !is_named_json() && extension_ != ".log";
+    if (goes_by_content) kind = detect(".json");
+    if (kind == Kind::kJson || kind == Kind::kAvro) return read_records(bytes, kind);
+    InputLines lines(bytes, options_.lines, assumed_.guesses_encoding, kind != Kind::kCsv && options_.long_line == LongLine::kSkip);
+    const std::string head = kind == Kind::kLines ? decode_text(bytes.head(), options_.lines.encoding) : "";
+    const std::size_t start = head.find_first_not_of(" \t\r\n");
+    if (kind == Kind::kLines &&
+        (start == std::string::npos || head[start] == '{' || (is_named_json() && head.find("\n{") != std::string::npos))) {
+      read_json_lines(lines);
+    } else if (kind == Kind::kCsv || goes_by_content) {
+      read_csv(lines, kind == Kind::kCsv);
+    } else {
+      file_.is_tabular = false;
+    }
+    if (!lines.is_western()) return;
+    file_.layout.encoding = "windows-1252";
+    file_.notes.emplace_back("The text is not UTF-8, and is read as Windows-1252.");
+  }
+
+  void reject(const std::string& cause, std::vector<Choice> choices) {
+    if (!rules_.keeps_bad_rows || assumed_.style) throw Problem(place_.line, cause, std::move(choices), /*of_one_row=*/true);
+    ++file_.bad_rows;
+  }
+
+  void describe(std::string_view description) {
+    const TableSchema table = parse_table_schema(description);
+    file_.table = table.name;
+    for (const TableColumn& column : table.columns) {
+      const std::size_t index = columns_.index_of(column.name);
+      columns_.surveys[index].add(column.type);
+    }
+  }
+
+  void read_parquet() {
+    file_.layout.format = FileFormat::kParquet;
+    const auto read_at = [&](std::uint64_t offset, char* out, std::size_t size) {
+      for (std::size_t done = 0; done < size;) done += input_.read(offset + done, size - done).copy(out + done, size - done);
+    };
+    parquet::FileReader reader(read_at, input_.size, 0, input_.partitions);
+    file_.rows = reader.count_rows();
+    if (reader.load()) describe(reader.table_schema());
+  }
+
+  void read_records(InputBytes& bytes, Kind kind) {
+    Options options = options_;
+    options.format = file_.layout.format = kind == Kind::kJson ? FileFormat::kJsonValues : FileFormat::kAvro;
+    Reader reader(options, input_.name);
+    try {
+      for (std::string_view chunk = bytes.next(); !chunk.empty(); chunk = bytes.next()) {
+        reader.feed(chunk);
+        if (reader.drain(*this) != Step::kMore) return;
+      }
+      (void)reader.flush({.end = true, .groups = true}, *this);
+    } catch (const ReadError& error) {
+      const std::string_view text = error.what();
+      if (const std::size_t advice = text.find("; set `encoding`"); advice != std::string_view::npos)
+        throw Problem(0, std::string(text.substr(0, advice)), encoding_choices());
+      if (extension_ != ".log") throw;
+      file_.is_tabular = false;
+    }
+  }
+
+  bool consume(const Record& record) override {
+    place_.line = file_.rows + 1;
+    if (!record.table_schema.empty()) {
+      if (file_.rows == 0) describe(record.table_schema);
+    } else if (record.text.starts_with('{')) {
+      add_object(parse_json_row(document_, record.text));
+    } else if (file_.rows == 0) {
+      file_.is_tabular = false;
+    } else {
+      place_.line = 0;
+      reject(fmt::format("row {} is not a JSON object", file_.rows + 1), {});
+    }
+    ++file_.rows;
+    return file_.is_tabular;
+  }
+
+  void read_json_lines(InputLines& lines) {
+    while (file_.is_tabular && lines.next()) {
+      if (trim_cell(lines.text).empty()) continue;
+      place_.line = lines.number;
+      ++file_.rows;
+      try {
+        add_object(parse_json_row(document_, lines.text));
+      } catch (const BadRow& error) {
+        // A log may mix JSON with other lines.
+        file_.is_tabular = options_.format != FileFormat::kAuto || rules_.keeps_bad_rows || (extension_ != ".log" && extension_ != ".txt");
+        if (file_.is_tabular) reject(error.what(), lines.is_valid ? std::vector<Choice>() : encoding_choices());
+      }
+    }
+  }
+
+  void add_object(JsonValue row) {
+    // Most rows have their members in the same order.
+    std::size_t index = 0;
+    for (const JsonValue member : row) {
+      if (index >= columns_.names.size() || columns_.names[index] != member.key()) index = columns_.index_of(member.key());
+      columns_.surveys[index++].add(member, place_);
+      if (index <= CsvParser::kFieldsMax) continue;
+      file_.is_tabular = false;
+      return;
+    }
+  }
+
+  void read_csv(InputLines& lines, bool is_certain) {
+    const std::vector<SampleLine>& head = lines.sample(options_.csv.header_line);
+    const LayoutQuestion question{head, lines.has_ended(), options_.csv, extension_, rules_.expected, assumed_.style};
+    const CsvSample sample = choose_dialect(question);
+    const bool is_described = options_.csv.delimiter != "auto" || options_.csv.header_line > 0 || !options_.csv.columns.empty();
+    const bool has_expected_column = !sample.rows.empty() && std::ranges::count(rules_.expected, sample.rows.front().text) > 0;
+    file_.is_tabular = is_certain || is_described || has_expected_column || is_tabular(sample);
+    if (!file_.is_tabular) return;
+    const ChosenLayout chosen = choose_header(question, sample);
+    file_.layout.format = FileFormat::kCsv;
+    CsvLayout& layout = file_.layout.csv = chosen.layout;
+    note_dialect(layout);
+    file_.notes.insert(file_.notes.end(), chosen.notes.begin(), chosen.notes.end());
+    // The columns are added only afterwards, because the last ones may have neither a name nor a value.
+    std::vector<ColumnSurvey> surveys(layout.names.size());
+    const bool ignores_case = options_.csv.columns.empty();
+    for (std::size_t i = 0; i < surveys.size(); ++i) {
+      if (columns_.exact.contains(layout.names[i]) || (ignores_case && columns_.folded.contains(folded_name(layout.names[i]))))
+        surveys[i] = columns_.surveys[columns_.index_of(layout.names[i], ignores_case)];
+    }
+    layout.names.resize(read_csv_rows(lines, chosen, surveys));
+    for (std::size_t i = 0; i < layout.names.size(); ++i) {
+      const std::size_t index = columns_.index_of(layout.names[i], ignores_case);
+      columns_.surveys[index] = std::move(surveys[i]);
+      layout.names[i] = columns_.names[index];
+    }
+  }
+
+  void note_dialect(const CsvLayout& layout) {
+    constexpr std::array kStyles{"", "A backslash escapes the quotes inside cells.", "A backslash escapes the next character.",
+                                 "Cells are quoted with apostrophes.", "Quotes are ordinary characters."};
+    const char usual = extension_ == ".tsv" ? '\t' : extension_ == ".psv" ? '|' : ',';
+    if (options_.csv.delimiter == "auto" && layout.names.size() > 1 && layout.delimiter != usual)
+      file_.notes.push_back(fmt::format("The fields are separated by {}.", delimiter_name(layout.delimiter)));
+    if (options_.csv.delimiter == "auto" && layout.names.size() == 1)
+      file_.notes.emplace_back("No delimiter is found, so there is one column.");
+    if (layout.style != QuoteStyle::kConfigured) file_.notes.emplace_back(kStyles[static_cast<std::size_t>(layout.style)]);
+    if (layout.is_padded) file_.notes.emplace_back("Spaces around unquoted cells are removed.");
+  }
+
+  // Returns the number of columns that have a name or a value.
+  std::size_t read_csv_rows(InputLines& lines, const ChosenLayout& chosen, std::span<ColumnSurvey> surveys) {
+    using enum RowSplitter::Row;
+    const CsvLayout& layout = chosen.layout;
+    RowSplitter splitter(layout, options_.csv);
+    std::size_t width = layout.cells_min;
+    bool has_irregular = false;
+    while (lines.next()) {
+      if (lines.number <= layout.top_lines) continue;
+      if (!splitter.is_open()) place_.line = lines.number;
+      const RowSplitter::Row row = splitter.add(lines.text, lines.crlf, lines.is_valid);
+      if (row == kOpen && splitter.text().size() > options_.lines.max_line_bytes) {
+        splitter.abandon();
+        doubt_quoting(splitter, layout);
+        throw Problem(place_.line, "the row has a quote that is not closed within max_line_bytes",
+                      choices_for_row(splitter.fault(), chosen));
+      }
+      if (row == kBad) reject_row(splitter, chosen);
+      if (row == kHeader) ++file_.repeated_headers;
+      if (row != kCells) continue;
+      ++file_.rows;
+      const std::span<const CsvCell> cells = splitter.cells();
+      for (std::size_t i = 0; i < surveys.size(); ++i) surveys[i].add(cells[i], place_);
+      for (std::size_t i = width; i < surveys.size(); ++i) width = trim_cell(cells[i].text).empty() ? width : i + 1;
+      if (splitter.is_irregular() && !std::exchange(has_irregular, true))
+        file_.notes.push_back(
+            fmt::format("A cell in line {} continues after its closing quote; such cells keep their quotes.", place_.line));
+    }
+    if (splitter.is_open()) {
+      splitter.abandon();
+      reject_row(splitter, chosen);
+    }
+    return width;
+  }
+
+  void doubt_quoting(const RowSplitter& splitter, const CsvLayout& layout) const {
+    if (!assumed_.doubts_quoting || file_.bad_rows > 0 || options_.csv.quoting != Quoting::kAuto || !options_.csv.escape.empty()) return;
+    if (std::vector<QuoteStyle> styles = styles_for_row(splitter, layout); !styles.empty()) throw DoubtfulQuoting(std::move(styles));
+  }
+
+  void reject_row(const RowSplitter& splitter, const ChosenLayout& chosen) {
+    doubt_quoting(splitter, chosen.layout);
+    reject(splitter.problem(), choices_for_row(splitter.fault(), chosen));
+    ++file_.rows;
+  }
+
+  const SurveyInput& input_;
+  const SurveyRules& rules_;
+  const Options& options_;
+  const Assumptions& assumed_;
+  SurveyedColumns& columns_;
+  std::string extension_;
+  Place place_;
+  SurveyedFile file_;
+  JsonDocument document_;
+};
+
+}  // namespace
+
+std::size_t SurveyedColumns::index_of(std::string_view name, bool ignores_case) {
+  if (const auto found = exact.find(name); found != exact.end()) return found->second;
+  const auto [similar, is_new] = folded.emplace(folded_name(std::string(name)), names.size());
+  if (ignores_case && !is_new) return similar->second;
+  exact.emplace(name, names.size());
+  names.emplace_back(name);
+  surveys.emplace_back();
+  return names.size() - 1;
+}
+
+SurveyedFile survey_file(const SurveyInput& input, const SurveyRules& rules, SurveyedColumns& columns) {
+  Assumptions assumed;
+  std::vector<QuoteStyle> untried;
+  while (true) {
+    assumed.style = untried.empty() ? std::nullopt : std::optional(untried.front());
+    try {
+      SurveyedColumns changed = columns;
+      SurveyedFile file = FilePass(input, rules, assumed, changed).run();
+      if (!file.is_tabular && assumed.style) throw Problem(0, "this quoting gives no table");
+      columns = std::move(changed);
+      return file;
+    } catch (const UnclearEncoding&) {
+      assumed.guesses_encoding = false;
+    } catch (const DoubtfulQuoting& doubt) {
+      assumed.doubts_quoting = false;
+      untried = doubt.styles;
+    } catch (const Problem&) {
+      if (untried.empty()) throw;
+      untried.erase(untried.begin());
+    }
+  }
+}
+
+}  // namespace sluice::readers

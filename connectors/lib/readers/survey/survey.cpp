@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/survey/survey.hpp"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+
+#include <sluice/os/file_descriptor.hpp>
+
+#include "connectors/lib/readers/survey/file_survey.hpp"
+#include "connectors/lib/readers/survey/problem.hpp"
+
+namespace sluice::readers {
+namespace {
+
+constexpr std::chrono::milliseconds kProgressInterval{200};
+
+// Progress is only a courtesy, so errors are ignored. A file with other content is never overwritten.
+class ProgressFile {
+ public:
+  ProgressFile(const std::string& path, std::uint64_t total) : total_(total) {
+    if (path.empty()) return;
+    file_ = FileDescriptor(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600));
+    std::string old(64, ' ');
+    const ssize_t size = ::pread(file_.get(), old.data(), old.size(), 0);
+    const bool is_progress = size >= 0 && size < std::ssize(old) && old.find_first_not_of("0123456789 ") == std::string::npos;
+    if (!is_progress || ::ftruncate(file_.get(), 0) != 0) file_ = {};
+  }
+
+  void report(std::uint64_t bytes) {
+    done_ = std::max(done_, bytes);  // so that the text never gets shorter
+    const auto now = std::chrono::steady_clock::now();
+    if (!file_ || (now < due_ && bytes < total_)) return;
+    due_ = now + kProgressInterval;
+    const std::string text = fmt::format("{} {}", done_, total_);
+    if (::pwrite(file_.get(), text.data(), text.size(), 0) < 0) file_ = {};
+  }
+
+ private:
+  FileDescriptor file_;
+  std::uint64_t total_;
+  std::uint64_t done_ = 0;
+  std::chrono::steady_clock::time_point due_;
+};
+
+class TableSurvey {
+ public:
+  explicit TableSurvey(SurveyRules rules) : rules_(std::move(rules)) {}
+
+  // Returns false if the input is not tabular.
+  bool add(const SurveyInput& input) {
+    SurveyedFile file = survey_file(input, rules_, columns_);
+    if (!file.is_tabular) return false;
+    ++files_;
+    rows_ += file.rows;
+    bad_rows_ += file.bad_rows;
+    if (table_.empty()) table_ = file.table;
+    if (!file.layout.csv.header.empty()) rules_.expected = file.layout.csv.names;
+    conventions_.has_semicolons = conventions_.has_semicolons || file.layout.csv.delimiter == ';';
+    for (std::string& text : file.notes) {
+      const auto [note, is_new] = note_indexes_.emplace(text, notes_.size());
+      if (is_new) notes_.push_back({std::move(text), input.shown, 0});
+      ++notes_[note->second].files;
+    }
+    const auto [entry, is_new] = layout_indexes_.emplace(file.layout.to_json(), layouts_.size());
+    if (is_new) layouts_.push_back({std::move(file.layout), 0});
+    layouts_[entry->second].repeated_headers += file.repeated_headers;
+    if (entry->second > 0) other_files_.push_back(fmt::format(R"({{"name":{},"layout":{}}})", json_quoted(input.name), entry->second));
+    return true;
+  }
+
+  [[nodiscard]] std::string result() && {
+    for (const ColumnSurvey& column : columns_.surveys) column.contribute(conventions_);
+    std::vector<std::string> columns;
+    std::vector<bool> is_typed;
+    for (std::size_t i = 0; i < columns_.names.size(); ++i) {
+      const ColumnSurvey::Verdict verdict = columns_.surveys[i].conclude(conventions_, rules_.options.csv);
+      is_typed.push_back(verdict.type.kind != TypeKind::kString);
+      columns.push_back(column_json(columns_.names[i], verdict));
+    }
+    std::vector<std::string> notes(notes_.size());
+    std::ranges::transform(notes_, notes.begin(), [&](const Note& note) {
+      if (note.files == files_) return note.text;
+      return fmt::format("{}{}: {}", note.file, note.files > 1 ? fmt::format(" and {} more", note.files - 1) : "", note.text);
+    });
+    std::vector<std::string> layouts;
+    std::uint64_t skipped = 0;
+    for (auto& [layout, repeated_headers] : layouts_) {
+      // Concatenated files repeat their header. In a table of text only, such a row may be data.
+      const bool skips = !rules_.options.csv.infer_types || std::ranges::any_of(layout.csv.names, [&](const std::string& name) -> bool {
+        return is_typed[columns_.index_of(name)];
+      });
+      (skips ? skipped : rows_) += repeated_headers;
+      if (!skips || repeated_headers == 0) layout.csv.header.clear();
+      layouts.push_back(layout.to_json());
+    }
+    if (skipped > 0) notes.push_back(fmt::format("Rows that repeat the header are skipped ({}).", skipped));
+    const std::string counts = fmt::format(R"("rows":{},"bad_rows":{},"notes":{})", rows_, bad_rows_, json_list(notes));
+    if (columns.empty()) return fmt::format("{{{}}}", counts);
+    return fmt::format(R"({{{},"columns":[{}],"source_table":{},"keeps_bad_rows":{},"layouts":[{}],"files":[{}]}})", counts,
+                       fmt::join(columns, ","), json_quoted(table_), rules_.keeps_bad_rows, fmt::join(layouts, ","),
+                       fmt::join(other_files_, ","));
+  }
+
+ private:
+  struct Note {
+    std::string text;
+    std::string file;  // the first one
+    std::size_t files;
+  };
+  struct SharedLayout {
+    FileLayout layout;
+    std::uint64_t repeated_headers;
+  };
+
+  static std::string column_json(const std::string& name, const ColumnSurvey::Verdict& verdict) {
+    std::string json = fmt::format(R"({{"source":{0},"name":{0},"type":{1},"spelling":{2})", json_quoted(name),
+                                   json_quoted(format_type(verdict.type)), verdict.spelling.to_json());
+    if (verdict.is_typed_by_option) json += ",\"typed_by_option\":true";
+    if (!verdict.guess.empty()) json += ",\"guess\":" + json_quoted(verdict.guess);
+    if (!verdict.forced_by.empty()) json += ",\"forced_by\":" + verdict.forced_by;
+    if (!verdict.tie.empty()) json += ",\"tie\":" + verdict.tie;
+    return json + "}";
+  }
+
+  SurveyRules rules_;
+  SurveyedColumns columns_;
+  Conventions conventions_;
+  std::vector<Note> notes_;
+  std::map<std::string, std::size_t> note_indexes_;
+  std::vector<SharedLayout> layouts_;
+  std::map<std::string, std::size_t> layout_indexes_;
+  std::vector<std::string> other_files_;
+  std::string table_;
+  std::size_t files_ = 0;
+  std::uint64_t rows_ = 0;
+  std::uint64_t bad_rows_ = 0;
+};
+
+}  // namespace
+
+std::string Problem::to_json(const std::string& file) const {
+  std::vector<std::string> cures(choices.size());
+  std::ranges::transform(choices, cures.begin(), [](const Choice& choice) {
+    return fmt::format(R"({{"when":{},"options":{}}})", json_quoted(choice.when), json_list(choice.options));
+  });
+  const std::string cause = line == 0 ? fmt::format("{}: {}", file, text) : fmt::format("{} line {}: {}", file, line, text);
+  return fmt::format(R"({{"text":{},"choices":[{}],"is_bad_row":{}}})", json_quoted(cause), fmt::join(cures, ","), is_bad_row);
+}
+
+std::string survey(std::vector<SurveyInput> inputs, const Options& options, std::string_view arguments, const std::stop_token& stop) {
+  JsonDocument document;
+  const JsonValue given = document.parse(arguments);
+  SurveyRules rules{options, given["bad_rows"].as_bool() == true || options.csv.keep_bad_rows, {}};
+  for (const JsonValue name : given["expected"]) rules.expected.emplace_back(name.text());
+  std::erase_if(inputs, [](const SurveyInput& input) { return input.size == 0; });
+  std::ranges::sort(inputs, {}, &SurveyInput::shown);
+  std::uint64_t total = 0;
+  for (const SurveyInput& input : inputs) total += input.size;
+  ProgressFile progress(std::string(given["progress_file"].text()), total);
+  TableSurvey table(std::move(rules));
+  std::uint64_t done = 0;
+  for (SurveyInput& input : inputs) {
+    input.read = [&, read = std::move(input.read)](std::uint64_t offset, std::uint64_t limit) {
+      if (stop.stop_requested()) throw CancelledError();
+      progress.report(done + offset);
+      return read(offset, limit);
+    };
+    const auto stopped = [&](const Problem& problem) {
+      return fmt::format(R"({{"rows":0,"bad_rows":0,"notes":[],"problem":{}}})", problem.to_json(input.shown));
+    };
+    try {
+      if (!table.add(input)) return fmt::format(R"({{"bad_rows":0,"notes":[],"not_tabular":{}}})", json_quoted(input.shown));
+    } catch (const Problem& problem) {
+      return stopped(problem);
+    } catch (const std::runtime_error& error) {
+      return stopped(Problem(0, error.what()));
+    }
+    done += input.size;
+  }
+  progress.report(total);
+  return std::move(table).result();
+}
+
+}  // namespace sluice::readers

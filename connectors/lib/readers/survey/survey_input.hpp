@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+// The bytes and lines of one input, in bounded memory.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <sluice/line_decoder.hpp>
+
+#include "connectors/lib/parquet/file_reader.hpp"
+#include "connectors/lib/readers/decompressor.hpp"
+#include "connectors/lib/readers/survey/legacy_text.hpp"
+
+namespace sluice::readers {
+
+struct SurveyInput {
+  std::string name = {};   // as a Reader gets it
+  std::string shown = {};  // in messages
+  std::uint64_t size = 0;
+  // Returns at least one and at most `limit` of the stored bytes at `offset`, or throws. They are valid until the next call.
+  std::function<std::string_view(std::uint64_t offset, std::uint64_t limit)> read = {};
+  std::vector<parquet::PartitionColumn> partitions = {};
+  Compression compression = Compression::kAuto;  // the setting
+};
+
+class InputBytes {
+ public:
+  explicit InputBytes(const SurveyInput& input);
+
+  // The start of the decompressed input, which is long enough to detect its format.
+  [[nodiscard]] const std::string& head() const { return head_; }
+  [[nodiscard]] bool is_compressed() const { return decompressor_.has_value(); }
+  // The head, then the other chunks, and then nothing.
+  [[nodiscard]] std::string_view next();
+
+ private:
+  void fill();
+  [[nodiscard]] std::string_view read();
+
+  const SurveyInput& input_;
+  std::uint64_t offset_ = 0;
+  std::string_view stored_;
+  std::optional<Decompressor> decompressor_;
+  std::string output_;
+  std::string head_;
+  bool has_given_head_ = false;
+};
+
+// The input is neither UTF-8 nor clearly Windows-1252.
+struct UnclearEncoding : std::exception {};
+
+struct SampleLine {
+  std::string text;
+  bool crlf;
+  bool is_valid;
+};
+
+class InputLines {
+ public:
+  // With `guesses_encoding`, Windows-1252 is converted, and the functions throw UnclearEncoding. They throw Problem for a long line,
+  // unless it is to be skipped.
+  InputLines(InputBytes& bytes, const LineOptions& options, bool guesses_encoding, bool skips_long_lines);
+
+  // Reads ahead, before the first call of next().
+  [[nodiscard]] const std::vector<SampleLine>& sample(std::size_t lines_min);
+  [[nodiscard]] bool has_ended() const { return has_ended_; }
+  [[nodiscard]] bool next();
+  [[nodiscard]] bool is_western() const { return is_western_; }
+
+  std::string_view text;
+  std::uint64_t number = 0;
+  bool crlf = false;
+  bool is_valid = true;  // as UTF-8
+
+ private:
+  [[nodiscard]] bool read();
+  void check_encoding();
+
+  InputBytes& bytes_;
+  LineDecoder decoder_;
+  std::vector<SampleLine> sample_;
+  WesternText western_;
+  std::string converted_;
+  std::uint64_t lines_read_ = 0;
+  bool guesses_encoding_;
+  bool skips_long_lines_;
+  bool is_finishing_ = false;
+  bool has_ended_ = false;
+  bool is_western_ = false;
+  bool has_utf8_ = false;
+};
+
+}  // namespace sluice::readers

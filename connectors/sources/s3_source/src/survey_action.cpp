@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <fmt/format.h>
+
+#include <sluice/retry_call.hpp>
+
+#include "s3_source.hpp"
+
+namespace sluice::s3 {
+
+std::string S3Source::act_detached(const Config& settings, Context& context, const ActionRequest& request) {
+  Client client(settings, context);
+  // The host does not repeat an action, so one failed request must not end a long survey.
+  const auto with_retries = [&](const std::function<void()>& call) {
+    check_connectivity(context, RetryKeys{.max_attempts = 8}.policy(), call);
+  };
+  with_retries([&] { client.check_access(settings.prefix); });
+  parquet::PartitionTypes partition_types;
+  std::vector<readers::SurveyInput> inputs;
+  std::string range;
+  std::string token;
+  do {
+    context.throw_if_cancelled();
+    ListPage page;
+    with_retries([&] { page = client.list({.prefix = settings.prefix, .token = token, .max_keys = settings.page_size}); });
+    for (const ObjectInfo& object : page.objects) {
+      if (!settings.selects(object)) continue;
+      partition_types.observe(object.key);
+      inputs.push_back({.name = object.key,
+                        .shown = fmt::format("s3://{}/{}", settings.bucket, object.key),
+                        .size = object.size,
+                        .read = [&, object](std::uint64_t offset, std::uint64_t limit) -> std::string_view {
+                          with_retries([&] { range = client.read(object, offset, limit); });
+                          return range;
+                        }});
+    }
+    token = std::move(page.next_token);
+  } while (!token.empty());
+  for (readers::SurveyInput& input : inputs) input.partitions = partition_types.columns_of(input.name);
+  return readers::survey(std::move(inputs), settings.reader_options(), request.arguments, context.stop());
+}
+
+}  // namespace sluice::s3
