@@ -1,0 +1,47 @@
+// SPDX-License-Identifier: Apache-2.0
+// The setting `load`, with which `sluice copy` makes a SQL sink write all rows or none. See docs/internals/copy.md.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/change/type.hpp>
+
+namespace sluice::sql {
+
+inline constexpr const char* kLoadSettingDescription = "The plan of a load, as JSON. Only `sluice copy` sets it.";
+// The record of a malformed row has this header, with the cause.
+inline constexpr std::string_view kBadRowHeader = "sluice.bad_row";
+
+enum class LoadMode : std::uint8_t { kCreate, kAppend, kReplace, kUpsert };
+
+struct LoadColumn {
+  std::string name = {};
+  Type type = {};
+  bool is_new = false;
+  bool is_inferred = false;  // all of the input's values are of this kind
+};
+
+struct LoadSettings {
+  bool is_set = false;
+  LoadMode mode = LoadMode::kCreate;
+  std::vector<std::string> key = {};
+  std::vector<LoadColumn> columns = {};
+  bool retype = false;
+  bool direct = false;
+
+  // An empty text is no load. Throws ConfigError.
+  [[nodiscard]] static LoadSettings parse(std::string_view json);
+  [[nodiscard]] bool has_plan() const { return !columns.empty(); }
+  [[nodiscard]] bool is_staged() const { return is_set && !direct; }
+};
+
+inline constexpr std::string_view kStagingPrefix = "sluice_load_";
+// The unquoted name of a connector's staging table. The names of the load's other tables start with it.
+[[nodiscard]] std::string staging_name(std::string_view connector);
+// Whether `table` belongs to a load that began more than a week before that of `connector`.
+[[nodiscard]] bool is_abandoned_staging(std::string_view table, std::string_view connector);
+
+}  // namespace sluice::sql

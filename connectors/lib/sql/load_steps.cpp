@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/load_steps.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include <sluice/compare/arguments.hpp>
+
+#include "connectors/lib/sql/text.hpp"
+
+namespace sluice::sql {
+namespace {
+
+std::string load_json_text(std::string_view text) {
+  std::string json;
+  append_json_string(text, json);
+  return json;
+}
+
+std::string loaded_table_json(const LoadedTable& table) {
+  std::string key;
+  for (const std::string& name : table.key) append_item(key, load_json_text(name));
+  std::string columns;
+  for (const LoadedTable::Column& column : table.columns) {
+    append_item(columns, fmt::format(R"({{"name":{},"type":{},"native":{},"required":{},"generated":{},"widens":{}}})",
+                                     load_json_text(column.name), load_json_text(format_type(column.type)), load_json_text(column.native),
+                                     column.required, column.generated, column.widens));
+  }
+  return fmt::format(R"({{"name":{},"exists":{},"has_rows":{},"is_ours":{},"key":[{}],"columns":[{}]}})", load_json_text(table.name),
+                     table.exists, table.has_rows ? fmt::format("{}", *table.has_rows) : "null", table.is_ours, key, columns);
+}
+
+std::string without_case_and_punctuation(std::string_view name) {
+  std::string folded = lower_case(name);
+  std::erase_if(folded, [](unsigned char c) { return c < 0x80 && (c < 'a' || c > 'z') && (c < '0' || c > '9'); });
+  return folded;
+}
+
+}  // namespace
+
+std::optional<std::string> act_on_load(LoadSteps& steps, std::string_view arguments) {
+  constexpr auto kStates = std::to_array<std::string_view>({"none", "staged", "published", "unknown"});
+  JsonDocument document;
+  const JsonValue request = document.parse(arguments);
+  const std::string step = compare::text_argument(request["step"], "step");
+  if (step == "describe") return loaded_table_json(steps.describe());
+  if (step == "begin") return fmt::format(R"({{"direct":{}}})", !steps.begin());
+  if (step == "status")
+    return fmt::format(R"({{"state":"{}"}})", kStates.at(static_cast<std::size_t>(steps.status(request["token"].text()))));
+  if (step == "publish") {
+    steps.publish(compare::integer_argument<std::uint64_t>(request["rows"].text(), "rows"));
+  } else if (step == "forget") {
+    steps.forget();
+  } else {
+    return std::nullopt;
+  }
+  return "{}";
+}
+
+std::string matching_table_name(const std::vector<std::string>& names, const std::string& wanted) {
+  const std::string folded = without_case_and_punctuation(wanted);
+  if (folded.empty() || std::ranges::count(names, folded, without_case_and_punctuation) != 1) return wanted;
+  const std::string& found = *std::ranges::find(names, folded, without_case_and_punctuation);
+  return found.starts_with("sluice_") ? wanted : found;
+}
+
+void check_loaded_rows(std::uint64_t found, std::uint64_t expected) {
+  if (found != expected) refuse_load(fmt::format("the database has {} of the load's {} rows", found, expected), "Run the command again.");
+}
+
+void refuse_filled_table(std::string_view name) {
+  refuse_load(fmt::format("table {} already has rows", name), "Pass --replace, --append or --upsert.");
+}
+
+void refuse_load(std::string text, std::string hint) {
+  throw FatalError("load.refused", std::move(text), {.hint = std::move(hint)});
+}
+
+}  // namespace sluice::sql

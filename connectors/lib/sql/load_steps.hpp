@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+// The steps of the action `load_target` for a sink with the setting `load`. See docs/internals/copy.md.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/compare/actions.hpp>
+
+#include "connectors/lib/sql/load_settings.hpp"
+
+namespace sluice::sql {
+
+inline constexpr Action kLoadCommit{"load_commit", "Commits a direct load for `sluice copy`", ActionKind::kInstance, true};
+
+struct LoadedTable {
+  struct Column {
+    std::string name = {};
+    Type type = {};
+    std::string native = {};
+    bool required = false;
+    bool generated = false;
+    bool widens = false;  // Sluice chose its type
+  };
+
+  std::string name = {};
+  bool exists = false;
+  std::optional<bool> has_rows = false;  // nothing if the user may not read it
+  bool is_ours = false;
+  std::vector<std::string> key = {};
+  std::vector<Column> columns = {};
+};
+
+enum class LoadState : std::uint8_t { kNone, kStaged, kPublished, kUnknown };
+
+class LoadSteps {
+ public:
+  virtual ~LoadSteps() = default;
+
+  [[nodiscard]] virtual LoadedTable describe() = 0;
+  // Drops abandoned staging tables, and creates this load's. Returns false if the load must be direct instead.
+  [[nodiscard]] virtual bool begin() = 0;
+  // A direct load passes the `token` that `load_commit` has returned.
+  [[nodiscard]] virtual LoadState status(std::string_view token) = 0;
+  // Does nothing if the load is already published.
+  virtual void publish(std::uint64_t rows) = 0;
+  virtual void forget() = 0;
+};
+
+// Returns nothing for a step that LoadSteps lacks.
+[[nodiscard]] std::optional<std::string> act_on_load(LoadSteps& steps, std::string_view arguments);
+
+// `wanted` if it is among `names`, else the only name that differs just by case and punctuation, else `wanted`.
+[[nodiscard]] std::string matching_table_name(const std::vector<std::string>& names, const std::string& wanted);
+// Throws unless the numbers are equal.
+void check_loaded_rows(std::uint64_t found, std::uint64_t expected);
+// Throws the error for LoadMode::kCreate and a table that has rows.
+[[noreturn]] void refuse_filled_table(std::string_view name);
+// Throws the error for a load that would fail again if it were resumed.
+[[noreturn]] void refuse_load(std::string text, std::string hint = {});
+
+}  // namespace sluice::sql
