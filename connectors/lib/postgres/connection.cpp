@@ -103,10 +103,16 @@ void Rows::check() const {
   if (sqlstate.empty()) throw_connection_error(PQresultErrorMessage(get()));
   std::string message = fmt::format("PostgreSQL error {}: {}", sqlstate, field(PG_DIAG_MESSAGE_PRIMARY));
   if (const std::string detail = field(PG_DIAG_MESSAGE_DETAIL); !detail.empty()) append_item(message, detail, ". ");
+  std::string column = field(PG_DIAG_COLUMN_NAME);
+  // For a value that its type rejects, only the context names the column: `COPY t, line 1, column v: "text"`.
+  constexpr std::string_view kColumn = ", column ";
+  const std::string context = sqlstate.starts_with("22") ? field(PG_DIAG_CONTEXT) : "";
+  if (const std::size_t at = context.find(kColumn, context.find("COPY ")); column.empty() && at != std::string::npos)
+    column = context.substr(at, context.find(": \"", at + kColumn.size()) - at).substr(kColumn.size());
   throw SqlError(sqlstate, message, field(PG_DIAG_MESSAGE_HINT),
                  {.schema = field(PG_DIAG_SCHEMA_NAME),
                   .table = field(PG_DIAG_TABLE_NAME),
-                  .column = field(PG_DIAG_COLUMN_NAME),
+                  .column = column,
                   .type = field(PG_DIAG_DATATYPE_NAME),
                   .constraint = field(PG_DIAG_CONSTRAINT_NAME)});
 }

@@ -15,6 +15,7 @@
 namespace sluice::sql {
 
 inline constexpr Action kLoadCommit{"load_commit", "Commits a direct load for `sluice copy`", ActionKind::kInstance, true};
+inline constexpr const char* kBadRowsHint = "Correct the input, or set such rows aside with --bad-rows FILE.";
 
 struct LoadedTable {
   struct Column {

@@ -35,6 +35,9 @@ RowChange* RecordDecoder::decode(const Record& record, std::string_view topic, A
       field.name = member.key();
       field.value = member;
     }
+    for (const std::string& name : settings_.load.key) {
+      if (!row[name].exists() || row[name].is_null()) reject("the row has no value for key column " + quote(name, dialect_.name_quote));
+    }
   } else {
     row_.values.push_back({.name = settings_.payload_column, .bytes = record.payload_or_empty(), .is_payload = true});
   }

@@ -98,6 +98,11 @@ void append_stored_text(const values::Value& value, ValueSyntax syntax, std::str
 }
 
 std::vector<std::string> RowFitter::fit_row(RowChange& change, bool has_database_text, const TableSchema* described) {
+  if (settings_.load.has_plan()) {
+    start_row(settings_.load_target);
+    for (Field& field : change.values) fit_loaded(field, has_database_text, described);
+    return add_originals(change.values);
+  }
   start_row(change.table);
   const bool has_notations = described != nullptr && std::ranges::any_of(described->columns, has_notation, &TableColumn::type);
   for (std::vector<Field>* const fields : {&change.match, &change.values}) {
@@ -112,6 +117,29 @@ std::vector<std::string> RowFitter::fit_row(RowChange& change, bool has_database
     }
   }
   return add_originals(change.values);
+}
+
+// A load keeps an original only where Sluice chose the column's type for such values. The server judges any other misfit.
+void RowFitter::fit_loaded(Field& field, bool has_database_text, const TableSchema* described) {
+  if (field.column == nullptr) return;
+  const Column& column = *field.column;
+  const Field given = field;
+  const bool is_chosen = column.chosen && settings_.fits_values();
+  Fit result = Fit::kExact;
+  if (is_chosen || (syntax_ == ValueSyntax::kMysql && column.storage.kind == TypeKind::kJson)) {
+    result = fit(field, column.storage, has_database_text, described);
+  } else if (column.kind == TypeKind::kBinary) {
+    result = fit(field, {.kind = TypeKind::kBinary}, has_database_text);
+  } else if (column.kind == TypeKind::kList && column.base_type == "bytea[]" && field.value.kind() == JsonKind::kArray) {
+    result = fit(field, {.kind = TypeKind::kList, .children = {{.kind = TypeKind::kBinary}}}, has_database_text);
+  }
+  if (result == Fit::kExact) return;
+  const LoadSettings& load = settings_.load;
+  const auto planned = std::ranges::find(load.columns, given.value.key(), &LoadColumn::name);
+  const bool is_inferred = planned != load.columns.end() && planned->is_inferred && std::ranges::count(load.key, planned->name) == 0;
+  if (is_chosen && is_inferred && (!load.direct || column.originals != nullptr)) return;
+  misfits_.pop_back();
+  if (result > Fit::kRespelled) field = given;
 }
 
 void RowFitter::start_row(std::string_view table) {

@@ -48,6 +48,7 @@ class RowFitter {
     values::Fit fit;
   };
 
+  void fit_loaded(Field& field, bool has_database_text, const TableSchema* described);
   [[nodiscard]] std::string& next_text();
   [[nodiscard]] Field& original_field(const Column& column, std::vector<Field>& fields);
 

@@ -60,6 +60,8 @@ class Session {
   virtual void check() = 0;
   virtual void create_offsets_table_if_missing() = 0;
 
+  // Begins the transaction of a direct load, and prepares its table. Returns the token for LoadSteps::status.
+  [[nodiscard]] virtual std::string begin_direct_load(std::string_view /*connector*/) { return {}; }
   // Runs after BEGIN.
   virtual void start_transaction() {}
   // Writes or buffers one record, and advances `applied`. `topic` is the original one of a redriven record.
@@ -75,6 +77,7 @@ class Session {
   virtual void rollback(bool first_attempt) = 0;
   // Whether a record of the transaction caused this error. A RecordError is always a record fault.
   [[nodiscard]] virtual bool is_record_fault(const ConnectorError& /*error*/) const { return false; }
+  [[nodiscard]] virtual std::string record_fault_text(const ConnectorError& error) const { return error.what(); }
   // Whether the error means that a table is missing, unsuitable or forbidden.
   [[nodiscard]] virtual bool is_table_fault(const ConnectorError& error) const = 0;
   // The session's operations for `cdc` mode. Null if the database has no support for tracked tables.

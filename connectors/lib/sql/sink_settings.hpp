@@ -9,6 +9,8 @@
 
 #include <sluice/binding.hpp>
 
+#include "connectors/lib/sql/load_settings.hpp"
+
 namespace sluice::sql {
 
 enum class Mode : std::uint8_t { kInsert, kUpsert, kCdc, kUpdate };
@@ -39,7 +41,11 @@ struct SinkSettings {
   bool follow_description = false;
   Creation create_scope = Creation::kAll;
 
+  std::string load_json;
+
   bool table_is_template = false;
+  LoadSettings load;
+  std::string load_target;  // see aim_at_load
 
   template <typename C>
   static void bind_description(Binding<C>& b) {
@@ -49,12 +55,16 @@ struct SinkSettings {
                               "Take each record's table and key from its header `sluice.schema`. A tombstone then deletes in every mode.");
     b.template optional<Creation>("create_scope", &C::create_scope, Creation::kAll,
                                   "Limits `create_tables` to new tables, or to new columns of existing ones. Not for `cdc` mode.");
+    b.template optional<std::string>("load", &C::load_json, "", kLoadSettingDescription);
   }
   [[nodiscard]] bool may_create_table() const { return create_tables && create_scope != Creation::kColumns; }
   [[nodiscard]] bool may_add_column() const { return create_tables && create_scope != Creation::kTables; }
   [[nodiscard]] bool fits_values() const { return native_types && create_tables; }
-  // Sets table_is_template.
-  void find_placeholders();
+  // Sets `table_is_template` and `load`.
+  void derive();
+  // Makes these the settings with which a session writes the rows of a planned load. `load_target` keeps the configured table.
+  void aim_at_load(std::string_view connector);
+  [[nodiscard]] const char* rollback_statement() const { return load.direct ? "ROLLBACK TO SAVEPOINT sluice_rows" : "ROLLBACK"; }
   // The configured table, or else `fallback`, which is the rendered name if `table` is a template.
   [[nodiscard]] std::string_view table_or(std::string_view fallback) const { return table.empty() || table_is_template ? fallback : table; }
   void validate_names() const;

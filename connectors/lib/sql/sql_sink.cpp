@@ -30,6 +30,7 @@ void SqlSink::open() {
 
 void SqlSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {
   const std::scoped_lock lock(mutex_);
+  if (settings_.load.direct) return begin_direct(parts);
   auto session = take_session(dialect_.ping);
   if (settings_.mode == Mode::kCdc) mirror_.assign(*session, parts);
   for (std::size_t i = 0; i < parts.size(); ++i) {
@@ -90,6 +91,7 @@ void SqlSink::write(const Batch& batch, WriteResult& result) {
     session_ = std::move(session);
   }
   write_in_transactions(batch, result, [this](const Batch& records, std::uint32_t begin, std::uint32_t end, bool first_attempt) {
+    if (settings_.load.direct) return write_direct(records, begin, end, first_attempt);
     while (true) {
       try {
         return transact(records, begin, end, first_attempt);
@@ -116,6 +118,7 @@ std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin
     while (i < end && batch[i].offset() < progress.next_offset) ++i;
     while (i < end) {
       const Record record = settings_.mode == Mode::kCdc ? mirror_.untracked().take(batch, i, end) : batch[i++];
+      reject_bad_row(record);
       session->apply(record, tables_.table_or_topic(batch, record), progress.applied, first_attempt);
     }
     session->flush();
@@ -129,7 +132,7 @@ std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin
     fault = error.outcome();
   } catch (const ConnectorError& error) {
     if (session->is_record_fault(error)) {
-      fault = RecordError(std::string(dialect_.record_error), error.what()).outcome();
+      fault = RecordError(std::string(dialect_.record_error), session->record_fault_text(error)).outcome();
     } else if (tables_.is_used() && session->is_table_fault(error)) {
       // Only the records of that table wait, under the failure policy.
       fault = error.outcome();
@@ -138,7 +141,10 @@ std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin
       throw;
     }
   }
-  if (fault) session->rollback(first_attempt);
+  if (fault) {
+    session->rollback(first_attempt);
+    name_load_target(*fault);
+  }
   mirror_.marks().raise();
   session_ = std::move(session);
   return fault;

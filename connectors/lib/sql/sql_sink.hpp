@@ -28,13 +28,15 @@ class SqlSink : public Sink {
   void write_blocks(const BlockBatch& batch, BlockResult& result) override;
   void revoke(std::span<const Assignment> parts) override;
   void close() override;
+  // The action `load_commit`.
+  [[nodiscard]] std::string act(const ActionRequest& request);
 
  protected:
   // Writes through sessions of type `S`. `settings` derives from SinkSettings and has the retry keys `connect`.
   template <typename S, typename Settings>
   SqlSink(std::type_identity<S> /*session*/, const Dialect& dialect, const Settings& settings, Context& context)
-      : dialect_(dialect), settings_(settings), connect_retry_(settings.connect), context_(context), connect_([this, settings, &context] {
-          return std::make_unique<S>(settings, context, mirror_);
+      : dialect_(dialect), settings_(aimed<SinkSettings>(settings, context)), connect_retry_(settings.connect), context_(context), connect_([this, own = aimed(settings, context), &context] {
+          return std::make_unique<S>(own, context, mirror_);
         }) {}
 
   static constexpr Descriptor describe(const char* id, const char* summary) {
@@ -46,6 +48,18 @@ class SqlSink : public Sink {
 
  private:
   using PartitionId = std::tuple<std::string, std::string, std::uint32_t>;
+
+  template <typename Settings>
+  [[nodiscard]] static Settings aimed(Settings settings, const Context& context) {
+    settings.aim_at_load(context.connector_key());
+    return settings;
+  }
+  void reject_bad_row(const Record& record) const;
+  // Replaces the name of the staging table.
+  void name_load_target(Outcome& fault) const;
+  void begin_direct(std::span<const Assignment> parts);
+  // Like transact, for a direct load.
+  [[nodiscard]] std::optional<Outcome> write_direct(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt);
 
   // Runs `statement` unless it is empty. The caller puts the session back on success, so that any exception closes the connection.
   [[nodiscard]] std::unique_ptr<Session> take_session(std::string_view statement);
@@ -66,6 +80,9 @@ class SqlSink : public Sink {
   std::unique_ptr<Session> session_;
   std::map<PartitionId, OffsetRow> offsets_;
   TableTemplate tables_{settings_};
+  bool direct_ = false;  // a direct load has begun
+  std::string direct_token_;
+  std::uint64_t direct_rows_ = 0;
   std::mutex mutex_;  // guards session_ and mirror_
   std::jthread retrier_;
 };

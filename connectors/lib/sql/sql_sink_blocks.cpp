@@ -14,6 +14,7 @@ bool has_plain_rows(const BlockRows& rows) {
 }  // namespace
 
 bool SqlSink::settings_allow_blocks() const {
+  if (settings_.load.direct) return false;
   if (settings_.mode == Mode::kCdc) return true;
   return settings_.mode == Mode::kInsert && settings_.payload_column.empty() && !settings_.follow_description && !tables_.uses_content();
 }

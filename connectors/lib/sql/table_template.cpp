@@ -9,7 +9,8 @@
 
 namespace sluice::sql {
 
-void SinkSettings::find_placeholders() {
+void SinkSettings::derive() {
+  load = LoadSettings::parse(load_json);
   try {
     table_is_template = !NameTemplate("/table", table, {.literal_braces = true}).is_constant();
   } catch (const ConfigError&) {

@@ -102,6 +102,7 @@ void ChangeWriter::write(const Table& table, RowChange& change, const TableSchem
   if (settings_.mode != Mode::kCdc)
     add_originals(table, fitter_.fit_row(change, change.has_postgres_text || !change.source_columns.empty(), described));
   for (const Field& field : change.values) {
+    if (settings_.load.has_plan() && field.value.exists()) check_exact(table, field, /*is_fitted=*/false);
     if (field.column->kind == TypeKind::kBinary && !change.has_postgres_text && change.source_columns.empty())
       base64_.check(table.quoted(), field);
   }

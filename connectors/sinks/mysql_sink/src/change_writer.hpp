@@ -46,7 +46,7 @@ class ChangeWriter {
   const Context& context_;
   sql::Base64Warning base64_{context_, "mysql.base64"};
   sql::RowFitter fitter_{settings_, context_, sql::ValueSyntax::kMysql};
-  RowWriter rows_{sql_};
+  RowWriter rows_{sql_, settings_.load};
   std::string_view exact_collation_;
   bool folds_names_ = false;  // lower_case_table_names
   std::map<std::string, std::string> folded_names_;

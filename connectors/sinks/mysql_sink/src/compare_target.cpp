@@ -4,6 +4,7 @@
 #include "connectors/lib/mysql/compared_table.hpp"
 #include "connectors/lib/mysql/cutover.hpp"
 #include "mysql_sink.hpp"
+#include "table_load.hpp"
 
 namespace sluice::mysql_sink {
 namespace {
@@ -13,6 +14,10 @@ constexpr unsigned kLoadTableMissing = 1146;  // ER_NO_SUCH_TABLE
 std::string prepare_load(const Settings& config, Context& context, std::string_view arguments) {
   Connection connection(config, context);
   ChangeWriter names(connection, config, context);
+  if (config.load.is_set) {
+    TableLoad load(connection, config, names, context.connector_key());
+    if (auto response = sql::act_on_load(load, arguments)) return std::move(*response);
+  }
   // A waiting TRUNCATE blocks all readers.
   connection.query("SET lock_wait_timeout = 10");
   const auto query = [&](const std::string& statement) {

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "connectors/lib/cutover/actions.hpp"
+#include "connectors/lib/sql/load_steps.hpp"
 #include "connectors/lib/sql/load_target.hpp"
 #include "connectors/lib/sql/sql_sink.hpp"
 #include "sink_session.hpp"
@@ -13,7 +14,7 @@ class MysqlSink final : public sql::SqlSink {
   using Config = Settings;
   static constexpr Descriptor kDescriptor =
       describe("mysql_sink", "Inserts, upserts or applies change events in MySQL or MariaDB, exactly once.");
-  static constexpr auto kActions = cutover::with_action(cutover::kSinkActions, sql::kLoadTarget);
+  static constexpr auto kActions = cutover::with_action(cutover::with_action(cutover::kSinkActions, sql::kLoadTarget), sql::kLoadCommit);
 
   MysqlSink(const Config& config, Context& context) : SqlSink(std::type_identity<SinkSession>(), kDialect, config, context) {}
   static std::string act_detached(const Config& config, Context& context, const ActionRequest& request);

@@ -81,27 +81,6 @@ std::optional<Type> needed_type(const Type& present, const Type* described, Json
   return exceeds_decimal(*number, scale) || overflows_integer ? std::optional(type_of_number(text, native_types)) : std::nullopt;
 }
 
-// The server rounds without an error, also in strict mode.
-void check_exact(const Table& table, const Field& field, bool native_types) {
-  const Table::Definition* const column = table.definition(field.name);
-  const std::string_view text = field.value.text();
-  if (column == nullptr || (native_types && column->column.chosen) || field.value.as_int64()) return;
-  const mysql::ColumnType& type = column->type;
-  bool is_rounded = false;
-  if (type.base == "decimal" || type.integer_bits() != 0) {
-    const auto number = values::split_number(text, values::NumberSyntax::kSql);
-    is_rounded = number && number->scale() > type.scale;
-  } else if (type.base == "date") {
-    is_rounded =
-        text.find(':') != std::string_view::npos && text.find_first_of("123456789", text.find_first_of("T ")) != std::string_view::npos;
-  } else if (column->column.kind == TypeKind::kTimestamp || type.base == "time") {
-    is_rounded = sql::fraction_digits(text) > type.length;
-  }
-  if (!is_rounded) return;
-  throw RecordError("mysql.record", fmt::format("the value for column {} would be rounded to fit {}", column->column.quoted, type.name),
-                    {.hint = "Widen the column. Without `create_tables`, the server rounds."});
-}
-
 sql::TrackedColumn as_source_column(const TableColumn& column, bool has_database_text, bool is_native) {
   oid::Modified type = oid::of(is_native ? sql::with_microseconds(column.type) : column.type);
   // Outside a database's text, bytes are base64.
@@ -141,6 +120,10 @@ std::vector<std::string> RowTables::define_columns(const std::vector<TableColumn
     if (!comment.empty()) definitions[i] += " COMMENT " + sql_.literal(comment);
   }
   return definitions;
+}
+
+std::string RowTables::column_name(std::string_view field) {
+  return is_possible_name(field) ? std::string(field) : sql::checksummed_name(field);
 }
 
 bool RowTables::exists(std::string_view table) {
@@ -245,6 +228,7 @@ const Table* RowTables::adapt(const Record& record, RowChange& change) {
   const TableSchema* const closest = described != nullptr && settings_.native_types ? schemas_.read_closest(record) : described;
   described = names_.rename(change, closest, {.is_possible = is_possible_name});
   description_ = described;
+  if (settings_.load.has_plan()) return &writer_.table(change.table);
   if (change.operation == ChangeOperation::kDelete)
     return settings_.may_create_table() && !exists(change.table) ? nullptr : &writer_.table(change.table);
   if (!statement(change, described).empty()) run_ddl(change, described);

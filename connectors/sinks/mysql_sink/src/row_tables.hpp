@@ -25,11 +25,13 @@ class RowTables {
   [[nodiscard]] const TableSchema* description() const { return description_; }
   // Call whenever the writer forgets its tables.
   void forget() { tables_.clear(); }
+  // The definition of each column. The key's columns must all be among them, because they share a limit on their length.
+  [[nodiscard]] std::vector<std::string> define_columns(const std::vector<TableColumn>& columns, const TableSchema* described) const;
+  // It differs if the server cannot store the field's name.
+  [[nodiscard]] static std::string column_name(std::string_view field);
 
  private:
   [[nodiscard]] bool exists(std::string_view table);
-  // The definition of each column. The key's columns must all be among them, because they share a limit on their length.
-  [[nodiscard]] std::vector<std::string> define_columns(const std::vector<TableColumn>& columns, const TableSchema* described) const;
   [[nodiscard]] std::string create_statement(const RowChange& change, const TableSchema* described) const;
   // Empty if the table fits the change.
   [[nodiscard]] std::string alter_statement(const RowChange& change, const TableSchema* described);

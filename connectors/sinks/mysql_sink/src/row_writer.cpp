@@ -112,6 +112,12 @@ void RowWriter::begin_insert(const Table& table, const RowChange& change) {
   const bool loose_key = std::ranges::any_of(key, [&](const Column* column) { return compares_bytes(table, *column); });
   if (loose_key || table.has_several_unique_indexes()) suffix_ += same_key_guard(table, change.match);
   for (const Field& cell : change.values) suffix_ += fmt::format("{0} = VALUES({0}),", cell.column->quoted);
+  // As in a staging table, a missing field means the default.
+  for (const sql::LoadColumn& planned : load_.columns) {
+    const Column* const column = table.find(planned.name);
+    if (column != nullptr && std::ranges::count(change.values, column, &Field::column) == 0)
+      suffix_ += fmt::format("{0} = VALUES({0}),", column->quoted);
+  }
   suffix_.pop_back();
 }
 

@@ -10,7 +10,7 @@ namespace sluice::mysql_sink {
 // Turns changes into statements. Consecutive inserts or upserts of the same columns share one statement.
 class RowWriter {
  public:
-  explicit RowWriter(Connection& sql) : sql_(sql) {}
+  RowWriter(Connection& sql, const sql::LoadSettings& load) : sql_(sql), load_(load) {}
 
   // Every field of `change` must have its column. With an `exact_collation`, keys in any other collation match only if their bytes do.
   void write(const Table& table, const RowChange& change, std::string_view exact_collation);
@@ -26,6 +26,7 @@ class RowWriter {
   [[noreturn]] void reject_collision() const;
 
   Connection& sql_;
+  const sql::LoadSettings& load_;
   std::string statement_;  // the pending INSERT
   std::string suffix_;
   const Table* table_ = nullptr;

@@ -10,7 +10,7 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional<std::string>(
       "table", &Settings::table, "", {.min = 0, .max = 64},
       "Target table, unquoted. Defaults to the event's table in `cdc` mode, else to the topic name. A template, except in `cdc` mode.");
-  b.normalize([](Settings& settings) { settings.find_placeholders(); });
+  b.normalize([](Settings& settings) { settings.derive(); });
   b.optional<Mode>("mode", &Settings::mode, Mode::kInsert,
                    "Insert each record, upsert or update it by key, or apply it as a change event.");
   b.optional<std::vector<std::string>>("key_columns", &Settings::key_columns, {},

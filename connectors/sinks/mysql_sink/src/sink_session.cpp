@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "table_load.hpp"
+
 namespace sluice::mysql_sink {
 namespace {
 
@@ -63,6 +65,11 @@ void SinkSession::create_offsets_table_if_missing() {
   const Table must_be_transactional(sql_, name);
 }
 
+std::string SinkSession::begin_direct_load(std::string_view connector) {
+  TableLoad(sql_, settings_, writer_, connector).begin_direct();
+  return {};
+}
+
 void SinkSession::start_transaction() {
   mirror_.start_transaction();
   engine_.start_transaction(*this);
@@ -74,7 +81,7 @@ void SinkSession::start_transaction() {
 
 void SinkSession::rollback(bool first_attempt) {
   writer_.discard();
-  sql_.query("ROLLBACK");
+  sql_.query(settings_.rollback_statement());
   if (!first_attempt) return;
   writer_.forget();
   row_tables_.forget();

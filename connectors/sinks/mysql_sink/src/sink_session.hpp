@@ -35,6 +35,7 @@ class SinkSession final : public sql::Session {
   void check() override;
   [[nodiscard]] bool is_table_fault(const ConnectorError& error) const override;
   void create_offsets_table_if_missing() override;
+  [[nodiscard]] std::string begin_direct_load(std::string_view connector) override;
   void start_transaction() override;
   void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) override;
   void flush() override { writer_.flush(); }

@@ -63,6 +63,18 @@ void check_scales(const TargetTable& table, const Statement& statement, const Ro
   }
 }
 
+// Outside COPY, the server's error has neither the column nor the value.
+void check_lengths(const TargetTable& table, const RowChange& change) {
+  for (const Field& field : change.values) {
+    const Column* const column = table.column(field.name);
+    if (column == nullptr || !column->base_type.starts_with("character") || !column->base_type.ends_with(')')) continue;
+    const std::string_view text = field.value.text().substr(0, field.value.text().find_last_not_of(' ') + 1);
+    const auto characters = std::ranges::count_if(text, [](unsigned char c) { return (c & 0xC0U) != 0x80U; });
+    if (characters > std::stoi(column->base_type.substr(column->base_type.find('(') + 1)))
+      reject_record(fmt::format("column {}: value too long for type {}", column->quoted, column->type));
+  }
+}
+
 }  // namespace
 
 void ChangeWriter::write(RowChange& change, const Options& options) {
@@ -97,6 +109,7 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     check_dates(*target, chosen, change);
     check_scales(*target, chosen, change);
   }
+  if (config_.load.direct && !options.optimistic) check_lengths(*target, change);
   if (change.needs_value_check) fit_debezium_values(table(change.schema, change.table), config_.allow_rounding, change, fitted_);
   chosen.bind(change, row_, scratch_);
   if (!change.has_postgres_text && change.source_columns.empty()) {
@@ -111,12 +124,13 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
   }
   sets_.send();
   current_ = cached;
-  if (options.in_block) writer_.expect_run(chosen);
+  // Only the errors of COPY name the column.
+  if (options.in_block || (config_.load.is_set && !options.optimistic)) writer_.expect_run(chosen);
   writer_.write(chosen, row_, is_new, needs_row, locator == nullptr ? nullptr : &locator->scans);
 }
 
 bool ChangeWriter::fit_values(const TargetTable& target, RowChange& change, const TableSchema* described) {
-  if (!target.needs_fitting()) return false;
+  if (!target.needs_fitting() && !config_.load.has_plan()) return false;
   for (Field& field : change.values) field.column = target.column(field.name);
   for (Field& field : change.match) field.column = target.column(field.name);
   const std::size_t count = change.values.size();

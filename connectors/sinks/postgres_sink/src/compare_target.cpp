@@ -3,12 +3,17 @@
 #include "connectors/lib/postgres/compared_table.hpp"
 #include "connectors/lib/postgres/cutover.hpp"
 #include "postgres_sink.hpp"
+#include "table_load.hpp"
 
 namespace sluice::postgres {
 namespace {
 
 std::string prepare_load(const SinkConfig& config, const Context& context, std::string_view arguments) {
   Connection connection(config, context);
+  if (config.load.is_set) {
+    TableLoad load(connection, config, context.connector_key());
+    if (auto response = sql::act_on_load(load, arguments)) return std::move(*response);
+  }
   // A waiting TRUNCATE blocks all readers.
   connection.query("SET lock_timeout = '10s'");
   const auto query = [&](const std::string& statement) {

@@ -14,7 +14,7 @@ void SinkConfig::bind(Binding<SinkConfig>& b) {
   b.optional<std::string>("table", &SinkConfig::table, "",
                           "Target table, unquoted and without schema. Defaults to the event's table in `cdc` mode, else to the topic name. "
                           "A template, except in `cdc` mode.");
-  b.normalize([](SinkConfig& config) { config.find_placeholders(); });
+  b.normalize([](SinkConfig& config) { config.derive(); });
   b.optional<std::vector<std::string>>(
       "key_columns", &SinkConfig::key_columns, {},
       "Columns that identify a row. Defaults to the table's primary key. Not for `cdc` mode, which uses the record key.");
@@ -50,7 +50,7 @@ void SinkConfig::validate() const {
   if (!payload_column.empty()) check_name("/payload_column", payload_column);
   check_name("/offsets_table", offsets_table);
   for (const std::string& column : key_columns) check_name("/key_columns", column);
-  if (schema.empty() && table_example.find('.') != std::string::npos) {
+  if (schema.empty() && !load.is_set && table_example.find('.') != std::string::npos) {
     throw ConfigError("/table", "`table` does not include the schema", "Set `schema` separately.");
   }
   validate_mode();

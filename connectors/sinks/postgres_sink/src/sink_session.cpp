@@ -7,6 +7,7 @@
 
 #include "block_writer.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
+#include "table_load.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -30,6 +31,10 @@ constexpr sql::StoredNames::Rule kFreeNames{.is_possible = is_free_name, .replac
 
 }  // namespace
 
+std::string free_column_name(std::string_view field) {
+  return is_free_name(field) ? std::string(field) : replace_taken_name(field);
+}
+
 SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::Mirror& engine)
     : config_(config),
       engine_(engine),
@@ -41,6 +46,9 @@ SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::
   sql_.query(
       "SET idle_in_transaction_session_timeout = '30s'; SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5;"
       "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'");
+  // A load's offsets are beside its staging table.
+  if (config.load.is_staged() && !config.schema.empty())
+    sql_.query("SELECT set_config('search_path', concat_ws(', ', nullif(current_setting('search_path'), ''), $1::text), false)", {quote(config.schema)});
 }
 
 sql::Session::Rows SinkSession::query(const std::string& statement) {
@@ -59,6 +67,7 @@ std::string SinkSession::literal(std::string_view text) const {
 }
 
 void SinkSession::check() {
+  if (config_.load.is_set) return;
   const std::string offsets = quote(config_.offsets_table);
   const auto allowed = sql_.query(
       "SELECT coalesce(bool_and(has_table_privilege(to_regclass($1), p)), has_schema_privilege(current_schema(), 'CREATE')) "
@@ -75,13 +84,18 @@ void SinkSession::check() {
 void SinkSession::create_offsets_table_if_missing() {
   if (!sql_.query("SELECT to_regclass($1)", {quote(config_.offsets_table)}).is_null(0, 0)) return;
   // IF NOT EXISTS alone fails when two workers race.
-  sql_.query(fmt::format(R"(
-      SELECT pg_advisory_xact_lock(hashtext('sluice_offsets'));
-      CREATE TABLE IF NOT EXISTS {} (
-        connector text, topic text, partition integer, incarnation numeric, cluster_id text, next_offset bigint NOT NULL,
-        applied jsonb, updated_at timestamptz NOT NULL DEFAULT now(),
-        PRIMARY KEY (connector, topic, partition, incarnation, cluster_id)))",
-                         quote(config_.offsets_table)));
+  sql_.query(fmt::format("SELECT pg_advisory_xact_lock(hashtext('sluice_offsets')); CREATE TABLE IF NOT EXISTS {} ({})",
+                         quote(config_.offsets_table), kOffsetColumns));
+}
+
+std::string SinkSession::begin_direct_load(std::string_view connector) {
+  return TableLoad(sql_, config_, connector).begin_direct();
+}
+
+std::string SinkSession::record_fault_text(const ConnectorError& error) const {
+  const auto* const response = dynamic_cast<const SqlError*>(&error);
+  if (response == nullptr || !response->sqlstate().starts_with("22") || response->object().column.empty()) return error.what();
+  return fmt::format("column {}: {}", quote(response->object().column), error.what());
 }
 
 bool SinkSession::is_record_fault(const ConnectorError& error) const {
@@ -172,6 +186,7 @@ const TableSchema* SinkSession::prepare(const Record& record, RowChange& change)
   if (config_.mode != Mode::kCdc && !config_.create_tables) match_cut_names(change);
   key_ = key_names(record, change, described);  // a copy, because reloading the table's definition would invalidate the names
   for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1);
+  if (config_.load.has_plan()) return described;
   if (described != nullptr && !header.empty() && !record.is_tombstone()) widen_columns(change, *described, header);
   if (widens_for_values(change, described)) widen_for_values(change);
   return described;
@@ -259,7 +274,7 @@ void SinkSession::rollback(bool /*first_attempt*/) {
     const auto status = PQtransactionStatus(sql_.get());
     if (status != PQTRANS_INERROR && status != PQTRANS_INTRANS) throw;
   }
-  sql_.query("ROLLBACK");
+  sql_.query(config_.rollback_statement());
   writer_.forget();  // the transaction may have contained DDL
   mirror_.tidy();
 }

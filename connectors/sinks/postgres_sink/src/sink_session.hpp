@@ -22,6 +22,13 @@ inline constexpr sql::Dialect kDialect{
     .offset_missing = "the row for {stream}/{topic} has disappeared from {table}",
     .offset_missing_hint = "Check that the database still has its data, then restart the connector."};
 
+inline constexpr std::string_view kOffsetColumns = R"(
+    connector text, topic text, partition integer, incarnation numeric, cluster_id text, next_offset bigint NOT NULL,
+    applied jsonb, updated_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (connector, topic, partition, incarnation, cluster_id))";
+
+// The column of a described field. It differs if the field's name is too long or reserved.
+[[nodiscard]] std::string free_column_name(std::string_view field);
+
 class SinkSession final : public sql::Session {
  public:
   SinkSession(const SinkConfig& config, const Context& context, sql::Mirror& engine);
@@ -31,6 +38,7 @@ class SinkSession final : public sql::Session {
   void check() override;
   [[nodiscard]] bool is_table_fault(const ConnectorError& error) const override;
   void create_offsets_table_if_missing() override;
+  [[nodiscard]] std::string begin_direct_load(std::string_view connector) override;
   void start_transaction() override;
   // On the first attempt, rows that should be new are inserted without a conflict clause, which allows COPY.
   void apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) override;
@@ -38,6 +46,7 @@ class SinkSession final : public sql::Session {
   void flush() override { writer_.finish(); }
   void rollback(bool first_attempt) override;
   [[nodiscard]] bool is_record_fault(const ConnectorError& error) const override;
+  [[nodiscard]] std::string record_fault_text(const ConnectorError& error) const override;
   [[nodiscard]] sql::MirrorTarget* mirror() override { return &mirror_; }
 
  private:

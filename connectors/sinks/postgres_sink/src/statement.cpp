@@ -143,6 +143,7 @@ Statement::Statement(const TargetTable& table, const RowChange& change, bool fie
     needs_row_ = true;
   } else {
     build_insert(table, change);
+    if (config.load.has_plan()) follow_load(table, change, config.load);
   }
   if (locate_.empty()) return;
   constexpr std::string_view kWith = "WITH ";
@@ -187,6 +188,27 @@ void Statement::build_insert(const TargetTable& table, const RowChange& change) 
   if (key.empty()) reject_record("the record's key has no fields");
   conflict_clause_ = fmt::format(" ON CONFLICT ({}) DO {}{}", key, updates.empty() ? "NOTHING" : "UPDATE SET ", updates);
   sql_ += conflict_clause_;
+}
+
+void Statement::follow_load(const TargetTable& table, const RowChange& change, const sql::LoadSettings& load) {
+  constexpr int kDefaultTimeScale = 6;
+  for (const Parameter& sent : parameters_) {
+    const Column& column = *table.column(sent.column);
+    // The fitter has already checked the values of most columns whose type Sluice chose.
+    const auto is_fitted = [&](const sql::LoadColumn& planned) { return planned.name == column.name && planned.is_inferred; };
+    if (column.chosen && !load.direct && load.key.empty() && std::ranges::any_of(load.columns, is_fitted)) continue;
+    if (column.base_type.starts_with("timestamp ") || column.base_type.starts_with("time "))
+      scaled_values_.emplace_back(sent.field, kDefaultTimeScale);
+  }
+  if (change.operation != ChangeOperation::kUpsert) return;
+  // As in a staging table, a missing field means the default.
+  constexpr std::string_view kNothing = "NOTHING";
+  for (const sql::LoadColumn& planned : load.columns) {
+    const Column* const column = table.column(planned.name);
+    if (column == nullptr || column->identity_always || std::ranges::count(change.values, planned.name, &Field::name) > 0) continue;
+    sql_ = sql_.ends_with(kNothing) ? sql_.substr(0, sql_.size() - kNothing.size()) + "UPDATE SET " : sql_ + ", ";
+    sql_ += fmt::format("{0} = excluded.{0}", column->quoted);
+  }
 }
 
 // The parts see the same rows, and at most one of them acts. A row whose identity changes is replaced.

@@ -53,6 +53,7 @@ class Statement {
  private:
   [[nodiscard]] std::string parameter(bool from_match, std::size_t field, const Column& column);
   void build_insert(const TargetTable& table, const RowChange& change);
+  void follow_load(const TargetTable& table, const RowChange& change, const sql::LoadSettings& load);
   void build_merge(const TargetTable& table, const RowChange& change);
   [[nodiscard]] std::string select(const TargetTable& table) const;
   [[nodiscard]] std::string assignments(const TargetTable& table, const RowChange& change);

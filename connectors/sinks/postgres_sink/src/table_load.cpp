@@ -1,0 +1,324 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "table_load.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include <sluice/change/fingerprint.hpp>
+
+#include "column_types.hpp"
+#include "connectors/lib/sql/column_widening.hpp"
+#include "dependent_views.hpp"
+#include "sink_session.hpp"
+
+namespace sluice::postgres {
+namespace {
+
+using sql::LoadedTable, sql::LoadMode, sql::LoadState;
+
+constexpr const char* kLoadedColumns = R"(
+    SELECT attname, format_type(atttypid, atttypmod), attnotnull AND NOT atthasdef AND attidentity = '', attgenerated <> '',
+      col_description(attrelid, attnum), base.type, base.modifier, typoutput::text = 'array_out'
+    FROM pg_attribute JOIN pg_type t ON t.oid = atttypid, LATERAL (
+      WITH RECURSIVE chain(type, modifier, depth) AS (
+        SELECT atttypid, atttypmod, 0
+        UNION ALL SELECT d.typbasetype, d.typtypmod, depth + 1 FROM chain JOIN pg_type d ON d.oid = type AND d.typtype = 'd')
+      SELECT * FROM chain ORDER BY depth DESC LIMIT 1) base
+    WHERE attrelid = $1 AND attnum > 0 ORDER BY attnum)";
+
+// A sequence is named as text, so that the staging table does not depend on the target.
+constexpr const char* kStagedAttributes = R"(
+    SELECT concat(' COLLATE ' || nullif(attcollation, 0)::regcollation::text, ' DEFAULT (' ||
+        CASE WHEN attidentity <> '' OR expression = format('nextval(%L::regclass)', sequence::regclass)
+        THEN format('nextval(%L::text)', sequence) ELSE expression END || ')'),
+      concat(CASE WHEN attnotnull THEN ' NOT NULL' END,
+        (SELECT string_agg(format(' CONSTRAINT %I CHECK (%s)', conname, pg_get_expr(conbin, conrelid)), '') FROM pg_constraint
+         WHERE conrelid = attrelid AND contype = 'c' AND conkey = ARRAY[attnum]))
+    FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum, pg_get_expr(adbin, adrelid) expression,
+      pg_get_serial_sequence(attrelid::regclass::text, $2::text) sequence
+    WHERE attrelid = $1::regclass AND attname = $2::text)";
+
+// Connection, deadlock, resources, lock timeout, shutdown.
+bool is_passing_fault(const SqlError& error) {
+  constexpr auto kPrefixes = std::to_array<std::string_view>({"08", "40", "53", "55P03", "57"});
+  return std::ranges::any_of(kPrefixes, [&](std::string_view prefix) { return error.sqlstate().starts_with(prefix); });
+}
+
+}  // namespace
+
+TableLoad::TableLoad(Connection& sql, const SinkConfig& config, std::string_view connector)
+    : ServerLoad(config.load, config.table, connector, '"'),
+      sql_(sql),
+      is_native_(config.native_types),
+      schema_(config.schema.empty() ? sql.query("SELECT coalesce(current_schema(), 'public')").text(0, 0) : config.schema) {
+  if (schema_.starts_with("pg_") || schema_ == "information_schema") sql::refuse_load(fmt::format("the schema {} is reserved", schema_));
+  // A statement that waits for a strong lock blocks the table's other users. One statement publishes all rows.
+  sql_.query("SET lock_timeout = '10s'; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0");
+  sql_.query("SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'");
+}
+
+bool TableLoad::holds(const std::string& table, std::string_view condition) {
+  return !sql_.query(fmt::format("SELECT FROM pg_class c WHERE oid = to_regclass($1) AND ({})", condition), {qualified(table)}).empty();
+}
+
+std::string TableLoad::own_rows(const std::string& table) {
+  return (holds(table, "relkind = 'r'") ? "ONLY " : "") + qualified(table);
+}
+
+std::vector<std::string> TableLoad::table_names() {
+  const Rows rows =
+      sql_.query("SELECT relname FROM pg_class WHERE relnamespace = to_regnamespace($1) AND relkind IN ('r', 'p', 'v', 'f')", {quote(schema_)});
+  std::vector<std::string> names;
+  names.reserve(static_cast<std::size_t>(rows.size()));
+  for (int i = 0; i < rows.size(); ++i) names.push_back(rows.text(i, 0));
+  return names;
+}
+
+LoadedTable TableLoad::read(const std::string& table) {
+  const Rows found = sql_.query("SELECT oid, obj_description(oid, 'pg_class') FROM pg_class WHERE oid = to_regclass($1)", {qualified(table)});
+  if (found.empty()) return {.name = table};
+  LoadedTable described{.name = table, .exists = true, .key = key_columns(sql_, static_cast<Oid>(found.number(0, 0)))};
+  const Rows rows = sql_.query(kLoadedColumns, {found.text(0, 0)});
+  for (int i = 0; i < rows.size(); ++i) {
+    const oid::Modified actual{.type = static_cast<Oid>(rows.number(i, 5)), .modifier = std::stoll(rows.text(i, 6))};
+    Type type = type_of_postgres(actual.type, actual.modifier);
+    if (rows.flag(i, 7) && type.kind != TypeKind::kList) type = {.kind = TypeKind::kList, .children = {{.kind = TypeKind::kString}}};
+    std::optional<Type> chosen = sql::type_in_comment(rows.view(i, 4));
+    if (chosen && column_type_for(*chosen, /*has_database_text=*/false, is_native_) != actual) chosen.reset();
+    described.columns.push_back({.name = rows.text(i, 0),
+                                 .type = chosen.value_or(type),
+                                 .native = rows.text(i, 1),
+                                 .required = rows.flag(i, 2),
+                                 .generated = rows.flag(i, 3),
+                                 .widens = chosen.has_value()});
+  }
+  described.is_ours = found.view(0, 1) == own_comment(described);
+  return described;
+}
+
+std::optional<bool> TableLoad::has_rows(const std::string& table) {
+  if (holds(table, "has_any_column_privilege(oid, 'SELECT')")) return !sql_.query(fmt::format("SELECT FROM {} LIMIT 1", own_rows(table))).empty();
+  return holds(table, "relkind = 'r' AND pg_relation_size(oid) = 0") ? std::optional(false) : std::nullopt;
+}
+
+void TableLoad::lock(const std::string& table) {
+  const std::uint64_t id = cdc::Fingerprint().add("sluice_load").add(schema_).add(table).value() >> 1U;
+  sql_.query(fmt::format("SET LOCAL lock_timeout = 0; SELECT pg_advisory_lock({})", id));
+}
+
+std::string TableLoad::column_name(const LoadedTable& /*table*/, const std::string& field) const {
+  return free_column_name(field);
+}
+
+std::string TableLoad::type_name(const Type& type) {
+  const auto [id, modifier] = column_type_for(type, /*has_database_text=*/false, is_native_);
+  return sql_.query("SELECT format_type($1, $2)", {std::to_string(id), std::to_string(modifier)}).text(0, 0);
+}
+
+void TableLoad::note_type(const std::string& table, const Planned& column, const Type& type) {
+  const Type& element = is_native_ && type.kind == TypeKind::kList ? type.children.at(0) : type;
+  const bool has_comment =
+      sql::has_type_comment(element.kind, is_native_) && column_type_for(type, /*has_database_text=*/false, is_native_).type != oid::kText;
+  if (!has_comment && (!column.existing || !column.existing->widens)) return;
+  sql_.query(fmt::format("COMMENT ON COLUMN {}.{} IS {}", qualified(table), column.quoted,
+                         string_literal(has_comment ? sql::type_comment(type) : "")));
+}
+
+void TableLoad::mark_as_ours() {
+  sql_.query(fmt::format("COMMENT ON TABLE {} IS {}", qualified(target()), string_literal(own_comment(read(target())))));
+}
+
+// A row that lacks a field gets the column's default. The checks reject a row while its number is still known.
+std::string TableLoad::staged_definition(const Planned& column, bool has_checks) {
+  std::string definition = column.quoted + ' ';
+  if (column.new_type) definition += type_name(*column.new_type);
+  if (column.existing && !column.new_type) definition += column.existing->native;
+  if (column.existing && !(column.new_type && load().retype)) {
+    const Rows attributes = sql_.query(kStagedAttributes, {qualified(target()), column.name});
+    definition.append(attributes.view(0, 0)).append(has_checks ? attributes.view(0, 1) : "");
+  }
+  return column.is_key ? definition + " NOT NULL" : definition;
+}
+
+bool TableLoad::wants_direct(const Plan& plan) {
+  if (plan.empty() || !holds(target(), "relkind IN ('r', 'p') AND has_schema_privilege(relnamespace, 'CREATE')")) return true;
+  if (!load().direct || load().mode != LoadMode::kUpsert) return load().direct;
+  // ON CONFLICT needs a unique index.
+  std::string names;
+  for (const Planned& column : key_of(plan)) append_item(names, string_literal(column.name));
+  return holds(target(), fmt::format(R"(EXISTS (
+      SELECT FROM pg_index WHERE indrelid = c.oid AND indisunique AND indimmediate AND indpred IS NULL AND indnatts = {0}
+        AND (SELECT count(*) FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (indkey) AND attname IN ({1})) = {0}))",
+                                     load().key.size(), names));
+}
+
+bool TableLoad::publishes_new_tables() {
+  constexpr int kFirstWithSchemaPublications = 150'000;
+  if (!sql_.query("SELECT FROM pg_publication WHERE puballtables").empty()) return true;
+  return PQserverVersion(sql_.get()) >= kFirstWithSchemaPublications &&
+         !sql_.query("SELECT FROM pg_publication_namespace WHERE pnnspid = to_regnamespace($1)", {quote(schema_)}).empty();
+}
+
+bool TableLoad::begin() {
+  lock(staging());
+  drop_abandoned();
+  const LoadedTable table = read(target());
+  const Plan plan = plan_for(table);
+  if (table.exists && load().mode == LoadMode::kReplace) check_no_cascade();
+  if (table.exists && wants_direct(plan)) return false;
+  // A subscriber stops at a table that it lacks. Publications leave out unlogged tables.
+  const bool is_hidden = publishes_new_tables();
+  // A BEFORE INSERT trigger may correct a row.
+  const bool has_checks = holds(target(), "relkind = 'r' AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgtype & 7 = 7)");
+  std::string columns;
+  for (const Planned& column : plan) append_item(columns, staged_definition(column, has_checks));
+  if (table.exists || is_hidden || !load().key.empty())
+    append_item(columns, fmt::format("{} bigint GENERATED ALWAYS AS IDENTITY (CACHE 10000)", sql::kLoadOrder));
+  sql_.query("BEGIN");
+  if (sql_.query("SELECT to_regnamespace($1)", {quote(schema_)}).is_null(0, 0))
+    sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl')); CREATE SCHEMA IF NOT EXISTS " + quote(schema_));
+  sql_.query(fmt::format("CREATE {0} {1} ({2}); CREATE {0} {3} ({4})", is_hidden ? "UNLOGGED TABLE" : "TABLE", qualified(staging()), columns,
+                         qualified(staging("_offsets")), kOffsetColumns));
+  for (const Planned& column : plan) {
+    if (column.new_type) {
+      note_type(staging(), column, *column.new_type);
+    } else if (column.existing && column.existing->widens) {
+      note_type(staging(), column, column.existing->type);
+    }
+  }
+  sql_.query("COMMIT");
+  return true;
+}
+
+LoadState TableLoad::status(std::string_view token) {
+  lock(staging());
+  if (!token.empty()) {
+    const std::string state = sql_.query("SELECT pg_xact_status($1::xid8)", {std::string(token)}).text(0, 0);
+    return state == "committed" ? LoadState::kPublished : state == "aborted" ? LoadState::kNone : LoadState::kUnknown;
+  }
+  if (holds(staging("_done"), "true")) return LoadState::kPublished;
+  return has_rows(staging()).value_or(false) && has_rows(staging("_offsets")).value_or(false) ? LoadState::kStaged : LoadState::kNone;
+}
+
+void TableLoad::check_no_cascade() {
+  const Rows children = sql_.query(R"(
+      WITH own AS (SELECT $1::regclass::oid UNION SELECT relid FROM pg_partition_tree($1::regclass))
+      SELECT conrelid::regclass FROM pg_constraint
+      WHERE confrelid IN (TABLE own) AND conrelid NOT IN (TABLE own) AND confdeltype IN ('c', 'n', 'd'))",
+                                   {qualified(target())});
+  if (!children.empty() && has_rows(target()).value_or(true)) refuse_cascade(children.view(0, 0));
+}
+
+// After a TRUNCATE, a reader with an older snapshot sees no rows at all. It is used only where DELETE is forbidden or could spare rows.
+void TableLoad::empty_target() {
+  if (!has_rows(target()).value_or(true) && !holds(target(), "row_security_active(oid)")) return;
+  check_no_cascade();
+  const std::string rows = own_rows(target());
+  sql_.query("SAVEPOINT sluice_delete");
+  try {
+    if (!holds(target(), "row_security_active(oid)")) {
+      sql_.query("DELETE FROM " + rows);
+      if (!has_rows(target()).value_or(false)) return;
+    }
+  } catch (const SqlError& error) {
+    if (error.sqlstate() == "23503") sql::refuse_load(error.what(), "Pass --upsert in place of --replace.");
+    // No privilege, a publication without a replica identity, or a trigger.
+    if (error.sqlstate() != "42501" && error.sqlstate() != "55000" && error.sqlstate() != "P0001") throw;
+  }
+  sql_.query("ROLLBACK TO sluice_delete");
+  sql_.query("TRUNCATE " + rows);
+}
+
+void TableLoad::alter_column(const Planned& column, const Type& type) {
+  const std::string table = qualified(target());
+  if (column.existing) {
+    const DependentViews views = DependentViews::of(sql_, table, column.name);
+    if (!views.are_replaceable)
+      sql::refuse_load(fmt::format("column {} needs the type {}, but is used by {}", column.name, type_name(type), views.names));
+    sql_.query(fmt::format("{0}ALTER TABLE {1} ALTER {2} TYPE {3} USING {2}::text::{3}; {4}", views.drop, table, column.quoted,
+                           type_name(type), views.create));
+  } else {
+    sql_.query(fmt::format("ALTER TABLE {} ADD {} {}", table, column.quoted, type_name(type)));
+  }
+  note_type(target(), column, type);
+}
+
+LoadedTable TableLoad::open_target() {
+  lock(target());
+  sql_.query("BEGIN");
+  if ((load().mode == LoadMode::kReplace || load().mode == LoadMode::kUpsert) && holds(target(), "relkind IN ('r', 'p')"))
+    sql_.query(fmt::format("LOCK {} IN SHARE ROW EXCLUSIVE MODE", own_rows(target())));
+  LoadedTable table = read(target());
+  check_may_fill(table);
+  return table;
+}
+
+void TableLoad::prepare_target(const LoadedTable& table, const Plan& plan) {
+  if (!table.exists) sql_.query(fmt::format("CREATE TABLE {} ()", qualified(target())));
+  if (load().mode == LoadMode::kReplace) empty_target();
+  bool is_altered = false;
+  for (const Planned& column : plan) {
+    if (!column.new_type || (column.existing && column.existing->native == type_name(*column.new_type))) continue;
+    alter_column(column, *column.new_type);
+    is_altered = true;
+  }
+  if (!table.exists && !load().key.empty())
+    sql_.query(fmt::format("ALTER TABLE {} ADD PRIMARY KEY ({})", qualified(target()), list(key_of(plan))));
+  if (is_altered && (table.is_ours || !table.exists)) mark_as_ours();
+}
+
+// An upsert avoids ON CONFLICT, so that it needs neither a unique index nor a value for every required column.
+void TableLoad::copy_rows(const Plan& plan, bool in_order) {
+  const std::string staged = qualified(staging());
+  std::string filter;
+  if (load().mode == LoadMode::kUpsert) {
+    const std::string same_key = list(key_of(plan), "t.{0} = s.{0}", " AND ");
+    sql_.query(fmt::format(R"(ANALYZE {0};
+        DELETE FROM {0} s USING (SELECT {1}, max({2}) AS {2} FROM {0} GROUP BY {1} HAVING count(*) > 1) t WHERE {3} AND s.{2} < t.{2})",
+                           staged, list(key_of(plan)), sql::kLoadOrder, same_key));
+    Plan assigned = plan;
+    const Rows fixed = sql_.query("SELECT attname FROM pg_attribute WHERE attrelid = $1::regclass AND attidentity = 'a'", {qualified(target())});
+    for (int i = 0; i < fixed.size(); ++i) std::erase_if(assigned, [&](const Planned& column) { return column.name == fixed.view(i, 0); });
+    if (!assigned.empty())
+      sql_.query(fmt::format("UPDATE {} t SET {} FROM {} s WHERE {}", own_rows(target()), list(assigned, "{0} = s.{0}"), staged, same_key));
+    filter = fmt::format(" WHERE NOT EXISTS (SELECT FROM {} t WHERE {})", own_rows(target()), same_key);
+  }
+  if (in_order) filter += fmt::format(" ORDER BY {}", sql::kLoadOrder);
+  sql_.query(fmt::format("INSERT INTO {0} ({1}) OVERRIDING SYSTEM VALUE SELECT {1} FROM {2} s{3}", qualified(target()), list(plan), staged, filter));
+}
+
+void TableLoad::publish(std::uint64_t rows) {
+  if (status("") == LoadState::kPublished) return;
+  try {
+    const LoadedTable table = open_target();
+    const LoadedTable staged = read(staging());
+    const Plan plan = plan_for(table, staged);
+    sql::check_loaded_rows(sql_.query("SELECT count(*) FROM " + qualified(staging())).number(0, 0), rows);
+    if (table.exists || is_ordered(staged)) {
+      prepare_target(table, plan);
+      copy_rows(plan, is_ordered(staged));
+    } else {
+      sql_.query(fmt::format("ALTER TABLE {} RENAME TO {}", qualified(staging()), quote(target())));
+      mark_as_ours();
+    }
+    sql_.query(fmt::format("CREATE UNLOGGED TABLE {} (); COMMIT", qualified(staging("_done"))));
+  } catch (const SqlError& error) {
+    if (is_passing_fault(error)) throw;
+    sql::refuse_load(error.what(), error.sqlstate().starts_with("23") ? sql::kBadRowsHint : "");
+  }
+}
+
+std::string TableLoad::begin_direct() {
+  try {
+    lock(staging());
+    const LoadedTable table = open_target();
+    prepare_target(table, plan_for(table));
+    return sql_.query("SELECT pg_current_xact_id()").text(0, 0);
+  } catch (const SqlError& error) {
+    sql::refuse_load(error.what());
+  }
+}
+
+}  // namespace sluice::postgres

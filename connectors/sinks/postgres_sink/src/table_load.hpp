@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "connectors/lib/sql/server_load.hpp"
+#include "sink_config.hpp"
+
+namespace sluice::postgres {
+
+// Stages and publishes a load of `sluice copy`. The publishing transaction creates the table STAGING_done, which marks it as committed.
+class TableLoad final : public sql::ServerLoad {
+ public:
+  TableLoad(Connection& sql, const SinkConfig& config, std::string_view connector);
+
+  [[nodiscard]] bool begin() override;
+  [[nodiscard]] sql::LoadState status(std::string_view token) override;
+  void publish(std::uint64_t rows) override;
+  // See sql::Session::begin_direct_load.
+  [[nodiscard]] std::string begin_direct();
+
+ protected:
+  [[nodiscard]] std::vector<std::string> table_names() override;
+  [[nodiscard]] sql::LoadedTable read(const std::string& table) override;
+  [[nodiscard]] std::optional<bool> has_rows(const std::string& table) override;
+  void drop(const std::string& table) override { sql_.query("DROP TABLE IF EXISTS " + qualified(table)); }
+  void lock(const std::string& table) override;
+  [[nodiscard]] std::string column_name(const sql::LoadedTable& table, const std::string& field) const override;
+
+ private:
+  [[nodiscard]] std::string qualified(const std::string& table) const { return quote(schema_) + '.' + quote(table); }
+  // Evaluates a condition on the table's row `c` of pg_class. False for a missing table.
+  [[nodiscard]] bool holds(const std::string& table, std::string_view condition);
+  [[nodiscard]] std::string own_rows(const std::string& table);
+  [[nodiscard]] std::string type_name(const Type& type);
+  [[nodiscard]] std::string staged_definition(const Planned& column, bool has_checks);
+  [[nodiscard]] bool wants_direct(const Plan& plan);
+  [[nodiscard]] bool publishes_new_tables();
+  void note_type(const std::string& table, const Planned& column, const Type& type);
+  void mark_as_ours();
+  void check_no_cascade();
+  // Locks the target against other loads, and begins the transaction.
+  [[nodiscard]] sql::LoadedTable open_target();
+  // Creates, empties and alters the target as the load needs.
+  void prepare_target(const sql::LoadedTable& table, const Plan& plan);
+  void empty_target();
+  void alter_column(const Planned& column, const Type& type);
+  void copy_rows(const Plan& plan, bool in_order);
+
+  Connection& sql_;
+  const bool is_native_;
+  const std::string schema_;
+};
+
+}  // namespace sluice::postgres
