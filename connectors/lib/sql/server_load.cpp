@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include <sluice/change/fingerprint.hpp>
-#include <sluice/values/misfit_report.hpp>
+#include <sluice/values/storage.hpp>
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/sql/text.hpp"
@@ -56,7 +56,7 @@ ServerLoad::Plan ServerLoad::plan_for(const LoadedTable& table) const {
       refuse_load(fmt::format("table {} has lost its column {} during the load", target_, wanted.name), "Run the command again.");
     }
     const Type& present = column.existing->type;
-    if (load_.retype) {
+    if (wanted.retype) {
       column.new_type = wanted.type;
     } else if (column.existing->widens && values::is_number_kind(present.kind) && present.kind != TypeKind::kDouble) {
       column.new_type = values::common_type(present, wanted.type);

@@ -34,10 +34,10 @@ Type loaded_type(const Table::Definition& column) {
   return {.kind = storage.kind, .precision = storage.precision, .scale = storage.scale};
 }
 
-// Such as the default, the comment and the check of MariaDB's JSON.
-ColumnAttributes attributes_of(const Table& table, const Table::Definition& column) {
+// Such as the default and the comment.
+ColumnAttributes attributes_of(const Table& table, const Table::Definition& column, bool is_staged = false) {
   return ColumnAttributes::read(table.create_statement(), static_cast<std::size_t>(column.position),
-                                {.name = column.column.quoted, .type = column.type, .leaves_key = true});
+                                {.name = column.column.quoted, .type = column.type, .leaves_key = is_staged});
 }
 
 }  // namespace
@@ -67,9 +67,7 @@ LoadedTable TableLoad::read(const std::string& table) {
   LoadedTable described{.name = table, .exists = true};
   described.columns.resize(found.definitions().size());
   for (const auto& [lower_name, each] : found.definitions()) {
-    const std::string attributes =
-        ColumnAttributes::read(found.create_statement(), static_cast<std::size_t>(each.position), {.name = each.column.quoted, .type = each.type})
-            .others;
+    const std::string attributes = attributes_of(found, each).others;
     const bool is_filled = attributes.find(" DEFAULT") != std::string::npos || attributes.find(" AUTO_INCREMENT") != std::string::npos;
     described.columns.at(static_cast<std::size_t>(each.position - 1)) = {.name = each.column.name,
                                                                          .type = loaded_type(each),
@@ -166,9 +164,10 @@ void TableLoad::create_staging(const LoadedTable& table, const Plan& plan) {
     for (std::size_t i = 0; i < plan.size(); ++i) {
       if (plan[i].new_type) continue;
       const Table::Definition& column = *found.definition(plan[i].name);
-      const ColumnAttributes attributes = attributes_of(found, column);
-      definitions[i] = fmt::format("{} {}{} NULL{}", plan[i].quoted, types.at(static_cast<std::size_t>(column.position - 1)).at(1),
-                                   column.collation.empty() ? "" : " COLLATE " + column.collation, attributes.others);
+      std::string type = types.at(static_cast<std::size_t>(column.position - 1)).at(1);
+      if (!column.collation.empty()) type += " COLLATE " + column.collation;
+      if (column.type.name == "json") type = "JSON";
+      definitions[i] = fmt::format("{} {} NULL{}", plan[i].quoted, type, attributes_of(found, column, /*is_staged=*/true).others);
     }
   }
   std::string columns;
