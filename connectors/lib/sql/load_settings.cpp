@@ -34,7 +34,8 @@ LoadSettings load_settings_of(JsonValue root) {
     load.columns.push_back({.name = std::string(column["name"].text()),
                             .type = parse_type(column["type"].text()),
                             .is_new = column["is_new"].as_bool().value_or(false),
-                            .is_inferred = column["is_inferred"].as_bool().value_or(false)});
+                            .is_inferred = column["is_inferred"].as_bool().value_or(false),
+                            .retype = column["retype"].as_bool().value_or(false)});
   }
   if (load.mode == LoadMode::kUpsert && load.key.empty()) throw std::invalid_argument("an upsert needs `key`");
   return load;

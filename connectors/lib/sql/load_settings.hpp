@@ -22,6 +22,7 @@ struct LoadColumn {
   Type type = {};
   bool is_new = false;
   bool is_inferred = false;  // all of the input's values are of this kind
+  bool retype = false;
 };
 
 struct LoadSettings {

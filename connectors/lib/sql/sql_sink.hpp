@@ -35,9 +35,11 @@ class SqlSink : public Sink {
   // Writes through sessions of type `S`. `settings` derives from SinkSettings and has the retry keys `connect`.
   template <typename S, typename Settings>
   SqlSink(std::type_identity<S> /*session*/, const Dialect& dialect, const Settings& settings, Context& context)
-      : dialect_(dialect), settings_(aimed<SinkSettings>(settings, context)), connect_retry_(settings.connect), context_(context), connect_([this, own = aimed(settings, context), &context] {
-          return std::make_unique<S>(own, context, mirror_);
-        }) {}
+      : dialect_(dialect),
+        settings_(aimed<SinkSettings>(settings, context)),
+        connect_retry_(settings.connect),
+        context_(context),
+        connect_([this, own = aimed(settings, context), &context] { return std::make_unique<S>(own, context, mirror_); }) {}
 
   static constexpr Descriptor describe(const char* id, const char* summary) {
     return {.id = id, .summary = summary, .own_positions = true, .parallel = true, .bulk = true};

@@ -41,7 +41,6 @@ void SqlSink::name_load_target(Outcome& fault) const {
 }
 
 void SqlSink::begin_direct(std::span<const Assignment> parts) {
-  // The dead letters are a partition too.
   if (direct_) return;
   for (const Assignment& part : parts) {
     if (part.committed_next() > 0) refuse_lost_transaction("the sink was restarted");

@@ -181,7 +181,8 @@ void TableLoad::create_staging(const LoadedTable& table, const Plan& plan) {
   std::string parts;
   for (const Planned& column : key_of(plan)) {
     const ColumnType& type = staged.definition(column.name)->type;
-    const bool is_long = type.base.ends_with("text") || type.base.ends_with("blob") || (type.base.starts_with("var") && type.length > prefix);
+    const bool is_long =
+        type.base.ends_with("text") || type.base.ends_with("blob") || (type.base.starts_with("var") && type.length > prefix);
     sql::append_item(parts, is_long ? fmt::format("{}({})", column.quoted, type.base.starts_with("tiny") ? 40 : prefix) : column.quoted);
   }
   sql_.query(fmt::format("ALTER TABLE {} ADD INDEX ({})", staged.quoted(), parts));
@@ -190,8 +191,8 @@ void TableLoad::create_staging(const LoadedTable& table, const Plan& plan) {
 void TableLoad::create(const std::string& name, const Plan& plan) {
   std::string columns;
   for (const std::string& definition : new_definitions({}, plan)) sql::append_item(columns, definition);
-  sql_.query(
-      fmt::format("CREATE TABLE {} {} COLLATE={}", quote_name(name), table_definition(columns, list(key_of(plan))), sql_.exact_collation()));
+  sql_.query(fmt::format("CREATE TABLE {} {} COLLATE={}", quote_name(name), table_definition(columns, list(key_of(plan))),
+                         sql_.exact_collation()));
 }
 
 void TableLoad::alter(const std::string& name, const LoadedTable& table, const Plan& plan) {
@@ -276,9 +277,10 @@ void TableLoad::copy_rows(const Plan& plan, bool in_order) {
   const std::string staged = quote_name(staging());
   if (load().mode == LoadMode::kUpsert) {
     const std::string same_key = list(key_of(plan), "t.{0} = s.{0}", " AND ");
-    sql_.query(fmt::format("DELETE s FROM (SELECT {1}, max({2}) AS {2} FROM {0} GROUP BY {1} HAVING count(*) > 1) t JOIN {0} s ON {3} "
-                           "WHERE s.{2} < t.{2}",
-                           staged, list(key_of(plan)), sql::kLoadOrder, same_key));
+    sql_.query(
+        fmt::format("DELETE s FROM (SELECT {1}, max({2}) AS {2} FROM {0} GROUP BY {1} HAVING count(*) > 1) t JOIN {0} s ON {3} "
+                    "WHERE s.{2} < t.{2}",
+                    staged, list(key_of(plan)), sql::kLoadOrder, same_key));
     Plan assigned = plan;
     std::erase_if(assigned, [](const Planned& column) { return column.is_key; });
     const std::string joined = fmt::format("{} t JOIN {} s ON {}", quote_name(target()), staged, same_key);
@@ -302,13 +304,13 @@ void TableLoad::publish_by_rename(const LoadedTable& table, const Plan& plan, bo
     }
     // The staging table stays as it is, because the rename may yet fail.
     const bool merges = load().mode == LoadMode::kUpsert;
-    sql_.query(fmt::format("INSERT INTO {0} ({1}) SELECT {1} FROM {2} s ORDER BY {3}{4}", quote_name(complete), list(plan), quote_name(staging()),
-                           sql::kLoadOrder, merges ? " ON DUPLICATE KEY UPDATE " + list(plan, "{0} = s.{0}") : ""));
+    sql_.query(fmt::format("INSERT INTO {0} ({1}) SELECT {1} FROM {2} s ORDER BY {3}{4}", quote_name(complete), list(plan),
+                           quote_name(staging()), sql::kLoadOrder, merges ? " ON DUPLICATE KEY UPDATE " + list(plan, "{0} = s.{0}") : ""));
   }
   mark_as_ours(complete);
   const std::string retire = table.exists ? fmt::format("{} TO {}, ", quote_name(target()), quote_name(staging("_old"))) : "";
-  sql_.query(fmt::format("RENAME TABLE {}{} TO {}, {} TO {}", retire, quote_name(complete), quote_name(target()), quote_name(staging("_done")),
-                         quote_name(staging("_renamed"))));
+  sql_.query(fmt::format("RENAME TABLE {}{} TO {}, {} TO {}", retire, quote_name(complete), quote_name(target()),
+                         quote_name(staging("_done")), quote_name(staging("_renamed"))));
 }
 
 void TableLoad::publish_in_place(const LoadedTable& table, const Plan& plan, bool in_order) {

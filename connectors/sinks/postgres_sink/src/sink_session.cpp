@@ -48,7 +48,8 @@ SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::
       "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'");
   // A load's offsets are beside its staging table.
   if (config.load.is_staged() && !config.schema.empty())
-    sql_.query("SELECT set_config('search_path', concat_ws(', ', nullif(current_setting('search_path'), ''), $1::text), false)", {quote(config.schema)});
+    sql_.query("SELECT set_config('search_path', concat_ws(', ', nullif(current_setting('search_path'), ''), $1::text), false)",
+               {quote(config.schema)});
 }
 
 sql::Session::Rows SinkSession::query(const std::string& statement) {

@@ -68,8 +68,8 @@ std::string TableLoad::own_rows(const std::string& table) {
 }
 
 std::vector<std::string> TableLoad::table_names() {
-  const Rows rows =
-      sql_.query("SELECT relname FROM pg_class WHERE relnamespace = to_regnamespace($1) AND relkind IN ('r', 'p', 'v', 'f')", {quote(schema_)});
+  const Rows rows = sql_.query("SELECT relname FROM pg_class WHERE relnamespace = to_regnamespace($1) AND relkind IN ('r', 'p', 'v', 'f')",
+                               {quote(schema_)});
   std::vector<std::string> names;
   names.reserve(static_cast<std::size_t>(rows.size()));
   for (int i = 0; i < rows.size(); ++i) names.push_back(rows.text(i, 0));
@@ -77,7 +77,8 @@ std::vector<std::string> TableLoad::table_names() {
 }
 
 LoadedTable TableLoad::read(const std::string& table) {
-  const Rows found = sql_.query("SELECT oid, obj_description(oid, 'pg_class') FROM pg_class WHERE oid = to_regclass($1)", {qualified(table)});
+  const Rows found =
+      sql_.query("SELECT oid, obj_description(oid, 'pg_class') FROM pg_class WHERE oid = to_regclass($1)", {qualified(table)});
   if (found.empty()) return {.name = table};
   LoadedTable described{.name = table, .exists = true, .key = key_columns(sql_, static_cast<Oid>(found.number(0, 0)))};
   const Rows rows = sql_.query(kLoadedColumns, {found.text(0, 0)});
@@ -99,7 +100,8 @@ LoadedTable TableLoad::read(const std::string& table) {
 }
 
 std::optional<bool> TableLoad::has_rows(const std::string& table) {
-  if (holds(table, "has_any_column_privilege(oid, 'SELECT')")) return !sql_.query(fmt::format("SELECT FROM {} LIMIT 1", own_rows(table))).empty();
+  if (holds(table, "has_any_column_privilege(oid, 'SELECT')"))
+    return !sql_.query(fmt::format("SELECT FROM {} LIMIT 1", own_rows(table))).empty();
   return holds(table, "relkind = 'r' AND pg_relation_size(oid) = 0") ? std::optional(false) : std::nullopt;
 }
 
@@ -179,8 +181,8 @@ bool TableLoad::begin() {
   sql_.query("BEGIN");
   if (sql_.query("SELECT to_regnamespace($1)", {quote(schema_)}).is_null(0, 0))
     sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl')); CREATE SCHEMA IF NOT EXISTS " + quote(schema_));
-  sql_.query(fmt::format("CREATE {0} {1} ({2}); CREATE {0} {3} ({4})", is_hidden ? "UNLOGGED TABLE" : "TABLE", qualified(staging()), columns,
-                         qualified(staging("_offsets")), kOffsetColumns));
+  sql_.query(fmt::format("CREATE {0} {1} ({2}); CREATE {0} {3} ({4})", is_hidden ? "UNLOGGED TABLE" : "TABLE", qualified(staging()),
+                         columns, qualified(staging("_offsets")), kOffsetColumns));
   for (const Planned& column : plan) {
     if (column.new_type) {
       note_type(staging(), column, *column.new_type);
@@ -279,14 +281,16 @@ void TableLoad::copy_rows(const Plan& plan, bool in_order) {
         DELETE FROM {0} s USING (SELECT {1}, max({2}) AS {2} FROM {0} GROUP BY {1} HAVING count(*) > 1) t WHERE {3} AND s.{2} < t.{2})",
                            staged, list(key_of(plan)), sql::kLoadOrder, same_key));
     Plan assigned = plan;
-    const Rows fixed = sql_.query("SELECT attname FROM pg_attribute WHERE attrelid = $1::regclass AND attidentity = 'a'", {qualified(target())});
+    const Rows fixed =
+        sql_.query("SELECT attname FROM pg_attribute WHERE attrelid = $1::regclass AND attidentity = 'a'", {qualified(target())});
     for (int i = 0; i < fixed.size(); ++i) std::erase_if(assigned, [&](const Planned& column) { return column.name == fixed.view(i, 0); });
     if (!assigned.empty())
       sql_.query(fmt::format("UPDATE {} t SET {} FROM {} s WHERE {}", own_rows(target()), list(assigned, "{0} = s.{0}"), staged, same_key));
     filter = fmt::format(" WHERE NOT EXISTS (SELECT FROM {} t WHERE {})", own_rows(target()), same_key);
   }
   if (in_order) filter += fmt::format(" ORDER BY {}", sql::kLoadOrder);
-  sql_.query(fmt::format("INSERT INTO {0} ({1}) OVERRIDING SYSTEM VALUE SELECT {1} FROM {2} s{3}", qualified(target()), list(plan), staged, filter));
+  sql_.query(fmt::format("INSERT INTO {0} ({1}) OVERRIDING SYSTEM VALUE SELECT {1} FROM {2} s{3}", qualified(target()), list(plan), staged,
+                         filter));
 }
 
 void TableLoad::publish(std::uint64_t rows) {

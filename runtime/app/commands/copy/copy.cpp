@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <future>
 #include <map>
-#include <random>
 #include <ranges>
 
 #include <pthread.h>
@@ -21,9 +20,10 @@
 #include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
+#include "runtime/app/commands/copy/load_run.hpp"
+#include "runtime/app/commands/copy/load_survey.hpp"
 #include "runtime/app/commands/copy/spooled_input.hpp"
-#include "runtime/app/daemon/daemon.hpp"
-#include "runtime/base/log_access.hpp"
+#include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/printable.hpp"
 #include "runtime/base/time_format.hpp"
 
@@ -33,11 +33,6 @@ namespace {
 constexpr std::size_t kCopyTablesNamedMax = 10;
 // Stored as CopyAttempt::input once the input has proved malformed. A corrected object would be read from its start.
 constexpr const char* kMalformedCopyInput = "malformed";
-
-std::string random_copy_name(std::string_view prefix) {
-  std::random_device random;
-  return fmt::format("{}{:08x}{:08x}", prefix, random(), random());
-}
 
 // The sink's own files are in `_sluice`.
 bool has_copied_files(const std::filesystem::path& directory) {
@@ -84,14 +79,24 @@ Result<ExitCode> save_copy_job(const Console& console, const CopyJob& job) {
   return ExitCode::kOk;
 }
 
-// One execution of the command, which begins or resumes an attempt.
+// One execution of a copy that writes to its destination batch by batch. It begins or resumes an attempt.
 class CopyRun {
  public:
   CopyRun(const Console& console, const CopyJob& job, const WorkDirectory& work)
       : console_(console), job_(job), work_(work), endpoints_(job, work) {}
 
+  [[nodiscard]] CopyEndpoints& endpoints() { return endpoints_; }
+
+  // For a job that LoadRun would take: resumes or discards an attempt that has written to the table itself. Returns whether it resumes.
+  Result<bool> resume_unstaged() {
+    SLUICE_TRY(const std::optional<CopyAttempt> earlier, work_.attempt());
+    if (!earlier || !earlier->load.is_null()) return false;
+    SLUICE_CHECK(prepare(/*may_begin=*/false));
+    return resumes_;
+  }
+
   // Checks both ends. Afterwards the work directory has the configuration, and the attempt unless a table must first be truncated.
-  Result<void> prepare() {
+  Result<void> prepare(bool may_begin = true) {
     const bool reads_files_once = !job_.paths.empty() && !job_.options.follow;
     SLUICE_TRY(const std::string input, reads_files_once ? input_digest(job_.paths) : Result<std::string>(""));
     SLUICE_TRY(const std::optional<CopyAttempt> earlier, work_.attempt());
@@ -113,8 +118,10 @@ class CopyRun {
     if (job_.destination.is_declared() && !job_.can_append()) SLUICE_CHECK(check_targets_differ(tables));
     SLUICE_CHECK(check_existing_rows(tables, earlier.has_value()));
     SLUICE_CHECK(earlier ? discard_attempt() : work_.discard_attempt());
+    if (!may_begin) return {};
     attempt_ = fresh;
     if (earlier) SLUICE_CHECK(endpoints_.configure(attempt_));
+    if (job_.reads_files_once() && !job_.is_sql_load()) SLUICE_CHECK(plan());
     // A database's snapshot replaces the rows by itself.
     must_truncate_ = job_.options.replace && !job_.source.is_database() && std::ranges::any_of(tables, has_rows);
     if (loads_sql_table() && std::ranges::none_of(tables, has_rows)) SLUICE_CHECK(endpoints_.supersede_other_attempts());
@@ -130,19 +137,20 @@ class CopyRun {
     }
     CopyWatch watch(console_, job_, endpoints_.sink(), [this](CopyOutcome outcome) { return finish(std::move(outcome)); });
     if (must_truncate_) watch.hold_sink(attempt_.run, [this] { return truncate(); });
-    logging::divert([&watch, shows_log](logging::Level level, std::string_view connector, std::string_view message) {
-      if (shows_log) fmt::print(stderr, "{:<5} [{}] {}\n", logging::to_string(level), connector, message);
-      watch.on_log(level, connector, message);
-    });
-    run_daemon(
-        console_,
-        {.config = endpoints_.config_file(), .until_drained = !job_.options.follow, .observer = &watch, .plugins = endpoints_.plugins()});
+    watch.expect_rows(number_or_zero(attempt_.plan, "rows"));
+    watch.run(endpoints_, shows_log);
   }
 
  private:
   static bool has_rows(const CopiedTable& table) { return table.rows > 0; }
 
   [[nodiscard]] bool loads_sql_table() const { return !job_.source.is_database() && job_.destination.is_sql(); }
+
+  Result<void> plan() {
+    SLUICE_TRY(const LoadPlan planned, survey_input(console_, job_, endpoints_, {{"name", job_.table}}));
+    SLUICE_CHECK(adopt_plan(console_, job_.options, work_, planned, attempt_));
+    return endpoints_.configure(attempt_);
+  }
 
   // A followed copy has no other way to continue.
   [[nodiscard]] Result<void> check_repeats() const {
@@ -195,7 +203,8 @@ class CopyRun {
     // The user may have removed what the attempt had copied. A change stream keeps its position, because its tables may really be empty.
     if (is_empty && !(job_.options.follow && job_.source.is_database())) return false;
     if (job_.options.replace && job_.repeats_rows() && !job_.options.follow) return false;
-    if (input == attempt_.input) return loads_sql_table() ? owns_table() : Result<bool>(true);
+    if (input == attempt_.input && plan_options(job_.options) == attempt_.options)
+      return loads_sql_table() ? owns_table() : Result<bool>(true);
     if (!job_.options.append) return false;
     return fail(copy_failure("source", "", "the input has changed since an incomplete copy appended some of its rows",
                              "Delete those rows at the destination, then pass --fresh."));
@@ -206,7 +215,7 @@ class CopyRun {
     for (const CopiedTable& table : tables | std::views::filter(has_rows)) names.push_back(table.name);
     if (names.empty() && std::ranges::none_of(tables, &CopiedTable::exists)) return {};
     SLUICE_CHECK(endpoints_.check_databases_differ());
-    if (names.empty() || job_.options.replace || job_.options.append) return {};
+    if (names.empty() || job_.options.replace || job_.options.append || job_.options.upsert) return {};
     const std::size_t count = names.size();
     names.resize(std::min(count, kCopyTablesNamedMax));
     if (count > names.size()) names.push_back(fmt::format("and {} more", count - kCopyTablesNamedMax));
@@ -329,6 +338,7 @@ class CopyRun {
                                {"resumed", resumes_},
                                {"seconds", std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count()},
                                {"warnings", boost::json::value_from(warnings_)}};
+    if (!attempt_.plan.is_null()) result["plan"] = attempt_.plan;
     if (job_.follows_database()) result["caught_up"] = outcome.is_caught_up;
     console_.print_result(result, printable(text) + "\n");
   }
@@ -349,8 +359,8 @@ class CopyRun {
 Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
   const config::Environment environment = config::process_environment();
   Result<CopyJob> job = make_copy_job(options, environment);
-  if (!job) {
-    console.report(job.error());
+  if (const Result<void> usable = job ? check_load_options(*job) : Result<void>(fail(job.error())); !usable) {
+    console.report(usable.error());
     return ExitCode::kUsage;
   }
   if (!options.save.empty()) return save_copy_job(console, *job);
@@ -369,11 +379,23 @@ Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
     return fail(spooled.error());
   }
   CopyRun run(console, *job, **work);
-  if (const auto prepared = run_with_signals_blocked([&] { return run.prepare(); }); !prepared) {
+  LoadRun load(console, *job, **work, run.endpoints());
+  LoadRun::Next next = options.dry_run ? LoadRun::Next::kExit : LoadRun::Next::kDeclined;
+  const Result<void> prepared = run_with_signals_blocked([&]() -> Result<void> {
+    if (options.dry_run) return load.show_plan();
+    if (!job->is_sql_load()) return run.prepare();
+    SLUICE_TRY(const bool resumes, run.resume_unstaged());
+    if (resumes) return {};
+    SLUICE_TRY(next, load.prepare());
+    return next == LoadRun::Next::kDeclined ? run.prepare() : Result<void>();
+  });
+  if (!prepared || next == LoadRun::Next::kExit) {
     (*work)->remove_if_unused();
-    return fail(prepared.error());
+    return prepared ? Result<ExitCode>(ExitCode::kOk) : fail(prepared.error());
   }
-  run.run(/*shows_log=*/environment.contains("SLUICE__LOG__LEVEL"));
+  const bool shows_log = environment.contains("SLUICE__LOG__LEVEL");
+  if (next == LoadRun::Next::kRun) load.run(shows_log);
+  run.run(shows_log);
 }
 
 }  // namespace sluice::app

@@ -25,6 +25,8 @@ struct CopyJob {
 
   config::Environment secrets{};  // from the arguments, by the variable that `request` references
 
+  [[nodiscard]] bool reads_files_once() const { return !source.is_database() && !options.follow; }
+  [[nodiscard]] bool is_sql_load() const { return reads_files_once() && destination.is_sql(); }
   [[nodiscard]] bool follows_database() const { return options.follow && source.is_database(); }
   // Whether a database goes to a sink that is no mirror, and therefore stores the change events themselves.
   [[nodiscard]] bool logs_changes() const { return source.is_database() && destination.is_declared() && !sink.is_mirror(); }

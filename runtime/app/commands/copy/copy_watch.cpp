@@ -10,6 +10,8 @@
 
 #include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/daemon/daemon.hpp"
+#include "runtime/base/log_access.hpp"
 
 namespace sluice::app {
 namespace {
@@ -105,6 +107,7 @@ void add_copy_problems(const ConnectorStatus& status, const CopyJob& job, bool h
   }
   client::Accounting accounting = status.source ? status.source->accounting : client::Accounting{};
   for (const pipeline::PartitionStatus& partition : status.partitions) accounting += partition.accounting;
+  if (!job.options.bad_rows.empty()) accounting.dead_lettered = 0;
   if (const std::uint64_t lost = accounting.dead_lettered + accounting.skipped + accounting.expired; lost > 0)
     problems.push_back({side, "", fmt::format("{} could not be delivered", counted_noun(lost, "record")), ""});
 }
@@ -119,8 +122,18 @@ void CopyWatch::hold_sink(std::string key, std::function<Result<void>()> prepare
   prepare_sink_ = std::move(prepare);
 }
 
+void CopyWatch::run(const CopyEndpoints& endpoints, bool shows_log) {
+  logging::divert([this, shows_log](logging::Level level, std::string_view connector, std::string_view message) {
+    if (shows_log) fmt::print(stderr, "{:<5} [{}] {}\n", logging::to_string(level), connector, message);
+    on_log(level, connector, message);
+  });
+  run_daemon(console_,
+             {.config = endpoints.config_file(), .until_drained = !job_.options.follow, .observer = this, .plugins = endpoints.plugins()});
+}
+
 Result<void> CopyWatch::start(pipeline::Supervisor& supervisor, const store::Store& store) {
   supervisor_ = &supervisor;
+  store_ = &store;
   if (job_.follows_database()) catch_up_.emplace(supervisor, store, sink_);
   return held_sink_.empty() ? Result<void>() : store.connectors.set_paused(held_sink_, true);
 }
@@ -249,6 +262,9 @@ bool CopyWatch::conclude(const EndedJob& job) {
     for (const plugin::Condition& condition : status.conditions)
       outcome_.has_bad_input |= condition.code.ends_with(".unreadable") || condition.code == "s3.object_changed";
   }
+  if (!outcome_.failure && complete_) {
+    if (const Result<void> completed = complete_(*supervisor_, *store_, outcome_); !completed) outcome_.failure = completed.error();
+  }
   return !outcome_.failure;
 }
 
@@ -284,6 +300,7 @@ void CopyWatch::on_log(logging::Level level, std::string_view connector, std::st
   // The daemon's own warnings concern its API and its recovery after a kill.
   if (level < (connector.empty() ? logging::Level::kError : logging::Level::kWarn)) return;
   const auto has_code = [&](std::string_view code) { return message.contains(fmt::format(" [{}]", code)); };
+  if (!job_.options.bad_rows.empty() && message.contains(" dead letter")) return;
   if (has_code(pipeline::kSinkBehindCode) && !job_.options.follow) return;
   const std::string text =
       connector.empty() ? std::string(message) : fmt::format("{}: {}", connector.starts_with("source") ? "source" : "destination", message);

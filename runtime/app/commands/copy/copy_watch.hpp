@@ -19,6 +19,8 @@
 
 namespace sluice::app {
 
+class CopyEndpoints;
+
 struct CopyOutcome {
   std::optional<Error> failure{};
   bool has_ended = false;      // by itself, and not by a signal or an outage
@@ -34,6 +36,7 @@ struct CopyOutcome {
 class CopyWatch final : public JobObserver {
  public:
   using Finish = std::function<ExitCode(CopyOutcome)>;
+  using Complete = std::function<Result<void>(pipeline::Supervisor&, const store::Store&, const CopyOutcome&)>;
 
   // The references outlive the watch.
   CopyWatch(const Console& console, const CopyJob& job, const config::ConnectorConfig& sink, Finish finish);
@@ -43,6 +46,10 @@ class CopyWatch final : public JobObserver {
   void hold_sink(std::string key, std::function<Result<void>()> prepare);
   // Gives the progress line its total.
   void expect_rows(std::uint64_t rows) { expected_rows_ = rows; }
+  // Calls `complete` once everything has arrived, while the connectors still run. Its error fails the copy.
+  void on_complete(Complete complete) { complete_ = std::move(complete); }
+  // Runs the daemon with the configured job.
+  [[noreturn]] void run(const CopyEndpoints& endpoints, bool shows_log);
 
   Result<void> start(pipeline::Supervisor& supervisor, const store::Store& store) override;
   bool observe(std::span<const pipeline::ConnectorStatus> statuses) override;
@@ -68,6 +75,7 @@ class CopyWatch final : public JobObserver {
   const CopyJob& job_;
   const config::ConnectorConfig& sink_;
   Finish finish_;
+  Complete complete_;
   ProgressLine line_;
   ProgressMeter meter_;
   std::uint64_t expected_rows_ = 0;
@@ -76,6 +84,7 @@ class CopyWatch final : public JobObserver {
   std::map<std::string, Steady::time_point> failing_since_;  // by connector; reset when records move
   bool has_timed_out_ = false;
   pipeline::Supervisor* supervisor_ = nullptr;
+  const store::Store* store_ = nullptr;
   std::optional<CopyCatchUp> catch_up_;  // only for a followed database
   std::string held_sink_;
   std::function<Result<void>()> prepare_sink_;

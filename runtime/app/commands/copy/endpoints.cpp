@@ -10,6 +10,7 @@
 
 #include "runtime/app/commands/copy/advice.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/copy/load_survey.hpp"
 #include "runtime/app/commands/offline/check_connector.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/plugin_schemas.hpp"
@@ -75,7 +76,9 @@ Result<void> CopyEndpoints::configure(const CopyAttempt& attempt) {
     // plan_job reports a missing plugin.
     if (has_bundled_plugins(job_) && plugins_->resolve(end->plugin)) SLUICE_CHECK(plugins_->load(end->plugin));
   }
-  SLUICE_TRY(JobPlan plan, plan_job(*plugins_, job_.request_for_run(attempt)));
+  JobRequest request = job_.request_for_run(attempt);
+  apply_plan(job_, work_, attempt, request);
+  SLUICE_TRY(JobPlan plan, plan_job(*plugins_, request));
   plan.files.front().text = kCopyDaemonFile;
   for (const char* name : {"sluice.toml", "connectors.d"}) {
     std::error_code reported_by_write_job;
@@ -112,6 +115,7 @@ Result<void> CopyEndpoints::check_destination() {
 }
 
 Result<void> CopyEndpoints::check_source() {
+  if (!tables_.empty()) return {};
   if (job_.source.kind != CopyAddress::Kind::kLocal) SLUICE_CHECK(try_to_open(source_, "source"));
   if (!job_.source.is_database()) {
     tables_.emplace_back(json::object{{"schema", job_.schema}, {"name", job_.table}});
@@ -122,6 +126,15 @@ Result<void> CopyEndpoints::check_source() {
   if (tables_.empty() && !job_.options.follow)
     return fail(copy_failure("source", "", fmt::format("found no table to copy in {}", job_.source.shown), ""));
   return {};
+}
+
+std::vector<std::string> CopyEndpoints::source_tables() const {
+  std::vector<std::string> names;
+  for (const json::value& table : tables_) {
+    const std::string_view schema = table.at("schema").as_string();
+    names.push_back(fmt::format("{}{}{}", schema, schema.empty() ? "" : ".", std::string_view(table.at("name").as_string())));
+  }
+  return names;
 }
 
 // A sink with several modes answers only with its settings for change events.
@@ -148,9 +161,7 @@ Result<std::vector<CopiedTable>> CopyEndpoints::destination_tables(bool exact) {
   if (response && array_field(*response, "tables").size() != tables_.size())
     return fail(copy_failure("destination", "", "the sink has not described each table", "Report it to the plugin's author."));
   std::vector<CopiedTable> tables;
-  for (const json::value& source : tables_) {
-    const std::string_view schema = source.at("schema").as_string();
-    const std::string name = fmt::format("{}{}{}", schema, schema.empty() ? "" : ".", std::string_view(source.at("name").as_string()));
+  for (const std::string& name : source_tables()) {
     if (response) {
       tables.push_back(described_copy_table(name, array_field(*response, "tables")[tables.size()]));
     } else {

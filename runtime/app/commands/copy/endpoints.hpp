@@ -39,8 +39,13 @@ class CopyEndpoints {
   [[nodiscard]] std::filesystem::path config_file() const { return work_.path() / "sluice.toml"; }
   [[nodiscard]] const std::shared_ptr<plugin::PluginCatalog>& plugins() const { return plugins_; }
   [[nodiscard]] const config::ConnectorConfig& sink() const { return sink_; }
+  [[nodiscard]] const config::ConnectorConfig& source() const { return source_; }
+  // Runs a detached action.
+  [[nodiscard]] Result<boost::json::value> act(const config::ConnectorConfig& connector, std::string_view side, const char* action,
+                                               const boost::json::object& arguments);
   // Checks that the source can be read, and lists its tables. Call it before the functions below.
   [[nodiscard]] Result<void> check_source();
+  [[nodiscard]] std::vector<std::string> source_tables() const;
 
   // Opens a declared sink once, within a deadline.
   [[nodiscard]] Result<void> check_destination();
@@ -65,8 +70,6 @@ class CopyEndpoints {
   [[nodiscard]] Result<void> try_to_open(const config::ConnectorConfig& connector, std::string_view side);
   [[nodiscard]] Result<boost::json::value> count_through_mirror(const char* step);
   [[nodiscard]] boost::json::object step_arguments(const char* step) const;
-  [[nodiscard]] Result<boost::json::value> act(const config::ConnectorConfig& connector, std::string_view side, const char* action,
-                                               const boost::json::object& arguments);
   [[nodiscard]] Result<boost::json::value> act_on_destination(const char* step);
 
   const CopyJob& job_;

@@ -27,7 +27,7 @@ constexpr const char* kLoadUnchanged = "the table's rows are unchanged";
 // The first --destination-option with which the user decides how records become rows, or "".
 std::string setting_against_plan(const CopyJob& job) {
   const json::value settings = job.request.sink.plugin_config;
-  const json::object usual{{"mode", "insert"},   {"create_tables", true},          {"create_scope", "all"},      {"payload_column", ""},
+  const json::object usual{{"mode", "insert"},       {"create_tables", true},          {"create_scope", "all"},      {"payload_column", ""},
                            {"key_columns", nullptr}, {"ignore_unknown_fields", false}, {"follow_description", false}};
   for (const auto& each : usual) {
     const json::value& given = value_field(settings, each.key());
@@ -91,8 +91,9 @@ Result<void> LoadRun::check_may_fill(const json::value& table) const {
   const CopyOptions& options = job_.options;
   const json::value& has_rows = value_field(table, "has_rows");
   if (value_field(table, "exists") != true || has_rows == false || options.replace || options.append || options.upsert) return {};
-  return fail(Error(CopyErrc::kNotEmpty, fmt::format("table {} {}; nothing was copied", text_field(table, "name"),
-                                                     has_rows.is_null() ? "may already have rows, which this user cannot read" : "already has rows"))
+  return fail(Error(CopyErrc::kNotEmpty,
+                    fmt::format("table {} {}; nothing was copied", text_field(table, "name"),
+                                has_rows.is_null() ? "may already have rows, which this user cannot read" : "already has rows"))
                   .with("hint", "Pass --append to add the rows, --upsert to update them by key, or --replace."));
 }
 
@@ -144,11 +145,13 @@ Result<LoadRun::Next> LoadRun::resume(CopyAttempt earlier, const json::object& t
   }
   const json::value& known = value_field(attempt_.load, "table");
   const bool is_same_table = value_field(known, "name") == table.at("name") && value_field(known, "columns") == table.at("columns");
-  // Only an append would do harm if it were repeated. The table may have changed since any other load.
+  // A replace or an upsert is repeated, because the table may have changed since.
   const bool is_done = found == "published" && !job_.options.replace && !job_.options.upsert;
   SLUICE_TRY(const json::object now, is_done ? describe() : Result<json::object>(table));
   if (is_done && now.at("has_rows") != false) {
     resumes_ = true;
+    if (job_.paths.empty())
+      warnings_.push_back(fmt::format("the copy of {}Z was complete, so the objects were not read again", attempt_.began.substr(0, 19)));
     SLUICE_CHECK(succeed());
     return Next::kExit;
   }
@@ -255,15 +258,17 @@ Result<void> LoadRun::settle(const CopyOutcome& outcome) {
   if (!failure && !is_direct()) {
     const Result<json::value> published = step("publish", {{"rows", number_or_zero(attempt_.load, "rows")}});
     if (!published) failure = published.error();
-    may_resume = failure && !failure->to_string().contains("load.refused");
+    may_resume = failure && std::ranges::count(failure->context(), std::pair<std::string, std::string>("cause", "load.refused")) == 0;
   }
   if (!failure) return succeed();
   // The response to a commit may have been lost.
   const std::string found = value_field(attempt_.load, "rows").is_null() ? "none" : state().value_or("unknown");
   if (found == "published") return succeed();
-  if (found == "unknown") return fail(std::move(failure->with("note", "the table has all of the new rows or none; run the same command again")));
+  if (found == "unknown")
+    return fail(std::move(failure->with("note", "the table has all of the new rows or none; run the same command again")));
   if (!may_resume) std::ignore = discard();
-  return fail(std::move(failure->with("note", value_field(value_field(attempt_.load, "table"), "exists") == true ? kLoadUnchanged : "nothing was copied")));
+  return fail(std::move(
+      failure->with("note", value_field(value_field(attempt_.load, "table"), "exists") == true ? kLoadUnchanged : "nothing was copied")));
 }
 
 // The attempt outlasts the summary, so that a command that has printed none can be repeated.
@@ -271,7 +276,9 @@ Result<void> LoadRun::succeed() {
   SLUICE_CHECK(note("is_published", true));
   if (const auto forgotten = step("forget"); !forgotten)
     warnings_.push_back("cannot drop this copy's tables sluice_load_*: " + forgotten.error().message());
-  const auto is_superseded = [&](const CopyAttempt& other) { return value_field(other.load, "ends") == value_field(attempt_.load, "ends"); };
+  const auto is_superseded = [&](const CopyAttempt& other) {
+    return value_field(other.load, "ends") == value_field(attempt_.load, "ends");
+  };
   for (const std::string& run : work_.remove_abandoned(is_superseded)) {
     config::ConnectorConfig sink = endpoints_.sink();
     sink.key = run;

@@ -37,7 +37,8 @@ Result<LoadPlan> survey_input(const Console& console, const CopyJob& job, CopyEn
   for (const json::value& column : array_field(described, "columns")) expected.push_back(value_field(column, "name"));
   const std::filesystem::path progress_file = endpoints.config_file().replace_filename("survey-progress");
   const SurveyProgress progress(console, progress_file);
-  const json::object arguments{{"bad_rows", !job.options.bad_rows.empty()}, {"progress_file", progress_file.string()}, {"expected", expected}};
+  const json::object arguments{
+      {"bad_rows", !job.options.bad_rows.empty()}, {"progress_file", progress_file.string()}, {"expected", expected}};
   SLUICE_TRY(const json::value survey, endpoints.act(endpoints.source(), "source", "survey", arguments));
   SLUICE_TRY(LoadPlan plan, plan_load(job.options, survey.as_object(), table));
   mark_inferred_columns(array_field(survey, "columns"), plan);

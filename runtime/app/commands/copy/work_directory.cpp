@@ -2,6 +2,8 @@
 #include "runtime/app/commands/copy/work_directory.hpp"
 
 #include <cerrno>
+#include <chrono>
+#include <random>
 #include <system_error>
 
 #include <fcntl.h>
@@ -33,6 +35,11 @@ Result<fs::path> user_state_directory(const config::Environment& environment) {
 }
 
 }  // namespace
+
+std::string random_copy_name(std::string_view prefix) {
+  std::random_device random;
+  return fmt::format("{}{:08x}{:08x}", prefix, random(), random());
+}
 
 Result<std::unique_ptr<WorkDirectory>> WorkDirectory::open(const std::string& key, const config::Environment& environment) {
   SLUICE_TRY(const fs::path state, user_state_directory(environment));
@@ -76,17 +83,22 @@ Result<std::optional<CopyAttempt>> WorkDirectory::attempt() const {
   const boost::json::value stored = boost::json::parse(text, invalid);
   if (invalid || !value_field(stored, "run").is_string())
     return fail(Errc::kDecode, fmt::format("{} is corrupt; delete its directory to start the copy again", file.string()));
+  const boost::json::value& options = value_field(stored, "options");
   return CopyAttempt{.run = text_field(stored, "run"),
                      .slot = text_field(stored, "slot"),
                      .began = text_field(stored, "began"),
                      .input = text_field(stored, "input"),
                      .replaces = value_field(stored, "replaces") == true,
-                     .appends = value_field(stored, "appends") == true};
+                     .appends = value_field(stored, "appends") == true,
+                     .options = options.is_string() ? std::string(options.get_string()) : "",
+                     .plan = value_field(stored, "plan"),
+                     .load = value_field(stored, "load")};
 }
 
 Result<void> WorkDirectory::store(const CopyAttempt& attempt) const {
-  const boost::json::object stored{{"run", attempt.run},     {"slot", attempt.slot},         {"began", attempt.began},
-                                   {"input", attempt.input}, {"replaces", attempt.replaces}, {"appends", attempt.appends}};
+  const boost::json::object stored{{"run", attempt.run},         {"slot", attempt.slot},         {"began", attempt.began},
+                                   {"input", attempt.input},     {"replaces", attempt.replaces}, {"appends", attempt.appends},
+                                   {"options", attempt.options}, {"plan", attempt.plan},         {"load", attempt.load}};
   return files::write_atomically(path_ / kAttemptFile, boost::json::serialize(stored) + "\n", 0600);
 }
 
@@ -103,6 +115,27 @@ Result<void> WorkDirectory::discard_attempt() const {
 void WorkDirectory::remove_if_unused() const {
   std::error_code error;
   if (!fs::exists(path_ / kAttemptFile, error) && !error) fs::remove_all(path_, error);
+}
+
+std::vector<std::string> WorkDirectory::remove_abandoned(const std::function<bool(const CopyAttempt&)>& is_superseded) const {
+  std::vector<std::string> runs;
+  std::error_code error;
+  for (fs::directory_iterator it(path_.parent_path(), error), end; !error && it != end; it.increment(error)) {
+    const int lock = it->path() == path_ ? -1 : ::open(it->path().c_str(), O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (lock < 0) continue;
+    const WorkDirectory other(it->path(), lock);
+    std::error_code gone;
+    const bool is_old = fs::last_write_time(other.path_, gone) < fs::file_time_type::clock::now() - std::chrono::weeks(1);
+    const Result<std::optional<CopyAttempt>> stored = other.attempt();
+    if (gone || !stored) continue;
+    // Any other copy has written part of its rows, and needs its attempt to finish.
+    const std::optional<CopyAttempt>& found = *stored;
+    const bool is_abandoned = found ? !found->load.is_null() && (is_old || is_superseded(*found)) : is_old;
+    if (!is_abandoned || flock(lock, LOCK_EX | LOCK_NB) != 0 || !other.discard_attempt()) continue;
+    other.remove_if_unused();
+    if (found) runs.push_back(found->run);
+  }
+  return runs;
 }
 
 }  // namespace sluice::app

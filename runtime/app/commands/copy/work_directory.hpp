@@ -2,9 +2,13 @@
 #pragma once
 
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
+
+#include <boost/json/value.hpp>
 
 #include "core/base/result.hpp"
 #include "runtime/config/loader.hpp"
@@ -19,7 +23,12 @@ struct CopyAttempt {
   std::string input{};  // see input_digest()
   bool replaces = false;
   bool appends = false;
+  std::string options{};      // see plan_options()
+  boost::json::value plan{};  // LoadPlan::shown, if the source follows a plan
+  boost::json::value load{};  // the state of a LoadRun
 };
+
+[[nodiscard]] std::string random_copy_name(std::string_view prefix);
 
 // The private directory of one copy, below the user's state directory. It is locked while this object exists.
 class WorkDirectory {
@@ -38,6 +47,8 @@ class WorkDirectory {
   [[nodiscard]] Result<void> discard_attempt() const;
   // Deletes the directory, unless it has an attempt.
   void remove_if_unused() const;
+  // Deletes the idle directories of other loads that are superseded or over a week old. Returns their `run`s.
+  [[nodiscard]] std::vector<std::string> remove_abandoned(const std::function<bool(const CopyAttempt&)>& is_superseded) const;
 
  private:
   std::filesystem::path path_;

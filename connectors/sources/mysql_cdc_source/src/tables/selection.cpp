@@ -10,7 +10,8 @@ namespace {
 bool is_bookkeeping(const TableName& name) {
   const std::string& table = name.table;
   if (name.database == "mysql" || name.database == "sys") return true;
-  return table == "sluice_offsets" || table == "sluice_tables" || table == "sluice_held" || table.starts_with("sluice_reload_") || table.starts_with("sluice_load_");
+  return table == "sluice_offsets" || table == "sluice_tables" || table == "sluice_held" || table.starts_with("sluice_reload_") ||
+         table.starts_with("sluice_load_");
 }
 
 // The working tables of gh-ost and pt-online-schema-change.
