@@ -20,23 +20,16 @@ def documented_commands(page):
     return [shlex.split(line, comments=True)[2:] for line in lines if line.startswith("sluice copy ")]
 
 
-class CopyCase(unittest.TestCase):
+class CommandCase(unittest.TestCase):
     maxDiff = None
 
-    @classmethod
-    def setUpClass(cls):
-        cls.postgres = cls.enterClassContext(Postgres())
+    server_variables = os.environ
 
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="sluice-copy-")))
-        self.env = {name: value for name, value in self.postgres.env.items() if not name.startswith(("AWS_", "MYSQL_"))}
+        self.env = {name: value for name, value in self.server_variables.items() if not name.startswith(("AWS_", "MYSQL_"))}
         self.env.update(XDG_STATE_HOME=str(self.root / "state"), RUNTIME_DIRECTORY=str(self.root), AWS_EC2_METADATA_DISABLED="true",
                         AWS_SHARED_CREDENTIALS_FILE=os.devnull)
-        for database in ("shop", "warehouse"):
-            self.postgres.sql("postgres", f"DROP DATABASE IF EXISTS {database} WITH (FORCE); CREATE DATABASE {database}")
-
-    def sql(self, script, database="shop"):
-        return self.postgres.sql(database, script)
 
     def write(self, name, content):
         path = self.root / name
@@ -68,3 +61,18 @@ class CopyCase(unittest.TestCase):
 
     def work_directories(self):
         return list(self.root.glob("state/sluice/copy/*"))
+
+
+class CopyCase(CommandCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.postgres = cls.enterClassContext(Postgres())
+
+    def setUp(self):
+        self.server_variables = self.postgres.env
+        super().setUp()
+        for database in ("shop", "warehouse"):
+            self.postgres.sql("postgres", f"DROP DATABASE IF EXISTS {database} WITH (FORCE); CREATE DATABASE {database}")
+
+    def sql(self, script, database="shop"):
+        return self.postgres.sql(database, script)

@@ -7,7 +7,7 @@ import pty
 import signal
 import subprocess
 
-from tests.integration.copy.copy_case import SHOP, WAREHOUSE, CopyCase, documented_commands
+from tests.integration.copy.copy_case import SHOP, WAREHOUSE, CopyCase
 from tests.support.command_line import PROGRAM, main
 from tests.support.pgbouncer import PgBouncer
 from tests.support.ports import reserve_port
@@ -17,29 +17,28 @@ ORDERS = "id,zip,total\n1,007,10\n2,10115,19.99\n"
 ROWS = 110_000  # more than one transaction takes
 SESSION_STATE = """SELECT pg_backend_pid(); SHOW ALL; TABLE pg_prepared_statements; SELECT * FROM pg_locks WHERE locktype = 'advisory';
     SELECT relname FROM pg_class WHERE relpersistence = 't'"""
-# Blocks the last row while `gate` has a row. The batches before it are committed.
+# Blocks the last row while `gate` has a row. The batches before it are committed. A staging table has the same check.
 GATE = f"""
     CREATE TABLE gate AS SELECT 1 AS closed;
-    CREATE FUNCTION pass_gate() RETURNS trigger LANGUAGE plpgsql AS
-      $$ BEGIN WHILE EXISTS (SELECT FROM public.gate) LOOP PERFORM pg_sleep(0.05); END LOOP; RETURN NEW; END $$;
-    CREATE TRIGGER gate BEFORE INSERT ON numbers FOR EACH ROW WHEN (NEW.id = {ROWS}) EXECUTE FUNCTION pass_gate();
-    ALTER TABLE numbers ENABLE ALWAYS TRIGGER gate;"""
+    CREATE FUNCTION pass_gate() RETURNS boolean LANGUAGE plpgsql AS
+      $$ BEGIN WHILE EXISTS (SELECT FROM public.gate) LOOP PERFORM pg_sleep(0.05); END LOOP; RETURN true; END $$;
+    ALTER TABLE numbers ADD CHECK (id <> {ROWS} OR pass_gate());"""
 
 
 class Files(CopyCase):
-    def test_the_readme_command_creates_a_typed_table_and_a_second_run_needs_a_flag(self):
+    def test_a_copy_creates_a_typed_table_and_a_second_run_needs_a_flag(self):
         self.write("orders.csv", ORDERS)
-        command = documented_commands("README.md")[0]
-        self.assertEqual(self.finish(self.start(*command)), (f"Copied 2 rows to orders in {SHOP}.\n", ""))
+        command = ["orders.csv", SHOP]
+        self.assertEqual(self.finish(self.start(*command))[0], f"Copied 2 rows to orders in {SHOP}.\n")
         self.assertEqual(self.sql("SELECT id + 1, zip, total * 2 = 39.98 FROM orders ORDER BY id"), "2|007|f\n3|10115|t")
-        self.assertEqual(self.sql("SELECT count(*) FROM sluice_offsets"), "0")
+        self.assertEqual(self.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'"), "orders")
 
         self.assertIn("table orders already has rows", self.refusal(*command))
         self.assertEqual(self.copy(*command, "--append")["tables"], {"orders": 2})
         self.assertEqual(self.sql("SELECT count(*) FROM orders"), "4")
         self.assertIn("no file found", self.refusal("absent.csv", SHOP, "--table", "orders", "--replace"))
         self.write("malformed.csv", ORDERS + "3,x,1,extra\n")
-        self.assertIn("rows are unchanged", self.refusal("malformed.csv", SHOP, "--table", "orders", "--replace"))
+        self.assertIn("line 4", self.refusal("malformed.csv", SHOP, "--table", "orders", "--replace"))
         self.assertEqual(self.sql("SELECT count(*) FROM orders"), "4")
         self.copy(*command, "--replace")
         self.assertEqual(self.sql("SELECT count(*) FROM orders"), "2")
@@ -55,7 +54,7 @@ class Files(CopyCase):
         self.write("in/sales-2.csv", "id,name\n3,c\n")
         self.assertIn("sales-2.csv.gz may be a copy of", self.refusal("in/", SHOP, "--replace"))
         self.write("events.jsonl", '{"id": 1}\n\n{"id": 2}\n{"id":\n')
-        self.assertIn("row 4 of the input", self.refusal("events.jsonl", SHOP))
+        self.assertIn("line 4", self.refusal("events.jsonl", SHOP))
         self.copy("in/sales-1.csv", "o'dd [1] ${x}.txt", SHOP, "--table", 'my.Odd "one"', "--format", "csv", "--source-option",
                   "encoding=windows-1252")
         self.assertEqual(self.sql('SELECT string_agg(name, $$$$ ORDER BY id) FROM my."Odd ""one"""'), "ab\xe9")
@@ -67,21 +66,12 @@ class Files(CopyCase):
         self.assertEqual(self.copy("flags/", SHOP)["warnings"], [])
         self.assertEqual(self.sql("SELECT flag, at, count(*) FROM flags WHERE id < 40 GROUP BY 1, 2"), "TRUE|2024-01-01T10:00:00+01:00|39")
 
-    def test_a_malformed_file_names_the_line_and_the_corrected_file_is_not_added_to_the_first_part(self):
-        self.write("orders.csv", ORDERS + "3,x,1,extra\n4,y,2\n")
-        self.assertRegex(self.refusal("orders.csv", SHOP, "--append"), r"orders\.csv.*line 4")
-        self.write("orders.csv", ORDERS + "3,x,1\n4,y,2\n")
-        self.assertIn("the input has changed", self.refusal("orders.csv", SHOP, "--append"))
-        self.assertIn("already has rows", self.refusal("orders.csv", SHOP))
-        self.copy("orders.csv", SHOP, "--replace")
-        self.assertEqual(self.sql("SELECT count(*) FROM orders"), "4")
-
-    def test_a_rejected_row_is_named_and_the_copy_resumes_at_it(self):
+    def test_a_rejected_row_is_named(self):
         self.write("orders.csv", ORDERS)
         self.sql("CREATE TABLE orders (id int, zip text, total numeric CONSTRAINT small CHECK (total < 15))")
         self.assertRegex(self.refusal("orders.csv", SHOP), r"row 2 of the input.*small")
         self.sql("ALTER TABLE orders DROP CONSTRAINT small")
-        self.assertTrue(self.copy("orders.csv", SHOP)["resumed"])
+        self.copy("orders.csv", SHOP)
         self.assertEqual(self.sql("SELECT id FROM orders ORDER BY id"), "1\n2")
 
     def test_a_copy_does_not_resume_on_the_rows_of_another(self):
@@ -141,7 +131,8 @@ class Interruptions(CopyCase):
         wait_for(lambda: process.poll() is not None or self.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") != "0",
                  "the last row")
         self.assertIsNone(process.poll())
-        self.assertIn(int(self.sql("SELECT count(*) FROM numbers", database)), range(1, ROWS))
+        self.written = self.sql("SELECT tablename FROM pg_tables WHERE tablename ~ '^sluice_load_[0-9a-f]+$'", database) or "numbers"
+        self.assertIn(int(self.sql(f"SELECT count(*) FROM {self.written}", database)), range(1, ROWS))
         return process
 
     def kill_and_unblock(self, process, database="shop"):
@@ -174,10 +165,15 @@ class Interruptions(CopyCase):
 
     def test_rows_that_were_deleted_meanwhile_are_noticed(self):
         self.kill_and_unblock(self.start_and_block("numbers.csv", SHOP))
-        self.sql("DELETE FROM numbers WHERE id = 1")
-        self.assertIn(f"{ROWS - 1:,} rows", self.refusal("numbers.csv", SHOP))
-        self.sql("DROP TABLE numbers")
+        self.sql(f"DELETE FROM {self.written} WHERE id = 1")
+        self.assertIn(f"{ROWS - 1} of", self.refusal("numbers.csv", SHOP))
         self.assertFalse(self.copy("numbers.csv", SHOP)["resumed"])
+        self.assert_complete()
+
+    def test_a_load_with_other_options_supersedes_an_unfinished_one(self):
+        self.kill_and_unblock(self.start_and_block("numbers.csv", SHOP))
+        self.assertFalse(self.copy("numbers.csv", SHOP, "--format", "csv")["resumed"])
+        self.assertEqual(self.sql(f"SELECT to_regclass('{self.written}')"), "")
         self.assert_complete()
 
     def test_a_killed_copy_of_a_database_resumes(self):

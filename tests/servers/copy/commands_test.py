@@ -81,8 +81,7 @@ class Commands(CopyCase):
         self.assertIn("row 3 of the input", self.refusal("s3://lake/checked.csv", SHOP))
         self.sql("ALTER TABLE checked DROP CONSTRAINT small")
         minio.s3.put_object(Bucket="lake", Key="checked.csv", Body=b"id,n\n1,2\n2,2\n")
-        self.assertIn("replaced after it was read", self.refusal("s3://lake/checked.csv", SHOP))
-        self.copy("s3://lake/checked.csv", SHOP, "--replace")
+        self.copy("s3://lake/checked.csv", SHOP)
         self.assertEqual(self.sql("TABLE checked ORDER BY id"), "1|2\n2|2")
 
 

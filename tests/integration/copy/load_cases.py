@@ -1,0 +1,218 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What a load of files must do in every SQL database. A test class supplies `url`, `sql()` and `tables()`."""
+import contextlib
+import json
+import os
+import random
+import signal
+import time
+
+from tests.support.seed import choose_seed
+from tests.support.waiting import happens_within, wait_for
+
+CHECKED = "CREATE TABLE t (id int PRIMARY KEY, v varchar(3) CHECK (length(v) <= 3)); INSERT INTO t VALUES (1, 'old'), (2, 'old');"
+OLD = "1|old\n2|old"
+
+
+class LoadHelpers:
+    def load(self, content, *options, name="t.csv"):
+        self.write(name, content)
+        return self.copy(name, self.url, *options)
+
+    def refused(self, content, *options, name="t.csv"):
+        self.write(name, content)
+        return self.refusal(name, self.url, *options).partition("error")[2]
+
+    def rows(self):
+        return self.sql("SELECT * FROM t ORDER BY 1")
+
+    def bad_rows(self):
+        return [json.loads(line) for line in (self.root / "bad.jsonl").read_text().splitlines()]
+
+    def assert_clean(self):
+        self.assertEqual(([name for name in self.tables() if name.startswith("sluice_load_")], self.work_directories()), ([], []))
+
+
+class Loads(LoadHelpers):
+    def test_a_failed_load_changes_nothing(self):
+        self.sql(CHECKED + "CREATE VIEW seen AS SELECT id, v FROM t")
+        self.assertRegex(self.refused("id,v\n3,a\n4,too long\n", "--replace"), r"\bv\b")
+        self.assertIn("unchanged", self.refused("id,v,more\n3,a,x\n3,b,y\n", "--replace"))
+        self.refused("id,v\n3,a\n1,b\n", "--append")
+        self.assertEqual(self.rows(), OLD)
+        self.assert_clean()
+        self.load("id,v\n3,a\n", "--replace")
+        self.assertEqual(self.sql("SELECT * FROM seen"), "3|a")
+        self.assert_clean()
+
+    def test_a_corrected_load_writes_each_row_once(self):
+        self.refused("id,v\n1,a\n2,b,c\n3,d\n")
+        self.assertNotIn("t", self.tables())
+        self.load("id,v\n1,a\n")
+        self.assertIn("encoding=windows-1252", self.refused(b"id,v\n2,b\n3,caf\xe9\n", "--append"))
+        self.copy("t.csv", self.url, "--append", "--source-option", "encoding=windows-1252")
+        self.assertEqual(self.rows(), "1|a\n2|b\n3|caf\xe9")
+
+    def test_the_table_decides_names_and_defaults(self):
+        self.sql(f"CREATE TABLE t (id {self.SERIAL}, first_name text, zip varchar(9) NOT NULL DEFAULT 'none')")
+        self.assertEqual(self.load("First Name,ZIP\nann,1.50\n", name="T.csv")["tables"], {"t": 1})
+        self.load('{"first_name": "bob"}\n{"id": 9, "zip": "7", "age": 4}\n', "--append", name="t.jsonl")
+        self.assertEqual(self.rows(), "1|ann|1.50|\n2|bob|none|\n9||7|4")
+
+    def test_the_table_decides_types(self):
+        self.sql(f"CREATE TABLE t (id int, doc {self.JSON}, data {self.BINARY})")
+        self.load('id,doc,data\n1,"{""a"": 1}",\\x00ff\n2,"""text""",abcd\n')
+        self.assertEqual(self.sql(f"SELECT doc, lower({self.HEX}) FROM t ORDER BY id").replace(" ", ""), '{"a":1}|00ff\n"text"|61626364')
+
+    def test_a_number_column_widens_but_never_becomes_text(self):
+        self.load("id,amount\n1,10\n")
+        self.sql("CREATE VIEW seen AS SELECT amount FROM t")
+        self.load("id,amount\n2,0.25\n", "--append")
+        self.assertIn("amount", self.refused("id,amount\n3,N/A\n", "--append"))
+        self.assertEqual(float(self.sql("SELECT sum(amount) FROM seen")), 10.25)
+
+    def test_a_corrected_replace_retypes_its_own_table(self):
+        self.load("id,n\n1,9\n2,10\n3,none\n")
+        self.sql("CREATE VIEW seen AS SELECT n FROM t")
+        self.copy("t.csv", self.url, "--replace", "--source-option", 'csv.null_values=["none"]')
+        self.assertEqual(self.sql("SELECT max(n) FROM seen"), "10")
+        self.copy("t.csv", self.url, "--replace", "--type", "n=text")
+        self.assertEqual(self.rows(), "1|9\n2|10\n3|none")
+
+    def test_a_requested_type_judges_each_value(self):
+        self.assertIn("code", self.refused("id,code\n1,007\n2,none\n", "--type", "code=bigint"))
+        self.load("id,code\n1,007\n", "--type", "code=bigint")
+        self.assertEqual(self.rows(), "1|7")
+
+    def test_an_upsert_keeps_the_last_row_of_a_key(self):
+        self.load("id,v,w\n1,a,x\n2,b,x\n1,c,x\n", "--upsert", "--key", "id")
+        self.load("id,v\n2,d\n3,e\n3,f\n", "--upsert")
+        self.assertIn("id", self.refused("id,v\n4,g\n,h\n", "--upsert"))
+        self.assertEqual(self.rows(), "1|c|x\n2|d|x\n3|f|")
+
+    def test_an_upsert_needs_no_index(self):
+        self.load("name,n\na,1\nb,2\n")
+        self.load("name,n\nb,3\nc,4\n", "--upsert", "--key", "name")
+        self.assertEqual(self.rows(), "a|1\nb|3\nc|4")
+
+    def test_bad_rows_are_set_aside(self):
+        self.sql(CHECKED)
+        summary = self.load("id,v\n3,a\n1,dup\n4,too long\n5,b,c\n6,d\n", "--append", "--bad-rows", "bad.jsonl")
+        self.assertEqual((summary["rows"], summary["bad_rows"], summary["warnings"]), (2, 3, []))
+        self.assertEqual([(bad["row"], bad.get("values") or bad["text"]) for bad in self.bad_rows()],
+                         [(2, {"id": 1, "v": "dup"}), (3, {"id": 4, "v": "too long"}), (4, "5,b,c")])
+        self.assertIn("every row", self.refused("id,v\n7,too long\n", "--replace", "--bad-rows", "bad.jsonl"))
+        self.load("id,v\n3,new\n6,too long\n", "--upsert", "--bad-rows", "bad.jsonl")
+        self.assertRegex(self.bad_rows()[0]["error"], r"\bv\b")
+        self.assertEqual(self.rows(), OLD + "\n3|new\n6|d")
+        self.assertEqual(self.load('{"id": 1}\n\n{"id":\n{"id": 2}\n', "--bad-rows", "bad.jsonl", name="new.jsonl")["rows"], 2)
+        self.refusal("t.csv", self.url, "--bad-rows", "t.csv", code=2)
+        self.assert_clean()
+
+    def test_a_dry_run_writes_nothing(self):
+        self.assertEqual([column["name"] for column in self.load("id,v\n1,a\n", "--dry-run")["plan"]["columns"]], ["id", "v"])
+        self.assertEqual((self.tables(), self.work_directories()), ([], []))
+
+    def test_a_replace_deletes_no_row_of_another_table(self):
+        self.sql(CHECKED + "CREATE TABLE child (id int, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE); INSERT INTO child VALUES (1)")
+        self.refused("id,v\n3,a\n", "--replace")
+        self.assertEqual((self.rows(), self.sql("SELECT * FROM child")), (OLD, "1"))
+
+    def test_two_loads_at_once(self):
+        for name in "ab":
+            self.write(f"{name}.csv", f"v,n\n{name},1\n")
+        for process in [self.start(f"{name}.csv", self.url, "--table", "t", "--append") for name in "ab"]:
+            self.finish(process)
+        self.assertEqual(self.rows(), "a|1\nb|1")
+
+    def test_a_load_removes_what_was_abandoned_a_week_ago(self):
+        old, recent = (f"sluice_load_{int(time.time()) - days * 86_400:08x}{'0' * 16}" for days in (8, 6))
+        self.sql(f"CREATE TABLE {old} (id int); CREATE TABLE {recent} (id int)")
+        for name, attempt in {"load": {"run": "copy_load_0", "load": {}}, "follow": {"run": "copy_0"}}.items():
+            self.write(f"state/sluice/copy/{name}/attempt.json", json.dumps(attempt))
+            os.utime(self.root / "state/sluice/copy" / name, (0, 0))
+        self.load("id,v\n1,a\n")
+        self.assertEqual({old, recent} & set(self.tables()), {recent})
+        self.assertEqual([path.name for path in self.work_directories()], ["follow"])
+
+
+class ServerLoads(Loads):
+    """A test class also supplies `become()`, which changes `url` to a new user with these privileges on the table `t`."""
+
+    def test_a_user_who_may_only_insert(self):
+        self.sql(CHECKED)
+        self.become("inserter", "INSERT")
+        self.assertIn("--append", self.refused("id,v\n3,a\n"))
+        self.refused("id,v\n3,a\n1,b\n", "--append")
+        self.refused("id,v\n3,a\n", "--replace")
+        self.load("id,v\n3,a\n", "--append")
+        self.assertEqual((self.rows(), self.tables()), (OLD + "\n3|a", ["t"]))
+        self.assert_clean()
+
+    def test_a_second_user_needs_nothing_of_the_first(self):
+        self.load("id,v\n1,a\n", "--destination-option", "mode=upsert", "--destination-option", 'key_columns=["id"]')
+        self.assertIn("sluice_offsets", self.tables())
+        self.become("second", "ALL")
+        self.load("id,v\n2,b\n", "--replace")
+        self.assertEqual(self.rows(), "2|b")
+
+    def test_no_value_is_rounded(self):
+        self.sql("CREATE TABLE t (id int, price decimal(5, 2), day date, moment time)")
+        for column, value in {"price": "1.005", "day": "2026-01-01T10:00:00", "moment": "10:00:00.1234567"}.items():
+            self.assertIn(column, self.refused(f"id,{column}\n1,{value}\n"))
+
+    def test_a_replace_with_the_sinks_own_settings_is_atomic(self):
+        self.sql(CHECKED)
+        options = ["--replace", "--destination-option", "ignore_unknown_fields=true"]
+        self.refused("id,v,w\n3,a,x\n4,too long,x\n", *options)
+        self.assertEqual(self.rows(), OLD)
+        self.load("id,v,w\n3,a,x\n", *options)
+        self.assertEqual(self.rows(), "3|a")
+
+
+class Faults(LoadHelpers):
+    ROWS = 25_000
+    MODES = ([], ["--append"], ["--replace"], ["--upsert", "--key", "id"], ["--append", "--bad-rows", "bad.jsonl"])
+
+    def digest(self):
+        return self.sql("SELECT count(*), sum(id), sum(n) FROM t") if "t" in self.tables() else None
+
+    def has_reached(self, member):
+        """Whether the attempt has this member. `setting` precedes the first row, `rows` the commit, and `is_published` follows it."""
+        with contextlib.suppress(FileNotFoundError):
+            return any(member in json.loads((work / "attempt.json").read_text())["load"] for work in self.work_directories())
+        return False
+
+    def interrupt(self, generator, options, member):
+        """Returns whether the command has reported its success all the same."""
+        process = self.start("t.csv", self.url, *options)
+        wait_for(lambda: process.poll() is not None or self.has_reached(member), member, interval=0.002)
+        longest = {"setting": 0.6, "rows": 0.2, "is_published": 0.005}[member]
+        happens_within(lambda: process.poll() is not None, generator.uniform(0, longest), interval=0.002)
+        process.send_signal(generator.choice([signal.SIGKILL, signal.SIGKILL, signal.SIGINT]))
+        return "Copied" in process.communicate(timeout=240)[0]
+
+    def test_a_killed_or_failed_load_leaves_the_old_rows_or_the_new_ones(self):
+        generator = random.Random(choose_seed())
+        new = [(number, 1) for number in range(self.ROWS)]
+        lines = ["id,n\n", *(f"{number},{n}\n" for number, n in new)]
+        for options in self.MODES:
+            kept = [(-1, 5), (0, 5)] if "--append" in options else [(-1, 5)] if "--upsert" in options else []
+            after = "|".join(map(str, [len(kept + new), *map(sum, zip(*kept, *new, strict=True))]))
+            for member in ("setting", "rows", "is_published"):
+                with self.subTest(options=options, member=member):
+                    self.sql("DROP TABLE IF EXISTS t")
+                    if options:
+                        self.sql("CREATE TABLE t (id int, n int, CHECK (n + id >= 0)); INSERT INTO t VALUES (-1, 5), (0, 5)")
+                    before = self.digest()
+                    if member == "setting" and "--bad-rows" not in options:
+                        at = generator.randrange(2, len(lines))
+                        fault = generator.choice(["-7,0\n", "-7,none\n"]) if options else "-7,none\n"
+                        self.refused("".join([*lines[:at], fault, *lines[at:]]), *options, "--type", "n=int")
+                        self.assertEqual(self.digest(), before)
+                    self.write("t.csv", "".join(lines))
+                    if not self.interrupt(generator, options, member):
+                        self.assertIn(self.digest(), (before, after))
+                        self.assertEqual(self.copy("t.csv", self.url, *options)["rows"], self.ROWS)
+                        self.assert_clean()
+                    self.assertEqual(self.digest(), after)

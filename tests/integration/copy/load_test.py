@@ -1,0 +1,155 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs load_cases.py on PostgreSQL, MariaDB and SQLite, with the cases that only one of them has."""
+import contextlib
+import sqlite3
+import subprocess
+
+from tests.integration.copy.copy_case import SHOP, WAREHOUSE, CommandCase, CopyCase
+from tests.integration.copy.load_cases import CHECKED, OLD, Faults, Loads, ServerLoads
+from tests.support.catalogue import PASSWORD
+from tests.support.command_line import main
+from tests.support.mysql_server import MysqlServer
+from tests.support.postgres_server import program
+from tests.support.waiting import wait_for
+
+SOURCE_TABLE = "CREATE TABLE t (id int PRIMARY KEY, v varchar(3)); INSERT INTO t VALUES (5, 'a'), (6, 'bad');"
+PICKY = "CREATE TABLE t (id int PRIMARY KEY, v varchar(3), CHECK (v <> 'bad')); INSERT INTO t VALUES (1, 'old'), (2, 'old');"
+
+
+def as_psql_prints(rows):
+    return "\n".join("|".join("" if value is None else str(value) for value in row) for row in rows)
+
+
+class PostgresCase(CopyCase):
+    SERIAL, JSON, BINARY, HEX = "int GENERATED ALWAYS AS IDENTITY", "jsonb", "bytea", "encode(data, 'hex')"
+    url = SHOP
+
+    def tables(self):
+        return self.sql("SELECT tablename FROM pg_tables WHERE schemaname = 'public'").split()
+
+    def become(self, user, privileges):
+        self.sql(f"CREATE USER {user} PASSWORD '{PASSWORD}'; REVOKE CREATE ON SCHEMA public FROM PUBLIC; GRANT {privileges} ON t TO {user}")
+        self.url = f"postgres://{user}:{PASSWORD}@localhost/shop"
+
+
+class MysqlCase(CommandCase):
+    SERIAL, JSON, BINARY, HEX = "int AUTO_INCREMENT PRIMARY KEY", "json", "blob", "hex(data)"
+
+    @classmethod
+    def setUpClass(cls):
+        cls.mysql = MysqlServer.launch(cls.addClassCleanup)
+
+    def setUp(self):
+        super().setUp()
+        self.mysql.sql("DROP DATABASE IF EXISTS shop; CREATE DATABASE shop")
+        self.url = f"mysql://sluice:{PASSWORD}@127.0.0.1:{self.mysql.port}/shop"
+
+    def sql(self, script):
+        return as_psql_prints(self.mysql.sql(script, "shop"))
+
+    def tables(self):
+        return self.sql("SHOW TABLES").split()
+
+    def become(self, user, privileges, on="t"):
+        self.sql(f"CREATE USER {user} IDENTIFIED BY '{PASSWORD}'; GRANT {privileges} ON shop.{on} TO {user}")
+        self.url = self.url.replace("//sluice:", f"//{user}:")
+
+
+class SqliteCase(CommandCase):
+    SERIAL, JSON, BINARY, HEX = "integer PRIMARY KEY", "json", "blob", "hex(data)"
+    url = "shop.db"
+
+    def sql(self, script):
+        with contextlib.closing(sqlite3.connect(self.root / self.url, timeout=120)) as database:
+            return as_psql_prints(database.execute(script) if script.startswith("SELECT") else database.executescript(script))
+
+    def tables(self):
+        return self.sql("SELECT name FROM sqlite_master WHERE type = 'table'").split()
+
+
+class Postgres(ServerLoads, PostgresCase):
+    def test_a_reader_keeps_the_old_rows_of_a_partitioned_table(self):
+        self.sql("""CREATE TABLE t (id serial, v text) PARTITION BY RANGE (id); CREATE TABLE rest PARTITION OF t DEFAULT;
+                    INSERT INTO t (v) VALUES ('old')""")
+        with subprocess.Popen([program("psql"), "-XAtq", "shop"], env=self.env, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as reader:
+            print("BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE t;", file=reader.stdin, flush=True)
+            self.assertEqual(reader.stdout.readline(), "1|old\n")
+            self.load("id,v\n5,new\n", "--replace")
+            self.assertEqual(reader.communicate("TABLE t;")[0], "1|old\n")
+        self.assertEqual(self.rows(), "5|new")
+
+    def test_a_publication_sees_only_the_table(self):
+        self.sql("CREATE PUBLICATION everything FOR ALL TABLES; SELECT pg_create_logical_replication_slot('watch', 'test_decoding')")
+        self.addCleanup(self.sql, "SELECT pg_drop_replication_slot('watch')")
+        self.load("id,v\n1,a\n")
+        self.load("id,v\n2,b\n", "--replace")
+        changes = self.sql("SELECT substring(data FROM '^table (.*?:.*?):') FROM pg_logical_slot_get_changes('watch', NULL, NULL) WHERE data ~ '^table'")
+        self.assertEqual(changes.splitlines(), ["public.t: INSERT", "public.t: TRUNCATE", "public.t: INSERT"])
+
+    def test_a_trigger_sees_each_row_once_and_may_correct_it(self):
+        self.sql("""CREATE TABLE t (id int, v text NOT NULL); CREATE SEQUENCE calls;
+                    CREATE FUNCTION fill() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.v = nextval('calls'); RETURN NEW; END $$;
+                    CREATE TRIGGER fill BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION fill()""")
+        self.load("id,v\n7,\n8,x\n")
+        self.assertEqual(self.rows(), "7|1\n8|2")
+
+    def test_a_kill_during_the_commit_repeats_no_row(self):
+        self.sql("""CREATE TABLE t (id int, v text); CREATE TABLE gate (); GRANT SELECT ON gate TO PUBLIC;
+                    CREATE FUNCTION pass_gate() RETURNS trigger LANGUAGE plpgsql AS
+                      $$ BEGIN WHILE EXISTS (TABLE gate) LOOP PERFORM pg_sleep(0.05); END LOOP; RETURN NEW; END $$;
+                    CREATE CONSTRAINT TRIGGER gate AFTER INSERT ON t INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION pass_gate()""")
+        self.write("t.csv", "id,v\n1,a\n")
+        self.become("killed", "INSERT")
+        for url in (SHOP, self.url):
+            self.sql("TRUNCATE t; INSERT INTO gate DEFAULT VALUES")
+            process = self.start("t.csv", url, "--append")
+            wait_for(lambda: self.sql("SELECT pid FROM pg_stat_activity WHERE wait_event = 'PgSleep'"), "the commit")
+            process.kill()
+            process.wait()
+            self.sql("DELETE FROM gate")
+            self.assertTrue(self.copy("t.csv", url, "--append")["resumed"])
+            self.assertEqual(self.rows(), "1|a")
+
+    def test_a_failed_replace_from_a_database_keeps_the_old_rows(self):
+        self.sql(PICKY)
+        self.sql(SOURCE_TABLE, "warehouse")
+        self.assertEqual(self.copy(WAREHOUSE, SHOP, "--replace", "--dry-run")["plan"], {"tables": ["public.t"]})
+        self.assertIn("check constraint", self.refusal(WAREHOUSE, SHOP, "--replace"))
+        self.assertEqual(self.rows(), OLD)
+
+
+class Mysql(ServerLoads, MysqlCase):
+    def test_a_table_without_transactions_is_refused(self):
+        self.sql(CHECKED + "ALTER TABLE t ENGINE=MyISAM")
+        self.assertIn("not a transactional table", self.refused("id,v\n3,a\n", "--replace"))
+        self.assertEqual(self.rows(), OLD)
+
+    def test_a_user_who_may_not_drop_tables_creates_one(self):
+        self.become("creator", "CREATE, SELECT, INSERT, UPDATE", on="*")
+        self.load("id,v\n1,a\n")
+        self.assertEqual((self.rows(), self.tables()), ("1|a", ["t"]))
+
+    def test_a_failed_replace_from_a_database_keeps_the_old_rows(self):
+        self.sql(f"{PICKY} CREATE DATABASE other; USE other; {SOURCE_TABLE}")
+        self.assertIn("constraint", self.refusal(self.url.replace("/shop", "/other"), self.url, "--replace").lower())
+        self.assertEqual(self.rows(), OLD)
+
+
+class Sqlite(Loads, SqliteCase):
+    pass
+
+
+class PostgresFaults(Faults, PostgresCase):
+    pass
+
+
+class MysqlFaults(Faults, MysqlCase):
+    pass
+
+
+class SqliteFaults(Faults, SqliteCase):
+    pass
+
+
+if __name__ == "__main__":
+    main()
