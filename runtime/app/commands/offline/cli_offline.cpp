@@ -20,24 +20,42 @@ namespace {
 
 void add_copy_command(CLI::App& app, CommandLine& line) {
   auto& copy = line.make<CopyOptions>();
-  CLI::App* command = add_command(app, line, "copy", "Copy files or a database to a database, a directory, S3 or another sink",
+  CLI::App* command = add_command(app, line, "copy", "Copy files or a database to a database, a file, a directory, S3 or another sink",
                                   [&copy](const Console& console) { return run_copy(console, copy); });
-  command->add_option("SOURCE", copy.source, "A file, glob or directory, or a postgres://, mysql:// or s3:// URL")->required();
   command
-      ->add_option("DESTINATION", copy.rest,
-                   "A directory, such a URL, or one that a sink declares, such as clickhouse://, mongodb:// or elasticsearch://; further "
-                   "source files may precede it")
+      ->add_option("SOURCE", copy.source,
+                   "A file, glob or directory, - for standard input, or a postgres://, mysql://, s3:// or http(s):// URL")
+      ->required();
+  command
+      ->add_option(
+          "DESTINATION", copy.rest,
+          "A file, SQLite database or directory, - for standard output, or a URL such as postgres://, s3:// or clickhouse://; further "
+          "source files may precede it")
       ->required();
   command->add_option("--table", copy.tables, "The table that files go to, or a table to copy from a database; may be repeated")
       ->allow_extra_args(false);
   command->add_option("--format", copy.format, "Format of the files that are written (default: parquet), or else of those that are read")
       ->check(CLI::IsMember({"csv", "jsonl", "parquet"}));
-  command->add_flag("--follow", copy.follow, "Keep copying changes until SIGTERM or Ctrl-C");
+  CLI::Option* follow = command->add_flag("--follow", copy.follow, "Keep copying changes until SIGTERM or Ctrl-C");
   CLI::Option* replace = command->add_flag("--replace", copy.replace, "Replace the rows that the destination's tables already have");
   CLI::Option* append = command->add_flag("--append", copy.append, "Add the rows of files to a table that has rows")->excludes(replace);
+  CLI::Option* upsert = command->add_flag("--upsert", copy.upsert, "Update the rows whose key is in the table, and add the others")
+                            ->excludes(replace, append);
   CLI::Option* fresh = command->add_flag("--fresh", copy.fresh, "Discard an incomplete copy instead of resuming it");
-  command->add_option("--save", copy.save, "Write the job's configuration to this directory, and copy nothing")
-      ->excludes(replace, append, fresh);
+  CLI::Option* save = command->add_option("--save", copy.save, "Write the job's configuration to this directory, and copy nothing")
+                          ->excludes(replace, append, fresh);
+  for (CLI::Option* once : {
+           upsert,
+           command->add_option("--key", copy.key, "A column of the key of --upsert or of a new table; may be repeated"),
+           command->add_option("--type", copy.types, "The type of a new column, such as zip=text; may be repeated"),
+           command->add_flag("--snake-case", copy.snake_case, "Give a new table and new columns lower-case names with underscores"),
+           command->add_flag("--dry-run", copy.dry_run, "Print the plan, and write nothing"),
+           command->add_option("--bad-rows", copy.bad_rows, "Write malformed and rejected rows to this file, and load the others"),
+           command->add_option("--query", copy.query, "Export the result of this SQL query"),
+           command->add_flag("--spreadsheet", copy.spreadsheet, "In exported CSV, put an apostrophe before text that looks like a formula"),
+       }) {
+    once->allow_extra_args(false)->excludes(follow, save);
+  }
   command->add_option("--source-option", copy.source_settings, "A setting of the source plugin; may be repeated")->allow_extra_args(false);
   command->add_option("--destination-option", copy.destination_settings, "A setting of the sink plugin; may be repeated")
       ->allow_extra_args(false);
@@ -77,20 +95,6 @@ void add_daemon_commands(CLI::App& app, CommandLine& line) {
   CLI::Option* drained =
       command->add_flag("--until-drained", run.until_drained, "Exit when the sources have finished and all records are delivered");
   command->add_flag("--strict", run.strict, "Exit with 1 on dead letters, skipped records, missing input and warnings")->needs(drained);
-  command->add_flag("--upsert", copy.upsert, "Update the rows whose key is in the table, and add the others")
-      ->excludes(replace, "--append");
-  command->add_option("--key", copy.key, "A column of the key for --upsert, or of a new table's primary key; repeatable")
-      ->type_name("COLUMN")
-      ->allow_extra_args(false);
-  command->add_option("--type", copy.types, "The type of a new column, such as zip=text; repeatable")
-      ->type_name("COLUMN=TYPE")
-      ->allow_extra_args(false);
-  command->add_flag("--snake-case", copy.snake_case, "Give a new table and new columns names that need no quotes");
-  command->add_flag("--dry-run", copy.dry_run, "Print the plan, and write nothing");
-  command->add_option("--bad-rows", copy.bad_rows, "Write malformed and rejected rows to this file, and load the others")
-      ->type_name("FILE");
-  command->add_option("--query", copy.query, "Export the result of this query")->type_name("SQL");
-  command->add_flag("--spreadsheet", copy.spreadsheet, "In exported CSV, put an apostrophe before text that a spreadsheet would evaluate");
   command->add_flag("--fresh", run.fresh, "First discard the job's topics, positions and dead letters, to load everything again")
       ->needs(drained);
   command
