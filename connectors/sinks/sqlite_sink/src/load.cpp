@@ -1,0 +1,262 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "load.hpp"
+
+#include <filesystem>
+
+#include <fmt/format.h>
+
+#include <sluice/change/table_info.hpp>
+#include <sluice/compare/arguments.hpp>
+#include <sluice/topic_name.hpp>
+
+#include "connectors/lib/sql/text.hpp"
+#include "connectors/lib/sqlite/types.hpp"
+
+namespace sluice::sqlite {
+namespace {
+
+using sql::LoadMode;
+
+constexpr const char* kPublished = "published";
+
+std::uint64_t count_rows(Database& database, const std::string& table, bool exact) {
+  const std::string query = exact ? "SELECT count(*) FROM " + quote(table) : "SELECT 1 FROM " + quote(table) + " LIMIT 1";
+  return static_cast<std::uint64_t>(select_integer(database, query));
+}
+
+// SQLite would refuse the statement again, unlike one that has met a lock or a full disk.
+void refuse_if_rejected(const std::function<void()>& work) {
+  try {
+    work();
+  } catch (const TransientError& error) {
+    sql::refuse_load(error.what());
+  }
+}
+
+std::string count_tables(Target& target, const std::string& step, JsonValue tables) {
+  std::string list;
+  for (const JsonValue table : tables) {
+    const std::string topic = to_topic_name(table["topic"].text());
+    const std::string name = target.name_of({.stream = table["stream"].text(),
+                                             .topic = topic,
+                                             .database = table["database"].text(),
+                                             .schema = table["schema"].text(),
+                                             .table = table["name"].text()});
+    const bool exists = target.inspect(name).has_value();
+    if (exists && step == "truncate") target.run("DELETE FROM " + quote(name));
+    add(list, fmt::format(R"({{"name":{},"rows":{}}})", cdc::json_quote(name), exists ? std::to_string(count_rows(target, name, step == "count")) : "null"));
+  }
+  return fmt::format(R"({{"tables":[{}]}})", list);
+}
+
+}  // namespace
+
+std::vector<std::string> Load::table_names() {
+  std::vector<std::string> names;
+  target_.run("SELECT name FROM sqlite_schema WHERE type IN ('table', 'view') AND name NOT GLOB 'sqlite_*'", {},
+              [&](sqlite3_stmt* row) { names.push_back(text_of(row, 0)); });
+  return names;
+}
+
+sql::LoadedTable Load::describe() {
+  if (sql::lower_case(table_).starts_with("sqlite_") || sql::lower_case(table_).starts_with("sluice_"))
+    sql::refuse_load("the table name " + table_ + " is reserved", "Choose another with --table.");
+  const Definition table = read_definition(target_, sql::matching_table_name(table_names(), table_));
+  sql::LoadedTable described{.name = table.name,
+                             .exists = table.exists(),
+                             .has_rows = table.exists() && count_rows(target_, table.name, /*exact=*/false) > 0,
+                             .is_ours = table.is_ours,
+                             .key = table.key};
+  for (const Column& column : table.columns) {
+    if (column.name.starts_with(values::kOriginalPrefix)) continue;
+    const bool is_rowid = table.key == std::vector{column.name} && sql::same_ignoring_case(column.declared, "integer");
+    described.columns.push_back({.name = column.name,
+                                 .type = type_of_declared(column.declared),
+                                 .native = column.declared,
+                                 .required = column.not_null && column.default_sql.empty() && !is_rowid && !column.generated,
+                                 .generated = column.generated,
+                                 .widens = table.is_ours});
+  }
+  return described;
+}
+
+bool Load::chooses_type(const Definition& table, const sql::LoadColumn& column) const {
+  return table.find(column.name) == nullptr || (column.retype && table.is_ours && load_.mode == LoadMode::kReplace);
+}
+
+Definition Load::staging_definition(const Definition& table) const {
+  Definition staged{.name = staging_};
+  if (!table.exists() || load_.mode == LoadMode::kUpsert) staged.key = load_.key;
+  for (const sql::LoadColumn& column : load_.columns) {
+    if (const Column* const other = staged.find(column.name)) {
+      sql::refuse_load(fmt::format("the columns {} and {} have the same name in SQLite, which ignores case", quote(other->name), quote(column.name)),
+                       "Pass --snake-case, or rename one.");
+    }
+    staged.columns.push_back(chooses_type(table, column) ? Column{.name = column.name, .declared = declared_type(column.type)}
+                                                         : *table.find(column.name));
+  }
+  for (const sql::LoadColumn& column : load_.columns) {
+    const Column* const originals = table.find(values::original_column(column.name));
+    if (originals != nullptr && staged.find(originals->name) == nullptr) staged.columns.push_back(*originals);
+  }
+  return staged;
+}
+
+bool Load::begin() {
+  const bool stages = !load_.direct && load_.has_plan();
+  refuse_if_rejected([&] {
+    target_.transact([&] {
+      for (const std::string& name : table_names()) {
+        if (!sql::is_abandoned_staging(name, connector_)) continue;
+        target_.drop({.name = name});
+        const std::string id = name.substr(sql::kStagingPrefix.size());
+        if (target_.inspect("sluice_state")) target_.run("DELETE FROM sluice_state WHERE key GLOB 'copy*_' || ? || ':*'", {id});
+      }
+      if (!stages || status("") != sql::LoadState::kNone) return;
+      create_table(target_, staging_definition(read_definition(target_, table_)));
+      target_.write_state(state_key_, "0");
+    });
+  });
+  return stages;
+}
+
+sql::LoadState Load::status(std::string_view /*token*/) {
+  const std::optional<std::string> state = target_.read_state(state_key_);
+  if (state == kPublished) return sql::LoadState::kPublished;
+  return state && target_.inspect(staging_) ? sql::LoadState::kStaged : sql::LoadState::kNone;
+}
+
+WriteRules Load::start() {
+  if (load_.direct) target_.begin();
+  Definition table = read_definition(target_, table_);
+  Definition staged = staging_definition(table);
+  WriteRules rules{.table = load_.direct ? table_ : staging_,
+                   .shown = table_,
+                   .upserts = load_.mode == LoadMode::kUpsert,
+                   .key = staged.key,
+                   .is_load = true,
+                   .has_users_types = table.exists() && !table.is_ours};
+  // A row that is appended to a table with an earlier load's key must not get a made-up one.
+  if (rules.key.empty() && table.is_ours) rules.key = table.key;
+  for (const sql::LoadColumn& column : load_.columns) {
+    if (chooses_type(table, column)) rules.new_columns.push_back(column.name);
+  }
+  if (!load_.direct) return rules;
+  refuse_if_rejected([&] {
+    target_.write_state(state_key_, "0");
+    staged.name = table_;
+    if (!table.exists()) return staged.exists() ? create_table(target_, staged) : void();
+    make_ready(table, staged);
+    if (rules.upserts && rules.key != table.key)
+      target_.run(fmt::format("CREATE INDEX {} ON {} ({})", quote(staging_), quote(table_), name_list(rules.key)));
+  });
+  return rules;
+}
+
+std::uint64_t Load::written_rows() {
+  const std::string state = target_.read_state(state_key_).value_or(kPublished);
+  if (state == kPublished || (!load_.direct && !target_.inspect(staging_)))
+    sql::refuse_load("the load's staged rows are gone from the database", "Run the command again.");
+  return compare::integer_argument<std::uint64_t>(state, state_key_);
+}
+
+void Load::add_rows(std::uint64_t rows) {
+  target_.write_state(state_key_, std::to_string(written_rows() + rows));
+}
+
+void Load::make_ready(Definition& table, const Definition& staged) {
+  if (load_.mode == LoadMode::kCreate && count_rows(target_, table_, /*exact=*/false) > 0) sql::refuse_filled_table(table_);
+  if (load_.mode == LoadMode::kReplace) target_.run("DELETE FROM " + quote(table_));
+  bool is_retyped = false;
+  for (const Column& column : staged.columns) {
+    Column* const existing = table.find(column.name);
+    if (existing == nullptr) {
+      add_column(target_, table, column);
+    } else if (existing->declared != column.declared) {
+      const bool widens = existing->declared == "INTEGER" && column.declared == "NUMERIC";
+      if (!table.is_ours || (!widens && !load_.retype))
+        sql::refuse_load(fmt::format("the type of column {} has changed during the load", quote(column.name)), "Run the command again.");
+      existing->declared = column.declared;
+      is_retyped = true;
+    }
+  }
+  if (is_retyped) rebuild_table(target_, table);
+}
+
+// An upsert needs no unique index, because SQLite makes a temporary one for a join.
+void Load::move_rows(const Definition& table, const Definition& staged) {
+  std::vector<std::string> columns(staged.columns.size());
+  std::ranges::transform(staged.columns, columns.begin(), &Column::name);
+  const char* const policy = table.resolves_conflicts ? "OR ABORT" : "";
+  std::string new_rows = quote(staging_) + " AS s";
+  if (load_.mode == LoadMode::kUpsert) {
+    const std::string same_key = fmt::format("({}) = ({})", name_list(load_.key, "t."), name_list(load_.key, "s."));
+    target_.run(fmt::format("UPDATE {} {} AS t SET ({}) = ({}) FROM {} WHERE {}", policy, quote(table_), name_list(columns),
+                            name_list(columns, "s."), new_rows, same_key));
+    new_rows += fmt::format(" LEFT JOIN {} AS t ON {} WHERE t.{} IS NULL", quote(table_), same_key, quote(load_.key.front()));
+  }
+  target_.run(fmt::format("INSERT {} INTO {} ({}) SELECT {} FROM {}", policy, quote(table_), name_list(columns), name_list(columns, "s."), new_rows));
+  target_.drop({.name = staging_});
+}
+
+void Load::publish(std::uint64_t rows) {
+  refuse_if_rejected([&] {
+    target_.transact([&] {
+      if (status("") == sql::LoadState::kPublished) return;
+      sql::check_loaded_rows(written_rows(), rows);
+      if (load_.mode != LoadMode::kUpsert) sql::check_loaded_rows(count_rows(target_, staging_, /*exact=*/true), rows);
+      target_.write_state(state_key_, kPublished);
+      Definition table = read_definition(target_, table_);
+      if (!table.exists()) return rename_table(target_, staging_, table_);
+      const Definition staged = read_definition(target_, staging_);
+      make_ready(table, staged);
+      move_rows(table, staged);
+    });
+  });
+}
+
+void Load::commit_direct(std::uint64_t rows, bool commits) {
+  sql::check_loaded_rows(written_rows(), rows);
+  if (!commits) return;
+  target_.run("DROP INDEX IF EXISTS " + quote(staging_));
+  target_.write_state(state_key_, kPublished);
+  target_.commit();
+}
+
+void Load::forget() {
+  target_.transact([&] {
+    target_.drop({.name = staging_});
+    target_.forget(connector_);
+  });
+}
+
+std::string act_on_load_target(const Settings& settings, Context& context, std::string_view arguments) {
+  JsonDocument document;
+  const JsonValue request = document.parse(arguments);
+  const std::string step = compare::text_argument(request["step"], "step");
+  std::error_code error;
+  const std::filesystem::path path = std::filesystem::weakly_canonical(settings.path, error);
+  if (step == "identify") return fmt::format(R"({{"database":{}}})", cdc::json_quote(path.string()));
+  if (!error && !std::filesystem::is_directory(path.parent_path(), error))
+    throw ConnectorError(kError, fmt::format("the directory {} does not exist", path.parent_path().string()), {.hint = "Create it."});
+  const bool stays_missing = step != "begin" && !std::filesystem::exists(settings.path, error) && !error;
+  Target target(open_database(stays_missing ? ":memory:" : settings.path, /*creates=*/true, context), settings.table);
+  const std::string connector(context.connector_key());
+  Load load(target, settings, connector);
+  if (auto response = sql::act_on_load(load, arguments)) return *std::move(response);
+  if (step == "inspect" || step == "count" || step == "truncate") return count_tables(target, step, request["tables"]);
+  const bool has_state = target.inspect("sluice_state").has_value();
+  if (step == "offset") {
+    const std::string query = "SELECT sum(value) FROM sluice_state WHERE instr(key, ?) = 1";
+    return fmt::format(R"({{"offset":{}}})", has_state ? select_integer(target, query, {connector + ":offset:"}) : 0);
+  }
+  if (step != "supersede") compare::reject_request("there is no step " + step);
+  // The keys of two copies into one table differ only in their last word.
+  if (has_state && connector.starts_with("copy_t")) {
+    target.run("DELETE FROM sluice_state WHERE instr(key, ?) = 1 AND instr(key, ?) <> 1",
+               {connector.substr(0, connector.rfind('_') + 1), connector + ':'});
+  }
+  return "{}";
+}
+
+}  // namespace sluice::sqlite

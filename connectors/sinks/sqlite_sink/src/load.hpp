@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "connectors/lib/sql/load_steps.hpp"
+#include "row_writer.hpp"
+#include "settings.hpp"
+#include "target.hpp"
+
+namespace sluice::sqlite {
+
+// One load of `sluice copy`. Its state is the number of its rows, or the mark that it is published.
+class Load final : public sql::LoadSteps {
+ public:
+  // The first two arguments outlive this object.
+  Load(Target& target, const Settings& settings, std::string_view connector)
+      : target_(target), load_(settings.load), table_(settings.table), connector_(connector) {}
+
+  [[nodiscard]] sql::LoadedTable describe() override;
+  [[nodiscard]] bool begin() override;
+  [[nodiscard]] sql::LoadState status(std::string_view token) override;
+  void publish(std::uint64_t rows) override;
+  void forget() override;
+
+  // Call it before the first row. A direct load begins its only transaction here.
+  [[nodiscard]] WriteRules start();
+  // Call it in the transaction of the rows.
+  void add_rows(std::uint64_t rows);
+  void commit_direct(std::uint64_t rows, bool commits);
+
+ private:
+  [[nodiscard]] std::vector<std::string> table_names();
+  [[nodiscard]] bool chooses_type(const Definition& table, const sql::LoadColumn& column) const;
+  [[nodiscard]] Definition staging_definition(const Definition& table) const;
+  [[nodiscard]] std::uint64_t written_rows();
+  // Empties the table if the mode says so, and gives it the columns of `staged`.
+  void make_ready(Definition& table, const Definition& staged);
+  void move_rows(const Definition& table, const Definition& staged);
+
+  Target& target_;
+  const sql::LoadSettings& load_;
+  const std::string table_;
+  const std::string connector_;
+  const std::string staging_ = sql::staging_name(connector_);
+  const std::string state_key_ = connector_ + ":load";
+};
+
+// The action `load_target`. Only the step `begin` creates the file.
+[[nodiscard]] std::string act_on_load_target(const Settings& settings, Context& context, std::string_view arguments);
+
+}  // namespace sluice::sqlite

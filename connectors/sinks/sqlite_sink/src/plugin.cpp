@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <sluice/compare/arguments.hpp>
+
+#include "connectors/lib/sql/load_target.hpp"
+#include "plain_rows.hpp"
+
+namespace sluice::sqlite {
+
+class SqliteSink final : public Sink {
+ public:
+  using Config = Settings;
+  static constexpr Descriptor kDescriptor{.id = "sqlite_sink",
+                                          .summary = "Inserts, upserts or applies change events in a SQLite file, exactly once.",
+                                          .own_positions = true,
+                                          .node_local = true,
+                                          .bulk = true};
+  static constexpr std::array kActions{compare::kDescribe, compare::kScan, compare::kFind, sql::kLoadTarget, sql::kLoadCommit};
+
+  SqliteSink(Config config, Context& context) : config_(std::move(config)), context_(context) {}
+
+  void open() override {
+    check_connectivity(context_, config_.connect.policy(),
+                       [this] { target_.emplace(open_database(config_.path, /*creates=*/true, context_), config_.table); });
+    // Readers of a new file then never wait for a job that keeps writing.
+    if (!context_.is_one_off() && !config_.load.is_set && select_integer(*target_, "PRAGMA page_count") == 0)
+      target_->run("PRAGMA journal_mode = WAL");
+    if (config_.mode != sql::Mode::kCdc) {
+      rows_.emplace(*target_, config_, context_);
+      return;
+    }
+    mirror_.emplace(*target_,
+                    mirror::MirrorOptions{.create_tables = config_.create_tables,
+                                          .follow_migrations = config_.follow_migrations,
+                                          .rename_tables = config_.follow_migrations,
+                                          .native_types = true},
+                    context_);
+  }
+
+  void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override {
+    if (rows_) return rows_->assign(parts, resume_next);
+    mirror_->assign(parts);
+    mirror_->start_maintenance();
+  }
+  void write(const Batch& batch, WriteResult& result) override { rows_ ? rows_->write(batch, result) : mirror_->write(batch, result); }
+  [[nodiscard]] bool takes_blocks() const override { return rows_ && !target_->names_use_content(); }
+  void write_blocks(const BlockBatch& batch, BlockResult& result) override { rows_->write_blocks(batch, result); }
+  void revoke(std::span<const Assignment> parts) override {
+    if (mirror_) mirror_->revoke(parts);
+  }
+  void close() override {
+    mirror_.reset();
+    rows_.reset();
+    target_.reset();
+  }
+
+  std::string act(const ActionRequest& request) {
+    if (!config_.load.direct) compare::reject_request("the sink has no direct load");
+    return rows_->commit_load(request.arguments);
+  }
+  static std::string act_detached(const Config& config, Context& context, const ActionRequest& request) {
+    if (request.name == sql::kLoadTarget.name) return act_on_load_target(config, context, request.arguments);
+    Target target(open_database(config.path, /*creates=*/false, context), config.table);
+    return mirror::verify_action(target, context, request, /*shared=*/false);
+  }
+
+ private:
+  const Config config_;
+  Context& context_;
+  std::optional<Target> target_;
+  std::optional<PlainRows> rows_;
+  std::optional<mirror::Mirror> mirror_;
+};
+
+constexpr Code kSinkCodes[] = {
+    {"sqlite.rejected", CodeKind::kInvalidInput, "A row violates a constraint, or a column's type cannot hold its value. Correct the row."}};
+
+}  // namespace sluice::sqlite
+
+SLUICE_PLUGIN("sqlite_sink", SLUICE_SDK_VERSION, sluice::sqlite::SqliteSink);
+SLUICE_CODES(sluice::sqlite::kSinkCodes, sluice::sqlite::kCodes, sluice::kMirrorCodes);

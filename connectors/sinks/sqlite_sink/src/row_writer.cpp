@@ -1,0 +1,291 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "row_writer.hpp"
+
+#include <fmt/format.h>
+
+#include <sluice/blocks/expander.hpp>
+#include <sluice/utf8.hpp>
+#include <sluice/values/notation.hpp>
+#include <sluice/values/scalars.hpp>
+#include <sluice/values/widening.hpp>
+
+#include "cells.hpp"
+#include "connectors/lib/sql/text.hpp"
+#include "connectors/lib/sqlite/types.hpp"
+
+namespace sluice::sqlite {
+namespace {
+
+using values::Fit;
+
+constexpr std::size_t kShownValueBytesMax = 60;
+
+[[noreturn]] void reject_row(std::string text, std::string hint = {}) {
+  throw RecordError("sqlite.rejected", std::move(text), {.hint = std::move(hint)});
+}
+
+bool has_leading_zero(std::string_view text) {
+  return text.size() > 1 && text[0] == '0' && text[1] >= '0' && text[1] <= '9';
+}
+
+Fit decode_text(std::string_view text, const values::Storage& storage, values::Value& out) {
+  const Fit fit = values::decode_scalar(text, storage, out);
+  return storage.adjust == nullptr || out.is_null() ? fit : std::max(fit, storage.adjust(out));
+}
+
+// The database servers also accept these spellings of numbers and booleans.
+std::string usual_spelling(std::string_view given, TypeKind kind) {
+  std::string text = sql::lower_case(bare_text(given));
+  if (kind == TypeKind::kBool && (text == "yes" || text == "y" || text == "on")) return "true";
+  if (kind == TypeKind::kBool && (text == "no" || text == "n" || text == "off")) return "false";
+  if (kind != TypeKind::kBool && (text == "true" || text == "false")) return text == "true" ? "1" : "0";
+  if (text.starts_with('.') || text.starts_with("-.")) text.insert(text.find('.'), "0");
+  return text;
+}
+
+}  // namespace
+
+RowWriter::RowWriter(Database& database, values::MisfitReport& misfits, WriteRules rules)
+    : database_(database), misfits_(misfits), rules_(std::move(rules)), table_(read_definition(database, rules_.table)) {
+  if (rules_.upserts && rules_.key.empty()) rules_.key = table_.key;
+}
+
+void RowWriter::describe(const Record& record) {
+  const TableSchema none;
+  const TableSchema* found = descriptions_.read_closest(record);
+  if (found == nullptr) found = &none;
+  if (*found != description_) {
+    description_ = *found;
+    slots_.clear();
+  }
+  if (rules_.upserts && rules_.key.empty()) rules_.key = key_names(description_.columns);
+}
+
+Type RowWriter::described_type(std::string_view field) const {
+  const TableColumn* const column = description_.find(field);
+  return column == nullptr ? Type() : column->type;
+}
+
+void RowWriter::write(const Record& record) {
+  describe(record);
+  if (record.is_tombstone()) return erase(record);
+  write_object(document_.parse(record.payload_or_empty()));
+}
+
+void RowWriter::erase(const Record& tombstone) {
+  if (!table_.exists() && rules_.upserts) return;
+  if (!rules_.upserts || rules_.key.empty()) reject_row("a tombstone needs the mode `upsert` and a key");
+  const std::string_view key = tombstone.key_or_empty();
+  const bool is_object = key.starts_with('{');
+  if (!is_object && (!tombstone.has_key() || rules_.key.size() > 1)) reject_row("the tombstone lacks the table's key");
+  std::string quoted;
+  append_json_string(key, quoted);
+  const JsonValue parsed = document_.parse(is_object ? key : quoted);
+  do {
+    prepare(rules_.key);
+  } while (!std::ranges::all_of(rules_.key, [&](const std::string& name) {
+    return convert(static_cast<std::size_t>(&name - rules_.key.data()), is_object ? parsed[name] : parsed);
+  }));
+  std::string condition;
+  for (const std::string& name : rules_.key) add(condition, quote(name) + " = ?", " AND ");
+  values_.resize(rules_.key.size());
+  // A bare key does not say whether it is a number, and a column without a type does not either.
+  if (const auto number = values::parse_integer(key); number && std::to_string(*number) == key && slots_[0].storage.kind == TypeKind::kUnknown) {
+    add(condition, quote(rules_.key[0]) + " = ?", " OR ");
+    values_.emplace_back(*number);
+  }
+  slots_.clear();
+  execute(database_.prepare(fmt::format("DELETE FROM {} WHERE {}", quote(table_.name), condition)));
+}
+
+void RowWriter::write(const Record& first, const BlockRows& rows) {
+  describe(first);
+  prepare(rows.block.shape().columns);
+  std::vector<blocks::Cursor> cursors = rows.cursors();
+  std::optional<blocks::Expander> expander;
+  std::uint32_t expanded = 0;
+  for (std::uint32_t row = 0; row < rows.count; ++row) {
+    bool is_exact = true;
+    for (std::size_t i = 0; i < cursors.size(); ++i) is_exact = convert_exactly(i, cursors[i].next()) && is_exact;
+    if (is_exact) {
+      store();
+      continue;
+    }
+    if (!expander) expander.emplace(rows.block, rows.first);
+    for (; expanded <= row; ++expanded) expander->next();
+    write_object(document_.parse(expander->payload()));
+    if (!std::ranges::equal(rows.block.shape().columns, slots_, {}, {}, &Slot::field)) reject_row("a cell is not one JSON value");
+  }
+}
+
+void RowWriter::write_object(JsonValue row) {
+  if (row.kind() != JsonKind::kObject) reject_row("the payload is not a JSON object");
+  fields_.clear();
+  for (const JsonValue field : row) fields_.push_back(field);
+  bool is_prepared = !slots_.empty() && std::ranges::equal(fields_, slots_, {}, &JsonValue::key, &Slot::field);
+  do {
+    if (!std::exchange(is_prepared, true)) {
+      std::vector<std::string> names;
+      for (const JsonValue field : row) names.emplace_back(field.key());
+      prepare(names);
+    }
+    row_misfits_.clear();
+    for (std::size_t i = 0; i < fields_.size() && is_prepared; ++i) is_prepared = convert(i, fields_[i]);
+  } while (!is_prepared);
+  for (const auto& [at, fit] : row_misfits_) {
+    misfits_.add(rules_.shown, slots_[at].field, fit);
+    // The source's own original is closer to the truth.
+    if (Value& original = values_[*slots_[at].original]; std::holds_alternative<std::nullptr_t>(original))
+      values::append_original(fields_[at], original.emplace<std::string>());
+  }
+  store();
+}
+
+void RowWriter::define(const std::vector<std::string>& fields) {
+  const bool exists = table_.exists();
+  if (!exists && !rules_.alters) throw ConnectorError(kError, "table " + rules_.shown + " does not exist", {.hint = "Create it."});
+  for (std::size_t i = 0; i < fields.size(); ++i) {
+    const std::string& field = fields[i];
+    if (has_name(std::span(fields).first(i), field)) reject_row("the row has two fields for column " + quote(field));
+    if (table_.find(field) != nullptr) continue;
+    if (!rules_.alters || field.find('\0') != std::string::npos) reject_row(fmt::format("table {} has no column {}", rules_.shown, quote(field)));
+    const Column column{.name = field, .declared = declared_type(described_type(field))};
+    exists ? add_column(database_, table_, column) : table_.columns.push_back(column);
+  }
+  if (exists) return;
+  if (fields.empty()) reject_row("the first row of a table has no fields");
+  table_.key = rules_.key;
+  table_.is_ours = true;
+  create_table(database_, table_);
+}
+
+void RowWriter::prepare(const std::vector<std::string>& fields) {
+  slots_.clear();
+  if (rules_.upserts && rules_.key.empty())
+    throw ConnectorError(kError, "table " + rules_.shown + " has no key for the mode `upsert`", {.hint = "Set `key_columns`."});
+  for (const std::string& name : rules_.key) {
+    if (!has_name(fields, name)) reject_row("the row has no value for the key column " + quote(name));
+  }
+  define(fields);
+  std::vector<std::string> columns = fields;
+  for (const std::string& field : fields) {
+    const Type source = described_type(field);
+    const bool is_new = has_name(rules_.new_columns, field);
+    const bool is_ours = is_new || (table_.is_ours && !rules_.has_users_types && rules_.alters);
+    slots_.push_back({.field = field,
+                      .storage = values::with_notation(column_storage(table_.find(field)->declared, source, description_.has_database_text), source),
+                      .is_key = has_name(rules_.key, field),
+                      .is_ours = is_ours,
+                      .is_earlier = is_ours && !is_new});
+    const std::string original = values::original_column(field);
+    if (table_.find(original) == nullptr) continue;
+    slots_.back().original = std::ranges::find(columns, original) - columns.begin();
+    if (slots_.back().original == columns.size()) columns.push_back(original);
+  }
+  values_.assign(columns.size(), nullptr);
+  std::string marks;
+  std::string matches;
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    add(marks, fmt::format("?{}", i + 1));
+    if (has_name(rules_.key, columns[i])) add(matches, fmt::format("{} = ?{}", quote(columns[i]), i + 1), " AND ");
+  }
+  const bool replaces = rules_.upserts && rules_.table != rules_.shown;
+  const char* const policy = replaces ? "OR REPLACE" : table_.resolves_conflicts ? "OR ABORT" : "";
+  const std::string row = columns.empty() ? "DEFAULT VALUES" : fmt::format("({}) VALUES ({})", name_list(columns), marks);
+  insert_ = database_.prepare(fmt::format("INSERT {} INTO {} {}", policy, quote(table_.name), row));
+  if (!rules_.upserts || replaces) return;
+  update_ = database_.prepare(fmt::format("UPDATE {} {} SET ({}) = ({}) WHERE {}", policy, quote(table_.name), name_list(columns), marks, matches));
+}
+
+bool RowWriter::convert_exactly(std::size_t at, const blocks::Cell& cell) {
+  const Slot& slot = slots_[at];
+  const TypeKind kind = slot.storage.kind;
+  if (cell.kind == blocks::CellKind::kNull) {
+    values_[at] = nullptr;
+    return !slot.is_key;
+  }
+  if (kind == TypeKind::kString) {
+    auto* const text = std::get_if<std::string>(&values_[at]);
+    (text != nullptr ? *text : values_[at].emplace<std::string>()) = cell.text;
+    return cell.kind == blocks::CellKind::kQuoted && is_utf8(cell.text);
+  }
+  if (kind <= TypeKind::kOther || (kind == TypeKind::kBinary && cell.kind == blocks::CellKind::kBare)) return false;
+  if ((values::is_number_kind(kind) && has_leading_zero(cell.text)) || decode_text(cell.text, slot.storage, decoded_) != Fit::kExact) return false;
+  values_[at] = stored_value(decoded_);
+  return true;
+}
+
+Fit RowWriter::decode(const Slot& slot, JsonValue field) {
+  const TypeKind kind = slot.storage.kind;
+  const Fit fit = decoder_.decode(field, slot.storage, description_.has_database_text, decoded_);
+  if (slot.storage.notation || (kind != TypeKind::kBool && !values::is_number_kind(kind))) return fit;
+  if (fit == Fit::kReplaced && field.text() != ".") return decode_text(usual_spelling(field.text(), kind), slot.storage, decoded_);
+  // Sluice would have chosen text for 007.
+  return slot.is_earlier && has_leading_zero(field.text()) ? std::max(fit, Fit::kRounded) : fit;
+}
+
+bool RowWriter::convert(std::size_t at, JsonValue field) {
+  const Slot& slot = slots_[at];
+  if (slot.is_key && (field.is_null() || !field.exists())) reject_row("the row has no value for the key column " + quote(slot.field));
+  if (slot.storage.kind == TypeKind::kUnknown) {
+    values_[at] = untyped_value(field);
+    return true;
+  }
+  const Fit fit = decode(slot, field);
+  values_[at] = stored_value(decoded_);
+  if (fit == Fit::kExact) return true;
+  Column& column = *table_.find(slot.field);
+  if (column.declared.empty() && !slot.is_ours) {
+    values_[at] = untyped_value(field);
+    return true;
+  }
+  const bool is_integer = slot.storage.kind == TypeKind::kInt64;
+  const bool is_padded = slot.is_earlier && has_leading_zero(field.text());
+  if (is_integer && slot.is_earlier && !is_padded && values::split_number(field.text())) {
+    column.declared = "NUMERIC";
+    rebuild_table(database_, table_);
+    return false;
+  }
+  const bool is_nan = field.text() == "NaN" && values::is_number_kind(slot.storage.kind);
+  const bool loses_clock = slot.storage.kind == TypeKind::kDate && fit == Fit::kRounded;
+  const bool has_other_type = (is_integer && !is_padded) || loses_clock || (decoded_.is_null() && !is_nan);
+  if (slot.is_key || has_name(table_.key, slot.field) || (!slot.is_ours && !slot.original) || (rules_.is_load && has_other_type)) reject(slot, field);
+  if (!slot.original) {
+    add_column(database_, table_, {.name = values::original_column(slot.field), .declared = "TEXT"});
+    return false;
+  }
+  row_misfits_.emplace_back(at, fit);
+  return true;
+}
+
+void RowWriter::reject(const Slot& slot, JsonValue field) const {
+  std::string shown;
+  field.append_json(shown);
+  if (shown.size() > kShownValueBytesMax) {
+    shown.resize(kShownValueBytesMax);
+    while (!is_utf8(shown)) shown.pop_back();
+    shown += "...";
+  }
+  reject_row(fmt::format("column {} of table {} has the type {}, which cannot hold {}", quote(slot.field), rules_.shown,
+                         table_.find(slot.field)->declared, shown),
+             has_name(rules_.new_columns, slot.field) ? "Correct the value, or choose text for the column with --type." : "");
+}
+
+void RowWriter::store() {
+  if (update_) execute(update_);
+  if (!update_ || sqlite3_changes(database_.handle()) == 0) execute(insert_);
+  for (std::size_t i = slots_.size(); i < values_.size(); ++i) values_[i] = nullptr;
+}
+
+void RowWriter::execute(const Database::Statement& statement) {
+  for (int i = 0; const Value& value : values_) database_.check(Database::bind(statement.get(), ++i, value));
+  sqlite3_step(statement.get());
+  const int result = sqlite3_reset(statement.get());
+  if (result != SQLITE_CONSTRAINT && result != SQLITE_MISMATCH && result != SQLITE_TOOBIG) return database_.check(result);
+  std::string text = sqlite3_errmsg(database_.handle());
+  for (std::size_t at = text.find(rules_.table); at != std::string::npos; at = text.find(rules_.table, at + rules_.shown.size()))
+    text.replace(at, rules_.table.size(), rules_.shown);
+  reject_row(std::move(text));
+}
+
+}  // namespace sluice::sqlite

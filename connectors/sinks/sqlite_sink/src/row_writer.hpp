@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <sluice/blocks/batch.hpp>
+#include <sluice/values/decoder.hpp>
+#include <sluice/values/misfit_report.hpp>
+
+#include "tables.hpp"
+
+namespace sluice::sqlite {
+
+struct WriteRules {
+  std::string table = {};
+  std::string shown = {};  // in messages; it differs for a staging table
+  bool upserts = false;
+  std::vector<std::string> key = {};  // if empty, that of the table or of the description
+  bool alters = true;                 // creates the table, and adds and widens columns
+  bool is_load = false;               // rejects a value of another type, instead of keeping its original
+  bool has_users_types = false;       // a staging table with the types of a table that Sluice has not created
+  std::vector<std::string> new_columns = {};  // whose types this load has chosen
+};
+
+// Writes plain rows into one table, during one transaction. A row's fault is a RecordError, and leaves no row behind.
+class RowWriter {
+ public:
+  RowWriter(Database& database, values::MisfitReport& misfits, WriteRules rules);
+
+  void write(const Record& record);
+  // The block must have plain rows and constant headers. `first` is one of them.
+  void write(const Record& first, const BlockRows& rows);
+
+ private:
+  // Where one field goes.
+  struct Slot {
+    std::string field = {};
+    values::Storage storage = {};
+    bool is_key = false;
+    bool is_ours = false;   // Sluice chose the column's type
+    bool is_earlier = false;  // and did so for other input
+    std::optional<std::size_t> original = {};  // in values_
+  };
+
+  void describe(const Record& record);
+  void erase(const Record& tombstone);
+  void write_object(JsonValue row);
+  void prepare(const std::vector<std::string>& fields);
+  void define(const std::vector<std::string>& fields);
+  [[nodiscard]] Type described_type(std::string_view field) const;
+  // Returns false if it has changed the table, so that the row must be converted again.
+  [[nodiscard]] bool convert(std::size_t at, JsonValue field);
+  [[nodiscard]] values::Fit decode(const Slot& slot, JsonValue field);
+  // Returns false if the cell needs `convert`.
+  [[nodiscard]] bool convert_exactly(std::size_t at, const blocks::Cell& cell);
+  void store();
+  void execute(const Database::Statement& statement);
+  [[noreturn]] void reject(const Slot& slot, JsonValue field) const;
+
+  Database& database_;
+  values::MisfitReport& misfits_;
+  WriteRules rules_;
+  Definition table_;
+  TableSchemaReader descriptions_;
+  TableSchema description_;
+  std::vector<Slot> slots_;  // empty until prepare
+  std::vector<Value> values_;  // of the slots, and then of their columns of originals
+  std::vector<std::pair<std::size_t, values::Fit>> row_misfits_;
+  std::vector<JsonValue> fields_;
+  Database::Statement insert_;
+  Database::Statement update_;  // tried first in an upsert
+  JsonDocument document_;
+  values::Decoder decoder_;
+  values::Value decoded_;
+};
+
+}  // namespace sluice::sqlite

@@ -1,0 +1,38 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <sluice/mirror/sink.hpp>
+
+#include "connectors/lib/sql/load_settings.hpp"
+#include "connectors/lib/sql/sink_settings.hpp"
+
+namespace sluice::sqlite {
+
+struct Settings : mirror::SinkSettings {
+  std::string path;
+  sql::Mode mode = sql::Mode::kInsert;
+  std::string table;
+  std::vector<std::string> key_columns;
+  std::string load_json;
+  sql::LoadSettings load;
+
+  static void bind(Binding<Settings>& b) {
+    b.required("path", &Settings::path, {.min = 1, .max = 4096}, "The database file. It is created if it is missing.");
+    b.path("path");
+    b.optional("mode", &Settings::mode, sql::Mode::kInsert, "Whether records are new rows, rows that replace by key, or change events.");
+    b.choices({sql::Mode::kInsert, sql::Mode::kUpsert, sql::Mode::kCdc});
+    b.optional("table", &Settings::table, "{plain_name}", {.min = 1, .max = 1024}, "The table's name, or a template for it.");
+    b.optional("key_columns", &Settings::key_columns, {}, {.min = 0, .max = 32},
+               "The key in `upsert` mode. The default is the table's primary key, or else the source's key.");
+    b.optional("load", &Settings::load_json, "", {.min = 0, .max = 1U << 24U}, sql::kLoadSettingDescription);
+    bind_mirror(b);
+    b.normalize([](Settings& settings) { settings.load = sql::LoadSettings::parse(settings.load_json); });
+  }
+
+  void validate() const {
+    if (mode == sql::Mode::kCdc) mirror::validate_table_template("/table", table);
+    if (mode != sql::Mode::kInsert && load.is_set) throw ConfigError("/mode", "a load needs the mode `insert`", "pass --upsert instead");
+  }
+};
+
+}  // namespace sluice::sqlite

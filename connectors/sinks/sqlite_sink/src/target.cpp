@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "target.hpp"
+
+#include "cells.hpp"
+#include "connectors/lib/sql/text.hpp"
+#include "connectors/lib/sqlite/types.hpp"
+#include "tables.hpp"
+
+namespace sluice::sqlite {
+namespace {
+
+Type described_type(const mirror::Table& table, std::string_view column) {
+  const auto found = std::ranges::find(table.columns, column, &TableColumn::name);
+  return found == table.columns.end() ? Type() : found->type;
+}
+
+std::string unreserved(std::string table) {
+  const std::string name = sql::lower_case(table);
+  if (name == "sluice_state" || name.starts_with("sluice_load_") || name.starts_with("sluice_reload_"))
+    throw RecordError("record.invalid_name", "the table name " + table + " is reserved for the sink");
+  return table;
+}
+
+}  // namespace
+
+std::string Target::name_of(const mirror::SourceName& source) {
+  return unreserved(sql::lower_case(mirror::render_table_name(names_, source)));
+}
+
+std::string Target::table_of(const Batch& batch, const Record& record) {
+  std::string name;
+  names_.render(batch, record, name, std::string_view("\0", 1));
+  return unreserved(std::move(name));
+}
+
+std::vector<mirror::StoredColumn> Target::stored_columns(const mirror::Table& table) {
+  const Definition stored = read_definition(*this, table.name);
+  std::vector<mirror::StoredColumn> columns;
+  for (const Column& column : stored.columns) {
+    const auto* const source = sql::find_ignoring_case(table.columns, column.name, [](const TableColumn& each) { return each.name; });
+    if (source == nullptr && !table.columns.empty()) continue;
+    values::Storage storage = column_storage(column.declared, source != nullptr ? source->type : Type(), /*has_database_text=*/true);
+    if (storage.kind == TypeKind::kUnknown || column.name.starts_with(values::kOriginalPrefix)) continue;
+    columns.push_back({.name = source != nullptr ? source->name : column.name,
+                       .storage = std::move(storage),
+                       .has_originals = stored.find(values::original_column(column.name)) != nullptr,
+                       .must_fit = has_name(stored.key, column.name)});
+  }
+  return columns;
+}
+
+std::optional<std::string> Target::read_state(const std::string& key) {
+  std::optional<std::string> value = SqliteTarget::read_state(key);
+  // A finished copy leaves no layouts. The engine would take its tables for those of a release that stored intervals as text.
+  const bool is_layout = key.starts_with("table:") && !key.ends_with(":head") && key.find(":queue:") == std::string::npos;
+  if (!value && is_layout) value = R"({"native_types":true})";
+  return value;
+}
+
+void Target::forget(std::string_view connector) {
+  if (!inspect("sluice_state")) return;
+  run("DELETE FROM sluice_state WHERE instr(key, ?) = 1", {std::string(connector) + ':'});
+  if (select_integer(*this, "SELECT count(*) FROM sluice_state WHERE key NOT GLOB 'table[:#]*' OR value NOT GLOB '{*'") == 0)
+    run("DROP TABLE sluice_state");
+}
+
+void Target::transact(const std::function<void()>& work) {
+  begin();
+  try {
+    work();
+    commit();
+  } catch (...) {
+    rollback();
+    throw;
+  }
+}
+
+std::string Target::sql_type(const Type& type) {
+  return declared_type(type);
+}
+
+Value Target::to_sql(const mirror::Table& /*table*/, const mirror::Field& field) {
+  return field.typed != nullptr ? stored_value(*field.typed) : untyped_value(field.value);
+}
+
+void Target::append_value(const mirror::Table& table, sqlite3_stmt* row, int column, std::string& out) {
+  const TypeKind kind = described_type(table, sqlite3_column_name(row, column)).kind;
+  if (kind < TypeKind::kList || sqlite3_column_type(row, column) != SQLITE_TEXT) return append_stored(row, column, kind, out);
+  const char* const declared = sqlite3_column_decltype(row, column);
+  if (declared != nullptr && type_of_declared(declared).kind != TypeKind::kJson) return append_stored(row, column, kind, out);
+  try {
+    list_.parse(text_of(row, column)).append_json(out);
+  } catch (const RecordError&) {
+    append_stored(row, column, kind, out);
+  }
+}
+
+}  // namespace sluice::sqlite
