@@ -71,7 +71,7 @@ if [ ! -f "$input" ] || [ ! -r "$input" ]; then
 fi
 input=$(realpath "$input")
 
-build_with "" connectors/sources/file_source connectors/sinks/file_sink
+build_with "" connectors/sources/file_source connectors/sinks/file_sink connectors/sinks/sqlite_sink
 sluice=$root/build/release/bin/sluice
 
 # Each input file has a workspace of its own (snapshot, configuration, data, output), and so has each new file of the same name after a rotation.

@@ -222,53 +222,53 @@ class SqliteTarget : public TableTarget, public Database {
   }
 
  protected:
-virtual std::string sql_type(const Type& type) {
-  if (type.kind == TypeKind::kBool) return "BOOLEAN";
-  if (type.kind == TypeKind::kInt16 || type.kind == TypeKind::kInt32 || type.kind == TypeKind::kInt64) return "INT";
-  if (type.kind == TypeKind::kFloat || type.kind == TypeKind::kDouble) return "REAL";
-  if (type.kind == TypeKind::kBinary) return "BLOB";
-  return "TEXT";
-}
-
-// SQLite turns text into an integer by itself. Events spell bytes as \x00ff.
-virtual Value to_sql(const Table& table, const Field& field) {
-  const auto column = std::ranges::find(table.columns, field.name, &TableColumn::name);
-  const std::string type = column == table.columns.end() ? "" : sql_type(column->type);
-  std::string text(field.value.text());
-  if (field.value.is_null()) return nullptr;
-  if (const auto flag = field.value.as_bool()) return *flag ? "1" : "0";
-  if (field.value.kind() == JsonKind::kArray || field.value.kind() == JsonKind::kObject) field.value.append_json(text);
-  if (double number = 0; type == "REAL" && field.value.kind() == JsonKind::kNumber) {
-    if (std::from_chars(text.data(), text.data() + text.size(), number).ec == std::errc()) return number;
+  virtual std::string sql_type(const Type& type) {
+    if (type.kind == TypeKind::kBool) return "BOOLEAN";
+    if (type.kind == TypeKind::kInt16 || type.kind == TypeKind::kInt32 || type.kind == TypeKind::kInt64) return "INT";
+    if (type.kind == TypeKind::kFloat || type.kind == TypeKind::kDouble) return "REAL";
+    if (type.kind == TypeKind::kBinary) return "BLOB";
+    return "TEXT";
   }
-  if (type != "BLOB" || !text.starts_with("\\x")) return text;
-  std::vector<unsigned char> bytes(text.size() / 2 - 1);
-  for (std::size_t i = 0; i < bytes.size(); ++i) std::from_chars(&text[2 * i + 2], &text[2 * i + 4], bytes[i], 16);
-  return bytes;
-}
 
-// The inverse of to_sql.
-virtual void append_value(const Table& /*table*/, sqlite3_stmt* row, int column, std::string& out) {
-  const char* const declared = sqlite3_column_decltype(row, column);
-  const int type = sqlite3_column_type(row, column);
-  if (type == SQLITE_TEXT) return append_json_string(text_of(row, column), out);
-  if (type == SQLITE_NULL) {
-    out += "null";
-  } else if (type == SQLITE_FLOAT) {
-    std::array<char, 32> digits{};
-    out.append(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), sqlite3_column_double(row, column)).ptr);
-  } else if (type == SQLITE_BLOB) {
-    constexpr std::string_view kDigits = "0123456789abcdef";
-    std::string text = "\\x";
-    for (const char byte : text_of(row, column))
-      text += {kDigits[static_cast<unsigned char>(byte) / 16U], kDigits[static_cast<unsigned char>(byte) % 16U]};
-    append_json_string(text, out);
-  } else if (declared != nullptr && std::string_view(declared) == "BOOLEAN") {
-    out += sqlite3_column_int(row, column) != 0 ? "true" : "false";
-  } else {
-    out += text_of(row, column);
+  // SQLite turns text into an integer by itself. Events spell bytes as \x00ff.
+  virtual Value to_sql(const Table& table, const Field& field) {
+    const auto column = std::ranges::find(table.columns, field.name, &TableColumn::name);
+    const std::string type = column == table.columns.end() ? "" : sql_type(column->type);
+    std::string text(field.value.text());
+    if (field.value.is_null()) return nullptr;
+    if (const auto flag = field.value.as_bool()) return *flag ? "1" : "0";
+    if (field.value.kind() == JsonKind::kArray || field.value.kind() == JsonKind::kObject) field.value.append_json(text);
+    if (double number = 0; type == "REAL" && field.value.kind() == JsonKind::kNumber) {
+      if (std::from_chars(text.data(), text.data() + text.size(), number).ec == std::errc()) return number;
+    }
+    if (type != "BLOB" || !text.starts_with("\\x")) return text;
+    std::vector<unsigned char> bytes(text.size() / 2 - 1);
+    for (std::size_t i = 0; i < bytes.size(); ++i) std::from_chars(&text[2 * i + 2], &text[2 * i + 4], bytes[i], 16);
+    return bytes;
   }
-}
+
+  // The inverse of to_sql.
+  virtual void append_value(const Table& /*table*/, sqlite3_stmt* row, int column, std::string& out) {
+    const char* const declared = sqlite3_column_decltype(row, column);
+    const int type = sqlite3_column_type(row, column);
+    if (type == SQLITE_TEXT) return append_json_string(text_of(row, column), out);
+    if (type == SQLITE_NULL) {
+      out += "null";
+    } else if (type == SQLITE_FLOAT) {
+      std::array<char, 32> digits{};
+      out.append(digits.data(), std::to_chars(digits.data(), digits.data() + digits.size(), sqlite3_column_double(row, column)).ptr);
+    } else if (type == SQLITE_BLOB) {
+      constexpr std::string_view kDigits = "0123456789abcdef";
+      std::string text = "\\x";
+      for (const char byte : text_of(row, column))
+        text += {kDigits[static_cast<unsigned char>(byte) / 16U], kDigits[static_cast<unsigned char>(byte) % 16U]};
+      append_json_string(text, out);
+    } else if (declared != nullptr && std::string_view(declared) == "BOOLEAN") {
+      out += sqlite3_column_int(row, column) != 0 ? "true" : "false";
+    } else {
+      out += text_of(row, column);
+    }
+  }
 
  private:
   std::string matching(const Table& table, std::span<const Field> fields, std::vector<Value>& values) {

@@ -8,7 +8,8 @@
 
 namespace sluice::sqlite {
 
-using sqlite_mirror::add, sqlite_mirror::Database, sqlite_mirror::kCodes, sqlite_mirror::quote, sqlite_mirror::text_of, sqlite_mirror::Value;
+using sqlite_mirror::add, sqlite_mirror::Database, sqlite_mirror::kCodes, sqlite_mirror::quote, sqlite_mirror::text_of,
+    sqlite_mirror::Value;
 
 inline constexpr const char* kError = "sqlite.error";
 

@@ -14,14 +14,30 @@ constexpr int kMicrosecondDigits = 6;
 constexpr int kNanosecondDigits = 9;
 
 // The first word that a declared type contains decides, as in SQLite's rules for affinity.
-constexpr std::pair<std::string_view, TypeKind> kTypeWords[] = {
-    {"interval", TypeKind::kOther}, {"point", TypeKind::kOther}, {"int", TypeKind::kInt64}, {"json", TypeKind::kJson},
-    {"char", TypeKind::kString}, {"clob", TypeKind::kString}, {"text", TypeKind::kString}, {"blob", TypeKind::kBinary},
-    {"real", TypeKind::kDouble}, {"floa", TypeKind::kDouble}, {"doub", TypeKind::kDouble}, {"bool", TypeKind::kBool},
-    {"timestamptz", TypeKind::kTimestampTz}, {"timestamp with ", TypeKind::kTimestampTz}, {"timestamp", TypeKind::kTimestamp},
-    {"datetime", TypeKind::kTimestamp}, {"date", TypeKind::kDate}, {"time", TypeKind::kTime}, {"enum", TypeKind::kOther},
-    {"dec", TypeKind::kDecimal}, {"num", TypeKind::kDecimal}, {"money", TypeKind::kDecimal}, {"binary", TypeKind::kBinary},
-    {"bytea", TypeKind::kBinary}};
+constexpr std::pair<std::string_view, TypeKind> kTypeWords[] = {{"interval", TypeKind::kOther},
+                                                                {"point", TypeKind::kOther},
+                                                                {"int", TypeKind::kInt64},
+                                                                {"json", TypeKind::kJson},
+                                                                {"char", TypeKind::kString},
+                                                                {"clob", TypeKind::kString},
+                                                                {"text", TypeKind::kString},
+                                                                {"blob", TypeKind::kBinary},
+                                                                {"real", TypeKind::kDouble},
+                                                                {"floa", TypeKind::kDouble},
+                                                                {"doub", TypeKind::kDouble},
+                                                                {"bool", TypeKind::kBool},
+                                                                {"timestamptz", TypeKind::kTimestampTz},
+                                                                {"timestamp with ", TypeKind::kTimestampTz},
+                                                                {"timestamp", TypeKind::kTimestamp},
+                                                                {"datetime", TypeKind::kTimestamp},
+                                                                {"date", TypeKind::kDate},
+                                                                {"time", TypeKind::kTime},
+                                                                {"enum", TypeKind::kOther},
+                                                                {"dec", TypeKind::kDecimal},
+                                                                {"num", TypeKind::kDecimal},
+                                                                {"money", TypeKind::kDecimal},
+                                                                {"binary", TypeKind::kBinary},
+                                                                {"bytea", TypeKind::kBinary}};
 
 }  // namespace
 

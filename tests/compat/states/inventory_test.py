@@ -7,6 +7,9 @@ from tests.compat.states import sample
 
 STATELESS = {"webhook_source", "mqtt_sink", "null_sink"}
 BUNDLED = {path.parent.name: path.parent for kind in ("sources", "sinks") for path in sample.ROOT.glob(f"connectors/{kind}/*/CMakeLists.txt")}
+# No release has written their state. They need samples as soon as a release's surface names them.
+SURFACES = "".join(path.read_text(encoding="utf-8") for path in sample.HERE.parent.glob("*/surface.txt"))
+UNRELEASED = {name for name in ("sqlite_sink", "sqlite_source") if name not in SURFACES}
 
 
 class Inventory(unittest.TestCase):
@@ -20,7 +23,7 @@ class Inventory(unittest.TestCase):
         self.assertEqual({row[0].strip("`") for row in self.rows if row[0].startswith("`")}, set(BUNDLED))
 
     def test_every_stateful_connector_has_a_sample(self):
-        self.assertEqual(BUNDLED.keys() - {connector for connector, _, _ in self.samples}, STATELESS)
+        self.assertEqual(BUNDLED.keys() - {connector for connector, _, _ in self.samples}, STATELESS | UNRELEASED)
 
     def test_a_stateless_connector_sets_no_state(self):
         self.assertEqual([path for name in STATELESS for path in BUNDLED[name].glob("src/**/*pp") if b"set_state" in path.read_bytes()], [])
@@ -29,7 +32,7 @@ class Inventory(unittest.TestCase):
         jobs = [path.stem.split("-") for _, path, _ in self.samples if "-to-" in path.name]
         sinks = {name for name, folder in BUNDLED.items() if re.search(r"^\| `mode` .*`cdc`", (folder / "README.md").read_text(encoding="utf-8"), re.M)}
         self.assertEqual({f"{job[0]}_cdc_source" for job in jobs}, {name for name in BUNDLED if name.endswith("_cdc_source")})
-        self.assertEqual({f"{job[2]}_sink" for job in jobs}, sinks)
+        self.assertEqual({f"{job[2]}_sink" for job in jobs}, sinks - UNRELEASED)
 
     def test_every_sample_is_listed_and_loaded_by_its_test(self):
         self.assertEqual({path for _, path, _ in self.samples}, {path for path in sample.HERE.glob("*/*.json*") if path.name != "log.json"})

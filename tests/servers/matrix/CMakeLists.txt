@@ -5,7 +5,7 @@ function(sluice_matrix_test name file)
 endfunction()
 
 sluice_matrix_test(Matrix.local matrix_test.py local Coverage)
-foreach(group IN ITEMS clickhouse http iceberg kafka mongodb mysql opensearch parquet postgres queues s3)
+foreach(group IN ITEMS clickhouse http iceberg kafka mongodb mysql opensearch parquet postgres queues s3 sqlite)
   sluice_matrix_test(Matrix.${group} matrix_test.py ${group})
 endforeach()
 

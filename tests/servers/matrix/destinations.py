@@ -29,6 +29,10 @@ class Mysql(Postgres):
     plugin = adapter = "mysql"
 
 
+class Sqlite(Postgres):
+    plugin = adapter = "sqlite"
+
+
 class Mongodb(Postgres):
     plugin = adapter = "mongodb"
 

@@ -25,6 +25,7 @@ def into(destination, *further):
 GROUPS = {
     "postgres": into(to.Postgres, *POLLING, of.Airbyte, of.Query, of.HttpWithOwnKey),
     "mysql": into(to.Mysql, *POLLING, of.MysqlPolling),
+    "sqlite": into(to.Sqlite, *POLLING, of.Http, of.HttpWithOwnKey, of.Sqlite),
     "clickhouse": into(to.Clickhouse, *POLLING),
     "mongodb": into(to.Mongodb, *POLLING),
     "opensearch": into(to.Elasticsearch, *POLLING),

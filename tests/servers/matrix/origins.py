@@ -6,6 +6,7 @@ import csv
 import functools
 import io
 import json
+import sqlite3
 import sys
 
 from sluice.mirror_conformance.sources import SOURCES
@@ -43,6 +44,18 @@ class Parquet(Csv):
         with_arrow("import json, sys, pyarrow, pyarrow.parquet\n"
                    "pyarrow.parquet.write_table(pyarrow.Table.from_pylist(json.load(sys.stdin)), sys.argv[1])",
                    self.daemon.root / f"input/{rows[0]['id']}.parquet", stdin=json.dumps(rows))
+
+
+class Sqlite(Origin):
+    plugin = "sqlite"
+
+    def addresses(self):
+        return {"path": str(self.daemon.root / "source.db"), "table": TABLE}
+
+    def add(self, rows):
+        with contextlib.closing(sqlite3.connect(self.daemon.root / "source.db")) as connection, connection:
+            connection.execute(f"CREATE TABLE IF NOT EXISTS {TABLE} (id INTEGER, text TEXT)")
+            connection.executemany(f"INSERT INTO {TABLE} VALUES (:id, :text)", rows)
 
 
 class S3(Origin):

@@ -20,7 +20,7 @@ from tests.support.seed import choose_seed
 from tests.support.waiting import wait_for
 
 LOAD_ROWS, LATER_ROWS = 2000, 500
-WITHOUT_SERVER = {"airbyte_source", "file_source", "random_source", "singer_source", "syslog_source", "webhook_source",
+WITHOUT_SERVER = {"airbyte_source", "file_source", "random_source", "singer_source", "sqlite_sink", "sqlite_source", "syslog_source", "webhook_source",
                   "file_sink", "null_sink", "stdout_sink"}
 
 

@@ -62,8 +62,10 @@ INCLUDES.update({
     "codec/binary": ["core/base", "core/entry/limits.hpp", "codec/value"] + PURE_SDK,
     "connectors/lib": ["sluice/", "connectors/lib/readers/avro/datum_reader.hpp"],
     "connectors/lib/readers/avro": ["codec/binary", "sluice/change/table.hpp"],  # ADR 34
+    "connectors/lib/sqlite": ["sluice/", "connectors/lib", "sdk/examples/sqlite_mirror.hpp"],
     "connectors/sources": ["sluice/", "connectors/lib"],
     "connectors/sinks": ["sluice/", "connectors/lib"],
+    **dict.fromkeys(("connectors/sources/sqlite_source", "connectors/sinks/sqlite_sink"), ["sluice/", "connectors/lib", "connectors/lib/sqlite"]),
     "templates": ["sluice/"],
     "runtime/base": CLIENT,
     "runtime/plugin": CLIENT,

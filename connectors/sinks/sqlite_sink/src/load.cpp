@@ -44,7 +44,8 @@ std::string count_tables(Target& target, const std::string& step, JsonValue tabl
                                              .table = table["name"].text()});
     const bool exists = target.inspect(name).has_value();
     if (exists && step == "truncate") target.run("DELETE FROM " + quote(name));
-    add(list, fmt::format(R"({{"name":{},"rows":{}}})", cdc::json_quote(name), exists ? std::to_string(count_rows(target, name, step == "count")) : "null"));
+    add(list, fmt::format(R"({{"name":{},"rows":{}}})", cdc::json_quote(name),
+                          exists ? std::to_string(count_rows(target, name, step == "count")) : "null"));
   }
   return fmt::format(R"({{"tables":[{}]}})", list);
 }
@@ -81,7 +82,8 @@ sql::LoadedTable Load::describe() {
 }
 
 bool Load::chooses_type(const Definition& table, const sql::LoadColumn& column) const {
-  return table.find(column.name) == nullptr || (column.retype && table.is_ours && load_.mode == LoadMode::kReplace);
+  const Column* const existing = table.find(column.name);
+  return existing == nullptr || (load_.retype && table.is_ours && column.type != type_of_declared(existing->declared));
 }
 
 Definition Load::staging_definition(const Definition& table) const {
@@ -89,8 +91,9 @@ Definition Load::staging_definition(const Definition& table) const {
   if (!table.exists() || load_.mode == LoadMode::kUpsert) staged.key = load_.key;
   for (const sql::LoadColumn& column : load_.columns) {
     if (const Column* const other = staged.find(column.name)) {
-      sql::refuse_load(fmt::format("the columns {} and {} have the same name in SQLite, which ignores case", quote(other->name), quote(column.name)),
-                       "Pass --snake-case, or rename one.");
+      sql::refuse_load(
+          fmt::format("the columns {} and {} have the same name in SQLite, which ignores case", quote(other->name), quote(column.name)),
+          "Pass --snake-case, or rename one.");
     }
     staged.columns.push_back(chooses_type(table, column) ? Column{.name = column.name, .declared = declared_type(column.type)}
                                                          : *table.find(column.name));
@@ -195,7 +198,8 @@ void Load::move_rows(const Definition& table, const Definition& staged) {
                             name_list(columns, "s."), new_rows, same_key));
     new_rows += fmt::format(" LEFT JOIN {} AS t ON {} WHERE t.{} IS NULL", quote(table_), same_key, quote(load_.key.front()));
   }
-  target_.run(fmt::format("INSERT {} INTO {} ({}) SELECT {} FROM {}", policy, quote(table_), name_list(columns), name_list(columns, "s."), new_rows));
+  target_.run(fmt::format("INSERT {} INTO {} ({}) SELECT {} FROM {}", policy, quote(table_), name_list(columns), name_list(columns, "s."),
+                          new_rows));
   target_.drop({.name = staging_});
 }
 

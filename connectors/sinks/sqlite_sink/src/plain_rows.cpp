@@ -114,7 +114,8 @@ std::string PlainRows::commit_load(std::string_view arguments) {
   if (!load_rules_) load_rules_ = load_.start();
   JsonDocument document;
   const JsonValue request = document.parse(arguments);
-  load_.commit_direct(compare::integer_argument<std::uint64_t>(request["rows"].text(), "rows"), request["commit"].as_bool().value_or(false));
+  load_.commit_direct(compare::integer_argument<std::uint64_t>(request["rows"].text(), "rows"),
+                      request["commit"].as_bool().value_or(false));
   return R"({"token":""})";
 }
 

@@ -71,8 +71,8 @@ class SqliteSink final : public Sink {
   std::optional<mirror::Mirror> mirror_;
 };
 
-constexpr Code kSinkCodes[] = {
-    {"sqlite.rejected", CodeKind::kInvalidInput, "A row violates a constraint, or a column's type cannot hold its value. Correct the row."}};
+constexpr Code kSinkCodes[] = {{"sqlite.rejected", CodeKind::kInvalidInput,
+                                "A row violates a constraint, or a column's type cannot hold its value. Correct the row."}};
 
 }  // namespace sluice::sqlite
 

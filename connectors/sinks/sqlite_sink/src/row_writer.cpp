@@ -90,7 +90,8 @@ void RowWriter::erase(const Record& tombstone) {
   for (const std::string& name : rules_.key) add(condition, quote(name) + " = ?", " AND ");
   values_.resize(rules_.key.size());
   // A bare key does not say whether it is a number, and a column without a type does not either.
-  if (const auto number = values::parse_integer(key); number && std::to_string(*number) == key && slots_[0].storage.kind == TypeKind::kUnknown) {
+  if (const auto number = values::parse_integer(key);
+      number && std::to_string(*number) == key && slots_[0].storage.kind == TypeKind::kUnknown) {
     add(condition, quote(rules_.key[0]) + " = ?", " OR ");
     values_.emplace_back(*number);
   }
@@ -148,7 +149,8 @@ void RowWriter::define(const std::vector<std::string>& fields) {
     const std::string& field = fields[i];
     if (has_name(std::span(fields).first(i), field)) reject_row("the row has two fields for column " + quote(field));
     if (table_.find(field) != nullptr) continue;
-    if (!rules_.alters || field.find('\0') != std::string::npos) reject_row(fmt::format("table {} has no column {}", rules_.shown, quote(field)));
+    if (!rules_.alters || field.find('\0') != std::string::npos)
+      reject_row(fmt::format("table {} has no column {}", rules_.shown, quote(field)));
     const Column column{.name = field, .declared = declared_type(described_type(field))};
     exists ? add_column(database_, table_, column) : table_.columns.push_back(column);
   }
@@ -172,11 +174,12 @@ void RowWriter::prepare(const std::vector<std::string>& fields) {
     const Type source = described_type(field);
     const bool is_new = has_name(rules_.new_columns, field);
     const bool is_ours = is_new || (table_.is_ours && !rules_.has_users_types && rules_.alters);
-    slots_.push_back({.field = field,
-                      .storage = values::with_notation(column_storage(table_.find(field)->declared, source, description_.has_database_text), source),
-                      .is_key = has_name(rules_.key, field),
-                      .is_ours = is_ours,
-                      .is_earlier = is_ours && !is_new});
+    slots_.push_back(
+        {.field = field,
+         .storage = values::with_notation(column_storage(table_.find(field)->declared, source, description_.has_database_text), source),
+         .is_key = has_name(rules_.key, field),
+         .is_ours = is_ours,
+         .is_earlier = is_ours && !is_new});
     const std::string original = values::original_column(field);
     if (table_.find(original) == nullptr) continue;
     slots_.back().original = std::ranges::find(columns, original) - columns.begin();
@@ -194,7 +197,8 @@ void RowWriter::prepare(const std::vector<std::string>& fields) {
   const std::string row = columns.empty() ? "DEFAULT VALUES" : fmt::format("({}) VALUES ({})", name_list(columns), marks);
   insert_ = database_.prepare(fmt::format("INSERT {} INTO {} {}", policy, quote(table_.name), row));
   if (!rules_.upserts || replaces) return;
-  update_ = database_.prepare(fmt::format("UPDATE {} {} SET ({}) = ({}) WHERE {}", policy, quote(table_.name), name_list(columns), marks, matches));
+  update_ = database_.prepare(
+      fmt::format("UPDATE {} {} SET ({}) = ({}) WHERE {}", policy, quote(table_.name), name_list(columns), marks, matches));
 }
 
 bool RowWriter::convert_exactly(std::size_t at, const blocks::Cell& cell) {
@@ -210,7 +214,8 @@ bool RowWriter::convert_exactly(std::size_t at, const blocks::Cell& cell) {
     return cell.kind == blocks::CellKind::kQuoted && is_utf8(cell.text);
   }
   if (kind <= TypeKind::kOther || (kind == TypeKind::kBinary && cell.kind == blocks::CellKind::kBare)) return false;
-  if ((values::is_number_kind(kind) && has_leading_zero(cell.text)) || decode_text(cell.text, slot.storage, decoded_) != Fit::kExact) return false;
+  if ((values::is_number_kind(kind) && has_leading_zero(cell.text)) || decode_text(cell.text, slot.storage, decoded_) != Fit::kExact)
+    return false;
   values_[at] = stored_value(decoded_);
   return true;
 }
@@ -249,7 +254,8 @@ bool RowWriter::convert(std::size_t at, JsonValue field) {
   const bool is_nan = field.text() == "NaN" && values::is_number_kind(slot.storage.kind);
   const bool loses_clock = slot.storage.kind == TypeKind::kDate && fit == Fit::kRounded;
   const bool has_other_type = (is_integer && !is_padded) || loses_clock || (decoded_.is_null() && !is_nan);
-  if (slot.is_key || has_name(table_.key, slot.field) || (!slot.is_ours && !slot.original) || (rules_.is_load && has_other_type)) reject(slot, field);
+  if (slot.is_key || has_name(table_.key, slot.field) || (!slot.is_ours && !slot.original) || (rules_.is_load && has_other_type))
+    reject(slot, field);
   if (!slot.original) {
     add_column(database_, table_, {.name = values::original_column(slot.field), .declared = "TEXT"});
     return false;

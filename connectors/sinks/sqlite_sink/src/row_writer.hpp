@@ -13,10 +13,10 @@ struct WriteRules {
   std::string table = {};
   std::string shown = {};  // in messages; it differs for a staging table
   bool upserts = false;
-  std::vector<std::string> key = {};  // if empty, that of the table or of the description
-  bool alters = true;                 // creates the table, and adds and widens columns
-  bool is_load = false;               // rejects a value of another type, instead of keeping its original
-  bool has_users_types = false;       // a staging table with the types of a table that Sluice has not created
+  std::vector<std::string> key = {};          // if empty, that of the table or of the description
+  bool alters = true;                         // creates the table, and adds and widens columns
+  bool is_load = false;                       // rejects a value of another type, instead of keeping its original
+  bool has_users_types = false;               // a staging table with the types of a table that Sluice has not created
   std::vector<std::string> new_columns = {};  // whose types this load has chosen
 };
 
@@ -35,8 +35,8 @@ class RowWriter {
     std::string field = {};
     values::Storage storage = {};
     bool is_key = false;
-    bool is_ours = false;   // Sluice chose the column's type
-    bool is_earlier = false;  // and did so for other input
+    bool is_ours = false;                      // Sluice chose the column's type
+    bool is_earlier = false;                   // and did so for other input
     std::optional<std::size_t> original = {};  // in values_
   };
 
@@ -61,7 +61,7 @@ class RowWriter {
   Definition table_;
   TableSchemaReader descriptions_;
   TableSchema description_;
-  std::vector<Slot> slots_;  // empty until prepare
+  std::vector<Slot> slots_;    // empty until prepare
   std::vector<Value> values_;  // of the slots, and then of their columns of originals
   std::vector<std::pair<std::size_t, values::Fit>> row_misfits_;
   std::vector<JsonValue> fields_;

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include <sluice/change/fingerprint.hpp>
+#include <sluice/change/table_info.hpp>
 #include <sluice/plugin.hpp>
 
 #include "connectors/lib/sqlite/types.hpp"
@@ -28,18 +29,19 @@ struct SourceSettings {
 class SqliteSource final : public Source {
  public:
   using Config = SourceSettings;
-  static constexpr Descriptor kDescriptor{
-      .id = "sqlite_source", .summary = "Reads a table, view or query of a SQLite file once.", .node_local = true, .bulk = true, .can_wait = true};
+  static constexpr Descriptor kDescriptor{.id = "sqlite_source",
+                                          .summary = "Reads a table, view or query of a SQLite file once.",
+                                          .node_local = true,
+                                          .bulk = true,
+                                          .can_wait = true};
+  static constexpr std::array kActions{Action{"survey", "Lists the columns of the result", ActionKind::kDetached, false}};
 
   SqliteSource(Config config, Context& context) : config_(std::move(config)), context_(context) {}
 
   void open(std::optional<std::string_view> state) override {
     context_.set_finished(false);
     acknowledged_ = state.value_or("");
-    // A read-only connection would leave the side files of a database in WAL mode behind.
-    database_ = open_database(config_.path, /*creates=*/false, context_);
-    database_->run("PRAGMA query_only = ON");
-    check_query();
+    connect();
   }
 
   void poll(const PollRequest& /*request*/, SourceWriter& writer) override {
@@ -57,7 +59,23 @@ class SqliteSource final : public Source {
     if (is_positioned_) acknowledged_ = position();
   }
 
+  static std::string act_detached(const Config& config, Context& context, const ActionRequest& /*request*/) {
+    SqliteSource source(config, context);
+    source.connect();
+    std::string columns;
+    for (const TableColumn& column : find_result_types(*source.database_, source.query_))
+      add(columns, fmt::format(R"({{"name":{},"type":"{}"}})", cdc::json_quote(column.name), format_type(column.type)));
+    return fmt::format(R"({{"columns":[{}]}})", columns);
+  }
+
  private:
+  void connect() {
+    // A read-only connection would leave the side files of a database in WAL mode behind.
+    database_ = open_database(config_.path, /*creates=*/false, context_);
+    database_->run("PRAGMA query_only = ON");
+    check_query();
+  }
+
   void check_query() const {
     int statements = 0;
     bool only_reads = true;

@@ -27,7 +27,7 @@ struct ServerUrl {
 };
 
 struct CopyAddress {
-  enum class Kind : std::uint8_t { kLocal, kS3, kPostgres, kMysql, kDeclared };
+  enum class Kind : std::uint8_t { kLocal, kS3, kPostgres, kMysql, kSqlite, kDeclared };
 
   Kind kind = Kind::kLocal;
   std::string shown{};                    // the address without its password
@@ -41,7 +41,7 @@ struct CopyAddress {
   ServerUrl url{};
   bool is_spooled = false;  // a kLocal source; see spooled_input.hpp
 
-  [[nodiscard]] bool is_sql() const { return kind == Kind::kPostgres || kind == Kind::kMysql; }
+  [[nodiscard]] bool is_sql() const { return kind == Kind::kPostgres || kind == Kind::kMysql || kind == Kind::kSqlite; }
   [[nodiscard]] bool is_declared() const { return kind == Kind::kDeclared; }
   [[nodiscard]] bool is_database() const { return is_sql() || is_declared(); }
 };

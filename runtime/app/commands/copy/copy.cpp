@@ -110,7 +110,8 @@ class CopyRun {
       SLUICE_TRY(resumes_, can_resume(input, tables));
       if (resumes_) return check_repeats();
     }
-    if (job_.destination.is_declared() && !job_.can_append()) SLUICE_CHECK(check_targets_differ(tables));
+    if ((job_.destination.is_declared() || job_.destination.kind == CopyAddress::Kind::kSqlite) && !job_.can_append())
+      SLUICE_CHECK(check_targets_differ(tables));
     SLUICE_CHECK(check_existing_rows(tables, earlier.has_value()));
     SLUICE_CHECK(earlier ? discard_attempt() : work_.discard_attempt());
     attempt_ = fresh;

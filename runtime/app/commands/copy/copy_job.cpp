@@ -13,6 +13,7 @@
 #include "core/base/checksum.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
 #include "runtime/app/commands/copy/spooled_input.hpp"
+#include "runtime/app/commands/copy/sqlite_address.hpp"
 #include "runtime/app/commands/copy/table_name.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/url_secrets.hpp"
@@ -131,6 +132,7 @@ bool reads_json_lines(const CopyJob& job) {
 JobEnd database_sink_end(const CopyJob& job) {
   JobEnd end{.plugin = job.destination.kind == AddressKind::kPostgres ? "postgres_sink" : "mysql_sink",
              .plugin_config = job.destination.settings};
+  if (job.destination.kind == AddressKind::kSqlite) end.plugin = bundled_plugin(job, "sqlite_sink");
   end.plugin_config["create_tables"] = true;
   if (job.source.is_database()) return end;
   end.plugin_config["mode"] = "insert";
@@ -231,6 +233,7 @@ Result<void> parse_copy_addresses(CopyJob& job, const config::Environment& envir
                       "a source's URL must start with postgres://, mysql://, s3:// or http(s)://; `sluice init` connects other systems")
                     .with("argument", "SOURCE"));
   SLUICE_TRY(job.destination, parse(rest.back(), "DESTINATION", "SLUICE_DESTINATION_PASSWORD"));
+  job.destination = as_sqlite_address(job.destination);
   if (job.destination.kind == AddressKind::kLocal) SLUICE_CHECK(check_not_a_workbook(job.destination.path));
   if (job.source.kind == AddressKind::kLocal) job.paths.push_back(job.source.path);
   for (std::size_t i = 0; i + 1 < rest.size(); ++i) {
@@ -260,7 +263,8 @@ std::shared_ptr<plugin::PluginCatalog> CopyJob::make_catalog(const fs::path& cop
 
 std::string CopyJob::run_prefix() const {
   // The SDK's mirror engine treats this prefix as the SQL sinks treat `keep_existing_rows`.
-  if (source.is_database() && destination.is_declared() && !options.replace) return "copy_keep_rows_";
+  const bool has_engine = destination.is_declared() || destination.kind == AddressKind::kSqlite;
+  if (source.is_database() && has_engine && !options.replace) return "copy_keep_rows_";
   const std::string name = fmt::format("{}.{}", schema.empty() ? "public" : schema, table);
   return source.is_database() ? "copy_" : fmt::format("copy_t{:016x}_", xxh3_64(as_bytes(name)));
 }
@@ -284,7 +288,8 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
     if (!options.follow) end->connector["restart"] = json::object{{"enabled", false}};
   }
   // The source can gain a table after the command has checked the destination.
-  if (source.is_database() && destination.is_sql() && !attempt.replaces) out.sink.plugin_config["keep_existing_rows"] = true;
+  if (source.is_database() && destination.is_sql() && destination.kind != AddressKind::kSqlite && !attempt.replaces)
+    out.sink.plugin_config["keep_existing_rows"] = true;
   if (attempt.appends && !source.is_database() && !sink.declaration.url.key_field.empty())
     out.sink.connector["transforms"].emplace_array().emplace_back(key_field_guard(sink.declaration.url.key_field));
   if (source.is_database() && options.follow) return out;

@@ -15,7 +15,7 @@ from tests.support.daemon import Daemon
 from tests.support.waiting import wait_for
 
 PATIENCE = float(os.environ.get("SLUICE_TEST_TIMEOUT", 480))
-DESTINATIONS = ("clickhouse", "iceberg", "mongodb", "mysql", "opensearch", "parquet", "postgres")
+DESTINATIONS = ("clickhouse", "iceberg", "mongodb", "mysql", "opensearch", "parquet", "postgres", "sqlite")
 ORIGINAL = "_sluice_original_"
 MISFIT_CODES = ("value.rounded", "value.replaced")
 
