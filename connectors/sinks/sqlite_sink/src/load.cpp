@@ -29,7 +29,8 @@ void refuse_if_rejected(const std::function<void()>& work) {
   try {
     work();
   } catch (const TransientError& error) {
-    sql::refuse_load(error.what());
+    const std::string text = error.what();
+    sql::refuse_load(text, text.find("constraint failed") == std::string::npos ? "" : sql::kBadRowsHint);
   }
 }
 
@@ -82,8 +83,7 @@ sql::LoadedTable Load::describe() {
 }
 
 bool Load::chooses_type(const Definition& table, const sql::LoadColumn& column) const {
-  const Column* const existing = table.find(column.name);
-  return existing == nullptr || (load_.retype && table.is_ours && column.type != type_of_declared(existing->declared));
+  return table.find(column.name) == nullptr || (column.retype && table.is_ours);
 }
 
 Definition Load::staging_definition(const Definition& table) const {

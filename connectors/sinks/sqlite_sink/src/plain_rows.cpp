@@ -80,7 +80,9 @@ std::optional<Outcome> PlainRows::transact(const Batch& batch, std::uint64_t nex
     settings_.load.direct ? in_savepoint(write_with_offset) : target_.transact(write_with_offset);
   } catch (const OutcomeError& error) {
     if (error.outcome().scope != OutcomeScope::kRecord) throw;
-    return error.outcome();
+    Outcome fault = error.outcome();
+    if (settings_.load.is_staged() && fault.hint.empty()) fault.hint = sql::kBadRowsHint;
+    return fault;
   }
   return std::nullopt;
 }
