@@ -81,6 +81,8 @@ class CellRow;
 
 // The header of a row that a plan cannot load. Its value names the input, the line and the cause.
 inline constexpr std::string_view kBadRowHeader = "sluice.bad_row";
+// A JSON array of the columns whose null is the JSON value, not SQL's NULL.
+inline constexpr std::string_view kJsonNullsHeader = "sluice.json_nulls";
 
 struct Record {
   std::string_view text = {};
@@ -92,6 +94,7 @@ struct Record {
   bool is_json_line = false;  // a line that a survey has validated
   std::string_view csv_error = {};
   std::string_view bad_row = {};       // the value of kBadRowHeader
+  std::string_view json_nulls = {};    // the value of kJsonNullsHeader
   std::string_view table_schema = {};  // the value of cdc::kTableSchemaHeader, if the file knows its types
   CellRow* csv_row = nullptr;          // replaces `text` if the consumer takes_cells()
 };

@@ -14,6 +14,8 @@ namespace sluice::sql {
 inline constexpr const char* kLoadSettingDescription = "The plan of a load, as JSON. Only `sluice copy` sets it.";
 // The record of a malformed row has this header, with the cause.
 inline constexpr std::string_view kBadRowHeader = "sluice.bad_row";
+// A JSON array of the columns whose null is the JSON value, not SQL's NULL.
+inline constexpr std::string_view kJsonNullsHeader = "sluice.json_nulls";
 
 enum class LoadMode : std::uint8_t { kCreate, kAppend, kReplace, kUpsert };
 

@@ -35,6 +35,12 @@ RowChange* RecordDecoder::decode(const Record& record, std::string_view topic, A
       field.name = member.key();
       field.value = member;
     }
+    if (const std::string_view nulls = settings_.load.is_set ? header_or_empty(record, kJsonNullsHeader) : ""; !nulls.empty()) {
+      for (const JsonValue name : key_.parse(nulls)) {
+        const auto field = std::ranges::find(row_.values, name.text(), &Field::name);
+        if (field != row_.values.end()) *field = {.name = field->name, .bytes = "null"};
+      }
+    }
     for (const std::string& name : settings_.load.key) {
       if (!row[name].exists() || row[name].is_null()) reject("the row has no value for key column " + quote(name, dialect_.name_quote));
     }

@@ -49,9 +49,9 @@ class Loads(LoadHelpers):
         self.refused("id,v\n1,a\n2,b,c\n3,d\n")
         self.assertNotIn("t", self.tables())
         self.load("id,v\n1,a\n")
-        self.assertIn("encoding=windows-1252", self.refused(b"id,v\n2,b\n3,caf\xe9\n", "--append"))
+        self.assertIn("encoding=windows-1252", self.refused(b"id,v\n2,b\n3,caff\xe8\n", "--append"))
         self.copy("t.csv", self.url, "--append", "--source-option", "encoding=windows-1252")
-        self.assertEqual(self.rows(), "1|a\n2|b\n3|caf\xe9")
+        self.assertEqual(self.rows(), "1|a\n2|b\n3|caff\xe8")
 
     def test_the_table_decides_names_and_defaults(self):
         self.sql(f"CREATE TABLE t (id {self.SERIAL}, first_name text, zip varchar(9) NOT NULL DEFAULT 'none')")
@@ -63,6 +63,11 @@ class Loads(LoadHelpers):
         self.sql(f"CREATE TABLE t (id int, doc {self.JSON}, data {self.BINARY})")
         self.load('id,doc,data\n1,"{""a"": 1}",\\x00ff\n2,"""text""",abcd\n')
         self.assertEqual(self.sql(f"SELECT doc, lower({self.HEX}) FROM t ORDER BY id").replace(" ", ""), '{"a":1}|00ff\n"text"|61626364')
+
+    def test_the_json_value_null_is_not_sql_null(self):
+        self.sql(f"CREATE TABLE t (id int, doc {self.JSON})")
+        self.load('id,doc\n1,null\n2,\n3,"""null"""\n')
+        self.assertEqual(self.rows(), '1|null\n2|\n3|"null"')
 
     def test_a_number_column_widens_but_never_becomes_text(self):
         self.load("id,amount\n1,10\n")

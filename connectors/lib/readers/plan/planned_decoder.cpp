@@ -32,11 +32,16 @@ class PlannedRow final : public CellRow {
   // Throws BadRow.
   void set(std::span<const CsvCell> cells) {
     bytes_ = 0;
+    std::vector<std::string> nulls;
     for (Field& field : fields_) {
       const CsvCell& cell = cells[field.index];
       field.cell = cell.is_null ? blocks::Cell{} : values_.convert(*field.column, cell.text, field.scratch);
       bytes_ += field.cell.text.size();
+      if (field.column->type.kind == TypeKind::kJson && field.cell.kind == blocks::CellKind::kNull && !cell.is_null && !cell.text.empty())
+        nulls.push_back(*field.column->name);
     }
+    json_nulls_.clear();
+    if (!nulls.empty()) json_nulls_ = json_list(nulls);
   }
 
   std::string_view text() override {
@@ -52,6 +57,7 @@ class PlannedRow final : public CellRow {
   [[nodiscard]] const std::vector<std::string>& names() const override { return names_; }
   [[nodiscard]] std::size_t row_bytes() const override { return bytes_; }
   [[nodiscard]] std::string_view description() const { return description_; }
+  [[nodiscard]] std::string_view json_nulls() const { return json_nulls_; }
 
  private:
   struct Field {
@@ -67,6 +73,7 @@ class PlannedRow final : public CellRow {
   std::vector<std::string> names_;
   std::string description_;
   std::string json_;
+  std::string json_nulls_;
   std::size_t bytes_ = 0;
 };
 
@@ -137,7 +144,7 @@ class PlannedDecoder final : public Decoder {
     if (row == RowSplitter::Row::kBad) reject(splitter_.text(), splitter_.problem());
     if (row != RowSplitter::Row::kCells) return;
     row_.set(splitter_.cells());
-    record_ = Record{.json = true, .table_schema = row_.description(), .csv_row = &row_};
+    record_ = Record{.json = true, .json_nulls = row_.json_nulls(), .table_schema = row_.description(), .csv_row = &row_};
   }
 
   void read_json(std::string_view line) {

@@ -50,6 +50,25 @@ std::vector<Choice> choices_for_row(RowSplitter::Fault fault, const ChosenLayout
   return fault == kTooWide ? std::vector<Choice>() : std::vector{unquoted};
 }
 
+// The records of an input that is no table. It stops counting at a long line or a change of format.
+std::uint64_t count_plain_records(const SurveyInput& input, const Options& options) {
+  struct Counter final : Consumer {
+    std::uint64_t count = 0;
+    bool consume(const Record& /*record*/) override {
+      ++count;
+      return true;
+    }
+  } counter;
+  InputBytes bytes(input);
+  Reader reader(options, input.name);
+  for (std::string_view chunk = bytes.next(); !chunk.empty(); chunk = bytes.next()) {
+    reader.feed(chunk);
+    if (reader.drain(counter) != Step::kMore) return counter.count + 1;
+  }
+  (void)reader.flush({.end = true, .groups = true}, counter);
+  return counter.count;
+}
+
 class FilePass final : private Consumer {
  public:
   FilePass(const SurveyInput& input, const SurveyRules& rules, const Assumptions& assumed, SurveyedColumns& columns)
@@ -312,6 +331,7 @@ SurveyedFile survey_file(const SurveyInput& input, const SurveyRules& rules, Sur
       SurveyedColumns changed = columns;
       SurveyedFile file = FilePass(input, rules, assumed, changed).run();
       if (!file.is_tabular && assumed.style) throw Problem(0, "this quoting gives no table");
+      if (!file.is_tabular) return {.is_tabular = false, .rows = count_plain_records(input, rules.options)};
       columns = std::move(changed);
       return file;
     } catch (const UnclearEncoding&) {

@@ -51,10 +51,9 @@ class TableSurvey {
  public:
   explicit TableSurvey(SurveyRules rules) : rules_(std::move(rules)) {}
 
-  // Returns false if the input is not tabular.
-  bool add(const SurveyInput& input) {
+  void add(const SurveyInput& input) {
     SurveyedFile file = survey_file(input, rules_, columns_);
-    if (!file.is_tabular) return false;
+    if (!file.is_tabular && not_tabular_.empty()) not_tabular_ = input.shown;
     ++files_;
     rows_ += file.rows;
     bad_rows_ += file.bad_rows;
@@ -70,10 +69,12 @@ class TableSurvey {
     if (is_new) layouts_.push_back({std::move(file.layout), 0});
     layouts_[entry->second].repeated_headers += file.repeated_headers;
     if (entry->second > 0) other_files_.push_back(fmt::format(R"({{"name":{},"layout":{}}})", json_quoted(input.name), entry->second));
-    return true;
   }
 
   [[nodiscard]] std::string result() && {
+    if (!not_tabular_.empty())
+      return fmt::format(R"({{"rows":{},"bad_rows":0,"notes":[{}]}})", rows_,
+                         json_quoted(not_tabular_ + " is not recognised as a table, so the input is read without a plan."));
     for (const ColumnSurvey& column : columns_.surveys) column.contribute(conventions_);
     std::vector<std::string> columns;
     std::vector<bool> is_typed;
@@ -136,6 +137,7 @@ class TableSurvey {
   std::map<std::string, std::size_t> layout_indexes_;
   std::vector<std::string> other_files_;
   std::string table_;
+  std::string not_tabular_;  // the first such input
   std::size_t files_ = 0;
   std::uint64_t rows_ = 0;
   std::uint64_t bad_rows_ = 0;
@@ -174,7 +176,7 @@ std::string survey(std::vector<SurveyInput> inputs, const Options& options, std:
       return fmt::format(R"({{"rows":0,"bad_rows":0,"notes":[],"problem":{}}})", problem.to_json(input.shown));
     };
     try {
-      if (!table.add(input)) return fmt::format(R"({{"bad_rows":0,"notes":[],"not_tabular":{}}})", json_quoted(input.shown));
+      table.add(input);
     } catch (const Problem& problem) {
       return stopped(problem);
     } catch (const std::runtime_error& error) {

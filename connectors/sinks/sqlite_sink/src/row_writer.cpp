@@ -10,6 +10,7 @@
 #include <sluice/values/widening.hpp>
 
 #include "cells.hpp"
+#include "connectors/lib/sql/load_settings.hpp"
 #include "connectors/lib/sql/text.hpp"
 #include "connectors/lib/sqlite/types.hpp"
 
@@ -69,7 +70,7 @@ Type RowWriter::described_type(std::string_view field) const {
 void RowWriter::write(const Record& record) {
   describe(record);
   if (record.is_tombstone()) return erase(record);
-  write_object(document_.parse(record.payload_or_empty()));
+  write_object(document_.parse(record.payload_or_empty()), rules_.is_load ? header_or_empty(record, sql::kJsonNullsHeader) : "");
 }
 
 void RowWriter::erase(const Record& tombstone) {
@@ -119,7 +120,7 @@ void RowWriter::write(const Record& first, const BlockRows& rows) {
   }
 }
 
-void RowWriter::write_object(JsonValue row) {
+void RowWriter::write_object(JsonValue row, std::string_view json_nulls) {
   if (row.kind() != JsonKind::kObject) reject_row("the payload is not a JSON object");
   fields_.clear();
   for (const JsonValue field : row) fields_.push_back(field);
@@ -133,6 +134,13 @@ void RowWriter::write_object(JsonValue row) {
     row_misfits_.clear();
     for (std::size_t i = 0; i < fields_.size() && is_prepared; ++i) is_prepared = convert(i, fields_[i]);
   } while (!is_prepared);
+  if (!json_nulls.empty()) {
+    JsonDocument names;
+    for (const JsonValue name : names.parse(json_nulls)) {
+      if (const auto slot = std::ranges::find(slots_, name.text(), &Slot::field); slot != slots_.end())
+        values_[slot - slots_.begin()] = std::string("null");
+    }
+  }
   for (const auto& [at, fit] : row_misfits_) {
     misfits_.add(rules_.shown, slots_[at].field, fit);
     // The source's own original is closer to the truth.

@@ -42,7 +42,7 @@ class RowWriter {
 
   void describe(const Record& record);
   void erase(const Record& tombstone);
-  void write_object(JsonValue row);
+  void write_object(JsonValue row, std::string_view json_nulls = {});
   void prepare(const std::vector<std::string>& fields);
   void define(const std::vector<std::string>& fields);
   [[nodiscard]] Type described_type(std::string_view field) const;

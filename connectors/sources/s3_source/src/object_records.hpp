@@ -24,10 +24,13 @@ class ObjectRecords final : public readers::Consumer {
     const Header last = !record.bad_row.empty()    ? Header(readers::kBadRowHeader, record.bad_row)
                         : record.csv_error.empty() ? Header(cdc::kTableSchemaHeader, record.table_schema)
                                                    : Header("s3.csv_error", record.csv_error);
-    const std::array headers{Header("s3.etag", object_.etag), Header("s3.end_offset", end_offset), last};
+    const std::array headers{Header("s3.etag", object_.etag), Header("s3.end_offset", end_offset), last,
+                             Header(readers::kJsonNullsHeader, record.json_nulls)};
     return writer_.append({.key = object_.key,
                            .payload = record.text,
-                           .headers = std::span(headers).first(last.value().empty() ? 2 : 3),
+                           .headers = std::span(headers).first(last.value().empty()        ? 2
+                                                               : record.json_nulls.empty() ? 3
+                                                                                           : 4),
                            .format = record.json ? Format::kJson : line_format_}) != AppendResult::kFull;
   }
 

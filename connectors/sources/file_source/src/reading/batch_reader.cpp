@@ -184,6 +184,7 @@ bool BatchReader::append_record(const readers::Record& record) {
   if (record.continued) headers_.emplace_back("file.continued", "true");
   if (!record.csv_error.empty()) headers_.emplace_back("file.csv_error", record.csv_error);
   if (!record.bad_row.empty()) headers_.emplace_back(readers::kBadRowHeader, record.bad_row);
+  if (!record.json_nulls.empty()) headers_.emplace_back(readers::kJsonNullsHeader, record.json_nulls);
   if (!record.table_schema.empty()) headers_.emplace_back(cdc::kTableSchemaHeader, record.table_schema);
   SourceRecord out = envelope();
   out.payload = record.csv_row != nullptr ? record.csv_row->text() : record.text;

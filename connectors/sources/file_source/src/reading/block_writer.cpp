@@ -23,7 +23,8 @@ constexpr std::size_t kColumnFramingBytes = 12;
 constexpr std::size_t kCellFramingBytes = 4;
 
 bool is_ordinary(const readers::Record& record) {
-  if (record.partial || record.continued || record.uncut_bytes > 0 || !record.csv_error.empty() || !record.bad_row.empty()) return false;
+  if (record.partial || record.continued || record.uncut_bytes > 0 || !record.csv_error.empty()) return false;
+  if (!record.bad_row.empty() || !record.json_nulls.empty()) return false;
   if (record.csv_row == nullptr) return (!record.json || record.is_json_line) && is_utf8(record.text);
   return !record.csv_row->names().empty() && record.csv_row->names().size() <= blocks::kColumnsMax;
 }
