@@ -85,7 +85,7 @@ TEST(Survey, ARowBeyondTheSampleDecidesTheQuotingAndTheEncoding) {
   EXPECT_THAT(typed_as({rows + R"("C:\",1)"}), ::testing::EndsWith(R"( "C:\\")"));
   EXPECT_THAT(typed_as({rows + "caf\xE9 \x80,1\n"}), ::testing::EndsWith(" \"café €\""));
   // Czech, Russian, Mac Roman, and a mixture with UTF-8.
-  for (const char* cell : {"\xE8ern\xE1", "\xEC\xE8\xF0", "Mar\x92n", "caf\xE9,1\ncafé"})
+  for (const char* cell : {"\xE8ist\xE1", "\xEC\xE8\xF0", "Mar\x92n", "caf\xE9,1\ncafé"})
     EXPECT_THAT(loaded({rows + cell + ",1\n"}), HasSubstr("line 1002: the row is not valid UTF-8"));
 }
 
