@@ -116,7 +116,8 @@ RowSplitter::Row RowSplitter::check() {
   if ((count != layout_.cells_min || !has_nulls) && !has_filled(cells_)) return Row::kEmpty;
   if (std::ranges::equal(cells_, layout_.header, {}, &CsvCell::text)) return Row::kHeader;
   if (count == layout_.cells_min && count == width) return Row::kCells;
-  if (count < layout_.cells_min || (count > width && has_filled(cells().subspan(width)))) return reject(Fault::kWidth);
+  if (count < layout_.cells_min || (count > width && !std::ranges::all_of(cells().subspan(width), is_white_space, &CsvCell::text)))
+    return reject(Fault::kWidth);
   if (layout_.is_strict && count > layout_.usual_cells) return reject(Fault::kShifted);
   if (count < width) cells_.resize(width, {.is_null = true});
   return Row::kCells;

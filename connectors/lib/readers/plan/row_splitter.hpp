@@ -35,6 +35,10 @@ struct CsvLayout {
   std::vector<std::string> header = {};  // a row with these cells is a repeated header
 };
 
+[[nodiscard]] inline bool is_white_space(std::string_view text) {
+  return text.find_first_not_of(" \t\r\n") == std::string_view::npos;
+}
+
 // Joins the lines of a CSV file into rows, and checks them against a layout. The survey and the load both use it, so they agree.
 class RowSplitter {
  public:

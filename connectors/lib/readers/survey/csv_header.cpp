@@ -127,7 +127,11 @@ class HeaderSearch {
     const SampleRow& row = rows_[index];
     if (!spans_table(index)) return true;
     if (index + 1 == rows_.size()) return false;
-    if (row.filled > 1) return is_comment(row) && sample_.labels(index + 1) > 0 && rows_[index + 1].values == 0;
+    if (row.filled > 1) {
+      std::size_t next = index;
+      while (next + 1 < rows_.size() && is_comment(rows_[next]) && (next == index || rows_[next].values < 2)) ++next;
+      return next > index && rows_[next].values == 0 && sample_.labels(next) > 0;
+    }
     // pandas writes the header of a series as ",value".
     const bool is_above_data = rows_[index + 1].values > 0 && rows_[index + 1].line == row.last_line + 1 && !is_evident_header(index + 1);
     return !is_above_data || (sample_.width > 2 && row.values == 0);

@@ -34,7 +34,7 @@ bool is_torn_cell(const std::string& cell) {
 CellShape shape_of_cell(std::string_view text) {
   using enum CellShape;
   text = trim_cell(text);
-  if (text.empty()) return kEmpty;
+  if (is_white_space(text)) return kEmpty;
   if (const auto number = read_plain_number(text)) return number->scale == 0 ? kInteger : kFraction;
   if (std::ranges::none_of(text, is_ascii_digit)) {
     for (const std::string_view word : {"NA", "N/A", "n/a", "#N/A", "NaN", "nan", "NULL", "null", "None", "\\N", "-", "--", "?", "."}) {

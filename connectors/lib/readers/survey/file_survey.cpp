@@ -50,6 +50,10 @@ std::vector<Choice> choices_for_row(RowSplitter::Fault fault, const ChosenLayout
   return fault == kTooWide ? std::vector<Choice>() : std::vector{unquoted};
 }
 
+bool is_total_label(std::string_view cell) {
+  return cell.starts_with("Total") || cell.starts_with("TOTAL") || cell == "total" || cell == "Grand Total" || cell == "Sum";
+}
+
 // The records of an input that is no table. It stops counting at a long line or a change of format.
 std::uint64_t count_plain_records(const SurveyInput& input, const Options& options) {
   struct Counter final : Consumer {
@@ -260,6 +264,8 @@ class FilePass final : private Consumer {
     RowSplitter splitter(layout, options_.csv);
     std::size_t width = layout.cells_min;
     bool has_irregular = false;
+    std::uint64_t null_rows = 0;
+    std::uint64_t total_line = 0;
     while (lines.next()) {
       if (lines.number <= layout.top_lines) continue;
       if (!splitter.is_open()) place_.line = lines.number;
@@ -272,9 +278,12 @@ class FilePass final : private Consumer {
       }
       if (row == kBad) reject_row(splitter, chosen);
       if (row == kHeader) ++file_.repeated_headers;
+      if (row == kEmpty || row == kCells) look_for_second_table(splitter.cells());
       if (row != kCells) continue;
       ++file_.rows;
       const std::span<const CsvCell> cells = splitter.cells();
+      if (is_after_empty_row_) ++null_rows;
+      if (!is_after_empty_row_) total_line = is_total_label(cells.front().text) ? place_.line : 0;
       for (std::size_t i = 0; i < surveys.size(); ++i) surveys[i].add(cells[i], place_);
       for (std::size_t i = width; i < surveys.size(); ++i) width = trim_cell(cells[i].text).empty() ? width : i + 1;
       if (splitter.is_irregular() && !std::exchange(has_irregular, true))
@@ -285,7 +294,17 @@ class FilePass final : private Consumer {
       splitter.abandon();
       reject_row(splitter, chosen);
     }
+    if (null_rows > 0) file_.notes.push_back(fmt::format("Rows whose cells are all empty are loaded too ({}).", null_rows));
+    if (total_line > 0) file_.notes.push_back(fmt::format("Line {} is loaded as a row, although it looks like a total.", total_line));
     return width;
+  }
+
+  // A spreadsheet pads all its tables to one width, so only an empty row and a title divide them.
+  void look_for_second_table(std::span<const CsvCell> cells) {
+    const bool is_empty = cells.empty() || (cells.front().text.empty() && !has_filled(cells));
+    if (!std::exchange(is_after_empty_row_, is_empty) || is_empty || file_.layout.csv.cells_min < 2 || has_filled(cells.subspan(1))) return;
+    if (shape_of_cell(cells.front().text) != CellShape::kWord || std::exchange(has_second_table_, true)) return;
+    file_.notes.push_back(fmt::format("Line {} may start a footnote or another table, which is loaded as rows of this one.", place_.line));
   }
 
   void doubt_quoting(const RowSplitter& splitter, const CsvLayout& layout) const {
@@ -308,6 +327,8 @@ class FilePass final : private Consumer {
   Place place_;
   SurveyedFile file_;
   JsonDocument document_;
+  bool is_after_empty_row_ = false;
+  bool has_second_table_ = false;
 };
 
 }  // namespace

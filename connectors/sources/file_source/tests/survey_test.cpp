@@ -99,6 +99,13 @@ TEST(Survey, StopsAtATieWithItsCure) {
   EXPECT_THAT(loaded({"id,v\n1,\"a 5\" nail\"\n"}), HasSubstr("csv.quoting=double"));
 }
 
+TEST(Survey, NotesRowsThatMayNotBeData) {
+  EXPECT_THAT(Surveying{"v,n\na,1\nTotal,1\n,\n"}.survey(), ::testing::AllOf(HasSubstr("like a total"), HasSubstr("all empty")));
+  EXPECT_THAT(Surveying{"id,v\n1,a\n,\nStaff,\nann,b\n"}.survey(), HasSubstr("Line 4 may start a footnote or another table"));
+  EXPECT_THAT(Surveying{"mass,time\nkg,s\n1,2\n"}.survey(), HasSubstr("looks like a second header"));
+  EXPECT_THAT(Surveying{"id,v\n1,a\n\n2,\n"}.survey(), HasSubstr(R"("notes":[])"));
+}
+
 TEST(Survey, ReadsNumbersAsProgramsPrintThem) {
   EXPECT_EQ(typed_as(column_of({"9.5", "1e-05", ".5", "-0.0", "1.5E+3"})), "decimal(38,5) 9.5 0.00001 0.5 0.0 1500");
   EXPECT_EQ(typed_as(column_of({"1e-300", "2.5"})), "double 1e-300 2.5");
