@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <sluice/utf8.hpp>
+#include <sluice/values/widening.hpp>
 
 #include "connectors/lib/readers/cell_row.hpp"
 #include "connectors/lib/readers/line_input.hpp"
@@ -22,7 +23,11 @@ class PlannedRow final : public CellRow {
     for (std::size_t index = 0; index < sources.size(); ++index) {
       const PlanColumn* const column = values.plan().column(sources[index]);
       if (!column->name) continue;
-      fields_.push_back({.index = index, .column = column, .member = (names_.empty() ? "" : ",") + json_quoted(*column->name) + ":"});
+      fields_.push_back(
+          {.index = index,
+           .column = column,
+           .is_verbatim = column->type.kind == TypeKind::kString || (column->spelling.is_iso && values::is_time_kind(column->type.kind)),
+           .member = (names_.empty() ? "" : ",") + json_quoted(*column->name) + ":"});
       names_.push_back(*column->name);
       columns.push_back(column);
     }
@@ -31,17 +36,25 @@ class PlannedRow final : public CellRow {
 
   // Throws BadRow.
   void set(std::span<const CsvCell> cells) {
-    bytes_ = 0;
-    std::vector<std::string> nulls;
+    std::size_t bytes = 0;
+    json_nulls_.clear();
     for (Field& field : fields_) {
       const CsvCell& cell = cells[field.index];
-      field.cell = cell.is_null ? blocks::Cell{} : values_.convert(*field.column, cell.text, field.scratch);
-      bytes_ += field.cell.text.size();
-      if (field.column->type.kind == TypeKind::kJson && field.cell.kind == blocks::CellKind::kNull && !cell.is_null && !cell.text.empty())
-        nulls.push_back(*field.column->name);
+      // Filling the cell in place is measurably faster than copying one.
+      if (cell.is_null) {
+        field.cell = {};
+      } else if (field.is_verbatim && !cell.text.empty()) {
+        field.cell.kind = blocks::CellKind::kQuoted;
+        field.cell.text = cell.text;
+      } else {
+        ::new (&field.cell) blocks::Cell(values_.convert(*field.column, cell.text, field.scratch));
+        if (field.cell.kind == blocks::CellKind::kNull && !cell.text.empty() && field.column->type.kind == TypeKind::kJson)
+          json_nulls_.append(json_nulls_.empty() ? "[" : ",").append(json_quoted(*field.column->name));
+      }
+      bytes += field.cell.text.size();
     }
-    json_nulls_.clear();
-    if (!nulls.empty()) json_nulls_ = json_list(nulls);
+    bytes_ = bytes;
+    if (!json_nulls_.empty()) json_nulls_ += ']';
   }
 
   std::string_view text() override {
@@ -63,6 +76,7 @@ class PlannedRow final : public CellRow {
   struct Field {
     std::size_t index = 0;  // in the file
     const PlanColumn* column = nullptr;
+    bool is_verbatim = false;
     blocks::Cell cell = {};
     std::string member = {};  // the JSON before the value
     std::string scratch = {};
@@ -144,7 +158,11 @@ class PlannedDecoder final : public Decoder {
     if (row == RowSplitter::Row::kBad) reject(splitter_.text(), splitter_.problem());
     if (row != RowSplitter::Row::kCells) return;
     row_.set(splitter_.cells());
-    record_ = Record{.json = true, .json_nulls = row_.json_nulls(), .table_schema = row_.description(), .csv_row = &row_};
+    Record& record = record_.emplace();
+    record.json = true;
+    record.json_nulls = row_.json_nulls();
+    record.table_schema = row_.description();
+    record.csv_row = &row_;
   }
 
   void read_json(std::string_view line) {

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cstring>
 
 #include <sluice/base64.hpp>
 #include <sluice/values/widening.hpp>
@@ -40,6 +41,15 @@ bool fits_double(const SpeltNumber& number) {
   return whole + static_cast<int>(number.fraction.size()) <= limit && std::abs(whole + number.exponent) <= kDoubleExponentMax;
 }
 
+// False for an identifier, which shows neither a decimal separator nor a date order, and is too long to be a group of digits.
+bool may_show_convention(std::string_view text) {
+  if (text.size() < 8) return true;
+  std::uint64_t start = 0;
+  std::memcpy(&start, text.data(), sizeof(start));
+  // Tests all eight bytes for one below '0', as the signs and separators are.
+  return ((start - 0x3030303030303030) & ~start & 0x8080808080808080) != 0;
+}
+
 }  // namespace
 
 void ColumnSurvey::note_first(Form form, std::string_view text, const Place& place) {
@@ -53,7 +63,7 @@ const ColumnSurvey::Example& ColumnSurvey::example(Form form) const {
   return *std::ranges::find(examples_, form, &Example::form);
 }
 
-inline void ColumnSurvey::add_plain_number(const PlainNumber& number, std::string_view text, const Place& place) {
+void ColumnSurvey::add_plain_number(const PlainNumber& number, std::string_view text, const Place& place) {
   const auto whole = static_cast<int>(number.whole_digits);
   const auto scale = static_cast<int>(number.scale);
   note(kNumber, text, place);
@@ -114,15 +124,22 @@ bool ColumnSurvey::add_spelt_time(std::string_view text, const Place& place) {
 }
 
 void ColumnSurvey::add_text(std::string_view text, const Place& place) {
-  if (const std::optional<PlainNumber> number = read_plain_number(text)) {
-    add_plain_number(*number, text, place);
-  } else if (const TypeKind kind = kind_of_time(text); kind != TypeKind::kString) {
+  if (has(kText) && has(kNumber) && !may_show_convention(text)) return;
+  const bool may_be_iso = text.size() >= 10 && text[4] == '-';
+  if (const TypeKind kind = may_be_iso ? kind_of_time(text) : TypeKind::kString; kind != TypeKind::kString)
     return note(kind == TypeKind::kDate ? kDate : kind == TypeKind::kTimestamp ? kTimestamp : kZoned, text, place);
-  } else if (is_boolean_word(text)) {
-    return note(kBoolean, text, place);
-  } else if (has(kText) && std::ranges::none_of(text.substr(0, 12), [](char c) { return c == '.' || c == ',' || c == '/'; }) &&
-             text.substr(0, 3).find('-') == std::string_view::npos) {
-    return;  // an identifier, which shows neither a decimal separator nor a date order
+  if (text.front() > '9' && is_boolean_word(text)) return note(kBoolean, text, place);
+  if (const std::optional<PlainNumber> number = read_plain_number(text)) {
+    // A number of a size that was seen before adds nothing, unless it has three decimal places or very many digits.
+    const std::size_t size = number->whole_digits + number->scale;
+    if (size <= 15 && number->scale != 3) {
+      const std::size_t shape = (text.front() == '-' ? 256 : 0) + number->scale * 16 + number->whole_digits;
+      if (seen_shapes_[shape]) return;
+      seen_shapes_[shape] = true;
+    }
+    add_plain_number(*number, text, place);
+  } else if (has(kText) && !may_show_convention(text)) {
+    return;
   } else if (const std::string_view trimmed = trim_cell(text); !add_spelt_number(trimmed, place)) {
     if (!add_spelt_time(trimmed, place)) note(is_boolean_word(trimmed) ? kBoolean : kText, text, place);
     return;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <bitset>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -122,6 +123,7 @@ class ColumnSurvey {
   unsigned orders_ = kAnyOrder;
   std::array<Digits, 2> digits_ = {};  // with a decimal point, and with a decimal comma
   std::vector<Example> examples_;      // the first of each form, in the order of the input
+  std::bitset<512> seen_shapes_;       // of plain numbers, by sign, scale and whole digits
   std::optional<Type> described_;
 };
 
