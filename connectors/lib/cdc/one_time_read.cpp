@@ -8,6 +8,8 @@
 
 #include <sluice/change/fingerprint.hpp>
 
+#include "connectors/lib/cdc/query_settings.hpp"
+
 namespace sluice::cdc {
 namespace {
 
@@ -288,7 +290,9 @@ void OneTimeRead::finish_table() {
 void OneTimeRead::fail_table(const Outcome& error) {
   const SnapshotView::Table& table = listing_.tables[due_.front()];
   held_.try_emplace(table.id, Problem{database_.code_prefix + ".snapshot", fmt::format("cannot read table {}: {}", table.label, error.text),
-                                      fmt::format("Fix the cause or add the table to `exclude_tables`. Then {}.", kReadAgain)});
+                                      error.hint == kQueryHint
+                                          ? error.hint
+                                          : fmt::format("Fix the cause or add the table to `exclude_tables`. Then {}.", kReadAgain)});
   leave_table();
 }
 

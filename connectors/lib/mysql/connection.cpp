@@ -242,6 +242,12 @@ Connection::Values Connection::next_row() {
   return row_;
 }
 
+void Connection::call(const std::function<void(MYSQL*)>& work) {
+  context_.throw_if_cancelled();
+  const CancellableCall cancellable(context_, watch_.get());
+  work(handle_.get());
+}
+
 // `methods` is in the library's public header, but is not documented.
 void Connection::send_command(std::uint8_t command, std::string_view body) {
   const CancellableCall call(context_, watch_.get());

@@ -115,6 +115,8 @@ class Connection {
   // Empty after the last row. Valid until the next call.
   [[nodiscard]] Values next_row();
 
+  // Runs other functions of the client library, so that cancellation ends their waits.
+  void call(const std::function<void(MYSQL*)>& work);
   // Sends a protocol command that the client library has no function for. read_packet returns the responses, each valid until the next
   // call.
   void send_command(std::uint8_t command, std::string_view body);

@@ -39,12 +39,14 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("global_read_lock", &Settings::global_read_lock, false,
              "Lock the whole server briefly to read a busy table without a key, if the user has RELOAD but not LOCK TABLES.");
   bind_capture(b);
+  bind_query(b);
   bind_transport(b);
 }
 
 void Settings::validate() const {
   validate_connection();
   validate_capture();
+  validate_query(*this);
   static_cast<void>(debezium::NameFilter(debezium));
   if (tables.empty()) throw ConfigError("/tables", "`tables` is empty", "Remove it to capture every table of the database.");
   const auto check_names = [](const char* pointer, const std::vector<std::string>& names, std::size_t parts) {

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "connectors/lib/cdc/capture_settings.hpp"
+#include "connectors/lib/cdc/query_settings.hpp"
 #include "connectors/lib/mysql/connection.hpp"
 
 namespace sluice::mysql_cdc {
@@ -16,7 +17,7 @@ constexpr auto enum_names(CascadePolicy /*tag*/) {
       {{"hold", CascadePolicy::kHold}, {"snapshot", CascadePolicy::kSnapshot}, {"ignore", CascadePolicy::kIgnore}});
 }
 
-struct Settings : mysql::ConnectionConfig, cdc::CaptureSettings {
+struct Settings : mysql::ConnectionConfig, cdc::CaptureSettings, cdc::QuerySettings {
   std::string start_position;
   std::int64_t generation = 0;
   CascadePolicy cascades = CascadePolicy::kHold;

@@ -22,11 +22,13 @@ void CdcConfig::bind(Binding<CdcConfig>& b) {
   b.optional("failover_slot", &CdcConfig::failover_slot, false, "Let standbys synchronize the slot, on PostgreSQL 17 and later.");
   b.optional("snapshot_readers", &CdcConfig::snapshot_readers, 2, {1, 16}, "Connections that read snapshots in parallel.");
   bind_capture(b);
+  bind_query(b);
 }
 
 void CdcConfig::validate() const {
   validate_connection();
-  if (tables.empty() && publication.empty()) throw ConfigError("/tables", "set `tables`, or name an existing `publication`");
+  if (tables.empty() && publication.empty() && query.empty())
+    throw ConfigError("/tables", "set `tables`, or name an existing `publication`");
   const auto check_names = [](const char* pointer, const std::vector<std::string>& names, std::size_t parts_min, std::size_t parts_max) {
     for (const std::string& name : names) {
       const auto pattern = cdc::NamePattern::parse(name);
@@ -43,6 +45,7 @@ void CdcConfig::validate() const {
   }
   if (!publication.empty() && !is_identifier(publication)) throw ConfigError("/publication", "a publication name has at most 63 bytes");
   validate_capture();
+  validate_query(*this);
   static_cast<void>(debezium::NameFilter(debezium));
 }
 

@@ -5,11 +5,12 @@
 #include <vector>
 
 #include "connectors/lib/cdc/capture_settings.hpp"
+#include "connectors/lib/cdc/query_settings.hpp"
 #include "connectors/lib/postgres/connection.hpp"
 
 namespace sluice::postgres {
 
-struct CdcConfig : ConnectionConfig, cdc::CaptureSettings {
+struct CdcConfig : ConnectionConfig, cdc::CaptureSettings, cdc::QuerySettings {
   std::string publication;
   std::string slot;
   bool failover_slot = false;

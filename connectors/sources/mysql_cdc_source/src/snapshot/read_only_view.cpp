@@ -10,8 +10,30 @@
 #include "status.hpp"
 
 namespace sluice::mysql_cdc {
+namespace {
+
+// The server's refusal of a query leaves the snapshot usable.
+template <typename Work>
+auto with_query_errors(Work work) {
+  try {
+    return work();
+  } catch (const mysql::ServerError& error) {
+    if (error.number() == ER_LOCK_WAIT_TIMEOUT || error.number() == ER_LOCK_DEADLOCK) throw;
+    throw RecordError("mysql.snapshot", error.what(), {.hint = cdc::kQueryHint});
+  }
+}
+
+}  // namespace
 
 ReadOnlyView::Listing ReadOnlyView::list() {
+  Listing listing{.scope = fmt::format("{}:{} {} {}", settings_.host, settings_.port, settings_.routing(), settings_.generation),
+                  .position = context_.wall_us()};
+  tables_.clear();
+  queries_.clear();
+  if (!settings_.query.empty()) {
+    add_query({.name = {selection_.database(), settings_.query_name}, .sql = settings_.query}, listing);
+    return listing;
+  }
   Progress progress;
   Definitions definitions(server_, selection_);
   ColumnHistory history(server_, selection_, definitions, progress.state);
@@ -23,9 +45,6 @@ ReadOnlyView::Listing ReadOnlyView::list() {
     const auto shown = status.tables.extract(label);
     return shown && shown.mapped().state == "held" ? Problem{code, shown.mapped().text, shown.mapped().hint} : Problem();
   };
-  Listing listing{.scope = fmt::format("{}:{} {} {}", settings_.host, settings_.port, settings_.routing(), settings_.generation),
-                  .position = context_.wall_us()};
-  tables_.clear();
   for (const auto& [name, entry] : definitions.entries()) {
     if (!entry.latest->is_table) continue;
     tables_.push_back(entry.latest);
@@ -40,15 +59,45 @@ ReadOnlyView::Listing ReadOnlyView::list() {
   // The remaining ones are entries of `tables` that name no table.
   while (!status.tables.empty()) {
     const std::string entry = status.tables.begin()->first;
-    listing.tables.push_back({.id = entry, .label = entry, .problem = take_problem(entry, "mysql.no_table")});
+    const Problem problem = take_problem(entry, "mysql.no_table");
+    if (auto view = settings_.views ? find_view(entry) : std::nullopt) {
+      status.conditions.erase({"mysql.no_table", entry});
+      add_query(*std::move(view), listing);
+    } else {
+      listing.tables.push_back({.id = entry, .label = entry, .problem = problem});
+    }
   }
   listing.conditions = std::move(status.conditions);
   return listing;
 }
 
+std::optional<ReadOnlyView::Query> ReadOnlyView::find_view(const std::string& entry) {
+  const cdc::NamePattern pattern = pattern_of(entry);
+  const TableName name{pattern.size() > 1 ? pattern.part(0) : selection_.database(), pattern.part(pattern.size() - 1)};
+  Connection& sql = server_.sql();
+  const auto found =
+      sql.query(fmt::format("SELECT 1 FROM information_schema.tables WHERE table_schema = {} AND table_name = {} AND table_type = 'VIEW'",
+                            sql.literal(name.database), sql.literal(name.table)));
+  return found.empty() ? std::nullopt : std::optional(Query{.name = name, .sql = "SELECT * FROM " + name.sql()});
+}
+
+void ReadOnlyView::add_query(Query read, Listing& listing) {
+  const TableName& name = read.name;
+  if (std::ranges::count(listing.tables, name.sql(), &Table::id) > 0) return;
+  Table table{.id = name.sql(), .label = selection_.label(name), .container = name.database, .name = name.table};
+  try {
+    table.problem =
+        with_query_errors([&] { return cdc::result_problem("mysql.table", PreparedQuery(server_.sql(), read.sql).columns(), settings_); });
+  } catch (const RecordError& error) {
+    table.problem = {"mysql.table", error.what(), cdc::kQueryHint};
+  }
+  queries_.emplace(listing.tables.size(), std::move(read));
+  listing.tables.push_back(std::move(table));
+}
+
 // InnoDB starts the snapshot with the first row that is read, so it follows the locks.
 ReadOnlyView::Listing ReadOnlyView::begin(const std::set<std::string>& ids) {
-  server_.sql().query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ");
+  server_.sql().query("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY");
   server_.sql().query("START TRANSACTION READ ONLY");
   for (const Definitions::Pointer& table : tables_) {
     if (ids.contains(table->name.sql())) lock(table->name);
@@ -68,7 +117,13 @@ void ReadOnlyView::lock(const TableName& table) {
 }
 
 ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t /*commit*/, std::int64_t time_us) {
-  table_ = tables_.at(table);
+  prepared_.reset();
+  if (const auto found = queries_.find(table); found != queries_.end()) {
+    with_query_errors([&] { prepared_.emplace(server_.sql(), found->second.sql); });
+    table_ = std::make_shared<Definition>(Definition{.name = found->second.name, .columns = prepared_->columns()});
+  } else {
+    table_ = tables_.at(table);
+  }
   const TableName& name = table_->name;
   layout_ = mysql_cdc::Layout::of({.name = name}, table_->columns, selection_);
   cdc::Fingerprint order;
@@ -89,12 +144,18 @@ ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t /*comm
 
 // Short statements keep a table without transactions open to its writers.
 void ReadOnlyView::open(const Key& after) {
+  if (prepared_) return with_query_errors([&] { prepared_->execute(); });
   chunk_rows_ = 0;
   server_.sql().open_cursor(table_->key_index.empty() ? query().all_rows()
                                                       : query().rows_after(after, static_cast<std::size_t>(settings_.snapshot_chunk_rows)));
 }
 
 bool ReadOnlyView::next(cdc::Tuple& row) {
+  if (prepared_) {
+    if (!with_query_errors([&] { return prepared_->next(row_); })) return false;
+    row_.read(row);
+    return true;
+  }
   Connection::Values values = server_.sql().next_row();
   if (values.empty() && !table_->key_index.empty() && chunk_rows_ == settings_.snapshot_chunk_rows) {
     row_.read(row);

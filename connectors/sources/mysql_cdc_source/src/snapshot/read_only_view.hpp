@@ -2,6 +2,7 @@
 #pragma once
 
 #include "connectors/lib/cdc/snapshot_view.hpp"
+#include "snapshot/prepared_query.hpp"
 #include "snapshot/table_query.hpp"
 #include "tables/definitions.hpp"
 
@@ -19,6 +20,14 @@ class ReadOnlyView final : public cdc::SnapshotView {
   [[nodiscard]] bool next(cdc::Tuple& row) override;
 
  private:
+  // A view or the setting `query`.
+  struct Query {
+    TableName name;
+    std::string sql;
+  };
+
+  [[nodiscard]] std::optional<Query> find_view(const std::string& entry);
+  void add_query(Query read, Listing& listing);
   void lock(const TableName& table);
   [[nodiscard]] TableQuery query() { return {server_.sql(), *table_, layout_}; }
 
@@ -28,6 +37,8 @@ class ReadOnlyView final : public cdc::SnapshotView {
   const Selection selection_{settings_, server_};
   std::vector<Definitions::Pointer> tables_;  // the start of the last listing
   Definitions::Pointer table_;
+  std::map<std::size_t, Query> queries_;   // by index in the last listing
+  std::optional<PreparedQuery> prepared_;  // if the current table is one of them
   mysql_cdc::Layout layout_;
   Row row_;
   std::int64_t chunk_rows_ = 0;  // that the open statement has returned

@@ -20,6 +20,14 @@ std::string_view without_zeros(std::string_view text) {
   return text;
 }
 
+void pad_fraction(std::string& text, std::uint32_t digits) {
+  if (digits == 0) return;
+  if (text.find('.') == std::string::npos) text += '.';
+  text.resize(std::max(text.size(), text.find('.') + 1 + digits), '0');
+}
+
+}  // namespace
+
 void append_selected_value(const Column& column, std::string_view text, std::string& out) {
   if (column.holds_bytes()) return values::append_hex(text, out += "\\x");
   if (column.type == Type::kBit) return append_bits(parse_number(text).value_or(0), column.length, out);
@@ -28,14 +36,6 @@ void append_selected_value(const Column& column, std::string_view text, std::str
   out += is_exact_number(column.type) ? without_zeros(text) : text;
   if (column.type == Type::kTimestamp && !sql::is_zero_date(text)) out += "+00";
 }
-
-void pad_fraction(std::string& text, std::uint32_t digits) {
-  if (digits == 0) return;
-  if (text.find('.') == std::string::npos) text += '.';
-  text.resize(std::max(text.size(), text.find('.') + 1 + digits), '0');
-}
-
-}  // namespace
 
 // The server prints only six digits of a FLOAT.
 std::string TableQuery::all_rows() const {

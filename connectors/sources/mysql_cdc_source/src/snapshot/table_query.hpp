@@ -31,4 +31,7 @@ class TableQuery {
 // Converts a key value from the spelling of an event or of `sluice mirror verify` to that of a Row. Nothing if it is not valid.
 [[nodiscard]] std::optional<std::string> key_text(const Column& column, std::string text);
 
+// Converts a value from the server's text to that of an event.
+void append_selected_value(const Column& column, std::string_view text, std::string& out);
+
 }  // namespace sluice::mysql_cdc

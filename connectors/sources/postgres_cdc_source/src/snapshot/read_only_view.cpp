@@ -18,6 +18,8 @@ namespace {
 constexpr std::string_view kLockTimeoutState = "55P03";
 // It also frees the locks that the read has taken on indexes.
 constexpr const char* kLeaveSavepoint = "ROLLBACK TO SAVEPOINT one_table; RELEASE SAVEPOINT one_table";
+// A query returns the rows that it would in psql.
+constexpr const char* kEnterQuery = "SAVEPOINT one_table; SET LOCAL row_security = on";
 
 // Connection failures, conflicts with a standby's recovery, a lack of resources, lock timeouts, cancellations and expired snapshots.
 bool needs_new_snapshot(const SqlError& error) {
@@ -57,9 +59,14 @@ ReadOnlyView::Listing ReadOnlyView::list() {
 }
 
 ReadOnlyView::Listing ReadOnlyView::describe() {
-  const Observation seen = catalog_.describe(CdcState());
   Listing listing{.scope = fmt::format("{} {} {}", origin_, config_.topic_prefix, config_.whole_transactions), .position = position_};
   tables_.clear();
+  queries_.clear();
+  if (!config_.query.empty()) {
+    add_query({.name = {.schema = "public", .name = config_.query_name}, .sql = config_.query}, listing);
+    return listing;
+  }
+  const Observation seen = catalog_.describe(CdcState());
   for (const auto& [oid, table] : seen.tables) {
     tables_.push_back(table);
     listing.tables.push_back({.id = table->name.sql(),
@@ -72,12 +79,33 @@ ReadOnlyView::Listing ReadOnlyView::describe() {
   for (const auto& [entry, problem] : seen.warnings) {
     if (problem.code != "postgres.no_table" || cdc::NamePattern::parse(entry)->has_wildcard()) {
       cdc::add_condition(listing.conditions, entry, problem, Severity::kWarning);
+    } else if (auto view = config_.views ? QueryRead::of_view(sql_, entry) : std::nullopt) {
+      add_query(*std::move(view), listing);
     } else {
       listing.tables.push_back(
           {.id = entry, .label = entry.find('.') == std::string::npos ? "public." + entry : entry, .problem = problem});
     }
   }
   return listing;
+}
+
+void ReadOnlyView::add_query(QueryRead query, Listing& listing) {
+  const TableName& name = query.name;
+  if (std::ranges::count(listing.tables, name.sql(), &Table::id) > 0) return;
+  Table table{.id = name.sql(), .label = name.label(), .container = name.schema, .name = name.name};
+  try {
+    sql_.query(kEnterQuery);
+    query.describe(sql_);
+    table.problem = cdc::result_problem("postgres.table", query.columns, config_);
+    // This keeps the statement's locks, and with them its columns.
+    sql_.query("SET LOCAL row_security = off; RELEASE SAVEPOINT one_table");
+  } catch (const SqlError& error) {
+    if (needs_new_snapshot(error)) throw;
+    table.problem = {"postgres.table", error.what(), cdc::kQueryHint};
+    sql_.query(kLeaveSavepoint);
+  }
+  queries_.emplace(listing.tables.size(), std::move(query));
+  listing.tables.push_back(std::move(table));
 }
 
 // TRUNCATE and rewriting migrations make a table look empty to an older snapshot. LOCK does not start the snapshot, so the locks precede
@@ -111,26 +139,33 @@ void ReadOnlyView::lock(const TableDefinition& table) {
 }
 
 ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t commit, std::int64_t time_us) {
-  table_ = tables_.at(table);
-  const TableName& name = table_->name;
-  TableLayout layout = layout_of(*table_, sql_);
-  return {.rows = std::move(layout.format),
-          .topic = config_.whole_transactions ? "" : name.topic(config_),
-          .info = {.origin = origin_,
-                   .id = std::to_string(name.oid),
-                   .schema = name.schema,
-                   .name = name.name,
-                   .has_column_ids = true,
-                   .column_ids = layout.column_ids.value_or(Numbers()),
-                   .generated = std::move(layout.generated)},
-          .source = fmt::format(R"({},"snapshot":"true","txId":null,"ts_ms":{},"lsn":{})", source_names(config_, PQdb(sql_.get()), name),
-                                time_us / 1000, commit),
-          .key = key_positions(*table_),
-          .order = cdc::Fingerprint().add(static_cast<std::int64_t>(table_->shape.basis)).add(table_->shape.filenode).value()};
+  query_ = queries_.contains(table) ? &queries_.at(table) : nullptr;
+  table_ = query_ != nullptr ? nullptr : tables_.at(table);
+  const TableName& name = table_ ? table_->name : query_->name;
+  TableLayout layout =
+      table_ ? layout_of(*table_, sql_) : TableLayout{.name = name, .format = RowFormat(query_->columns, sql_), .column_ids = {}};
+  return {
+      .rows = std::move(layout.format),
+      .topic = config_.whole_transactions ? "" : name.topic(config_),
+      .info = {.origin = origin_,
+               .id = std::to_string(name.oid),
+               .schema = name.schema,
+               .name = name.name,
+               .has_column_ids = table_ != nullptr,
+               .column_ids = layout.column_ids.value_or(Numbers()),
+               .generated = std::move(layout.generated)},
+      .source = fmt::format(R"({},"snapshot":"true","txId":null,"ts_ms":{},"lsn":{})", source_names(config_, PQdb(sql_.get()), name),
+                            time_us / 1000, commit),
+      .key = table_ ? key_positions(*table_) : std::vector<std::size_t>(),
+      .order = !table_ ? 0 : cdc::Fingerprint().add(static_cast<std::int64_t>(table_->shape.basis)).add(table_->shape.filenode).value()};
 }
 
 // A sort would send no row until it has read the whole table, and would fill the server's disk.
 void ReadOnlyView::open(const Key& after) {
+  if (query_ != nullptr) {
+    sql_.query(kEnterQuery);
+    return sql_.stream(query_->sql);
+  }
   try {
     sql_.query("SAVEPOINT one_table; SET LOCAL enable_sort = off");
     TableSelect select(sql_, *table_);
@@ -144,7 +179,23 @@ void ReadOnlyView::open(const Key& after) {
   }
 }
 
+bool ReadOnlyView::next_of_query(Tuple& row) {
+  try {
+    query_row_ = sql_.next_row();
+  } catch (const SqlError& error) {
+    abandon_table(error);
+  }
+  if (!query_row_) {
+    sql_.query(kLeaveSavepoint);
+    return false;
+  }
+  read_tuple(query_row_, row);
+  if (row.size() != query_->columns.size()) throw ConnectorError("postgres.snapshot", "the result's columns have changed");
+  return true;
+}
+
 bool ReadOnlyView::next(Tuple& row) {
+  if (query_ != nullptr) return next_of_query(row);
   std::optional<std::string_view> line;
   try {
     line = sql_.next_copy_row();
@@ -167,7 +218,7 @@ void ReadOnlyView::abandon_table(const SqlError& error) {
   while (sql_.next_result()) {
   }
   sql_.query(kLeaveSavepoint);
-  throw RecordError("postgres.snapshot", error.what());
+  throw RecordError("postgres.snapshot", error.what(), {.hint = query_ != nullptr ? cdc::kQueryHint : ""});
 }
 
 }  // namespace sluice::postgres

@@ -3,6 +3,7 @@
 
 #include "catalog/catalog.hpp"
 #include "connectors/lib/cdc/snapshot_view.hpp"
+#include "snapshot/query_read.hpp"
 #include "snapshot/row_block.hpp"
 
 namespace sluice::postgres {
@@ -21,6 +22,8 @@ class ReadOnlyView final : public cdc::SnapshotView {
  private:
   [[nodiscard]] std::int64_t read_position();
   [[nodiscard]] Listing describe();
+  void add_query(QueryRead query, Listing& listing);
+  [[nodiscard]] bool next_of_query(Tuple& row);
   void lock(const TableDefinition& table);
   // Throws RecordError if the snapshot has survived the error of the current table, and otherwise the error itself.
   // Call it only from the handler that has caught `error`.
@@ -34,6 +37,9 @@ class ReadOnlyView final : public cdc::SnapshotView {
   std::size_t locks_max_ = 0;
   std::vector<std::shared_ptr<const TableDefinition>> tables_;  // the start of the last listing
   std::shared_ptr<const TableDefinition> table_;
+  std::map<std::size_t, QueryRead> queries_;  // by index in the last listing
+  const QueryRead* query_ = nullptr;          // instead of table_
+  Rows query_row_;
   std::size_t width_ = 0;
   RowBlock block_;
 };
