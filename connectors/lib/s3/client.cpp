@@ -130,6 +130,14 @@ void Client::put(const std::string& key, std::string_view body, Fields headers) 
   send("PUT", key, {}, std::move(headers), body);
 }
 
+// The server can report a failure after the status 200.
+void Client::copy(const std::string& from, const std::string& to, Fields headers) {
+  headers["x-amz-copy-source"] = aws::encode_path(fmt::format("/{}/{}", settings_.bucket, from));
+  const HttpResult& result = send("PUT", to, {}, std::move(headers));
+  if (result.body.find("<CopyObjectResult") == std::string::npos)
+    throw_error_response("CopyObject", result.body, result.status, result.retry_after);
+}
+
 void Client::remove(const std::string& key) {
   send("DELETE", key);
 }

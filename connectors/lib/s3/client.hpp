@@ -44,6 +44,8 @@ class Client {
   // Fails with PreconditionFailed if the object was replaced.
   [[nodiscard]] std::string read(const ObjectInfo& object, std::uint64_t offset, std::uint64_t limit = UINT64_MAX);
   void put(const std::string& key, std::string_view body, Fields headers = {});
+  // Copies an object of at most 5 GiB within the bucket.
+  void copy(const std::string& from, const std::string& to, Fields headers);
   // Has no effect if the key does not exist.
   void remove(const std::string& key);
 

@@ -58,7 +58,11 @@ class BucketStore final : public ObjectStore {
     return body;
   }
   void move(const std::string& from, const std::string& to) override {
-    if (const std::optional<std::string> body = read(from)) complete_upload(create_upload(to), *body);
+    if (settings_.staged) {
+      client_.copy(from, to, settings_.object_headers());
+    } else if (const std::optional<std::string> body = read(from)) {
+      complete_upload(create_upload(to), *body);
+    }
     remove(from);
   }
 

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "file_check.hpp"
+#include "staged_store.hpp"
 
 namespace sluice::s3 {
 
@@ -13,11 +14,16 @@ S3Sink::S3Sink(Config settings, Context& context)
     : settings_(std::move(settings)),
       context_(context),
       store_(settings_.directory.empty() ? make_bucket_store(settings_, context) : make_directory_store(settings_, context)),
-      rows_(settings_.parquet, settings_.mode) {}
+      rows_(settings_.parquet, settings_.mode) {
+  if (settings_.staged) store_ = std::make_unique<StagedStore>(settings_, context, std::move(store_));
+}
 
-std::string S3Sink::act_detached(const Config& settings, Context& context, const ActionRequest& /*request*/) {
+std::string S3Sink::act_detached(const Config& settings, Context& context, const ActionRequest& request) {
   const S3Sink sink(settings, context);
-  return check_files(settings, *sink.store_, context.connector_key());
+  if (request.name == "check_files") return check_files(settings, *sink.store_, context.connector_key());
+  if (auto* const staged = dynamic_cast<StagedStore*>(sink.store_.get()))
+    request.name == "publish_files" ? staged->publish() : staged->discard();
+  return "{}";
 }
 
 void S3Sink::open() {

@@ -94,6 +94,8 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
              "`upsert` keeps one Parquet row for each key.");
   b.optional("existing_files", &SinkSettings::existing_files, ExistingFiles::kKeep,
              "Whether to keep, refuse or delete the files of other jobs in a table's directory, before the first write there.");
+  b.optional("staged", &SinkSettings::staged, false,
+             "Set by `sluice copy`: keep the new files under `state_prefix`, and the old ones in place, until the action `publish_files`.");
   b.section("parquet", &SinkSettings::parquet, "How to write Parquet files.");
   b.optional("native_types", &SinkSettings::native_types, false,
              "In a new Parquet directory, store every described decimal as one, and keep a value that does not fit beside its column.");
@@ -149,6 +151,8 @@ void SinkSettings::validate() const {
   }
   (void)state_directory();
   validate_named_objects(*this);
+  if (staged && (names_objects() || mode == SinkMode::kUpsert))
+    throw ConfigError("/staged", "`staged` cannot be combined with object_template or upserts");
   if (manages_tables()) (void)table_pattern(path_template);
   if (format != SinkFormat::kParquet) {
     if (mode == SinkMode::kSnapshot) throw ConfigError("/mode", R"(mode = "snapshot" needs format = "parquet")");

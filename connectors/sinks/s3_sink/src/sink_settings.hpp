@@ -77,6 +77,7 @@ struct SinkSettings : ClientSettings {
   SinkFormat format = SinkFormat::kNdjson;
   SinkMode mode = SinkMode::kAppend;
   ExistingFiles existing_files = ExistingFiles::kKeep;
+  bool staged = false;
   parquet::WriterSettings parquet{};
   bool native_types = false;
   bool nested_payload = false;
