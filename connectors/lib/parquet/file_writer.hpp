@@ -2,6 +2,7 @@
 #pragma once
 
 #include <stop_token>
+#include <utility>
 
 #include "connectors/lib/parquet/row_group.hpp"
 #include "connectors/lib/parquet/settings.hpp"
@@ -24,6 +25,8 @@ class FileWriter {
   void extend(const SchemaPtr& schema);
   void append(const Row& row);
   [[nodiscard]] std::string finish();
+  // Removes the bytes that are complete so far. finish() then returns only the rest.
+  [[nodiscard]] std::string take_output() { return std::exchange(body_, {}); }
 
   [[nodiscard]] const SchemaPtr& schema() const { return group_.schema(); }
   [[nodiscard]] std::size_t uncompressed_bytes() const { return encoded_input_bytes_ + group_.bytes(); }

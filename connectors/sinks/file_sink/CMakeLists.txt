@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-sluice_connector(file_sink DEPS fmt::fmt)
+sluice_connector(file_sink DEPS fmt::fmt sluice_columnar)

@@ -18,6 +18,8 @@
 #include <sluice/name_template.hpp>
 #include <sluice/record_json.hpp>
 
+#include "connectors/lib/parquet/library.hpp"
+
 namespace sluice::file_sink {
 namespace {
 
@@ -109,12 +111,15 @@ void FileSinkConfig::bind(Binding<FileSinkConfig>& b) {
              "Maximum time between syncs to disk while records arrive.");
   b.optional("flush_bytes", &FileSinkConfig::flush_bytes, 4 * kMiB, {Size{1}, 256 * kMiB},
              "Write and sync as soon as this many bytes are buffered.");
+  b.optional("export", &FileSinkConfig::export_format, ExportFormat::kNone,
+             "Set by `sluice copy`: overwrite the file with one table in this format. Such a job cannot resume.");
   b.section("rotate", &FileSinkConfig::rotate, "When to rename the output file to <path>.000001, <path>.000002, …");
   b.section("csv", &FileSinkConfig::csv, "How to write CSV.");
 }
 
 void FileSinkConfig::validate() const {
   NameTemplate::refuse("/path", path);
+  if (export_format == ExportFormat::kParquet) parquet::require_library();
   if ((format == LineFormat::kCsv) == csv.columns.empty())
     throw ConfigError("/format", "format = \"csv\" and csv.columns must be set together");
   if (!is_csv_delimiter(csv.delimiter)) {
@@ -126,7 +131,14 @@ void FileSinkConfig::validate() const {
   }
 }
 
+std::string FileSink::act_detached(const Config& config, Context& context, const ActionRequest& request) {
+  if (config.export_format == ExportFormat::kNone) throw RecordError("file.export", "the connector does not have the setting `export`");
+  JsonDocument arguments;
+  return TableExport(config.path, config.export_format, config.csv).finish(arguments.parse(request.arguments), context);
+}
+
 void FileSink::open() {
+  if (config_.export_format != ExportFormat::kNone) export_.emplace(config_.path, config_.export_format, config_.csv);
   const std::string directory = config_.path.substr(0, config_.path.rfind('/') + 1);
   const auto refuse = [](const char* code, const std::string& path, int error_number) {
     throw ConnectorError(code, fmt::format("cannot write to {}: {}", path, std::generic_category().message(error_number)),
@@ -183,6 +195,11 @@ std::uint64_t FileSink::take_over(const Assignment& part) {
 
 void FileSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {
   context_.throw_if_cancelled();
+  if (export_) {
+    if (std::ranges::any_of(resume_next, [](std::uint64_t next) { return next > 0; }))
+      throw FatalError("file.export", "an export cannot resume");
+    return;
+  }
   finish_background_flush();
   with_output_errors([&] {
     if (!output_) {
@@ -241,6 +258,7 @@ void FileSink::finish_background_flush() {
 
 void FileSink::write(const Batch& batch, WriteResult& result) {
   context_.throw_if_cancelled();
+  if (export_) return export_->write(batch, result);
   finish_background_flush();
   // What an earlier flush could not store comes first, so that memory stays bounded.
   if (output_->pending().size() >= config_.flush_bytes.bytes) flush_output();
@@ -273,6 +291,7 @@ void FileSink::write(const Batch& batch, WriteResult& result) {
 
 void FileSink::write_blocks(const BlockBatch& batch, BlockResult& result) {
   context_.throw_if_cancelled();
+  if (export_) return export_->write_blocks(batch, result);
   const bool was_flushing = background_flush_.valid();
   next_lines_.clear();
   const std::uint64_t encoded_next = was_flushing ? append_payload_lines(batch, config_.flush_bytes.bytes, next_lines_) : 0;

@@ -15,6 +15,7 @@
 #include <sluice/sink.hpp>
 
 #include "csv_output.hpp"
+#include "export/table_export.hpp"
 #include "output.hpp"
 
 namespace sluice::file_sink {
@@ -35,6 +36,7 @@ struct FileSinkConfig {
   CsvConfig csv;
   bool nested_payload = false;
   std::string tombstone_text;
+  ExportFormat export_format = ExportFormat::kNone;
 
   static void bind(Binding<FileSinkConfig>& b);
   void validate() const;
@@ -52,13 +54,16 @@ class FileSink final : public Sink {
                                           .own_positions = true,
                                           .node_local = true,
                                           .bulk = true};
+  static constexpr std::array<Action, 1> kActions{
+      {{"finish_export", "Completes the file of the setting `export`, for `sluice copy`", ActionKind::kDetached, true}}};
 
   FileSink(Config config, Context& context) : config_(std::move(config)), context_(context) {}
+  static std::string act_detached(const Config& config, Context& context, const ActionRequest& request);
 
   void open() override;
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
   void write(const Batch& batch, WriteResult& result) override;
-  [[nodiscard]] bool takes_blocks() const override { return config_.format == LineFormat::kRaw; }
+  [[nodiscard]] bool takes_blocks() const override { return config_.format == LineFormat::kRaw || export_; }
   // A flush that becomes due runs in the background, while the next batch is read and encoded. The next call reports its result.
   void write_blocks(const BlockBatch& batch, BlockResult& result) override;
   void flush(FlushResult& result) override;
@@ -89,6 +94,7 @@ class FileSink final : public Sink {
   Config config_;
   Context& context_;
   std::optional<Output> output_;
+  std::optional<TableExport> export_;  // replaces output_
   std::map<PartitionKey, Owned> owned_;
   std::uint64_t flushed_ns_ = 0;
   std::string next_lines_;              // encoded during the background flush

@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "file_sink.hpp"
 
+#include "connectors/lib/parquet/codes.hpp"
+
 constexpr sluice::Code kFileSinkCodes[] = {
     {"file.directory", sluice::CodeKind::kRetry,
      "file_sink cannot write to the directory of `path`. Check that it exists and is writable. Under systemd, add it to ReadWritePaths= "
      "and note that PrivateTmp= hides /tmp."},
+    {"file.export", sluice::CodeKind::kGiveUp, "An export to one file has failed. Fix the cause, and run `sluice copy` again."},
     {"file.io", sluice::CodeKind::kRetry, "Reading or writing a file failed; the text names it and the reason."},
     {"file.mismatch", sluice::CodeKind::kConflict,
      "The output file does not match file_sink's position file, or belongs to another data directory. The message gives the difference."},
@@ -14,4 +17,4 @@ constexpr sluice::Code kFileSinkCodes[] = {
 };
 
 SLUICE_PLUGIN("file_sink", SLUICE_SDK_VERSION, sluice::file_sink::FileSink);
-SLUICE_CODES(kFileSinkCodes);
+SLUICE_CODES(kFileSinkCodes, sluice::kParquetCodes);

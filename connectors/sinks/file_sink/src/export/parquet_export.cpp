@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "export/parquet_export.hpp"
+
+#include <fcntl.h>
+
+#include <cerrno>
+#include <fstream>
+#include <system_error>
+
+#include <sluice/json_document.hpp>
+
+#include "connectors/lib/parquet/file_writer.hpp"
+#include "connectors/lib/parquet/row_converter.hpp"
+#include "connectors/lib/parquet/tables.hpp"
+#include "posix_file.hpp"
+
+namespace sluice::file_sink {
+namespace {
+
+class SpoolConverter {
+ public:
+  SpoolConverter(const std::string& spool, const std::string& path, const Context& context)
+      : spool_(spool), path_(path), context_(context) {}
+
+  // Returns false if the columns have changed too late for this file. The next call then starts with all of them.
+  bool write() {
+    std::ifstream lines(spool_, std::ios::binary);
+    std::string line;
+    if (!std::getline(lines, line)) throw std::system_error(errno, std::generic_category(), "cannot read " + spool_);
+    if (!schema_) schema_ = described_schema(line);
+    const FileHandle file = open_or_throw(path_, O_WRONLY | O_CREAT | O_TRUNC);
+    parquet::FileWriter writer(settings_, layout_, schema_, context_.stop());
+    std::uint64_t size = 0;
+    bool fits = true;
+    while (std::getline(lines, line)) {
+      convert(line);
+      fits = fits && writer.accepts(schema_);
+      if (!fits) continue;
+      writer.extend(schema_);
+      writer.append(row_);
+      const std::string bytes = writer.take_output();
+      write_at(file, path_, bytes, size);
+      size += bytes.size();
+    }
+    if (lines.bad()) throw std::system_error(errno, std::generic_category(), "cannot read " + spool_);
+    if (fits) write_at(file, path_, writer.finish(), size);
+    return fits;
+  }
+
+  [[nodiscard]] const std::set<std::string>& inexact() const { return inexact_; }
+
+ private:
+  parquet::SchemaPtr described_schema(std::string_view line) {
+    const JsonValue description = document_.parse(line);
+    const std::string_view name = description["name"].text();
+    const std::string_view value = description["value"].text();
+    const sluice_header header{{name.data(), name.size()}, {reinterpret_cast<const std::uint8_t*>(value.data()), value.size()}};
+    sluice_record record{};
+    record.headers = &header;
+    record.header_count = 1;
+    return parquet::Tables(settings_)
+        .find(Record(record), {}, {.follows_schema = true, .has_whole_rows = true, .native_types = true})
+        ->schema;
+  }
+
+  void convert(std::string_view line) {
+    context_.throw_if_cancelled();
+    const JsonValue object = document_.parse(line);
+    if (const parquet::SchemaPtr extended = converter_.convert(schema_, object, row_); extended != schema_)
+      schema_ = converter_.convert(extended, object, row_);
+    for (const parquet::Misfit& misfit : row_.misfits) {
+      if (misfit.fit > values::Fit::kRespelled) inexact_.insert(schema_->path(misfit.column));
+    }
+  }
+
+  const std::string& spool_;
+  const std::string& path_;
+  const Context& context_;
+  const parquet::WriterSettings settings_{.row_group_size = 16 * kMiB, .max_columns = 20'000};
+  const parquet::FileLayout layout_{};
+  parquet::RowConverter converter_{settings_.max_columns};
+  parquet::SchemaPtr schema_;
+  parquet::Row row_;
+  JsonDocument document_;
+  std::set<std::string> inexact_;
+};
+
+}  // namespace
+
+std::string spool_header(std::string_view name, std::string_view value) {
+  std::string line = R"({"name":)";
+  append_json_string(name, line);
+  append_json_string(value, line.append(R"(,"value":)"));
+  return line + "}\n";
+}
+
+std::set<std::string> convert_to_parquet(const std::string& spool, const std::string& path, const Context& context) {
+  SpoolConverter converter(spool, path, context);
+  while (!converter.write()) context.log(LogLevel::kInfo, "writing the file again with all its columns");
+  return converter.inexact();
+}
+
+}  // namespace sluice::file_sink

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+// A Parquet file's first row group fixes its columns, but any later row can need a column of originals. An export therefore first writes a
+// spool: one line with the table's description, and then a line of JSON for each row.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+
+#include <sluice/context.hpp>
+
+namespace sluice::file_sink {
+
+// The first line of a spool, from the record header that describes the table.
+[[nodiscard]] std::string spool_header(std::string_view name, std::string_view value);
+
+// Returns the columns in which a value was rounded or replaced.
+[[nodiscard]] std::set<std::string> convert_to_parquet(const std::string& spool, const std::string& path, const Context& context);
+
+}  // namespace sluice::file_sink
