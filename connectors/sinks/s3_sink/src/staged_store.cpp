@@ -128,7 +128,8 @@ void StagedStore::publish() {
   const std::vector<std::string> directories = staged_tables();
   for (const std::string& directory : directories) {
     if (settings_.existing_files == ExistingFiles::kFail && !visible_files(directory, /*own=*/false).empty())
-      throw FatalError("s3.directory_not_empty", fmt::format("{} has got other files since this copy began", directory));
+      throw FatalError("s3.directory_not_empty", fmt::format("{} has got other files since this copy began", directory),
+                       {.hint = "Copy it again with --replace."});
   }
   for (const std::string& directory : directories) publish_table(directory);
   for (const std::string& key : store_->list_table(staging_ + "types/")) {

@@ -19,6 +19,7 @@
 #include "runtime/app/commands/copy/copy_watch.hpp"
 #include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/copy/export_run.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
 #include "runtime/app/commands/copy/load_run.hpp"
 #include "runtime/app/commands/copy/load_survey.hpp"
@@ -42,6 +43,17 @@ bool has_copied_files(const std::filesystem::path& directory) {
     if (it->is_regular_file(error)) return true;
   }
   return error && error != std::errc::no_such_file_or_directory;
+}
+
+// The name of each file starts with that of its partition's state.
+bool has_appended_files(const std::filesystem::path& directory, const std::string& run, const std::string& table) {
+  std::error_code error;
+  for (const auto& state : std::filesystem::directory_iterator(directory / "_sluice" / run, error)) {
+    for (const auto& file : std::filesystem::recursive_directory_iterator(directory / table, error)) {
+      if (file.path().filename().native().starts_with(state.path().stem().native())) return true;
+    }
+  }
+  return error && std::filesystem::exists(directory / "_sluice" / run, error);
 }
 
 // Threads that `work` starts inherit its signal mask, so they cannot take the daemon's signals. A signal meanwhile ends the process.
@@ -198,15 +210,18 @@ class CopyRun {
 
   Result<bool> can_resume(const std::string& input, const std::vector<CopiedTable>& tables) {
     if (job_.options.fresh || (job_.options.replace && !attempt_.replaces)) return false;
+    const std::filesystem::path directory = job_.destination.path;
     const bool is_local = job_.destination.kind == CopyAddress::Kind::kLocal;
-    const bool is_empty =
-        job_.destination.is_database() ? std::ranges::none_of(tables, has_rows) : is_local && !has_copied_files(job_.destination.path);
+    const bool is_empty = job_.destination.is_database() ? std::ranges::none_of(tables, has_rows)
+                                                         : is_local && !has_copied_files(directory) &&
+                                                               !has_copied_files(directory / "_sluice" / attempt_.run / "staging/files");
     // The user may have removed what the attempt had copied. A change stream keeps its position, because its tables may really be empty.
     if (is_empty && !(job_.options.follow && job_.source.is_database())) return false;
     if (job_.options.replace && job_.repeats_rows() && !job_.options.follow) return false;
     if (input == attempt_.input && plan_options(job_.options) == attempt_.options)
       return loads_sql_table() ? owns_table() : Result<bool>(true);
-    if (!job_.options.append) return false;
+    // Staged files have not been appended yet.
+    if (!job_.options.append || (is_local && !has_appended_files(directory, attempt_.run, job_.table))) return false;
     return fail(copy_failure("source", "", "the input has changed since an incomplete copy appended some of its rows",
                              "Delete those rows at the destination, then pass --fresh."));
   }
@@ -232,9 +247,16 @@ class CopyRun {
     return fail(std::move(error));
   }
 
+  Result<void> act_on_staged_files(const char* action) {
+    if (job_.fills_directory_once()) SLUICE_CHECK(endpoints_.act(endpoints_.sink(), "destination", action, {}));
+    return {};
+  }
+
   // The destination's bookkeeping goes last: an attempt that has lost its offsets could write rows twice.
   Result<void> discard_attempt() {
     SLUICE_CHECK(work_.discard_attempt());
+    if (const auto discarded = act_on_staged_files("discard_files"); !discarded)
+      warnings_.push_back("cannot delete this copy's staged files in _sluice: " + discarded.error().message());
     const auto forgotten = job_.destination.is_sql() ? endpoints_.forget_attempt() : Result<void>();
     if (!forgotten) warnings_.push_back("cannot delete this copy's rows in sluice_offsets: " + forgotten.error().message());
     return {};
@@ -276,6 +298,7 @@ class CopyRun {
     if (job_.options.follow) return outcome.failure ? fail(*outcome.failure) : Result<void>();
     if (!outcome.failure) {
       SLUICE_CHECK(check_complete(outcome));
+      SLUICE_CHECK(act_on_staged_files("publish_files"));
       SLUICE_CHECK(discard_attempt());
       if (outcome.delivered > 0 || !job_.options.replace || job_.destination.is_database()) return {};
       return fail(copy_failure("source", "", "the input has no rows, so the destination's files were not replaced", ""));
@@ -288,6 +311,8 @@ class CopyRun {
       attempt_.input = kMalformedCopyInput;
       SLUICE_CHECK(work_.store(attempt_));
     }
+    if (value_field(boost::json::parse(endpoints_.sink().plugin_config_json), "staged") == true)
+      return fail(std::move(outcome.failure->with("note", "the destination still has its old files")));
     return fail(std::move(outcome.failure->with("copied", counted_noun(outcome.delivered, job_.source.is_database() ? "record" : "row"))));
   }
 
@@ -381,9 +406,11 @@ Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
   }
   CopyRun run(console, *job, **work);
   LoadRun load(console, *job, **work, run.endpoints());
+  ExportRun one_file(console, *job, **work, run.endpoints());
   LoadRun::Next next = options.dry_run ? LoadRun::Next::kExit : LoadRun::Next::kDeclined;
   const Result<void> prepared = run_with_signals_blocked([&]() -> Result<void> {
     if (options.dry_run) return load.show_plan();
+    if (!job->file_format.empty()) return one_file.prepare();
     if (!job->is_sql_load()) return run.prepare();
     SLUICE_TRY(const bool resumes, run.resume_unstaged());
     if (resumes) return {};
@@ -395,6 +422,7 @@ Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
     return prepared ? Result<ExitCode>(ExitCode::kOk) : fail(prepared.error());
   }
   const bool shows_log = environment.contains("SLUICE__LOG__LEVEL");
+  if (!job->file_format.empty()) one_file.run(shows_log);
   if (next == LoadRun::Next::kRun) load.run(shows_log);
   run.run(shows_log);
 }

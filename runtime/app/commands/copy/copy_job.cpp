@@ -11,6 +11,7 @@
 #include <boost/json.hpp>
 
 #include "core/base/checksum.hpp"
+#include "runtime/app/commands/copy/export_job.hpp"
 #include "runtime/app/commands/copy/input_files.hpp"
 #include "runtime/app/commands/copy/spooled_input.hpp"
 #include "runtime/app/commands/copy/sqlite_address.hpp"
@@ -51,6 +52,7 @@ Result<void> check_files_do_not_overlap(const CopyJob& job) {
 
 Result<void> check_copy_arguments(const CopyJob& job) {
   const CopyOptions& options = job.options;
+  if (!job.file_format.empty()) return {};
   if (options.replace && !job.can_replace()) {
     return fail(
         Errc::kInvalidArgument,
@@ -67,14 +69,16 @@ Result<void> check_copy_arguments(const CopyJob& job) {
   const std::string name = fs::path(job.destination.path).filename().string();
   const bool is_local = job.destination.kind == AddressKind::kLocal;
   const bool exists = is_local && fs::exists(job.destination.path, ignored);
-  if (exists ? !fs::is_directory(job.destination.path, ignored) : without_data_extension(name) != name) {
+  if (exists ? !fs::is_directory(job.destination.path, ignored)
+             : without_data_extension(name) != name && !job.destination.shown.ends_with('/')) {
     return fail(Errc::kInvalidArgument,
                 fmt::format("the destination {} must be a directory or prefix; each table gets a directory in it", job.destination.shown));
   }
   if (!is_local && job.destination.path.contains('{')) return fail(Errc::kInvalidArgument, "the destination's prefix must not contain {");
-  if (options.format == "csv") return fail(Errc::kInvalidArgument, "CSV cannot be written; pass --format parquet or --format jsonl");
+  if (options.format == "csv")
+    return fail(Errc::kInvalidArgument, "CSV is written only to one local file or to -; name a file, or pass --format parquet");
   if (options.format == "jsonl" && job.source.is_database())
-    return fail(Errc::kInvalidArgument, "a database's tables can be written only with --format parquet");
+    return fail(Errc::kInvalidArgument, "a database's tables go to a directory only as Parquet; for JSON Lines, name a .jsonl file");
   return job.source.is_database() ? Result<void>() : check_files_do_not_overlap(job);
 }
 
@@ -232,7 +236,8 @@ Result<void> parse_copy_addresses(CopyJob& job, const config::Environment& envir
     return fail(Error(Errc::kInvalidArgument,
                       "a source's URL must start with postgres://, mysql://, s3:// or http(s)://; `sluice init` connects other systems")
                     .with("argument", "SOURCE"));
-  SLUICE_TRY(job.destination, parse(rest.back(), "DESTINATION", "SLUICE_DESTINATION_PASSWORD"));
+  SLUICE_TRY(job.destination, job.writes_standard_output() ? Result<CopyAddress>(standard_output_address())
+                                                           : parse(rest.back(), "DESTINATION", "SLUICE_DESTINATION_PASSWORD"));
   job.destination = as_sqlite_address(job.destination);
   if (job.destination.kind == AddressKind::kLocal) SLUICE_CHECK(check_not_a_workbook(job.destination.path));
   if (job.source.kind == AddressKind::kLocal) job.paths.push_back(job.source.path);
@@ -274,7 +279,7 @@ std::string CopyJob::key() const {
       fmt::format("{::?}", std::array{source.identity, destination.identity, options.format, fmt::format("{::?}", paths),
                                       fmt::format("{::?}", options.tables), fmt::format("{::?}", options.source_settings),
                                       fmt::format("{::?}", options.destination_settings), fmt::to_string(options.follow)});
-  return fmt::format("{:016x}", xxh3_64(as_bytes(identity)));
+  return fmt::format("{:016x}", xxh3_64(as_bytes(identity + options.query)));
 }
 
 JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
@@ -292,6 +297,7 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
     out.sink.plugin_config["keep_existing_rows"] = true;
   if (attempt.appends && !source.is_database() && !sink.declaration.url.key_field.empty())
     out.sink.connector["transforms"].emplace_array().emplace_back(key_field_guard(sink.declaration.url.key_field));
+  stage_files(*this, attempt, out);
   if (source.is_database() && options.follow) return out;
   // Delivered records are deleted at once, and the source waits at `hard_bytes`. A database's largest row must fit below that.
   const json::object retention{{"bytes", "1MiB"}, {"hard_bytes", source.is_database() ? "1GiB" : "128MiB"}};
@@ -313,7 +319,8 @@ Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environm
   }
   extract_copy_secrets(job.options.source_settings, "SLUICE_SOURCE_", {}, job.secrets);
   extract_copy_secrets(job.options.destination_settings, "SLUICE_DESTINATION_", job.sink, job.secrets);
-  if (!job.source.is_database()) SLUICE_CHECK(choose_copy_table(job));
+  SLUICE_CHECK(choose_export(job));
+  if (!job.source.is_database() && job.table.empty()) SLUICE_CHECK(choose_copy_table(job));
   SLUICE_CHECK(check_copy_arguments(job));
   job.request = {.source = job.source.is_database() ? database_source_end(job) : file_source_end(job),
                  .topic = "copy/records",
@@ -325,6 +332,7 @@ Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environm
     // These keep edition 1, so that the unfinished copies of earlier releases resume with the same settings.
     job.request.sink = job.destination.is_sql() ? database_sink_end(job) : object_sink_end(job);
   }
+  apply_export(job);
   // Decoding skips empty lines.
   if (reads_json_lines(job)) job.request.sink.connector["input_format"] = "json";
   SLUICE_CHECK(apply_copy_settings(job.options.source_settings, job.request.source.plugin_config));

@@ -21,11 +21,15 @@ struct CopyJob {
   std::vector<std::string> paths{};  // of a local source
   std::string schema{};              // with `table`, the destination of files; both are empty for a database source
   std::string table{};
-  JobRequest request{};  // the job as --save writes it
+  std::string file_format{};  // if the destination is one file or standard output
+  bool reads_sqlite = false;  // the source is kLocal, and has no `paths`
+  JobRequest request{};       // the job as --save writes it
 
   config::Environment secrets{};  // from the arguments, by the variable that `request` references
 
-  [[nodiscard]] bool reads_files_once() const { return !source.is_database() && !options.follow; }
+  [[nodiscard]] bool reads_files_once() const { return !source.is_database() && !reads_sqlite && !options.follow; }
+  [[nodiscard]] bool writes_standard_output() const { return options.rest.back() == "-"; }
+  [[nodiscard]] bool fills_directory_once() const { return !destination.is_database() && file_format.empty() && !options.follow; }
   [[nodiscard]] bool is_sql_load() const { return reads_files_once() && destination.is_sql(); }
   [[nodiscard]] bool follows_database() const { return options.follow && source.is_database(); }
   // Whether a database goes to a sink that is no mirror, and therefore stores the change events themselves.

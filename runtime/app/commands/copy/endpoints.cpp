@@ -116,13 +116,21 @@ Result<void> CopyEndpoints::check_destination() {
 
 Result<void> CopyEndpoints::check_source() {
   if (!tables_.empty()) return {};
-  if (job_.source.kind != CopyAddress::Kind::kLocal) SLUICE_CHECK(try_to_open(source_, "source"));
-  if (!job_.source.is_database()) {
-    tables_.emplace_back(json::object{{"schema", job_.schema}, {"name", job_.table}});
+  if (job_.source.kind != CopyAddress::Kind::kLocal || job_.reads_sqlite) SLUICE_CHECK(try_to_open(source_, "source"));
+  const std::vector<std::string>& named = job_.options.tables;
+  if (!job_.source.is_database() || !job_.options.query.empty()) {
+    const bool is_named = !named.empty() && (job_.reads_sqlite || job_.source.is_database());
+    tables_.emplace_back(json::object{{"schema", job_.schema}, {"name", is_named ? named.front() : job_.table}});
     return {};
   }
   SLUICE_TRY(const json::value catalog, act(source_, "source", "compare_catalog", {}));
   tables_ = array_field(catalog, "tables");
+  // The catalog lists no views. The source has opened, so it can read one of the names.
+  if (tables_.empty() && job_.request.source.plugin_config.contains("views")) {
+    for (const std::string& name : named) {
+      if (name.find_first_of("*?") == std::string::npos) tables_.emplace_back(json::object{{"schema", ""}, {"name", name}});
+    }
+  }
   if (tables_.empty() && !job_.options.follow)
     return fail(copy_failure("source", "", fmt::format("found no table to copy in {}", job_.source.shown), ""));
   return {};

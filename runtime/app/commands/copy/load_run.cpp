@@ -102,7 +102,7 @@ Result<void> LoadRun::show_plan() {
   SLUICE_CHECK(endpoints_.check_destination());
   json::object result{{"dry_run", true}};
   std::string text;
-  if (job_.source.is_database()) {
+  if (job_.source.is_database() || job_.reads_sqlite) {
     const std::vector<std::string> tables = endpoints_.source_tables();
     result["plan"] = json::object{{"tables", json::value_from(tables)}};
     text = fmt::format("Plan: copy {} to {}.\n", counted_noun(tables.size(), "table"), printable(job_.destination.shown));
