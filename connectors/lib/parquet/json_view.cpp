@@ -173,6 +173,12 @@ bool JsonView::read_parameterized_format(std::string_view format) {
   return true;
 }
 
+void JsonView::quote_json(std::string_view name) {
+  for (JsonView& child : children_) {
+    if (child.name_ == name && child.form_ == Form::kJson) child.form_ = Form::kText;
+  }
+}
+
 const JsonView* JsonView::member(std::string_view name) const {
   const auto found = std::ranges::find(children_, name, &JsonView::name_);
   return found == children_.end() ? nullptr : &*found;

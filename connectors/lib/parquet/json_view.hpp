@@ -23,6 +23,8 @@ class JsonView {
   void append(std::int64_t index, JsonDocument& scratch, std::string& out) const;
   // The member of a struct with that name, or null.
   [[nodiscard]] const JsonView* member(std::string_view name) const;
+  // Makes a member of type JSON one of strings.
+  void quote_json(std::string_view name);
   // The type of the values that append writes. `nanoseconds` is the schema of the constructor's array of that name.
   [[nodiscard]] Type type(const ArrowSchema* nanoseconds) const;
 

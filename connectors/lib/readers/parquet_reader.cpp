@@ -52,6 +52,7 @@ void ParquetReader::load() {
   try {
     if (!file_) file_.emplace(read_, size_, rows_, partitions_);
     finished_ = !file_->load();
+    if (planned_ && !finished_) file_->quote_json(planned_->plan().json_text_columns());
   } catch (...) {
     file_.reset();
     throw;

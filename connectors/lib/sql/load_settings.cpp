@@ -64,4 +64,8 @@ bool is_abandoned_staging(std::string_view table, std::string_view connector) {
   return then && now && *now - *then > kWeekSeconds;
 }
 
+bool LoadSettings::sends_text(std::string_view column) const {
+  return std::ranges::any_of(columns, [&](const LoadColumn& each) { return each.type.kind == TypeKind::kOther && each.name == column; });
+}
+
 }  // namespace sluice::sql

@@ -35,6 +35,8 @@ struct LoadSettings {
 
   // An empty text is no load. Throws ConfigError.
   [[nodiscard]] static LoadSettings parse(std::string_view json);
+  // Whether the column's strings are the server's own text. For a JSON column, they are then documents.
+  [[nodiscard]] bool sends_text(std::string_view column) const;
   [[nodiscard]] bool has_plan() const { return !columns.empty(); }
   [[nodiscard]] bool is_staged() const { return is_set && !direct; }
 };

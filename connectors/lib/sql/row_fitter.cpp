@@ -123,6 +123,7 @@ std::vector<std::string> RowFitter::fit_row(RowChange& change, bool has_database
 void RowFitter::fit_loaded(Field& field, bool has_database_text, const TableSchema* described) {
   if (field.column == nullptr) return;
   const Column& column = *field.column;
+  if (column.storage.kind == TypeKind::kJson && settings_.load.sends_text(field.name)) return;
   const Field given = field;
   const bool is_chosen = column.chosen && settings_.fits_values();
   Fit result = Fit::kExact;

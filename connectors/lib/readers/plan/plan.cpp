@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <fstream>
 #include <sstream>
 
@@ -26,6 +27,13 @@ std::vector<std::string> plan_strings(JsonValue array) {
   return texts;
 }
 
+ValueForm read_value_form(std::string_view name) {
+  constexpr auto kNames = std::to_array<std::string_view>({"", "json_text", "number", "padded", "interval", "elapsed", "timetz", "lsn"});
+  const auto* const found = std::ranges::find(kNames, name);
+  if (found == kNames.end()) throw std::invalid_argument("`form` is invalid");
+  return static_cast<ValueForm>(found - kNames.begin());
+}
+
 PlanColumn read_plan_column(JsonValue column) {
   const JsonValue spelling = column["spelling"];
   return {.source = std::string(column["source"].text()),
@@ -36,7 +44,9 @@ PlanColumn read_plan_column(JsonValue column) {
                        .date_orders = plan_number(spelling, "orders", kAnyOrder),
                        .is_iso = spelling["iso"].as_bool() == true,
                        .is_base64 = spelling["base64"].as_bool() == true,
-                       .is_free_form = spelling["free_form"].as_bool() == true}};
+                       .is_free_form = spelling["free_form"].as_bool() == true},
+          .form = read_value_form(column["form"].text()),
+          .original = std::string(column["original"].text())};
 }
 
 FileLayout read_file_layout(JsonValue layout) {
@@ -101,7 +111,8 @@ Plan::Plan(std::string_view json, const Options& options) {
   std::vector<const PlanColumn*> kept;
   for (const JsonValue entry : plan["columns"]) {
     const PlanColumn& added = columns_.emplace(entry["source"].text(), read_plan_column(entry)).first->second;
-    changes_columns_ = changes_columns_ || added.name != added.source || added.type.kind != added.spelling.found;
+    changes_columns_ =
+        changes_columns_ || added.form != ValueForm::kPlain || added.name != added.source || added.type.kind != added.spelling.found;
     if (added.name) kept.push_back(&added);
   }
   description_ = describe(kept);
@@ -126,6 +137,14 @@ const Plan::File& Plan::file(std::string_view name) const {
 const PlanColumn* Plan::column(std::string_view source) const {
   const auto found = columns_.find(source);
   return found == columns_.end() ? nullptr : &found->second;
+}
+
+std::vector<std::string> Plan::json_text_columns() const {
+  std::vector<std::string> names;
+  for (const auto& [source, each] : columns_) {
+    if (each.form == ValueForm::kJsonText) names.push_back(source);
+  }
+  return names;
 }
 
 std::string Plan::describe(const std::vector<const PlanColumn*>& columns) const {

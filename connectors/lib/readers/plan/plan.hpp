@@ -28,11 +28,16 @@ struct ColumnSpelling {
   [[nodiscard]] std::string to_json() const;
 };
 
+// What the values of a JSON or Parquet column stand for. See docs/internals/exports.md.
+enum class ValueForm : std::uint8_t { kPlain, kJsonText, kNumber, kPadded, kInterval, kElapsed, kZonedTime, kLogPosition };
+
 struct PlanColumn {
   std::string source = {};
   std::optional<std::string> name = {};  // nothing leaves the column out
   Type type = {};
   ColumnSpelling spelling = {};
+  ValueForm form = ValueForm::kPlain;
+  std::string original = {};  // the input column whose text, unless it is null, replaces the value
 };
 
 struct FileLayout {
@@ -62,6 +67,8 @@ class Plan {
   // The value of cdc::kTableSchemaHeader for JSON, Parquet and Avro, or for a CSV file with these columns.
   [[nodiscard]] const std::string& description() const { return description_; }
   [[nodiscard]] std::string describe(const std::vector<const PlanColumn*>& columns) const;
+  // The input columns with ValueForm::kJsonText.
+  [[nodiscard]] std::vector<std::string> json_text_columns() const;
   [[nodiscard]] bool changes_columns() const { return changes_columns_; }
   [[nodiscard]] bool keeps_bad_rows() const { return keeps_bad_rows_; }
 

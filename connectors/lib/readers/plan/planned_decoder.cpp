@@ -2,6 +2,8 @@
 // Reads CSV and JSON Lines by a plan. A position also counts the consumed lines, so that a resumed load can name a bad one.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include <sluice/utf8.hpp>
 
 #include "connectors/lib/readers/cell_row.hpp"
@@ -23,6 +25,8 @@ class PlannedRow final : public CellRow {
       const PlanColumn* const column = values.plan().column(sources[index]);
       if (!column->name) continue;
       fields_.push_back({.index = index, .column = column, .member = (names_.empty() ? "" : ",") + json_quoted(*column->name) + ":"});
+      if (const auto found = std::ranges::find(sources, column->original); found != sources.end() && !found->empty())
+        fields_.back().original = found - sources.begin();
       names_.push_back(*column->name);
       columns.push_back(column);
     }
@@ -33,7 +37,7 @@ class PlannedRow final : public CellRow {
   void set(std::span<const CsvCell> cells) {
     bytes_ = 0;
     for (Field& field : fields_) {
-      const CsvCell& cell = cells[field.index];
+      const CsvCell& cell = cells[field.original && !cells[*field.original].is_null ? *field.original : field.index];
       field.cell = cell.is_null ? blocks::Cell{} : values_.convert(*field.column, cell.text, field.scratch);
       bytes_ += field.cell.text.size();
     }
@@ -60,6 +64,7 @@ class PlannedRow final : public CellRow {
     blocks::Cell cell = {};
     std::string member = {};  // the JSON before the value
     std::string scratch = {};
+    std::optional<std::size_t> original = {};  // the index of PlanColumn::original
   };
 
   PlannedValues& values_;

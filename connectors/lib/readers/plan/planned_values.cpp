@@ -8,6 +8,7 @@
 #include <sluice/base64.hpp>
 #include <sluice/utf8.hpp>
 #include <sluice/values/bytes.hpp>
+#include <sluice/values/notation.hpp>
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/readers/csv_table.hpp"
@@ -77,6 +78,29 @@ blocks::Cell planned_bytes(std::string_view text, std::string& scratch) {
   return {CellKind::kQuoted, scratch};
 }
 
+// Converts the decimals that Parquet has for a database's type back to its text.
+void append_unstored(ValueForm form, JsonValue value, std::string& out) {
+  if (value.kind() == JsonKind::kArray) {
+    out += '[';
+    for (const JsonValue item : value) append_unstored(form, item, out.append(out.back() == '[' ? "" : ","));
+    out += ']';
+    return;
+  }
+  std::string_view number = value.text();
+  if (value.kind() != JsonKind::kNumber) return value.append_json(out);
+  if (form == ValueForm::kPadded) {
+    const bool has_fraction = number.find('.') != std::string_view::npos && number.find_first_of("eE") == std::string_view::npos;
+    if (has_fraction) number = number.substr(0, number.find_last_not_of('0') + 1);
+    out += number.substr(0, number.size() - (number.ends_with('.') ? 1 : 0));
+    return;
+  }
+  Notation notation{.kind = Notation::Kind::kInterval};
+  if (form == ValueForm::kElapsed) notation = {.kind = Notation::Kind::kElapsed, .digits = 6};
+  if (form == ValueForm::kZonedTime) notation.kind = Notation::Kind::kZonedTime;
+  if (form == ValueForm::kLogPosition) notation.kind = Notation::Kind::kLogPosition;
+  append_json_string(values::in_notation(number, notation), out);
+}
+
 }  // namespace
 
 JsonValue parse_json_row(JsonDocument& document, std::string_view text) {
@@ -97,6 +121,7 @@ void append_json_cell(const blocks::Cell& cell, std::string& out) {
 blocks::Cell PlannedValues::convert(const PlanColumn& column, std::string_view text, std::string& scratch) {
   using enum TypeKind;
   const TypeKind kind = column.type.kind;
+  if (text.empty() && column.form == ValueForm::kJsonText) return {};
   if (is_text_kind(kind)) return {CellKind::kQuoted, text};
   if (kind == kBinary) return planned_bytes(text, scratch);
   if (text.empty()) return {};
@@ -122,7 +147,25 @@ blocks::Cell PlannedValues::convert_nested(const PlanColumn& column, std::string
   return {CellKind::kBare, scratch};
 }
 
+bool PlannedValues::append_in_form(const PlanColumn& column, JsonValue value) {
+  const bool is_parquet = layout_.format == FileFormat::kParquet;
+  if (column.form == ValueForm::kJsonText) {
+    const bool has_text = is_parquet || (layout_.format == FileFormat::kAvro && column.spelling.found == TypeKind::kString);
+    if (has_text && value.kind() == JsonKind::kString) return false;
+    scratch_.clear();
+    value.append_json(scratch_);
+    append_json_string(scratch_, json_);
+  } else if (column.form == ValueForm::kNumber) {
+    value.append_json(json_);
+  } else {
+    if (!is_parquet) return false;
+    append_unstored(column.form, value, json_);
+  }
+  return true;
+}
+
 void PlannedValues::append_member(const PlanColumn& column, JsonValue value) {
+  if (column.form != ValueForm::kPlain && !value.is_null() && append_in_form(column, value)) return;
   const TypeKind kind = column.type.kind;
   if (kind == column.spelling.found || value.is_null()) return value.append_json(json_);
   if (value.kind() == JsonKind::kString) {
@@ -145,13 +188,19 @@ void PlannedValues::append_member(const PlanColumn& column, JsonValue value) {
 std::string_view PlannedValues::convert_object(std::string_view text) {
   if (!plan_.changes_columns() && !layout_.has_bad_rows) return text;
   json_ = '{';
-  for (const JsonValue member : parse_json_row(row_, text)) {
+  const JsonValue row = parse_json_row(row_, text);
+  for (const JsonValue member : row) {
     const PlanColumn* const column = plan_.column(member.key());
     if (column != nullptr && !column->name) continue;
     if (json_.size() > 1) json_ += ',';
     append_json_string(column != nullptr ? *column->name : member.key(), json_);
     json_ += ':';
-    column != nullptr ? append_member(*column, member) : member.append_json(json_);
+    const JsonValue original = column == nullptr || column->original.empty() ? JsonValue() : row[column->original];
+    if (original.kind() == JsonKind::kString) {
+      append_json_cell(convert(*column, original.text(), scratch_), json_);
+    } else {
+      column != nullptr ? append_member(*column, member) : member.append_json(json_);
+    }
   }
   return json_ += '}';
 }

@@ -40,6 +40,8 @@ class PlannedValues {
 
  private:
   [[nodiscard]] blocks::Cell convert_nested(const PlanColumn& column, std::string_view text, std::string& scratch);
+  // Returns false if the column's form does not apply to the value.
+  [[nodiscard]] bool append_in_form(const PlanColumn& column, JsonValue value);
   void append_member(const PlanColumn& column, JsonValue value);
 
   const Plan& plan_;

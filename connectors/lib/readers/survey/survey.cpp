@@ -11,6 +11,7 @@
 
 #include <sluice/os/file_descriptor.hpp>
 
+#include "connectors/lib/readers/survey/exported_tables.hpp"
 #include "connectors/lib/readers/survey/file_survey.hpp"
 #include "connectors/lib/readers/survey/problem.hpp"
 
@@ -159,6 +160,8 @@ std::string survey(std::vector<SurveyInput> inputs, const Options& options, std:
   for (const JsonValue name : given["expected"]) rules.expected.emplace_back(name.text());
   std::erase_if(inputs, [](const SurveyInput& input) { return input.size == 0; });
   std::ranges::sort(inputs, {}, &SurveyInput::shown);
+  if (const std::string text = given["one_table"].as_bool() == true ? find_several_tables(inputs) : ""; !text.empty())
+    return fmt::format(R"({{"rows":0,"bad_rows":0,"notes":[],"problem":{{"text":{},"choices":[]}}}})", json_quoted(text));
   std::uint64_t total = 0;
   for (const SurveyInput& input : inputs) total += input.size;
   ProgressFile progress(std::string(given["progress_file"].text()), total);

@@ -163,6 +163,7 @@ void TargetTable::load() {
                                  .storage = chosen ? storage_for(*chosen) : values::Storage()};
   }
   for (auto& [name, each] : columns_) {
+    if (each.kind == TypeKind::kJson && config_.load.sends_text(name)) each.kind = TypeKind::kOther;
     each.originals = column(values::original_column(name));
     needs_fitting_ = needs_fitting_ || each.originals != nullptr || (each.chosen && config_.fits_values());
   }

@@ -78,6 +78,7 @@ values::Storage column_storage(const std::string& declared, const Type& source, 
   if (type.kind == kDecimal) return {.kind = kDecimal, .adjust = fit_numeric};
   if (type.kind == kDouble && source.kind == kDecimal) return {.kind = kDecimal, .adjust = fit_real};
   values::Storage storage{.kind = type.kind, .scale = type.scale, .count_digits = source.accepts_count ? source.scale : -1};
+  if (type.kind == kJson && source.kind == kOther) storage.kind = kOther;
   if (type.kind == kDouble) storage.adjust = fit_double;
   if (values::is_time_kind(type.kind) && type.kind != kTime) storage.adjust = fit_year;
   if ((type.kind == kOther || type.kind == kJson) && !has_text_affinity(effective)) storage.adjust = fit_text_despite_affinity;

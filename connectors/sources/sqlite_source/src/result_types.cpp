@@ -36,8 +36,8 @@ bool is_text_of(const Type& type, std::string_view text, JsonDocument& document)
   if (type.kind == kTimestampTz && values::parse_timestamp(text, type.scale, /*zoned=*/true)) return true;
   if (type.kind == kTimestamp || type.kind == kTimestampTz) return values::parse_timestamp(text, type.scale, /*zoned=*/false).has_value();
   try {
-    // In a row, JSON's null would look like SQL's.
-    return type.kind == kJson && !document.parse(text).is_null();
+    // In a row, JSON's null would look like SQL's, and a string like the text of a document.
+    return type.kind == kJson && !document.parse(text).is_null() && text[text.find_first_not_of(" \t\r\n")] != '"';
   } catch (const RecordError&) {
     return false;
   }

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "runtime/app/commands/copy/exact_values.hpp"
 #include "runtime/app/commands/copy/progress.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/files.hpp"
@@ -37,11 +38,15 @@ Result<LoadPlan> survey_input(const Console& console, const CopyJob& job, CopyEn
   for (const json::value& column : array_field(described, "columns")) expected.push_back(value_field(column, "name"));
   const std::filesystem::path progress_file = endpoints.config_file().replace_filename("survey-progress");
   const SurveyProgress progress(console, progress_file);
-  const json::object arguments{
-      {"bad_rows", !job.options.bad_rows.empty()}, {"progress_file", progress_file.string()}, {"expected", expected}};
-  SLUICE_TRY(const json::value survey, endpoints.act(endpoints.source(), "source", "survey", arguments));
+  const json::object arguments{{"bad_rows", !job.options.bad_rows.empty()},
+                               {"progress_file", progress_file.string()},
+                               {"expected", expected},
+                               {"one_table", job.paths.size() <= 1 && !job.source.shown.contains('*')}};
+  SLUICE_TRY(json::value survey, endpoints.act(endpoints.source(), "source", "survey", arguments));
+  const json::array originals = take_originals(survey, described);
   SLUICE_TRY(LoadPlan plan, plan_load(job.options, survey.as_object(), table));
   mark_inferred_columns(array_field(survey, "columns"), plan);
+  plan_exact_values(survey, described, originals, job.destination.kind, plan);
   return plan;
 }
 
