@@ -121,7 +121,6 @@ class Files(CopyCase):
         rows = [json.loads(line) for path in (self.root / "out/orders").iterdir() for line in path.read_text().splitlines()]
         self.assertEqual([row["zip"] for row in rows], ["007", "10115"])
         self.assertIn("overlaps the source", self.refusal("out/orders", "out", "--format", "jsonl", "--replace", code=2))
-        self.assertIn("must be a directory", self.refusal("in/orders.csv", "orders.parquet", code=2))
 
 
 class Interruptions(CopyCase):

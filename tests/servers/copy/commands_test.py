@@ -61,7 +61,15 @@ class Commands(CopyCase):
         self.assertEqual(self.copy(*TO_LAKE)["rows"], 2)
         self.assertIn("--replace", self.refusal(*TO_LAKE))
         self.sql("UPDATE orders SET total = 5 WHERE id = 2")
-        self.copy(*TO_LAKE, "--replace")
+        old = minio.s3.list_objects_v2(Bucket="lake", Prefix="shop/orders/")["Contents"]
+        self.sql("CREATE VIEW ratio AS SELECT 1 / (id - 1) n FROM orders")
+        replace = [*TO_LAKE, "--replace", "--table", "orders", "--table", "ratio"]
+        self.assertIn("division by zero", self.refusal(*replace))
+        self.assertEqual(minio.s3.list_objects_v2(Bucket="lake", Prefix="shop/orders/")["Contents"], old)
+        self.sql("CREATE OR REPLACE VIEW ratio AS SELECT 1 n")
+        self.assertTrue(self.copy(*replace)["resumed"])
+        self.assertNotIn("/staging/", str(minio.s3.list_objects_v2(Bucket="lake")))
+        self.assertIn("several tables", self.refusal("s3://lake/shop", WAREHOUSE))
         for number, entry in enumerate(minio.s3.list_objects_v2(Bucket="lake", Prefix="shop/orders/")["Contents"]):
             self.write(f"fetched/{number}.parquet", minio.s3.get_object(Bucket="lake", Key=entry["Key"])["Body"].read())
         script = f"import duckdb; print(duckdb.sql(\"FROM '{self.root}/fetched/*.parquet' ORDER BY id\").fetchall())"

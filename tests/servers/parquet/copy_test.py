@@ -37,17 +37,47 @@ class Copy(copy_case.CopyCase):
         stored = duckdb.sql(f"SELECT _sluice_original_id FROM read_parquet('{self.root}/lake/t/*.parquet', union_by_name = true)").fetchall()
         self.assertCountEqual(stored, [(key,) for key in keys])
 
+    def test_one_file_has_the_columns_that_its_last_row_needs(self):
+        query = "SELECT repeat('x', 1000) pad, CASE id WHEN 20000 THEN 'NaN' ELSE id::numeric END n FROM generate_series(1, 20000) id"
+        self.assertIn("_sluice_original_n", self.copy(copy_case.SHOP, "t.parquet", "--query", query)["warnings"][0])
+        file = f"'{self.root}/t.parquet'"
+        self.assertEqual(duckdb.sql(f"SELECT count(*), max(n), max(_sluice_original_n) FROM {file}").fetchall(), [(20000, 19999, "NaN")])
+        self.copy(copy_case.SHOP, "t.parquet", "--query", query + " LIMIT 0", "--replace")
+        self.assertEqual(duckdb.sql(f"FROM {file}").types, ["VARCHAR", "DECIMAL(38,18)"])
+
+    def test_a_failed_or_killed_copy_leaves_the_old_files(self):
+        self.sql("CREATE TABLE a AS SELECT 1 id, 0 seconds; CREATE VIEW v AS SELECT n / id id FROM a, generate_series(1, 50000) n "
+                 "UNION ALL SELECT 0 FROM a, pg_sleep(seconds)")
+        command = [copy_case.SHOP, "lake", "--table", "a", "--table", "v", "--replace"]
+        self.copy(*command)
+        old = sorted(self.root.glob("lake/**/*.parquet"))
+        self.sql("UPDATE a SET id = 0")
+        self.assertIn("division by zero", self.refusal(*command))
+        failed = set(self.root.glob("lake/**/*.staged"))
+        self.sql("UPDATE a SET id = 2, seconds = 600")
+        process = self.start(*command, "--fresh")
+        wait_for(lambda: set(self.root.glob("lake/**/a/*.staged")) - failed, "the first table", tolerate=(FileNotFoundError,))
+        process.kill()
+        process.wait()
+        self.assertEqual(sorted(self.root.glob("lake/**/*.parquet")), old)
+        self.sql("UPDATE a SET seconds = 0")
+        self.assertTrue(self.copy(*command)["resumed"])
+        for table, answer in (("a", (1, 2)), ("v", (50001, 25000))):
+            self.assertEqual(duckdb.sql(f"SELECT count(*), max(id) FROM '{self.root}/lake/{table}/*'").fetchall(), [answer])
+        self.assertEqual(list(self.root.glob("lake/**/*.staged")), [])
+        self.assertIn("several tables", self.refusal("lake", copy_case.WAREHOUSE))
+
     def test_a_resumed_copy_notices_deleted_files(self):
         self.sql("CREATE TABLE a (id int PRIMARY KEY); INSERT INTO a VALUES (1); CREATE TABLE empty (id int PRIMARY KEY);"
                  "CREATE TABLE b (id int PRIMARY KEY); INSERT INTO b SELECT generate_series(1, 1100);"
                  "CREATE TABLE c (id int PRIMARY KEY); INSERT INTO c SELECT generate_series(1, 4000)")
         command = [copy_case.SHOP, "lake", "--source-option", "snapshot_rows_per_second=400", "--destination-option", "object_records=500"]
         process = self.start(*command)
-        wait_for(lambda: list(self.root.glob("lake/c/*.parquet")), "the third table")
+        wait_for(lambda: list(self.root.glob("lake/_sluice/**/c/*.staged")), "the third table")
         process.kill()
         process.wait()
         for table, text in (("a", "is missing"), ("b", "at most 4602 of the 5101")):
-            file = min(self.root.glob(f"lake/{table}/*.parquet"))
+            file = min(self.root.glob(f"lake/_sluice/**/{table}/*.staged"))
             moved = file.rename(self.root / "moved")
             self.assertIn(text, self.refusal(*command))
             moved.rename(file)

@@ -113,6 +113,8 @@ void FileSinkConfig::bind(Binding<FileSinkConfig>& b) {
              "Write and sync as soon as this many bytes are buffered.");
   b.optional("export", &FileSinkConfig::export_format, ExportFormat::kNone,
              "Set by `sluice copy`: overwrite the file with one table in this format. Such a job cannot resume.");
+  b.optional("export_columns", &FileSinkConfig::export_columns, "", {.min = 0, .max = 16U << 20U},
+             "Set by `sluice copy`: a JSON array with the `name` and `type` of each column, instead of the records' descriptions.");
   b.section("rotate", &FileSinkConfig::rotate, "When to rename the output file to <path>.000001, <path>.000002, …");
   b.section("csv", &FileSinkConfig::csv, "How to write CSV.");
 }
@@ -134,11 +136,13 @@ void FileSinkConfig::validate() const {
 std::string FileSink::act_detached(const Config& config, Context& context, const ActionRequest& request) {
   if (config.export_format == ExportFormat::kNone) throw RecordError("file.export", "the connector does not have the setting `export`");
   JsonDocument arguments;
-  return TableExport(config.path, config.export_format, config.csv).finish(arguments.parse(request.arguments), context);
+  return TableExport(config.path, config.export_format, config.csv, config.export_columns)
+      .finish(arguments.parse(request.arguments), context);
 }
 
 void FileSink::open() {
-  if (config_.export_format != ExportFormat::kNone) export_.emplace(config_.path, config_.export_format, config_.csv);
+  if (config_.export_format != ExportFormat::kNone)
+    export_.emplace(config_.path, config_.export_format, config_.csv, config_.export_columns);
   const std::string directory = config_.path.substr(0, config_.path.rfind('/') + 1);
   const auto refuse = [](const char* code, const std::string& path, int error_number) {
     throw ConnectorError(code, fmt::format("cannot write to {}: {}", path, std::generic_category().message(error_number)),

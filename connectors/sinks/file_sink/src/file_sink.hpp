@@ -37,6 +37,7 @@ struct FileSinkConfig {
   bool nested_payload = false;
   std::string tombstone_text;
   ExportFormat export_format = ExportFormat::kNone;
+  std::string export_columns;
 
   static void bind(Binding<FileSinkConfig>& b);
   void validate() const;

@@ -90,6 +90,7 @@ Result<void> ExportRun::check_source() {
   SLUICE_TRY(const LoadPlan plan, survey_input(console_, job_, endpoints_, {{"name", job_.table}}));
   SLUICE_CHECK(adopt_plan(console_, job_.options, work_, plan, attempt_));
   columns_ = plan.load.at("columns").as_array();
+  if (!columns_.empty()) job_.request.sink.plugin_config["export_columns"] = config_literal(json::serialize(columns_));
   return endpoints_.configure(attempt_);
 }
 

@@ -35,7 +35,18 @@ void TableExport::start(TableSchema table, std::string_view header, std::string_
   lines_ = format_ == ExportFormat::kParquet ? spool_header(header, description) : encoder_->header();
 }
 
+void TableExport::start(JsonValue columns) {
+  TableSchema table;
+  for (const JsonValue column : columns)
+    table.columns.push_back({.name = std::string(column["name"].text()), .type = parse_type(column["type"].text())});
+  start(table, cdc::kTableSchemaHeader, format_table_schema(table));
+}
+
 void TableExport::follow_description(const Record& record) {
+  if (!columns_.empty()) {
+    if (!encoder_) start(document_.parse(columns_));
+    return;
+  }
   const std::string_view header = header_or_empty(record, cdc::kColumnsHeader).empty() ? cdc::kTableSchemaHeader : cdc::kColumnsHeader;
   const std::string_view description = header_or_empty(record, header);
   if (encoder_ && description == description_) return;
@@ -109,12 +120,7 @@ void TableExport::write_blocks(const BlockBatch& batch, BlockResult& result) {
 
 std::string TableExport::finish(JsonValue arguments, const Context& context) {
   if (arguments["columns"].exists()) {
-    TableSchema table;
-    for (const JsonValue column : arguments["columns"]) {
-      if (!column["name"].is_null())
-        table.columns.push_back({.name = std::string(column["name"].text()), .type = parse_type(column["type"].text())});
-    }
-    start(table, cdc::kTableSchemaHeader, table.columns.empty() ? "" : format_table_schema(table));
+    start(arguments["columns"]);
     store_lines();
   }
   std::string inexact;

@@ -18,7 +18,8 @@ namespace sluice::file_sink {
 class TableExport {
  public:
   // The references outlive this object.
-  TableExport(const std::string& path, ExportFormat format, const CsvConfig& csv) : path_(path), format_(format), csv_(csv) {}
+  TableExport(const std::string& path, ExportFormat format, const CsvConfig& csv, const std::string& columns)
+      : path_(path), format_(format), csv_(csv), columns_(columns) {}
 
   void write(const Batch& batch, WriteResult& result);
   void write_blocks(const BlockBatch& batch, BlockResult& result);
@@ -28,6 +29,7 @@ class TableExport {
  private:
   [[nodiscard]] std::string lines_path() const { return format_ == ExportFormat::kParquet ? path_ + ".rows" : path_; }
   void start(TableSchema table, std::string_view header, std::string_view description);
+  void start(JsonValue columns);
   // Starts the file, or checks that the record has its columns.
   void follow_description(const Record& record);
   void append(const Record& record);
@@ -36,6 +38,7 @@ class TableExport {
   const std::string& path_;
   ExportFormat format_;
   const CsvConfig& csv_;
+  const std::string& columns_;
   FileHandle file_;
   std::uint64_t size_ = 0;
   std::string lines_;

@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Every type survives an export and a load into a table of the same definition. Usage: round_trip_test.py BUILD_DIR [unittest arguments]"""
+import contextlib
+import sqlite3
+
+from tests.integration.copy.copy_case import SHOP, CopyCase
+from tests.servers.mirror_conformance.queries import origins
+from tests.servers.mirror_conformance.queries.columns import HEALTHY_ROWS, ODD_VALUES
+from tests.support.catalogue import PASSWORD
+from tests.support.command_line import SOURCE, main
+from tests.support.mysql_server import MysqlServer
+
+TEXTS = ["", " ", " a ", "a\r\nb", "a\rb\n", '"', '"a"', 'a\\"b', "a\\", "\\N", "\\.", "NULL", "null", "=1+1", "007", "a,b;c|d\te", "\ufeffé😀", "\\x00", "#", "'a'"]
+DOCUMENTS = ["null", '"null"', '""', '"12"', "12", "true", "[]", '[null,{"a":1.10}]', '{"b":"\\"\\n","a":123456789012345678901234567890}']
+BYTES = [b"", b"\\x00", b"YQ==", bytes(range(256)) * 3]
+DOUBLES = [0.1 + 0.2, 1.7976931348623157e308, 5e-324, 1e-05, 1e21]
+
+
+def rows_of(source, types, further):
+    """The query suite's rows, and one row for each odd value."""
+    odd = [(each.column, each.value) for each in ODD_VALUES if source in each.sources.split()]
+    odd += [(name, value) for name, values in further.items() for value in values]
+    healthy = [{name: row[name] for name in ("id", *types) if name in row} for row in HEALTHY_ROWS]
+    return healthy + [{"id": key, name: value} for key, (name, value) in enumerate(odd, 10)]
+
+
+def inserts(rows, literal):
+    return "".join(f"INSERT INTO a ({', '.join(row)}) VALUES ({', '.join(map(literal, row.values()))});" for row in rows)
+
+
+class RoundTrip(CopyCase):
+    def setUp(self):
+        super().setUp()
+        self.env["LD_LIBRARY_PATH"] = str(SOURCE / "build/parquet/prefix/lib/sluice/lib")
+
+    def check(self, address, differences):
+        """`differences` lists the cells in which the server finds that table b differs from table a."""
+        for output in ("a.csv", "a.jsonl", "a.parquet", "lake"):
+            for selection in ([], ["--query", "SELECT * FROM a"]):
+                with self.subTest(output=output, selection=selection):
+                    rows = self.copy(address, output, "--table", "a", "--replace", *selection)["rows"]
+                    loaded = self.copy(output, address, "--table", "b", "--replace")
+                    self.assertEqual([column for column in loaded["plan"]["columns"] if column["is_new"]], [])
+                    self.assertEqual((loaded["rows"], loaded["warnings"], differences()), (rows, [], []))
+
+    def test_postgres(self):
+        origin = origins.Postgres.__new__(origins.Postgres)
+        types = origin.types | {"plain": "json", "bodies": "bytea[]", "docs": "jsonb[]", "flags": "bool[]", "moments": "timestamptz[]"}
+        rows = rows_of("postgres", types, {
+            "title": TEXTS, "doc": DOCUMENTS, "plain": DOCUMENTS, "body": BYTES, "ratio": [*DOUBLES, "-0"], "single": ["1.2345678", "3.4028235e38"],
+            "tags": ["{}", '{"",NULL," a"}', "{{a},{b}}", "[0:0]={a}"], "sizes": ["{{1},{NULL}}"], "born": ["0044-03-15 BC", "12345-01-01"],
+            "seen": ["0044-03-15 12:00 BC"], "opens": ["24:00"], "bodies": ['{"\\\\x00ff",NULL}'], "docs": ['{"null",NULL,"\\"a\\"","[1]"}'],
+            "flags": ["{t,f}"], "moments": ["{2024-05-01 12:00Z,infinity}"]})
+        self.sql(f"{origin.prelude} CREATE TABLE a (id int PRIMARY KEY, {', '.join(map(' '.join, types.items()))}); CREATE TABLE b (LIKE a);"
+                 + inserts(rows, origin.literal))
+        query = " UNION ALL ".join(f"SELECT '{name}', id, a.{name}::text, b.{name}::text FROM a FULL JOIN b USING (id) "
+                                   f"WHERE a.{name}::text IS DISTINCT FROM b.{name}::text" for name in ("id", *types))
+        self.check(SHOP, lambda: self.sql(query).splitlines())
+
+    def test_mariadb(self):
+        server = MysqlServer.launch(self.addCleanup)
+        origin = origins.Mysql.__new__(origins.Mysql)
+        types = origin.types | {"body": "blob", "plain": "json", "token": "uuid", "huge": "bigint unsigned", "place": "point", "one": "bit(1)",
+                                "padded": "int(5) zerofill"}
+        rows = rows_of("mysql", types, {
+            "title": [*TEXTS, "a\0b"], "plain": DOCUMENTS, "body": BYTES, "ratio": DOUBLES, "single": ["1.2345678"], "huge": [2**64 - 1],
+            "masks": [b"\xff" * 8], "mask": [b"\x0a"], "one": [b"\0", b"\1"], "closes": ["-838:59:59", "-00:00:00.01"], "extras": [""], "padded": [7],
+            "amount": ["9" * 35 + "." + "9" * 30], "born": ["0000-00-00"], "seen": ["0000-00-00"], "paid": ["0000-00-00"], "vintage": ["0000"],
+            "place": [bytes.fromhex("000000000101000000000000000000f03f0000000000000040")]})
+        server.sql(f"CREATE USER copier@'127.0.0.1' IDENTIFIED BY '{PASSWORD}'; GRANT ALL ON *.* TO copier@'127.0.0.1';"
+                   "CREATE DATABASE shop CHARACTER SET utf8mb4; USE shop; SET sql_mode = 'STRICT_ALL_TABLES,NO_BACKSLASH_ESCAPES';"
+                   f"CREATE TABLE a (id int PRIMARY KEY, {', '.join(map(' '.join, types.items()))}); CREATE TABLE b LIKE a;" + inserts(rows, origin.literal))
+        self.env.update(MYSQL_TCP_PORT=str(server.port), MYSQL_PWD=PASSWORD)
+        address = "mysql://copier@127.0.0.1/shop"
+        query = " UNION ALL ".join(f"SELECT '{name}', id, BINARY a.{name}, BINARY b.{name} FROM a LEFT JOIN b USING (id) "
+                                   f"WHERE NOT (a.{name} <=> b.{name} AND BINARY a.{name} <=> BINARY b.{name})" for name in ("id", *types))
+        self.check(address, lambda: server.sql(query, "shop"))
+
+        server.sql("CREATE VIEW v AS SELECT id, single FROM a WHERE id < 3 ORDER BY id DESC", "shop")
+        self.assertEqual(self.finish(self.start(address, "-", "--table", "v"))[0], "id,single\n2,100\n1,9.5\n")
+        for text in ("MAX(mask) m FROM a", "COALESCE(mask) m FROM a WHERE id = 2", "(SELECT mask FROM a WHERE id = 2) m", "MAX(mask) m FROM a WHERE id = 2 GROUP BY title",
+                     "mask m FROM a WHERE id = 2 UNION SELECT mask FROM b WHERE id = 2"):
+            with self.subTest(text):
+                self.assertEqual(self.finish(self.start(address, "-", "--query", f"SELECT {text};"))[0], "m\n0001100100\n")
+        for statement in ("DROP TABLE b", "DELETE FROM b RETURNING id", "SELECT 1; DELETE FROM b", "SELECT 1 x, 2 x", "SELECT (SELECT id FROM a) x"):
+            self.refusal(address, "-", "--query", statement)
+        self.assertEqual(server.sql("SELECT count(*) FROM shop.b"), [(len(rows),)])
+
+    def test_sqlite(self):
+        values = {"INTEGER": [0, -2**63, 2**63 - 1], "REAL": [*DOUBLES, 1.0, float("inf"), float("-inf")], "TEXT": [*TEXTS, "a\0b"], "BLOB": BYTES,
+                  "NUMERIC": [1, 9.5, 2**63 - 1], "DECIMAL(10, 2)": [19.99, 5], "BOOLEAN": [0, 1], "DATE": ["2024-02-29"], "TIME": ["20:00:00", "09:30:00.123456"],
+                  "DATETIME": ["2024-05-01 12:00:00", "1969-12-31 23:59:59.123456"], "TIMESTAMP": ["2024-05-01T12:00:00.500Z", "2024-05-01 12:00"],
+                  "DATETIME(0)": [1714564800], "JSON TEXT": DOCUMENTS, "JSON": ['{"a":[1,null]}'], "JSON CLOB": ['{"a": 1}'], "VARCHAR(9)": ["1", "2"]}
+        database = self.enterContext(contextlib.closing(sqlite3.connect(self.root / "shop.db", isolation_level=None)))
+        for table in "ab":
+            database.execute(f"CREATE TABLE {table} (id INTEGER PRIMARY KEY, {', '.join(f'c{at} {kind}' for at, kind in enumerate(values))})")
+        for at, cells in enumerate(values.values()):
+            database.executemany(f"INSERT INTO a (c{at}) VALUES (?)", [(cell,) for cell in cells])
+        query = " UNION ALL ".join(f"SELECT '{kind}', a.c{at}, b.c{at} FROM a LEFT JOIN b USING (id) "
+                                   f"WHERE a.c{at} IS NOT b.c{at} OR typeof(a.c{at}) <> typeof(b.c{at})" for at, kind in enumerate(values))
+        self.check("shop.db", lambda: database.execute(query).fetchall())
+        self.assertEqual(self.finish(self.start("shop.db", "-", "--query", "SELECT id, c0 FROM a WHERE 0"))[0], "id,c0\n")
+
+
+if __name__ == "__main__":
+    main()
