@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_require_libraries(libpq libmariadb libcrypto libzstd pugixml)
 sluice_python_test(Copy.commands commands_test.py PYTHON /usr/bin/python3)
-sluice_python_test(Copy.round_trip round_trip_test.py PYTHON /usr/bin/python3)
+sluice_python_test(Copy.round_trip round_trip_test.py PYTHON /usr/bin/python3
+  WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 sluice_python_test(Copy.stopped_follow stopped_follow_test.py PYTHON /usr/bin/python3)
 foreach(group IN ITEMS ClickHouse MongoDB OpenSearch)
   string(TOLOWER ${group} name)

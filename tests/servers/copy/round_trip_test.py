@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Every type survives an export and a load into a table of the same definition. Usage: round_trip_test.py BUILD_DIR [unittest arguments]"""
+"""Every type survives an export and a load into a table of the same definition. Usage: round_trip_test.py BUILD_DIR, with sdk/python in PYTHONPATH."""
 import contextlib
 import sqlite3
 
@@ -41,7 +41,8 @@ class RoundTrip(CopyCase):
                     rows = self.copy(address, output, "--table", "a", "--replace", *selection)["rows"]
                     loaded = self.copy(output, address, "--table", "b", "--replace")
                     self.assertEqual([column for column in loaded["plan"]["columns"] if column["is_new"]], [])
-                    self.assertEqual((loaded["rows"], loaded["warnings"], differences()), (rows, [], []))
+                    self.assertEqual((loaded["rows"], loaded["warnings"]), (rows, []))
+                    self.assertFalse(differences())
 
     def test_postgres(self):
         origin = origins.Postgres.__new__(origins.Postgres)

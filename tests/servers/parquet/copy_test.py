@@ -63,7 +63,7 @@ class Copy(copy_case.CopyCase):
         self.sql("UPDATE a SET seconds = 0")
         self.assertTrue(self.copy(*command)["resumed"])
         for table, answer in (("a", (1, 2)), ("v", (50001, 25000))):
-            self.assertEqual(duckdb.sql(f"SELECT count(*), max(id) FROM '{self.root}/lake/{table}/*'").fetchall(), [answer])
+            self.assertEqual(duckdb.sql(f"SELECT count(*), max(id) FROM '{self.root}/lake/{table}/*.parquet'").fetchall(), [answer])
         self.assertEqual(list(self.root.glob("lake/**/*.staged")), [])
         self.assertIn("several tables", self.refusal("lake", copy_case.WAREHOUSE))
 

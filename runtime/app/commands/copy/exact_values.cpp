@@ -33,8 +33,8 @@ bool takes_original(const json::value& table, const std::string& source) {
 const char* form_of_input(const std::string& input, const json::value& existing, CopyAddress::Kind destination) {
   const std::string native = text_field(existing, "native");
   const std::string type = text_field(existing, "type");
-  // A JSON column of SQLite can hold any text, and is then exported as strings.
-  if (type == "json") return destination == CopyAddress::Kind::kSqlite && input == "string" ? nullptr : "json_text";
+  // The JSON of MariaDB and SQLite is text, so their exports have documents as strings.
+  if (type == "json") return destination != CopyAddress::Kind::kPostgres && input == "string" ? nullptr : "json_text";
   if (destination == CopyAddress::Kind::kMysql) {
     if (native.starts_with("bit")) return "number";
     return (native == "time" || native.starts_with("time(")) && input == "decimal(13,6)" ? "elapsed" : nullptr;

@@ -125,7 +125,7 @@ void RowEncoder::append_json_cell(const TableColumn& column, blocks::Cell cell, 
   append_json_string(kind == TypeKind::kBinary ? as_hex(cell.text) : cell.text, out);
 }
 
-// JSON's null would pass for SQL's, so it also gets an original. So does a document that the parser refuses, such as a very deep one.
+// JSON's null would pass for SQL's, and a string for a document's text. They get an original, as does a document that is too deep.
 void RowEncoder::append_document(const TableColumn& column, std::string_view text, std::string& out) {
   JsonValue value;
   try {
@@ -134,7 +134,7 @@ void RowEncoder::append_document(const TableColumn& column, std::string_view tex
     value = {};
   }
   value.append_json(out);
-  if (value.exists() && !value.is_null()) return;
+  if (value.exists() && !value.is_null() && value.kind() != JsonKind::kString) return;
   append_json_string(values::original_column(column.name), out.append(","));
   append_json_string(text, out.append(":"));
 }

@@ -124,16 +124,21 @@ bool PreparedQuery::next(Row& row) {
   is_running_ = status != MYSQL_NO_DATA;
   if (!is_running_) return false;
   row.clear();
+  bool has_grown = false;
   for (std::size_t i = 0; i < values_.size(); ++i) {
     Value& value = values_[i];
     if (value.is_null == 0 && value.length >= value.text.size()) {
       value.text.resize(value.length + 1);
-      bind_values();
+      bindings_[i].buffer = value.text.data();
+      bindings_[i].buffer_length = value.text.size();
+      has_grown = true;
       check(mysql_stmt_fetch_column(statement_.get(), &bindings_[i], static_cast<unsigned>(i), 0) == 0);
     }
     if (value.is_null == 0) append_value(i, row.buffer());
     row.end_value(value.is_null != 0);
   }
+  // Binding discards the current row.
+  if (has_grown) bind_values();
   return true;
 }
 
