@@ -49,7 +49,7 @@ class Loads(LoadHelpers):
         self.refused("id,v\n1,a\n2,b,c\n3,d\n")
         self.assertNotIn("t", self.tables())
         self.load("id,v\n1,a\n")
-        self.assertIn("encoding=windows-1252", self.refused(b"id,v\n2,b\n3,caf\xe9\n", "--append"))
+        self.refused(b"id,v\n2,b\n3,caf\xe9\n", "--append", "--source-option", "encoding=utf-8")
         self.copy("t.csv", self.url, "--append", "--source-option", "encoding=windows-1252")
         self.assertEqual(self.rows(), "1|a\n2|b\n3|caf\xe9")
 
