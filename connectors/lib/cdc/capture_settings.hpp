@@ -119,6 +119,7 @@ struct CaptureSettings {
   std::string topic_prefix;
   bool snapshot = true;
   bool snapshot_only = false;
+  bool snapshot_as_reload = false;
   bool tombstones = true;
   bool truncate_events = true;
   bool whole_transactions = false;
@@ -157,6 +158,8 @@ struct CaptureSettings {
                               "Read a table's existing rows, and read them again after a change that the server does not log.");
     b.template optional<bool>("snapshot_only", &C::snapshot_only, false,
                               "Read each table once, from one consistent snapshot, and capture no changes. It needs only SELECT.");
+    b.template optional<bool>("snapshot_as_reload", &C::snapshot_as_reload, false,
+                              "With `snapshot_only`, let a mirror keep a table's old rows until it has all the new ones.");
     b.template optional<std::int64_t>("snapshot_chunk_rows", &C::snapshot_chunk_rows, 10'000, {1, 100'000},
                                       "Maximum rows per snapshot query.");
     b.template optional<std::int64_t>("snapshot_rows_per_second", &C::snapshot_rows_per_second, 0, {0, 1'000'000'000},

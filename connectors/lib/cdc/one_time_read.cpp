@@ -171,7 +171,7 @@ void OneTimeRead::start_table(std::size_t index) {
   view_->open(continues ? *state_.cursor : SnapshotView::Key());
   context_.log(LogLevel::kInfo, fmt::format("reading the snapshot of {}{}", table.id,
                                             continues ? fmt::format(", resuming after {} rows", state_.rows) : ""));
-  const bool reload = job.tables[table.id].reload;
+  const bool reload = job.tables[table.id].reload || settings_.snapshot_as_reload;
   if (!continues) {
     job.current = table.id;
     job.version = job.commit;

@@ -12,8 +12,10 @@ from tests.support.mysql_server import MysqlServer
 from tests.support.postgres_server import program
 from tests.support.waiting import wait_for
 
-SOURCE_TABLE = "CREATE TABLE t (id int PRIMARY KEY, v varchar(3)); INSERT INTO t VALUES (5, 'a'), (6, 'bad');"
-PICKY = "CREATE TABLE t (id int PRIMARY KEY, v varchar(3), CHECK (v <> 'bad')); INSERT INTO t VALUES (1, 'old'), (2, 'old');"
+# Its last row comes after several transactions, and does not fit PICKY.
+SOURCE_TABLE = ("CREATE TABLE t (id int PRIMARY KEY, v varchar(3)); INSERT INTO t VALUES " +
+                "".join(f"({number}, 'a'), " for number in range(5, 110_000)) + "(110000, 'bad');")
+PICKY = "CREATE TABLE t (id int PRIMARY KEY, v varchar(3), CONSTRAINT picky CHECK (v <> 'bad')); INSERT INTO t VALUES (1, 'old'), (2, 'old');"
 
 
 def as_psql_prints(rows):
@@ -93,6 +95,13 @@ class Postgres(ServerLoads, PostgresCase):
         self.load("id,v\n7,\n8,x\n")
         self.assertEqual(self.rows(), "7|1\n8|2")
 
+    def test_a_replace_from_a_database_handles_foreign_keys(self):
+        for database, number in (("shop", 1), ("warehouse", 2)):
+            self.sql(f"""CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE child (id int REFERENCES t ON DELETE CASCADE);
+                         INSERT INTO t VALUES ({number}); INSERT INTO child VALUES ({number})""", database)
+        self.copy(WAREHOUSE, SHOP, "--replace")
+        self.assertEqual(self.sql("TABLE t; TABLE child"), "2\n2")
+
     def test_a_kill_during_the_commit_repeats_no_row(self):
         self.sql("""CREATE TABLE t (id int, v text); CREATE TABLE gate (); GRANT SELECT ON gate TO PUBLIC;
                     CREATE FUNCTION pass_gate() RETURNS trigger LANGUAGE plpgsql AS
@@ -116,6 +125,9 @@ class Postgres(ServerLoads, PostgresCase):
         self.assertEqual(self.copy(WAREHOUSE, SHOP, "--replace", "--dry-run")["plan"], {"tables": ["public.t"]})
         self.assertIn("check constraint", self.refusal(WAREHOUSE, SHOP, "--replace"))
         self.assertEqual(self.rows(), OLD)
+        self.sql("DELETE FROM t WHERE id > 5", "warehouse")
+        self.copy(WAREHOUSE, SHOP, "--replace", "--fresh")
+        self.assertEqual(self.rows(), "5|a")
 
 
 class Mysql(ServerLoads, MysqlCase):
@@ -133,6 +145,9 @@ class Mysql(ServerLoads, MysqlCase):
         self.sql(f"{PICKY} CREATE DATABASE other; USE other; {SOURCE_TABLE}")
         self.assertIn("constraint", self.refusal(self.url.replace("/shop", "/other"), self.url, "--replace").lower())
         self.assertEqual(self.rows(), OLD)
+        self.sql("ALTER TABLE t DROP CONSTRAINT picky")
+        self.copy(self.url.replace("/shop", "/other"), self.url, "--replace")
+        self.assertEqual(self.sql("SELECT min(id), count(*) FROM t"), "5|109996")
 
 
 class Sqlite(Loads, SqliteCase):

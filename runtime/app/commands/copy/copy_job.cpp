@@ -299,6 +299,7 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
     out.sink.connector["transforms"].emplace_array().emplace_back(key_field_guard(sink.declaration.url.key_field));
   stage_files(*this, attempt, out);
   if (source.is_database() && options.follow) return out;
+  if (source.is_database() && destination.is_sql() && attempt.replaces) out.source.plugin_config["snapshot_as_reload"] = true;
   // Delivered records are deleted at once, and the source waits at `hard_bytes`. A database's largest row must fit below that.
   const json::object retention{{"bytes", "1MiB"}, {"hard_bytes", source.is_database() ? "1GiB" : "128MiB"}};
   out.source.connector["streams"].emplace_array().emplace_back(

@@ -240,6 +240,8 @@ class LoadPlanner {
     std::vector<std::string> parts;
     if (column.name != column.source) parts.push_back(fmt::format("from \"{}\"", column.source));
     if (column.existing == nullptr && table_exists()) parts.emplace_back("a new column, which is added to the table");
+    if (plan_kind(plan_string(surveyed, "type")) == TypeKind::kTimestampTz && plan_kind(column.type) == TypeKind::kTimestamp)
+      parts.emplace_back("the input's time zones are not stored");
     if (column.is_retyped) parts.push_back("was " + plan_string(*column.existing, "native"));
     if (value_field(surveyed, "guess").is_string() && (is_inferred || !is_text)) parts.push_back(plan_string(surveyed, "guess"));
     if (const json::value& tie = value_field(surveyed, "tie"); is_inferred && !tie.is_null()) {

@@ -295,7 +295,7 @@ void LoadRun::print_summary() const {
   const std::string name(attempt_.load.at("table").at("name").as_string());
   const std::string table = job_.schema.empty() ? name : job_.schema + "." + name;
   std::string text = fmt::format("Copied {} to {} in {}.", counted_noun(rows, "row"), table, job_.destination.shown);
-  if (rows == 0) text = "The input has no rows, so no table was created.";
+  if (rows == 0 && attempt_.load.at("table").at("exists") != true) text = "The input has no rows, so no table was created.";
   if (bad_rows > 0) text += fmt::format(" Set {} aside in {}.", counted_noun(bad_rows, "bad row"), job_.options.bad_rows.string());
   for (const std::string& warning : console_.json() ? std::vector<std::string>() : warnings_) console_.warn("warning: " + warning);
   json::object result{{"rows", rows},
