@@ -171,7 +171,7 @@ void RowWriter::define(const std::vector<std::string>& fields) {
 
 void RowWriter::prepare(const std::vector<std::string>& fields) {
   slots_.clear();
-  if (rules_.upserts && rules_.key.empty())
+  if (rules_.upserts && rules_.key.empty() && description_.columns.empty())
     throw ConnectorError(kError, "table " + rules_.shown + " has no key for the mode `upsert`", {.hint = "Set `key_columns`."});
   for (const std::string& name : rules_.key) {
     if (!has_name(fields, name)) reject_row("the row has no value for the key column " + quote(name));
@@ -204,7 +204,7 @@ void RowWriter::prepare(const std::vector<std::string>& fields) {
   const char* const policy = replaces ? "OR REPLACE" : table_.resolves_conflicts ? "OR ABORT" : "";
   const std::string row = columns.empty() ? "DEFAULT VALUES" : fmt::format("({}) VALUES ({})", name_list(columns), marks);
   insert_ = database_.prepare(fmt::format("INSERT {} INTO {} {}", policy, quote(table_.name), row));
-  if (!rules_.upserts || replaces) return;
+  if (!rules_.upserts || rules_.key.empty() || replaces) return;
   update_ = database_.prepare(
       fmt::format("UPDATE {} {} SET ({}) = ({}) WHERE {}", policy, quote(table_.name), name_list(columns), marks, matches));
 }
