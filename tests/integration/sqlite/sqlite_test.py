@@ -87,6 +87,18 @@ class Files(WithoutServer):
 
 
 class Tables(WithoutServer):
+    def test_ordinary_files_load_without_options(self):
+        for name, text, rows in (("years.csv", "country,2020,2021\nChile,1.5,2.5\nKenya,3.5,4.5\n", [("Chile", 1.5, 2.5), ("Kenya", 3.5, 4.5)]),
+                                 ("comma.tsv", "id\tweight, kg\n1\t5\n2\t6\n", [(1, 5), (2, 6)]),
+                                 ("unnamed.csv", "id,v,\n1,a,x\n2,b,y\n", [(1, "a", "x"), (2, "b", "y")]),
+                                 ("escaped.csv", 'id,v\n1,"a \\"big\\" box"\n2,"plain"\n', [(1, 'a "big" box'), (2, "plain")]),
+                                 ("orders.2026-03.csv", "id,v\n1,a\n", [(1, "a")]),
+                                 ("floats.csv", "id,p\n1,9.5\n2,10.5\n3,1e-05\n", [(1, 9.5), (2, 10.5), (3, 1e-05)]),
+                                 ("late.jsonl", '{"id":1,"n":null}\n{"id":2,"n":9}\n', [(1, None), (2, 9)])):
+            with self.subTest(name):
+                table, = self.load(text, name=name)["tables"]
+                self.assertEqual(self.query(f"SELECT * FROM `{table}`"), rows)
+
     def test_affinity_changes_no_value(self):
         for declared, cell in (("INTEGER", "N/A"), ("INTEGER", "1.5"), ("BIGINT", LONG), ("REAL", "N/A"), ("REAL", "NaN"), ("REAL", 2**53 + 1),
                                ("DECIMAL(30,20)", FINE), ("STRING", "007"), ("ANY", "1e5"), ("JSON", LONG), ("BOOLEAN", "2"), ("DATE", "soon")):
