@@ -2,19 +2,17 @@
 """What is particular to SQLite in `sluice copy`. Python's sqlite3 reads the results."""
 import contextlib
 import json
-import os
 import sqlite3
 import subprocess
-import types
 
-from tests.integration.copy.copy_case import SHOP, CopyCase
+from tests.integration.copy.copy_case import SHOP, CommandCase, CopyCase
 from tests.support.command_line import PROGRAM, SOURCE, main
 from tests.support.waiting import wait_for
 
 LONG, FINE = "12345678901234567891", "0.12345678901234567891"
 
 
-class SqliteCase(CopyCase):
+class SqliteCase(CommandCase):
     def query(self, statement, file="shop.db"):
         with contextlib.closing(sqlite3.connect(self.root / file, timeout=120, isolation_level=None)) as connection:
             return connection.execute(statement).fetchall()
@@ -36,13 +34,7 @@ class SqliteCase(CopyCase):
         self.assertCountEqual([name for name, in self.query("SELECT name FROM sqlite_schema WHERE sql IS NOT NULL")], names)
 
 
-class WithoutServer(SqliteCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.postgres = types.SimpleNamespace(env=os.environ, sql=lambda *_: None)
-
-
-class Files(WithoutServer):
+class Files(SqliteCase):
     def test_own_queries_give_the_right_answers(self):
         result = self.load("n,price,zip,paid,at\n9,9.50,007,true,2026-03-25T12:00:00+09:00\n10,10.00,010,false,2026-03-25T08:00:00.5Z\n")
         self.assertEqual(result["warnings"], [])
@@ -86,7 +78,7 @@ class Files(WithoutServer):
             self.assertEqual(self.query("PRAGMA journal_mode"), [(mode,)])
 
 
-class Tables(WithoutServer):
+class Tables(SqliteCase):
     def test_ordinary_files_load_without_options(self):
         for name, text, rows in (("years.csv", "country,2020,2021\nChile,1.5,2.5\nKenya,3.5,4.5\n", [("Chile", 1.5, 2.5), ("Kenya", 3.5, 4.5)]),
                                  ("comma.tsv", "id\tweight, kg\n1\t5\n2\t6\n", [(1, 5), (2, 6)]),
@@ -107,6 +99,13 @@ class Tables(WithoutServer):
                 self.assertIn("column `amount` of table t", self.rejection(f"id,amount\n1,\n2,{cell}\n"))
                 self.assertEqual(self.query("SELECT * FROM t"), [])
                 self.assert_only("t")
+
+    def test_times_are_spelled_like_those_of_the_table(self):
+        self.script("CREATE TABLE t (iso DATETIME, unix DATETIME); INSERT INTO t VALUES ('2026-03-25T09:00:00.123Z', 5)")
+        self.load("iso,unix\n2026-03-25 10:00,1714564800\n", "--append")
+        self.assertEqual(self.query("SELECT max(iso), max(unix) FROM t"), [("2026-03-25T10:00:00.000Z", 1714564800)])
+        self.assertIn("times as numbers", self.rejection("iso,unix\n,2026-03-25 10:00\n", "--append"))
+        self.assertIn("column `iso`", self.rejection("iso,unix\n5,5\n", "--append"))
 
     def test_untyped_and_strict_tables(self):
         for definition in "(n, zip)", "(n ANY PRIMARY KEY, zip TEXT) STRICT, WITHOUT ROWID":
@@ -171,7 +170,7 @@ class Tables(WithoutServer):
         self.assertEqual(json.loads((self.root / "t").read_text()), {"id": 1, "v": "a"})
 
 
-class Exports(WithoutServer):
+class Exports(SqliteCase):
     def test_values_survive_an_export_and_a_load(self):
         columns = "(i INTEGER, r REAL, n NUMERIC, s TEXT, b BLOB, f BOOLEAN, d DATE, at DATETIME, z TIMESTAMPTZ, j JSON TEXT)"
         self.script(f"""PRAGMA journal_mode = WAL; CREATE TABLE a {columns}; CREATE TABLE t {columns}; INSERT INTO a DEFAULT VALUES; INSERT INTO a VALUES
@@ -197,7 +196,7 @@ class Exports(WithoutServer):
         self.assertEqual(self.query("SELECT * FROM t"), [(1,)])
 
 
-class Databases(SqliteCase):
+class Databases(SqliteCase, CopyCase):
     def test_a_database_is_copied_and_replaced(self):
         self.sql("CREATE TABLE orders (id int PRIMARY KEY, price numeric(10,2), wait interval); CREATE SCHEMA crm; CREATE TABLE crm.notes (v text);"
                  "INSERT INTO orders VALUES (1, 9.5, '9 seconds'), (2, 10.5, '1 day')")
@@ -209,6 +208,12 @@ class Databases(SqliteCase):
         self.assertEqual(self.copy(SHOP, "shop.db", "--replace")["warnings"], [])
         self.assertEqual(self.query("SELECT sum(id), max(price), max(wait) FROM orders"), [(5, 10.5, 172_800)])
         self.assert_only("orders", "crm_notes", "i")
+
+    def test_a_failed_replace_keeps_the_old_rows(self):
+        self.sql("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (200)")
+        self.script("CREATE TABLE t (id INTEGER PRIMARY KEY CHECK (id < 100)); INSERT INTO t VALUES (7)")
+        self.assertIn("CHECK", self.refusal(SHOP, "shop.db", "--replace"))
+        self.assertEqual(self.query("SELECT * FROM t"), [(7,)])
 
     def test_names_that_differ_by_case_are_refused(self):
         self.sql('CREATE TABLE t (id int); CREATE TABLE "T" (id int)')

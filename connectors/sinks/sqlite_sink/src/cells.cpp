@@ -101,6 +101,22 @@ Value stored_value(const values::Value& value) {
   return text;
 }
 
+void spell_like(std::string_view sample, std::string& timestamp) {
+  constexpr std::size_t kDateEnd = 10;
+  constexpr std::size_t kSecondsEnd = 19;
+  if (sample.size() <= kDateEnd || timestamp.size() < kSecondsEnd) return;
+  const auto moment = values::parse_moment(sample);
+  if (!moment) return;
+  if (sample[kDateEnd] == 'T') timestamp[kDateEnd] = 'T';
+  const std::size_t end = std::min(sample.find_first_not_of(":.0123456789", kDateEnd + 1), sample.size());
+  // Without a trailing zero or a suffix, the sample may be one of the sink's own.
+  if (end > timestamp.size() && (sample[end - 1] == '0' || moment->offset)) {
+    if (timestamp.size() == kSecondsEnd) timestamp += '.';
+    timestamp.resize(end, '0');
+  }
+  if (moment->offset) timestamp += moment->offset == 0 ? sample.substr(end) : "+00:00";
+}
+
 Value untyped_value(JsonValue field) {
   if (field.is_null() || !field.exists()) return nullptr;
   if (const auto flag = field.as_bool()) return std::int64_t{*flag ? 1 : 0};

@@ -10,6 +10,8 @@ namespace sluice::sqlite {
 [[nodiscard]] values::Storage column_storage(const std::string& declared, const Type& source, bool has_database_text);
 // Times become text in UTC, in the form of SQLite's datetime(), which sorts correctly.
 [[nodiscard]] Value stored_value(const values::Value& value);
+// Gives a stored timestamp the separator, fraction digits and UTC suffix of another, so that their texts compare correctly.
+void spell_like(std::string_view sample, std::string& timestamp);
 // For a column without a type. A number that SQLite cannot hold stays text.
 [[nodiscard]] Value untyped_value(JsonValue field);
 // The text without surrounding white space and a leading plus sign.

@@ -67,6 +67,16 @@ Type RowWriter::described_type(std::string_view field) const {
   return column == nullptr ? Type() : column->type;
 }
 
+// SQLite has no type for times, so each application chooses a spelling or a number.
+Value RowWriter::sample_of(const std::string& column) {
+  Value sample;
+  const std::string rows = fmt::format("SELECT {} AS v FROM {} LIMIT 1000", quote(column), quote(rules_.shown));
+  database_.run("SELECT v FROM (" + rows + ") WHERE v <> '' LIMIT 1", {}, [&](sqlite3_stmt* row) {
+    sample = sqlite3_column_type(row, 0) == SQLITE_TEXT ? Value(text_of(row, 0)) : Value(sqlite3_column_double(row, 0));
+  });
+  return sample;
+}
+
 void RowWriter::write(const Record& record) {
   describe(record);
   if (record.is_tombstone()) return erase(record);
@@ -188,6 +198,8 @@ void RowWriter::prepare(const std::vector<std::string>& fields) {
          .is_key = has_name(rules_.key, field),
          .is_ours = is_ours,
          .is_earlier = is_ours && !is_new});
+    if (const TypeKind kind = slots_.back().storage.kind; !is_ours && (kind == TypeKind::kTimestamp || kind == TypeKind::kTimestampTz))
+      slots_.back().time_sample = sample_of(field);
     const std::string original = values::original_column(field);
     if (table_.find(original) == nullptr) continue;
     slots_.back().original = std::ranges::find(columns, original) - columns.begin();
@@ -221,7 +233,7 @@ bool RowWriter::convert_exactly(std::size_t at, const blocks::Cell& cell) {
     (text != nullptr ? *text : values_[at].emplace<std::string>()) = cell.text;
     return cell.kind == blocks::CellKind::kQuoted && is_utf8(cell.text);
   }
-  if (kind <= TypeKind::kOther || (kind == TypeKind::kBinary && cell.kind == blocks::CellKind::kBare)) return false;
+  if (kind <= TypeKind::kOther || slot.time_sample || (kind == TypeKind::kBinary && cell.kind == blocks::CellKind::kBare)) return false;
   if ((values::is_number_kind(kind) && has_leading_zero(cell.text)) || decode_text(cell.text, slot.storage, decoded_) != Fit::kExact)
     return false;
   values_[at] = stored_value(decoded_);
@@ -244,8 +256,17 @@ bool RowWriter::convert(std::size_t at, JsonValue field) {
     values_[at] = untyped_value(field);
     return true;
   }
-  const Fit fit = decode(slot, field);
+  Fit fit = decode(slot, field);
+  const auto* const spelling = slot.time_sample ? std::get_if<std::string>(&*slot.time_sample) : nullptr;
+  if (slot.time_sample && spelling == nullptr && !field.is_null()) {
+    const bool has_numbers = std::holds_alternative<double>(*slot.time_sample);
+    if (has_numbers || decoded_.is_null()) fit = decode_text(field.text(), column_storage("NUMERIC", {}, false), decoded_);
+    if (has_numbers && fit != Fit::kExact)
+      reject_row(
+          fmt::format("column {} of table {} stores times as numbers, but the row has another value", quote(slot.field), rules_.shown));
+  }
   values_[at] = stored_value(decoded_);
+  if (spelling != nullptr && !decoded_.is_null()) spell_like(*spelling, std::get<std::string>(values_[at]));
   if (fit == Fit::kExact) return true;
   Column& column = *table_.find(slot.field);
   if (column.declared.empty() && !slot.is_ours) {

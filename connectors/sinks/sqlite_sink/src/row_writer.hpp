@@ -38,6 +38,7 @@ class RowWriter {
     bool is_ours = false;                      // Sluice chose the column's type
     bool is_earlier = false;                   // and did so for other input
     std::optional<std::size_t> original = {};  // in values_
+    std::optional<Value> time_sample = {};     // of a timestamp column in a user's table; null if it has no value
   };
 
   void describe(const Record& record);
@@ -45,6 +46,7 @@ class RowWriter {
   void write_object(JsonValue row, std::string_view json_nulls = {});
   void prepare(const std::vector<std::string>& fields);
   void define(const std::vector<std::string>& fields);
+  [[nodiscard]] Value sample_of(const std::string& column);
   [[nodiscard]] Type described_type(std::string_view field) const;
   // Returns false if it has changed the table, so that the row must be converted again.
   [[nodiscard]] bool convert(std::size_t at, JsonValue field);

@@ -201,6 +201,8 @@ class LoadPlanner {
 
   Result<void> follow_table(Column& column) const {
     const std::string declared = plan_string(*column.existing, "type");
+    // A SQLite column without a type stores any value.
+    if (declared == "auto" && plan_string(*column.existing, "native").empty()) return {};
     const TypeKind kind = plan_kind(column.type);
     const bool is_same_kind = kind == plan_kind(declared);
     // Otherwise a regular load would change a column's type whenever its texts happen to be numbers.
