@@ -51,7 +51,7 @@ class RoundTrip(CopyCase):
             "title": TEXTS, "doc": DOCUMENTS, "plain": DOCUMENTS, "body": BYTES, "ratio": [*DOUBLES, "-0"], "single": ["1.2345678", "3.4028235e38"],
             "tags": ["{}", '{"",NULL," a"}', "{{a},{b}}", "[0:0]={a}"], "sizes": ["{{1},{NULL}}"], "born": ["0044-03-15 BC", "12345-01-01"],
             "seen": ["0044-03-15 12:00 BC"], "opens": ["24:00"], "bodies": ['{"\\\\x00ff",NULL}'], "docs": ['{"null",NULL,"\\"a\\"","[1]"}'],
-            "flags": ["{t,f}"], "moments": ["{2024-05-01 12:00Z,infinity}"]})
+            "flags": ["{t,f}"], "moments": ["{2024-05-01 12:00Z,infinity}", "{0001-01-01 12:00Z BC}"]})
         self.sql(f"{origin.prelude} CREATE TABLE a (id int PRIMARY KEY, {', '.join(map(' '.join, types.items()))}); CREATE TABLE b (LIKE a);"
                  + inserts(rows, origin.literal))
         query = " UNION ALL ".join(f"SELECT '{name}', id, a.{name}::text, b.{name}::text FROM a FULL JOIN b USING (id) "
@@ -97,8 +97,10 @@ class RoundTrip(CopyCase):
             database.execute(f"CREATE TABLE {table} (id INTEGER PRIMARY KEY, {', '.join(f'c{at} {kind}' for at, kind in enumerate(values))})")
         for at, cells in enumerate(values.values()):
             database.executemany(f"INSERT INTO a (c{at}) VALUES (?)", [(cell,) for cell in cells])
-        query = " UNION ALL ".join(f"SELECT '{kind}', a.c{at}, b.c{at} FROM a LEFT JOIN b USING (id) "
-                                   f"WHERE a.c{at} IS NOT b.c{at} OR typeof(a.c{at}) <> typeof(b.c{at})" for at, kind in enumerate(values))
+        # A load gives times one spelling, and documents no white space.
+        functions = {"TIMESTAMP": "julianday", "JSON CLOB": "json"}
+        query = " UNION ALL ".join(f"SELECT '{kind}', a.c{at}, b.c{at} FROM a LEFT JOIN b USING (id) WHERE typeof(a.c{at}) <> typeof(b.c{at}) OR "
+                                   f"{functions.get(kind, '')}(a.c{at}) IS NOT {functions.get(kind, '')}(b.c{at})" for at, kind in enumerate(values))
         self.check("shop.db", lambda: database.execute(query).fetchall())
         self.assertEqual(self.finish(self.start("shop.db", "-", "--query", "SELECT id, c0 FROM a WHERE 0"))[0], "id,c0\n")
 

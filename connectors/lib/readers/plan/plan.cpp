@@ -28,7 +28,8 @@ std::vector<std::string> plan_strings(JsonValue array) {
 }
 
 ValueForm read_value_form(std::string_view name) {
-  constexpr auto kNames = std::to_array<std::string_view>({"", "json_text", "number", "padded", "interval", "elapsed", "timetz", "lsn"});
+  constexpr auto kNames =
+      std::to_array<std::string_view>({"", "json_text", "number", "padded", "interval", "elapsed", "timetz", "lsn", "era"});
   const auto* const found = std::ranges::find(kNames, name);
   if (found == kNames.end()) throw std::invalid_argument("`form` is invalid");
   return static_cast<ValueForm>(found - kNames.begin());

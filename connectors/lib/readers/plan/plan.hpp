@@ -29,7 +29,7 @@ struct ColumnSpelling {
 };
 
 // What the values of a JSON or Parquet column stand for. See docs/internals/exports.md.
-enum class ValueForm : std::uint8_t { kPlain, kJsonText, kNumber, kPadded, kInterval, kElapsed, kZonedTime, kLogPosition };
+enum class ValueForm : std::uint8_t { kPlain, kJsonText, kNumber, kPadded, kInterval, kElapsed, kZonedTime, kLogPosition, kEra };
 
 struct PlanColumn {
   std::string source = {};

@@ -78,7 +78,15 @@ blocks::Cell planned_bytes(std::string_view text, std::string& scratch) {
   return {CellKind::kQuoted, scratch};
 }
 
-// Converts the decimals that Parquet has for a database's type back to its text.
+// ISO 8601 has a sign before an unusual year, and counts 1 BC as the year 0.
+std::string with_era(std::string_view time) {
+  if (time.starts_with('+')) time.remove_prefix(1);
+  const std::size_t end = std::min(time.find('-', 1), time.size());
+  const std::int64_t year = values::parse_integer(time.substr(0, end)).value_or(1);
+  return year > 0 || year < INT32_MIN ? std::string(time) : fmt::format("{:04}{} BC", 1 - year, time.substr(end));
+}
+
+// Converts the values that Parquet has for a database's type back to its text.
 void append_unstored(ValueForm form, JsonValue value, std::string& out) {
   if (value.kind() == JsonKind::kArray) {
     out += '[';
@@ -86,6 +94,8 @@ void append_unstored(ValueForm form, JsonValue value, std::string& out) {
     out += ']';
     return;
   }
+  if (form == ValueForm::kEra)
+    return value.kind() == JsonKind::kString ? append_json_string(with_era(value.text()), out) : value.append_json(out);
   std::string_view number = value.text();
   if (value.kind() != JsonKind::kNumber) return value.append_json(out);
   if (form == ValueForm::kPadded) {

@@ -101,6 +101,8 @@ void append_value(const Connection& connection, const RowChange& change, const F
     sql += "NULL";
   } else if (values::is_number_kind(kind) || cell.column->base_type == "bit") {
     append_number(cell, text, sql);
+  } else if (text == "0" && cell.column->base_type == "year") {
+    sql += text;  // '0' means 2000
   } else if (kind == TypeKind::kBinary) {
     append_binary((change.has_postgres_text || !change.source_columns.empty()) && !cell.is_payload, text, sql);
   } else if (json == JsonKind::kMissing && !is_utf8(text)) {
