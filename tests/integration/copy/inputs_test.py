@@ -89,7 +89,7 @@ class Inputs(CopyCase):
         plan, _ = self.finish(self.start(*command, "--dry-run"))
         self.assertRegex(plan, r'(?s)2 rows.*shop_orders.*order_id +int64.*zip +string.*day +date.*month.*amount +string.*"N/A" in line 3')
         self.assertEqual((self.tables(), self.work_directories()), ([], []))
-        self.assertEqual(self.finish(self.start(*command))[1], plan)
+        self.assertEqual(self.finish(self.start(*command))[1] + "Nothing was copied.\n", plan)
         self.assertEqual(self.sql("SELECT pg_typeof(zip), day FROM shop_orders WHERE order_id = 2"), "text|2026-04-01")
 
     def test_each_corrected_command_cures_a_tie(self):

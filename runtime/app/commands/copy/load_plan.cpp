@@ -245,7 +245,8 @@ class LoadPlanner {
     if (plan_kind(plan_string(surveyed, "type")) == TypeKind::kTimestampTz && plan_kind(column.type) == TypeKind::kTimestamp)
       parts.emplace_back("the input's time zones are not stored");
     if (column.is_retyped) parts.push_back("was " + plan_string(*column.existing, "native"));
-    if (value_field(surveyed, "guess").is_string() && (is_inferred || !is_text)) parts.push_back(plan_string(surveyed, "guess"));
+    if (value_field(surveyed, "guess").is_string() && (!is_text || (is_inferred && value_field(surveyed, "forced_by").is_null())))
+      parts.push_back(plan_string(surveyed, "guess"));
     if (const json::value& tie = value_field(surveyed, "tie"); is_inferred && !tie.is_null()) {
       std::vector<std::string> settings;
       for (const json::value& choice : array_field(tie, "choices")) {
