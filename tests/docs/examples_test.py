@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import sqlite3
 import subprocess
 import tempfile
 import unittest
@@ -68,6 +69,27 @@ class Manual(unittest.TestCase):
             # The default build leaves out the connectors that need more packages.
             if all((BUILD / "plugins" / f"{plugin}.so").exists() for plugin in re.findall(r'plugin = "(\w+)"', (self.job / name).read_text())):
                 self.assertEqual(set(settings) - set(self.sluice("check", name, "--expand").splitlines()), set())
+
+    def shell(self, script):
+        environment = os.environ | {"PATH": f"{BUILD / 'bin'}:{os.environ['PATH']}", "XDG_STATE_HOME": str(self.job / "state")}
+        done = subprocess.run(["sh", "-ec", script], cwd=self.job, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              timeout=120)
+        self.assertEqual(done.returncode, 0, done.stdout)
+        return done.stdout
+
+    def test_the_first_example_of_the_readme_needs_no_server(self):
+        self.shell(re.search(r"^```sh\n(.*?)^```", page("README.md"), re.DOTALL | re.MULTILINE)[1])
+        database = sqlite3.connect(self.job / "shop.db")
+        self.addCleanup(database.close)
+        self.assertEqual(database.execute("SELECT max(total), max(day) FROM orders").fetchall(), [(19.9, "2026-04-01")])
+
+    def test_the_copy_guide_gives_the_output_shown(self):
+        guide = page("docs/guides/copy.md")
+        self.save_files(guide)
+        steps = re.findall(r"^\$ (.*?)\n(?:…\n)?(.*?)^(?=\$|```)", guide, re.DOTALL | re.MULTILINE)
+        self.assertEqual(len(steps), 3)
+        for command, shown in steps:
+            self.assertIn(shown, self.shell(command))
 
     def test_the_readme_job_gives_the_result_shown(self):
         readme = page("README.md")
