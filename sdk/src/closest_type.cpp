@@ -5,6 +5,7 @@
 
 #include <sluice/change/columns_header.hpp>
 #include <sluice/values/notation.hpp>
+#include <sluice/values/addresses.hpp>
 
 namespace sluice::cdc {
 namespace {
@@ -53,8 +54,10 @@ Type closest_scalar(std::uint32_t id, const TypeDetails& details) {
 }  // namespace
 
 Type closest_type(const ColumnDescription& column, const TypeDetails& details) {
-  if (Type exact = type_of(column); exact.kind != TypeKind::kOther) return exact;
   const std::string& name = column.native_type;
+  if (name == "mysql:inet4") return {.kind = TypeKind::kOther, .precision = values::kIpv4Bits};
+  if (name == "mysql:inet6") return {.kind = TypeKind::kOther, .precision = values::kIpv6Bits};
+  if (Type exact = type_of(column); exact.kind != TypeKind::kOther) return exact;
   if (name.starts_with("mysql:bit")) return closest_to_bits(length_in_name(name, 64));
   const bool has_base = !column.base_type.empty();
   const auto id = static_cast<std::uint32_t>(values::parse_integer(has_base ? column.base_type : name).value_or(0));
@@ -63,8 +66,7 @@ Type closest_type(const ColumnDescription& column, const TypeDetails& details) {
     return noted_decimal(13, {.kind = Notation::Kind::kElapsed, .digits = length_in_name(name, 6)});
   // PostgreSQL's longer bit strings compare as their text does.
   if (id == oid::kBit && (has_base ? column.base_modifier : column.native_modifier) == "1") return closest_to_bits(1);
-  // One instant in two zones is two keys.
-  if (id == oid::kTimeTz && column.key) return {.kind = TypeKind::kOther};
+  if (id == oid::kTimeTz && column.key) return noted_decimal(18, values::kZonedKey);
   // Semicolons separate the items of an array of boxes.
   if (column.base_modifier != kTextArrayModifier && (!oid::is_array(id) || id == oid::array_of(oid::kBox)))
     return closest_scalar(id, details);
@@ -74,12 +76,13 @@ Type closest_type(const ColumnDescription& column, const TypeDetails& details) {
 }
 
 void use_closest_types(std::string_view source_columns, TableSchema& table) {
-  const std::vector<ColumnDescription> columns = describe_columns(source_columns);
+  std::vector<ColumnDescription> columns = describe_columns(source_columns);
   const std::vector<TypeDetails> details = describe_details(source_columns);
   for (std::size_t i = 0; i < columns.size(); ++i) {
     if (type_of(columns[i]).kind != TypeKind::kOther) continue;
     const auto found = std::ranges::find(table.columns, columns[i].name, &TableColumn::name);
-    if (found != table.columns.end() && found->type.kind == TypeKind::kOther)
+    if (found == table.columns.end() || found->type.kind != TypeKind::kOther) continue;
+ columns[i].key = columns[i].key || found->key;
       found->type = closest_type(columns[i], {.money_scale = details[i].money_scale});
   }
 }

@@ -5,6 +5,7 @@
 #include <map>
 
 #include <sluice/values/times.hpp>
+#include <sluice/values/notation.hpp>
 
 namespace sluice::mysql {
 namespace {
@@ -111,10 +112,18 @@ bool is_geometry(std::string_view base) {
   return base.starts_with("geom") || base.ends_with("point") || base.ends_with("linestring") || base.ends_with("polygon");
 }
 
-Notation postgres_notation(std::string_view source_type) {
+std::optional<std::string> notation_literal(std::string_view text, Notation notation) {
+  const auto count = values::parse_notation(text, notation);
+  if (!count) return std::nullopt;
+  std::string number;
+  values::append_decimal({reinterpret_cast<const char*>(&*count), sizeof(*count)}, values::notation_scale(notation), number);
+  return number;
+}
+
+Notation postgres_notation(std::string_view source_type, const ColumnType& target) {
   using enum Notation::Kind;
   if (source_type.starts_with("interval")) return {.kind = kInterval};
-  if (!source_type.starts_with("timestamp") && source_type.ends_with("with time zone")) return {.kind = kZonedTime};
+  if (!source_type.starts_with("timestamp") && source_type.ends_with("with time zone")) return target.scale == values::kZonedKey.digits ? values::kZonedKey : Notation{.kind = kZonedTime};
   if (source_type == "pg_lsn") return {.kind = kLogPosition};
   return {.kind = source_type == "xid" || source_type == "xid8" || source_type == "cid" ? kNumeral : kNone};
 }

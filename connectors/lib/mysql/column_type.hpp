@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -32,6 +33,8 @@ struct ColumnType {
 // `base` is a ColumnType::base.
 [[nodiscard]] bool is_geometry(std::string_view base);
 // The notation of a PostgreSQL type that mysql_sink stores as a number only with `native_types`.
-[[nodiscard]] Notation postgres_notation(std::string_view source_type);
+[[nodiscard]] Notation postgres_notation(std::string_view source_type, const ColumnType& target);
+// The number that stands for such a value, or nothing for invalid text.
+[[nodiscard]] std::optional<std::string> notation_literal(std::string_view text, Notation notation);
 
 }  // namespace sluice::mysql

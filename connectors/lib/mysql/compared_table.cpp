@@ -39,10 +39,23 @@ Form own_form(const Table::Definition& column) {
 }
 
 // Whether comparing the column with a literal of its own text follows the order of its index.
-bool is_searchable(const Table::Definition& column) {
+bool is_searchable(const Table::Definition& column, std::string_view exact_collation) {
+  // The type's name shows other labels escaped or replaced.
+  if (column.type.base == "enum") return !column.nullable && column.collation == exact_collation && column.type.name.find_first_of("\\?") == std::string::npos;
   constexpr auto kBases = std::to_array<std::string_view>(
       {"decimal", "double", "date", "datetime", "timestamp", "time", "char", "varchar", "binary", "varbinary"});
   return !column.nullable && (column.type.integer_bits() != 0 || std::ranges::count(kBases, column.type.base) > 0);
+}
+
+// The server uses an index on an enum only for equality. `literal` is then the number of a label.
+std::string key_comparison(const Table::Definition& target, std::string_view relation, const std::string& literal) {
+  if (target.type.base != "enum") return fmt::format("{} {} {}", target.column.quoted, relation, literal);
+  const std::size_t bound = std::stoul(literal);
+  std::string numbers;
+  for (std::size_t i = 0; i <= target.column.storage.names.size(); ++i) {
+    if (i == bound ? relation.ends_with('=') : (i > bound) == relation.starts_with('>')) sql::append_item(numbers, std::to_string(i));
+  }
+  return numbers.empty() ? "FALSE" : fmt::format("{} IN ({})", target.column.quoted, numbers);
 }
 
 bool is_number_literal(std::string_view text) {
@@ -53,7 +66,7 @@ bool is_number_literal(std::string_view text) {
 
 // The notation of a PostgreSQL type, if mysql_sink has stored its values as numbers.
 Notation notation_of(std::string_view source_type, const Table::Definition& target) {
-  return values::is_number_kind(target.column.kind) ? postgres_notation(source_type) : Notation();
+  return values::is_number_kind(target.column.kind) ? postgres_notation(source_type, target.type) : Notation();
 }
 
 // An original stands for the stored value only while that is the one which the sink has derived from it.
@@ -129,7 +142,7 @@ std::optional<compare::KeyIndex> ComparedTable::find_index(const std::vector<std
     bool order_is_known = true;
     for (const Definition* const part : parts) {
       const auto named = std::ranges::find_if(key, [&](const std::string& name) { return table_.definition(name) == part; });
-      if (part == nullptr || named == key.end() || !is_searchable(*part)) break;
+      if (part == nullptr || named == key.end() || !is_searchable(*part, sql_.exact_collation())) break;
       index.columns.push_back(*named);
       const bool is_integer = part->type.integer_bits() != 0;
       sql::append_item(index.order, is_integer ? "integer" : "bytes");
@@ -183,14 +196,21 @@ void ComparedTable::select(const std::vector<compare::Column>& columns, const co
   }
   const std::vector<std::string> key = compare::key_names(columns);
   for (const std::string& name : index.columns) {
+    const compare::Column& column = *std::ranges::find(columns, name, &compare::Column::name);
     key_parts_.push_back({.position = static_cast<std::size_t>(std::ranges::find(key, name) - key.begin()),
                           .target = table_.definition(name),
-                          .form = std::ranges::find(columns, name, &compare::Column::name)->form});
+                          .form = column.form, .notation = notation_of(column.type, *table_.definition(name))});
   }
 }
 
 std::optional<std::string> ComparedTable::literal_of(const KeyPart& part, const compare::Key& key) const {
   const std::string& value = key.at(part.position);
+  if (part.notation) return notation_literal(value, part.notation);
+  if (part.target->type.base == "enum") {
+    const std::vector<std::string>& labels = part.target->column.storage.names;
+    if (const auto label = std::ranges::find(labels, value); label != labels.end()) return std::to_string(label - labels.begin() + 1);
+    return value.empty() ? std::optional<std::string>("0") : std::nullopt;
+  }
   // The server compares a number with a string as doubles.
   if (values::is_number_kind(part.target->column.kind)) return is_number_literal(value) ? std::optional(value) : std::nullopt;
   if (part.form == Form::kTime && value == "-infinity") return sql_.literal(sql::kZeroDate);
@@ -209,7 +229,7 @@ std::string ComparedTable::bound_condition(const compare::Key& bound, std::strin
     const std::optional<std::string> literal = literal_of(part, bound);
     const std::string& column = part.target->column.quoted;
     if (!literal) compare::reject_request(fmt::format("a bound of the scan is not valid for column {}", column));
-    sql::append_item(alternatives, fmt::format("{}{} {} {}", equal_prefix, column, &part == &key_parts_.back() ? last : strict, *literal),
+    sql::append_item(alternatives, equal_prefix + key_comparison(*part.target, &part == &key_parts_.back() ? last : strict, *literal),
                      " OR ");
     equal_prefix += fmt::format("{} = {} AND ", column, *literal);
   }

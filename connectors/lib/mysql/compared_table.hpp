@@ -47,6 +47,7 @@ class ComparedTable final : public compare::Table {
     std::size_t position;  // in a compare::Key
     const Definition* target;
     compare::Form form;
+    Notation notation;
   };
 
   [[nodiscard]] std::string value_of(const compare::Column& column) const;

@@ -6,7 +6,6 @@
 
 #include <sluice/compare/arguments.hpp>
 #include <sluice/utf8.hpp>
-#include <sluice/values/notation.hpp>
 #include "connectors/lib/cutover/planner.hpp"
 #include "connectors/lib/cutover/tokens.hpp"
 #include "connectors/lib/mysql/column_type.hpp"
@@ -87,11 +86,7 @@ std::int64_t key_share(const cutover::Table& table, const std::vector<std::strin
 
 std::optional<std::string> number_literal(std::string_view text, Notation notation) {
   if (!notation) return cutover::is_number(text) ? std::optional(std::string(text)) : std::nullopt;
-  const auto count = values::parse_notation(text, notation);
-  if (!count) return std::nullopt;
-  std::string number;
-  values::append_decimal({reinterpret_cast<const char*>(&*count), sizeof(*count)}, values::notation_scale(notation), number);
-  return number;
+  return notation_literal(text, notation);
 }
 
 // A literal of PostgreSQL, as the sink would store it in a column of `type`.
@@ -99,7 +94,7 @@ std::optional<std::string> postgres_value(const Expression& value, const cutover
   const auto text = [](std::string_view chars) { return cutover::quoted_text(chars, cutover::Dialect::kMysql); };
   std::string_view chars = value.text;
   if (value.kind == Expression::Kind::kKeyword) return chars == "true" ? "1" : "0";
-  if (cutover::is_number_type(type)) return number_literal(chars, postgres_notation(source.type));
+  if (cutover::is_number_type(type)) return number_literal(chars, postgres_notation(source.type, ColumnType::parse(type)));
   if (source.type.ends_with("[]") || (type == "json" && !source.type.starts_with("json"))) {
     return chars == "{}" ? std::optional(text(type == "json" ? "[]" : "{}")) : std::nullopt;
   }

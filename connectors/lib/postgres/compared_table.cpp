@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
+#include <sluice/values/addresses.hpp>
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/text.hpp"
 
@@ -18,6 +19,7 @@ using compare::Form;
 constexpr int kFirstServerWithTidRanges = 140000;
 constexpr std::size_t kTypicalRowsPerBlock = 64;
 constexpr int kLeadingFields = 2;  // the filter's result and the version
+constexpr std::string_view kMariadbAddress = "mysql:inet6";
 
 struct BuiltInType {
   std::string_view name;
@@ -171,6 +173,8 @@ std::optional<compare::Column> ComparedTable::column_for(const compare::Column& 
   const Attribute* const found = attribute(source.name);
   if (found == nullptr) return std::nullopt;
   compare::Column column = found->column;
+  // `select` finds the spelling by this type.
+  if (found->base_type == "inet" && source.type == kMariadbAddress) column.type = source.type;
   const bool is_text = (column.form == Form::kText || column.form == Form::kPadded) && source.form != Form::kJson;
   column.replaces_nul = options_.replaces_nul && (is_text || found->base_type == "jsonb");
   return column;
@@ -229,6 +233,7 @@ void ComparedTable::select(const std::vector<compare::Column>& columns, const co
   for (std::size_t i = 0; i < columns.size(); ++i) {
     append_item(inner_list_, fmt::format("{} AS c{}", quote(attribute(columns[i].name)->column.name), i));
     append_item(outer_list_, value_of(columns[i], fmt::format("r.c{}", i)));
+    if (columns[i].type == kMariadbAddress && attribute(columns[i].name)->base_type == "inet") address_positions_.push_back(i);
   }
   const std::vector<std::string> key = compare::key_names(columns);
   for (const std::string& name : index.columns) {
@@ -257,6 +262,7 @@ void ComparedTable::read(const std::string& inner_clauses, const std::string& ou
       fmt::format("SELECT {} FROM (SELECT {} FROM {} t {}) r {}", outer_list_, inner_list_, own_rows_, inner_clauses, outer_clauses),
       parameters);
   std::vector<std::optional<std::string_view>> values;
+  std::vector<std::string> addresses(address_positions_.size());
   while (true) {
     const Rows row = sql_.next_result();
     if (row.status() != PGRES_SINGLE_TUPLE) {
@@ -267,6 +273,9 @@ void ComparedTable::read(const std::string& inner_clauses, const std::string& ou
     values.clear();
     for (int i = kLeadingFields; i < PQnfields(row.get()); ++i) {
       values.push_back(row.is_null(0, i) ? std::nullopt : std::optional(row.view(0, i)));
+    }
+    for (std::size_t i = 0; i < addresses.size(); ++i) {
+      if (auto& value = values[address_positions_[i]]) value = addresses[i] = values::respell_address(*value);
     }
     visit({.values = values, .version = row.number(0, 1), .filtered_out = !row.flag(0, 0)});
   }

@@ -80,6 +80,7 @@ class ComparedTable final : public compare::Table {
   std::string inner_key_;
   std::string outer_key_;
   std::vector<KeyPart> key_parts_;
+  std::vector<std::size_t> address_positions_;  // of the values that get MariaDB's spelling
 };
 
 }  // namespace sluice::postgres

@@ -60,7 +60,10 @@ Result<std::string> with_written_columns_as_text(std::string_view header, std::s
     const TableColumn* const result = written.find(column.name);
     if (result == nullptr || (result->type.kind != TypeKind::kUnknown && result->type.kind != TypeKind::kString)) continue;
     Value* const entry = columns.find(column.name);
-    if (entry == nullptr || entry->items().size() < (column.type.kind == TypeKind::kOther ? kFullItems : kFullItems + 1)) continue;
+    if (entry == nullptr || entry->items().size() < kFullItems) continue;
+    const std::string_view name = entry->items()[0].text();
+    const bool is_mariadb_type = name.starts_with("mysql:inet") || name == "mysql:uuid";
+    if (column.type.kind != TypeKind::kOther && entry->items().size() == kFullItems && !is_mariadb_type) continue;
     entry->truncate(kFullItems);
     const std::span<Value> items = entry->items();
     items[0] = items[3] = Value::integer(arena, oid::kText);

@@ -38,6 +38,9 @@ TableSchema closest_columns(JsonValue message) {
   TableSchema table;
   for (const JsonValue name : message["names"])
     table.columns.push_back({.name = std::string(name.text()), .type = {.kind = TypeKind::kOther}});
+  for (const JsonValue name : message["key"]) {
+    for (TableColumn& column : table.columns) column.key = column.key || column.name == name.text();
+  }
   cdc::use_closest_types(message["header"].text(), table);
   return table;
 }

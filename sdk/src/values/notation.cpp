@@ -13,6 +13,7 @@ namespace {
 constexpr int kSpanScale = 6;
 constexpr int kCountDigitsMax = 22;  // of the longest interval in microseconds
 constexpr std::string_view kDecimalDigits = "0123456789";
+constexpr Int128 kMicrosecondPs = 1'000'000;
 constexpr Int128 kSecondUs = 1'000'000;
 constexpr Int128 kMinuteUs = 60 * kSecondUs;
 constexpr Int128 kHourUs = 60 * kMinuteUs;
@@ -100,12 +101,15 @@ std::optional<Int128> parse_interval(std::string_view text) {
 }
 
 // As in PostgreSQL's comparison, the result does not wrap around at midnight.
-std::optional<Int128> parse_zoned_time(std::string_view text) {
+std::optional<Int128> parse_zoned_time(std::string_view text, bool keeps_zone) {
   const std::size_t zone = text.find_first_of("+-Z");
   Int128 local = 0;
   Int128 offset = 0;
   if (zone == std::string_view::npos || !add_elapsed(text.substr(0, zone), local)) return std::nullopt;
-  return text.substr(zone) == "Z" || add_elapsed(text.substr(zone), offset) ? std::optional(local - offset) : std::nullopt;
+  if (text.substr(zone) != "Z" && !add_elapsed(text.substr(zone), offset)) return std::nullopt;
+  if (!keeps_zone) return local - offset;
+  if (local > kDayUs || offset % kSecondUs != 0 || std::max(offset, -offset) > kDayUs) return std::nullopt;
+  return ((local - offset) * kMicrosecondPs) - (offset / kSecondUs);
 }
 
 // The symbol, the separators and the place of the sign depend on lc_monetary.
@@ -148,6 +152,15 @@ void append_elapsed(Int128 magnitude, int digits, std::string& out) {
   if (out.ends_with('.')) out.pop_back();
 }
 
+void append_zoned_key(Int128 count, std::string& out) {
+  const Int128 instant = (count + ((count < 0 ? -kMicrosecondPs : kMicrosecondPs) / 2)) / kMicrosecondPs;
+  const Int128 offset = ((instant * kMicrosecondPs) - count) * kSecondUs;
+  const Int128 local = instant + offset;
+  append_elapsed(std::max(local, -local), 0, out += local < 0 ? "-" : "");
+  append_elapsed(std::max(offset, -offset), 0, out += offset < 0 ? '-' : '+');
+  while (out.ends_with(":00")) out.resize(out.size() - 3);
+}
+
 void append_interval(Int128 magnitude, bool is_negative, std::string& out) {
   if (const Int128 days = magnitude / kDayUs; days > 0) {
     append_in_base(days, 10, 1, out);
@@ -170,7 +183,7 @@ void append_amount(Int128 magnitude, int scale, std::string& out) {
 
 int notation_scale(Notation notation) {
   using enum Notation::Kind;
-  if (notation.kind == kMoney) return notation.digits;
+  if (notation.kind == kMoney || notation == kZonedKey) return notation.digits;
   return notation.kind == kInterval || notation.kind == kElapsed || notation.kind == kZonedTime ? kSpanScale : 0;
 }
 
@@ -185,7 +198,7 @@ std::optional<Int128> parse_notation(std::string_view text, Notation notation) {
     case kElapsed:
       return parse_interval(text);
     case kZonedTime:
-      return parse_zoned_time(text);
+      return parse_zoned_time(text, notation == kZonedKey);
     case kLogPosition:
       return parse_log_position(text);
     default:
@@ -195,6 +208,7 @@ std::optional<Int128> parse_notation(std::string_view text, Notation notation) {
 
 void append_notation(Int128 count, Notation notation, std::string& out) {
   using enum Notation::Kind;
+  if (notation == kZonedKey) return append_zoned_key(count, out);
   const Int128 magnitude = count < 0 ? -count : count;
   if (count < 0) out += '-';
   switch (notation.kind) {

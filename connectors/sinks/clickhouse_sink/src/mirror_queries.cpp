@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <vector>
 
+#include <sluice/values/addresses.hpp>
+
 #include "bytes_text.hpp"
 
 namespace sluice::clickhouse_sink {
@@ -46,6 +48,8 @@ void append_stored_value(const Type& type, JsonValue value, std::string& out) {
   } else if ((type.kind == TypeKind::kFloat || type.kind == TypeKind::kDouble) && value.kind() == JsonKind::kString) {
     const std::string_view infinity = value.text().starts_with('-') ? "-Infinity" : "Infinity";
     append_json_string(value.text().ends_with("nan") ? "NaN" : infinity, out);
+  } else if (values::address_bits(type) == values::kIpv6Bits && value.kind() == JsonKind::kString) {
+    append_json_string(values::respell_address(value.text()), out);
   } else {
     value.append_json(out);
   }

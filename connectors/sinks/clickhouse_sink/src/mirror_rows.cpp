@@ -22,7 +22,7 @@ bool has_field(std::span<const mirror::Field> fields, std::string_view name) {
 
 // False if the server would reject a null for the column. With the user's consent, it reads a default in both an INSERT and a match.
 bool accepts_null(const Column& column, const Settings& settings) {
-  if (is_nullable(column.type) || (column.stored.kind == TypeKind::kOther && column.stored.names.empty())) return true;
+  if (is_nullable(column.type) || column.stored == Type{.kind = TypeKind::kOther}) return true;
   const auto setting = settings.settings.find(kNullSetting);
   return setting != settings.settings.end() && setting->second != "0" && setting->second != "false";
 }

@@ -8,6 +8,7 @@
 
 #include <sluice/values/times.hpp>
 #include <sluice/values/widening.hpp>
+#include <sluice/values/addresses.hpp>
 
 #include "sql_text.hpp"
 
@@ -59,7 +60,7 @@ bool has_nested_counterpart(const Type& type) {
 Type stored_value_type(const Type& type, bool native) {
   using enum TypeKind;
   if (type.notation && !native) return {.kind = kString};
-  if (type.kind == kOther && !type.names.empty()) return type;
+  if (type.kind == kOther && (!type.names.empty() || values::address_bits(type) != 0)) return type;
   if (type.kind == kTimestamp || type.kind == kTimestampTz)
     return {.kind = kTimestampTz, .scale = std::clamp(type.scale, kMicroseconds, kNanoseconds)};
   if (type.kind == kDecimal && !is_unbounded_decimal(type)) return decimal_type(type.precision, type.scale);
@@ -90,25 +91,26 @@ int digits_argument(std::string_view text, int max) {
   return static_cast<int>(std::clamp<std::int64_t>(values::parse_integer(text).value_or(0), 0, max));
 }
 
-// Only the sink's own numbering gives labels.
+// The server lists the labels in their order.
 Type parse_enum(const std::vector<std::string_view>& elements) {
   Type type{.kind = TypeKind::kOther};
-  for (std::string_view element : elements) {
-    type.names.push_back(take_element_name(element));
-    if (element != fmt::format("= {}", type.names.size())) return {.kind = TypeKind::kOther};
-  }
+  for (std::string_view element : elements) type.names.push_back(take_element_name(element));
   return type;
 }
 
-std::string spell_enum(std::vector<std::string> labels) {
-  for (std::size_t i = 0; i < labels.size(); ++i) labels[i] = fmt::format("{} = {}", quote_literal(labels[i]), i + 1);
-  return fmt::format("Enum16({})", fmt::join(labels, ", "));
+// Leaves half of the numbers for later labels between these, and a quarter at each end.
+std::vector<int> spread_numbers(std::size_t count) {
+  const int step = std::max(1, INT16_MAX / static_cast<int>(count));
+  std::vector<int> numbers(count);
+  for (std::size_t i = 0; i < count; ++i) numbers[i] = (INT16_MIN / 2) + (static_cast<int>(i) * step);
+  return numbers;
 }
 
 Type parse_type_at(std::string_view text, const Type& source, unsigned depth) {
   using enum TypeKind;
   text = bare_type(text);
   if (text == "String" && source.kind == kBinary) return {.kind = kBinary};
+  if (values::address_bits(source) != 0 && text == spell_type(source, /*nullable=*/false)) return source;
   if (const auto* const simple = std::ranges::find(kSimpleTypes, text, &SimpleType::name); simple != kSimpleTypes.end())
     return {.kind = simple->kind, .precision = simple->digits};
   const std::string_view name = text.substr(0, text.find('('));
@@ -198,10 +200,13 @@ bool has_dates(const Type& stored) {
 }
 
 Type stored_type(const TableColumn& column, bool native) {
-  // The server cannot renumber the labels of a key.
-  if (column.key && column.type.kind == TypeKind::kOther) return {.kind = TypeKind::kString};
   // A key must fit, and no nested type holds every value.
   return stored_value_type(column.type, native && !(column.key && is_nested(column.type)));
+}
+
+std::string spell_enum(std::vector<std::string> labels, const std::vector<int>& numbers) {
+  for (std::size_t i = 0; i < labels.size(); ++i) labels[i] = fmt::format("{} = {}", quote_literal(labels[i]), numbers.at(i));
+  return fmt::format("Enum16({})", fmt::join(labels, ", "));
 }
 
 std::string spell_type(const Type& stored, bool nullable) {
@@ -209,7 +214,8 @@ std::string spell_type(const Type& stored, bool nullable) {
   if (nullable && !is_nested(stored)) return fmt::format("Nullable({})", spell_type(stored, false));
   if (stored.kind == kDecimal) return fmt::format("Decimal({}, {})", stored.precision, stored.scale);
   if (stored.kind == kTimestampTz) return fmt::format("DateTime64({}, 'UTC')", stored.scale);
-  if (stored.kind == kOther && !stored.names.empty()) return spell_enum(stored.names);
+  if (stored.kind == kOther && !stored.names.empty()) return spell_enum(stored.names, spread_numbers(stored.names.size()));
+  if (const int bits = values::address_bits(stored); bits != 0) return bits == values::kIpv4Bits ? "IPv4" : "IPv6";
   if (stored.kind == kList) return fmt::format("Array({})", spell_type(stored.children[0], true));
   if (stored.kind == kMap) return fmt::format("Map(String, {})", spell_type(stored.children[1], true));
   if (stored.kind != kStruct) return std::string(simple_type(stored.kind).name);

@@ -27,9 +27,10 @@ inline constexpr int kOpenDecimalScale = 9;
 
 // The stored type of a new column. Without `native`, it is a string unless another type holds every value exactly.
 [[nodiscard]] Type stored_type(const TableColumn& column, bool native);
+[[nodiscard]] std::string spell_enum(std::vector<std::string> labels, const std::vector<int>& numbers);
 // A nested type is never Nullable.
 [[nodiscard]] std::string spell_type(const Type& stored, bool nullable);
-// The nearest stored type, or kOther. A String is binary where `source` is.
+// The nearest stored type, or kOther. A column is binary or an address only where `source` is.
 [[nodiscard]] Type parse_stored_type(std::string_view text, const Type& source = {});
 // Removes Nullable and LowCardinality.
 [[nodiscard]] std::string_view bare_type(std::string_view type);

@@ -8,6 +8,7 @@
 
 #include <sluice/change/table_info.hpp>
 #include <sluice/values/times.hpp>
+#include <sluice/values/addresses.hpp>
 
 #include "dynamic_templates.hpp"
 #include "field_values.hpp"
@@ -39,6 +40,7 @@ constexpr auto kFieldTypes = std::to_array<FieldType>({
     {TypeKind::kString, "string", "text", "string", kKeywordSubfield},
     {TypeKind::kBinary, "binary", "binary", "binary", kKeywordSubfield},
     {TypeKind::kUuid, "uuid", "keyword", "string", kKeywordLimit},
+    {TypeKind::kOther, "address", "ip", "string"},
     {TypeKind::kTime, "time", "keyword", "string"},
     {TypeKind::kDate, "date", "date", "date"},
     {TypeKind::kTimestamp, "timestamp", "date", "date", kNanosSubfield},
@@ -66,7 +68,7 @@ TypeKind stored_kind(const Type& type) {
     case kFloat:
       return kDouble;
     case kOther:
-      return kString;
+      return values::address_bits(type) != 0 ? kOther : kString;
     case kTimestampTz:
       return kTimestamp;
     case kUnknown:

@@ -13,10 +13,16 @@ namespace sluice::mysql_sink {
 namespace {
 
 constexpr std::string_view kDropped = "the target table was dropped";
+constexpr int kMariadbLacksCast = 4078;  // such as from INET4 to INET6
 
 bool is_caused_by_rows(const mysql::ServerError& error) {
   return error.sqlstate().starts_with("22") || error.sqlstate().starts_with("23") || error.number() == WARN_DATA_TRUNCATED ||
          error.number() == ER_TRUNCATED_WRONG_VALUE_FOR_FIELD;
+}
+
+// Only MariaDB 10.10 and later run the comment.
+bool has_mariadb_types(Connection& sql) {
+  return sql.query("SELECT 0 /*M!101000 + 1 */").at(0).at(0) == "1";
 }
 
 // The name in a message such as: Invalid default value for 'name'
@@ -34,7 +40,7 @@ SchemaFollower::SchemaFollower(Connection& sql, DdlConnection& ddl, const Settin
       settings_(settings),
       change_(change),
       table_(quote_name(change.target.table)),
-      options_{.collation = collation} {
+      options_{.collation = collation, .types = {.native_types = settings.native_types, .has_mariadb_types = settings.native_types && has_mariadb_types(sql)}} {
   cdc::Fingerprint columns;
   for (const sql::TrackedColumn& column : change.after) {
     columns.add(column.id).add(column.name).add(column.type).add(column.modifier).add(column.key ? 1 : 0);
@@ -71,7 +77,7 @@ std::string SchemaFollower::run() {
 
 bool SchemaFollower::create() {
   const std::string columns =
-      column_list(change_.after, options_.collation, {.narrow_rows = options_.narrow_rows, .native_types = settings_.native_types});
+      column_list(change_.after, options_.collation, options_.types);
   const std::string statement = fmt::format("CREATE TABLE {} {}", table_, table_definition(columns, key_list(change_.after)));
   if (!change_.revision.empty()) lost_ = kDropped;
   if (settings_.create_tables) return execute(fmt::format("{} COLLATE={}", statement, options_.collation), "");
@@ -145,9 +151,10 @@ bool SchemaFollower::execute(const std::string& statement, std::string comment) 
     ddl_.query(fmt::format("{} COMMENT={}", statement, sql_.literal(comment += note_.encode())));
     return true;
   } catch (const mysql::ServerError& error) {
-    if (error.number() == ER_TOO_BIG_ROWSIZE && !std::exchange(options_.narrow_rows, true)) return false;
+    if (error.number() == ER_TOO_BIG_ROWSIZE && !std::exchange(options_.types.narrow_rows, true)) return false;
     if (error.number() == ER_INVALID_DEFAULT && options_.invalid_defaults.insert(column_in(error.what())).second) return false;
-    if (!is_caused_by_rows(error) || !change_.refills || change_.shared || emptied_) throw;
+    const bool lacks_cast = sql_.is_mariadb() && error.number() == kMariadbLacksCast;
+    if ((!is_caused_by_rows(error) && !lacks_cast) || !change_.refills || change_.shared || emptied_) throw;
     // The snapshot replaces the values that do not fit the new type, and the rows that do not fit the new key.
     emptied_ = std::exchange(options_.discards_values, true);
     if (emptied_) ddl_.query("DELETE FROM " + table_);

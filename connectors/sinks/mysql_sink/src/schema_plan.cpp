@@ -84,14 +84,19 @@ void SchemaPlan::describe_source() {
     }
     return described;
   };
-  known_ = describe(before_, {.native_types = settings_.native_types});
-  wanted_ = describe(change_.after, {.narrow_rows = options_.narrow_rows, .native_types = settings_.native_types});
-  // A column that was created as text without `native_types` stays so until the source changes its type.
+  TypeOptions usual = options_.types;
+  usual.narrow_rows = false;
+  known_ = describe(before_, usual);
+  wanted_ = describe(change_.after, options_.types);
+  // A column that was created as text without `native_types` stays so until the source changes its type or the key.
   const std::vector<std::string> plain_types = map_types(before_, {});
+  const std::vector<std::string> plain_after = map_types(change_.after, {});
   for (std::size_t i = 0; i < known_.size(); ++i) {
     const Definition* const target = table_.definition(known_[i].name);
     const auto now = std::ranges::find(wanted_, known_[i].id, &mirror::PlanColumn::id);
-    if (target != nullptr && target->type.name == plain_types[i] && now != wanted_.end() && now->type != known_[i].type)
+    if (target == nullptr || target->type.name != plain_types[i] || now == wanted_.end()) continue;
+    const bool changes_key = now->key != known_[i].key || (now->key && plain_after[static_cast<std::size_t>(now - wanted_.begin())] != plain_types[i]);
+    if (now->type != known_[i].type || (changes_key && change_.refills))
       known_[i].native = plain_types[i];
   }
   std::set<std::string> names;

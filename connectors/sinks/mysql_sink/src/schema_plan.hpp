@@ -21,7 +21,7 @@ class SchemaPlan {
  public:
   struct Options {
     std::string_view collation = {};
-    bool narrow_rows = false;                                // see map_types
+    TypeOptions types = {};
     bool discards_values = false;                            // a retyped column is dropped and added
     std::set<std::string> invalid_defaults = {};             // the columns whose new type cannot store their default
     std::map<std::string, std::string> initial_values = {};  // literals, for the columns that may be added with one as their default

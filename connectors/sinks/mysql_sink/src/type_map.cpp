@@ -116,7 +116,7 @@ bool is_plain_label(std::string_view label) {
 std::string closest_mysql_type(const sql::TrackedColumn& column, const SourceType& source) {
   constexpr std::size_t kSetLabelsMax = 64;
   if (source.number.notation) return fixed_type({.type = source.number});
-  if (source.type.kind == kList) return column.details.name.empty() ? "" : "json";
+  if (source.type.kind == kList) return column.details.name.empty() || column.key ? "" : "json";
   const std::vector<std::string>& labels = column.details.labels;
   const bool is_set = column.type.starts_with("mysql:set");
   if (labels.empty() || !std::ranges::all_of(labels, is_plain_label) || (is_set && labels.size() > kSetLabelsMax)) return "";
@@ -136,6 +136,8 @@ SourceType SourceType::of(const sql::TrackedColumn& column) {
   SourceType type{.type = built_in_type(id, number_or(is_domain ? column.base_modifier : column.modifier, -1)), .oid = id};
   if (column.type.starts_with(cdc::kMysqlTypePrefix))
     type.own_type = same_mysql_type(column.type.substr(cdc::kMysqlTypePrefix.size()), column.key);
+  if (column.type == "mysql:uuid" || column.type == "mysql:inet4" || column.type == "mysql:inet6")
+    type.mariadb_type = column.type.substr(cdc::kMysqlTypePrefix.size());
   if (type.type.kind == kOther && type.own_type.empty() && id != oid::kBit) type.number = column.closest_type();
   return type;
 }
@@ -146,7 +148,8 @@ std::vector<std::string> map_types(const std::vector<sql::TrackedColumn>& column
   for (const sql::TrackedColumn& column : columns) {
     const SourceType type = SourceType::of(column);
     std::string& name = types.emplace_back(fixed_type(type, options.native_types && !column.key));
-    if (name.empty() && options.native_types && !column.key) name = closest_mysql_type(column, type);
+    if (name.empty() && options.native_types && options.has_mariadb_types) name = type.mariadb_type;
+    if (name.empty() && options.native_types) name = closest_mysql_type(column, type);
     if (name.empty()) name = column.key ? key_string_type(type, share) : string_type(type, options.narrow_rows);
   }
   return types;

@@ -16,6 +16,7 @@ struct SourceType {
   Type type = {.kind = TypeKind::kOther};
   std::uint32_t oid = 0;      // 0 for a user's type, which is taken for an array if its name starts with an underscore
   std::string own_type = {};  // for a column of a MySQL source, if the target can have the same type
+  std::string mariadb_type = {};  // the same for a type that only MariaDB has
   Type number = {};           // with `native_types`, it stands for a type such as an interval
 
   [[nodiscard]] static SourceType of(const sql::TrackedColumn& column);
@@ -28,6 +29,7 @@ inline constexpr int kDecimalScaleMax = 30;
 struct TypeOptions {
   bool narrow_rows = false;  // keep text outside the key out of the row
   bool native_types = false;
+  bool has_mariadb_types = false;  // the server has UUID, INET4 and INET6
 };
 
 // The target type of each column, spelled like ColumnType::name.

@@ -92,6 +92,7 @@ ValueFit::ValueFit(const Table& table, std::string_view source_columns, std::str
     // An amount in another locale's format would fail in every row.
     pair.allows_misfits =
         fits_values && !pair.key && target->nullable && target->type.name == pair.mapped && pair.source.oid != oid::kMoney;
+    pair.allows_respelling = fits_values && pair.key && pair.storage.notation && target->type.name == pair.mapped;
   }
   if (!columns.empty()) return;
   for (const auto& [name, target] : table.definitions()) {
@@ -114,6 +115,7 @@ void ValueFit::apply(Field& field, bool is_key) {
   auto pair = pairs_.find(field.name);
   if (pair == pairs_.end()) pair = pairs_.find(field.column->name);
   if (pair == pairs_.end() || convert(pair->second, field)) return;
+  if (pair->second.allows_respelling && fitter_.fit(field, pair->second.storage, /*has_database_text=*/true) <= values::Fit::kRespelled) return;
   if (is_key || !pair->second.allows_misfits ||
       (fitter_.fit(field, pair->second.storage, /*has_database_text=*/true) == values::Fit::kExact && !pair->second.storage.notation))
     reject(pair->second);
@@ -139,7 +141,8 @@ bool ValueFit::convert(const Pair& pair, Field& field) {
   if (type.name == "json" && pair.allows_misfits) return !type.is_too_deep(text);
   if (kind == TypeKind::kString) return fits_text(type, pair.source.oid == oid::kBpchar, text);
   if (kind == TypeKind::kBinary) return fits_bytes(type, source, text);
-  if (pair.storage.notation && pair.allows_misfits) return false;  // the fitter reads it
+  if (pair.storage.notation && (pair.allows_misfits || pair.allows_respelling)) return false;  // the fitter reads it
+  if (type.name == pair.source.mariadb_type || (type.base == "set" && pair.mapped.starts_with("set("))) return true;
   if (values::is_number_kind(kind)) return convert_number(pair, field);
   if (values::is_time_kind(kind)) return convert_time(pair, field);
   if (source == TypeKind::kBool) replace(field, text == "t" ? "1" : "0");

@@ -31,6 +31,7 @@ class ValueFit {
     bool key = false;
     std::string mapped = {};  // the type that create_tables would choose; empty if the source type is unknown
     bool allows_misfits = false;
+    bool allows_respelling = false;  // of a key
     values::Storage storage = {};
   };
 

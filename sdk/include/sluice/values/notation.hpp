@@ -11,6 +11,9 @@
 
 namespace sluice::values {
 
+// One instant in two zones is two keys. This notation adds a picosecond for each second west of UTC, which gives PostgreSQL's order.
+inline constexpr Notation kZonedKey{.kind = Notation::Kind::kZonedTime, .digits = 12};
+
 // The fraction digits of a notation's numbers. The next two functions use counts of that unit.
 [[nodiscard]] int notation_scale(Notation notation);
 [[nodiscard]] std::optional<Int128> parse_notation(std::string_view text, Notation notation);

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <sluice/values/bytes.hpp>
+#include <sluice/values/addresses.hpp>
 
 #include "binlog/binary_json.hpp"
 #include "binlog/compression.hpp"
@@ -59,7 +60,7 @@ void append_string(const Column& column, const Encoding& encoding, std::string_v
   if (column.holds_bytes()) return values::append_hex(bytes, out += "\\x");
   if (column.type == Type::kJson) return append_binary_json(bytes, out);
   if (column.type == Type::kUuid) return append_uuid(bytes, out);
-  if (column.type >= Type::kInet4) return append_address(bytes, out);
+  if (column.type >= Type::kInet4) return values::append_address(bytes, out);
   encoding.charset->append_utf8(bytes, out);
 }
 

@@ -38,27 +38,6 @@ void append_uuid(std::string_view bytes, std::string& out) {
 }
 
 // Unlike inet_ntop, the server also abbreviates a single zero group.
-void append_address(std::string_view bytes, std::string& out) {
-  ByteReader in(bytes);
-  if (bytes.size() == 4) {
-    for (const char* const separator : {"", ".", ".", "."}) append_padded(in.byte(), 0, out += separator);
-    return;
-  }
-  std::array<std::uint64_t, 8> groups{};
-  std::size_t gap_end = 0;
-  std::size_t gap = 0;
-  for (std::size_t i = 0, run = 0; i < groups.size(); ++i) {
-    groups[i] = in.big(2);
-    run = groups[i] == 0 ? run + 1 : 0;
-    if (run > gap) gap_end = i + 1;
-    gap = std::max(gap, run);
-  }
-  if (gap == gap_end && (gap == 6 || (gap == 5 && groups[5] == 0xFFFF)))
-    return append_address(bytes.substr(12), out += gap == 6 ? "::" : "::ffff:");
-  out += fmt::format("{:x}{}{:x}", fmt::join(groups.data(), groups.data() + gap_end - gap, ":"),
-                     gap == 0 ? "" : "::", fmt::join(groups.data() + gap_end, groups.data() + groups.size(), ":"));
-}
-
 void append_bits(std::uint64_t value, std::uint32_t count, std::string& out) {
   for (std::uint32_t bit = std::min(count, 64U); bit > 0; --bit) out += ((value >> (bit - 1)) & 1U) != 0 ? '1' : '0';
 }

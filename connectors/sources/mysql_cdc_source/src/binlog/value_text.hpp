@@ -10,9 +10,8 @@
 
 namespace sluice::mysql_cdc {
 
-// `bytes` has 16 bytes, or 4 for an IPv4 address.
+// `bytes` has 16 bytes.
 void append_uuid(std::string_view bytes, std::string& out);
-void append_address(std::string_view bytes, std::string& out);
 
 void append_bits(std::uint64_t value, std::uint32_t count, std::string& out);
 // The shortest text that reads back as the same value.
