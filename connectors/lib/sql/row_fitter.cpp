@@ -165,7 +165,7 @@ std::vector<std::string> RowFitter::add_originals(std::vector<Field>& fields) {
   std::vector<std::string> missing;
   for (const Misfit& misfit : misfits_) {
     Field& original = original_field(*misfit.column, fields);
-    if (original.column == nullptr) missing.emplace_back(original.name);
+    if (original.column == nullptr && std::ranges::count(missing, original.name) == 0) missing.emplace_back(original.name);
     if (original.column == nullptr && !settings_.may_add_column()) {
       throw RecordError(syntax_ == ValueSyntax::kMysql ? "mysql.record" : "postgres.record",
                         fmt::format("a value does not fit column {}.{}", table_, misfit.column->name),
