@@ -123,7 +123,7 @@ class Appender(Target):
             self._follow(header, source, fields, later, names)
             self._followed |= set(names) - self._format.strict
             line, misfits = self._format.decode(message, later)
-        self._format.check(message, misfits)
+        self._format.check(message, misfits, self._key)
         if misfits := self._format.with_lost_texts(message, misfits):
             if missing := [name for misfit in misfits if (name := original_column(misfit.column)) not in self._format.fields]:
                 self._follow(header, source, fields | dict.fromkeys(missing, ""), later)
@@ -138,17 +138,19 @@ class Appender(Target):
         return misfit.column not in self._followed or not (misfit.is_rounded or self._format.fields[misfit.column].field_type.is_primitive)
 
     def _other_columns(self, source: TableSchema | None) -> OtherColumns:
-        """A key keeps no original, so it stays text."""
-        names = tuple(name for name, kind in source.columns.items() if kind.kind == "other" and name not in self._key) if source else ()
-        return OtherColumns(names, self._database_columns.decode(errors="replace") if names else "")
+        """A list cannot identify a row, so an array in the key stays text."""
+        names = tuple(name for name, kind in source.columns.items() if kind.kind == "other") if source else ()
+        others = OtherColumns(names, self._database_columns.decode(errors="replace") if names else "", self._key)
+        return others._replace(names=tuple(name for name, kind in others.closest_types().items() if name not in self._key or kind.kind != "list"))
 
     def _needs(self, header: bytes, source: TableSchema | None, fields: dict[str, Any], later: Later, misfits: Sequence[str] = ()) -> Needs:
         """A column keeps originals if a description has typed it. The type of any other is a guess, or its owner's choice."""
         is_native = has_native_types(self.table.properties) if self.exists() else self.session.settings.native_types
         described = described_types(source, is_native, self._key)
-        if is_native:
-            described |= {name: kind_of(kind, has_database_text=True) for name, kind in self._other_columns(source).closest_types().items()}
-        return Needs(fields, later, described, source_types(header), frozenset(described.keys() - set(self._key) if is_native else ()), misfits)
+        closest = self._other_columns(source).closest_types() if is_native else {}
+        described |= {name: kind_of(kind, has_database_text=True) for name, kind in closest.items()}
+        lenient = (described.keys() - set(self._key)) | closest.keys()
+        return Needs(fields, later, described, source_types(header), frozenset(lenient if is_native else ()), misfits)
 
     def _follow(self, header: bytes, source: TableSchema | None, fields: dict[str, Any], later: Later, misfits: Sequence[str] = ()) -> None:
         needs = self._needs(header, source, fields, later, misfits)

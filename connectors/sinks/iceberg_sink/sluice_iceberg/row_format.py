@@ -70,9 +70,9 @@ class RowFormat:
         for number, message in enumerate(messages):
             message.decoded = self, lines[number], misfits.get(number, ())
 
-    def check(self, message: Message, misfits: Sequence[Misfit]) -> None:
+    def check(self, message: Message, misfits: Sequence[Misfit], key: Sequence[str] = ()) -> None:
         for misfit in misfits:
-            if misfit.column in self.strict:
+            if misfit.column in self.strict or (misfit.column in key and not misfit.is_respelled):
                 raise misfit_error(self.fields[misfit.column], message.fields[misfit.column], _HINT)
         for field in self._required:
             if field.name not in message.fields:

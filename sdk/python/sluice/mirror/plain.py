@@ -30,10 +30,11 @@ class OtherColumns(NamedTuple):
 
     names: tuple[str, ...] = ()
     header: str = ""
+    key: tuple[str, ...] = ()  # if it differs from the header's
 
     def closest_types(self) -> dict[str, Type]:
         """Types that compare as the source's do, such as a number of seconds for an interval."""
-        types = Library(lambda *_: None).call("closest_types", names=self.names, header=self.header) if self.names else ()
+        types = Library(lambda *_: None).call("closest_types", **self._asdict()) if self.names else ()
         return dict(zip(self.names, map(parse_type, types), strict=True))
 
 
@@ -50,13 +51,13 @@ class RowDecoder:
         """Returns the typed JSON of each JSON object, without nulls and unlisted fields, and the misfits by row. Invalid JSON gives b""."""
         misfits: dict[int, list[Misfit]] = {}
         for found in self._library.call("decode", b"".join((self._columns, *rows)), columns_size=len(self._columns), sizes=list(map(len, rows)),
-                                        names=self._others.names, header=self._others.header):
+                                        **self._others._asdict()):
             misfits.setdefault(found.pop("row"), []).append(Misfit(**found))
         return self._received.pop().split(b"\n")[:-1], misfits
 
     def decode_block(self, rows: BlockRows) -> list[ColumnBuffers] | None:
         """Returns the listed columns that the block has. None if a cell is invalid or a misfit, or if an unlisted column has a value."""
-        listed, data = rows._call("decode", self._columns, columns_size=len(self._columns), names=self._others.names, header=self._others.header)
+        listed, data = rows._call("decode", self._columns, columns_size=len(self._columns), **self._others._asdict())
         return None if listed is None else _read_columns(listed, data)
 
 
