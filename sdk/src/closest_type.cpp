@@ -4,8 +4,8 @@
 #include <algorithm>
 
 #include <sluice/change/columns_header.hpp>
-#include <sluice/values/notation.hpp>
 #include <sluice/values/addresses.hpp>
+#include <sluice/values/notation.hpp>
 
 namespace sluice::cdc {
 namespace {
@@ -82,8 +82,8 @@ void use_closest_types(std::string_view source_columns, TableSchema& table) {
     if (type_of(columns[i]).kind != TypeKind::kOther) continue;
     const auto found = std::ranges::find(table.columns, columns[i].name, &TableColumn::name);
     if (found == table.columns.end() || found->type.kind != TypeKind::kOther) continue;
- columns[i].key = columns[i].key || found->key;
-      found->type = closest_type(columns[i], {.money_scale = details[i].money_scale});
+    columns[i].key = columns[i].key || found->key;
+    found->type = closest_type(columns[i], {.money_scale = details[i].money_scale});
   }
 }
 

@@ -40,5 +40,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const bool is_exact = decoder.decode(field, storage, /*has_database_text=*/true, value) == values::Fit::kExact;
     if (is_exact && !value.is_null() && values::in_notation(value.text, notation) != field.text()) std::abort();
   }
+  const values::Storage key{.kind = sluice::TypeKind::kDecimal, .precision = 18, .scale = 12, .notation = values::kZonedKey};
+  const bool is_key = decoder.decode(field, key, /*has_database_text=*/true, value) == values::Fit::kExact && !value.is_null();
+  if (is_key && values::in_notation(value.text, key.notation) != field.text()) std::abort();
   return 0;
 }

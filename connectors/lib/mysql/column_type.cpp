@@ -4,8 +4,8 @@
 #include <charconv>
 #include <map>
 
-#include <sluice/values/times.hpp>
 #include <sluice/values/notation.hpp>
+#include <sluice/values/times.hpp>
 
 namespace sluice::mysql {
 namespace {
@@ -123,7 +123,8 @@ std::optional<std::string> notation_literal(std::string_view text, Notation nota
 Notation postgres_notation(std::string_view source_type, const ColumnType& target) {
   using enum Notation::Kind;
   if (source_type.starts_with("interval")) return {.kind = kInterval};
-  if (!source_type.starts_with("timestamp") && source_type.ends_with("with time zone")) return target.scale == values::kZonedKey.digits ? values::kZonedKey : Notation{.kind = kZonedTime};
+  if (!source_type.starts_with("timestamp") && source_type.ends_with("with time zone"))
+    return target.scale == values::kZonedKey.digits ? values::kZonedKey : Notation{.kind = kZonedTime};
   if (source_type == "pg_lsn") return {.kind = kLogPosition};
   return {.kind = source_type == "xid" || source_type == "xid8" || source_type == "cid" ? kNumeral : kNone};
 }

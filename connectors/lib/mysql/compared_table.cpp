@@ -41,7 +41,8 @@ Form own_form(const Table::Definition& column) {
 // Whether comparing the column with a literal of its own text follows the order of its index.
 bool is_searchable(const Table::Definition& column, std::string_view exact_collation) {
   // The type's name shows other labels escaped or replaced.
-  if (column.type.base == "enum") return !column.nullable && column.collation == exact_collation && column.type.name.find_first_of("\\?") == std::string::npos;
+  if (column.type.base == "enum")
+    return !column.nullable && column.collation == exact_collation && column.type.name.find_first_of("\\?") == std::string::npos;
   constexpr auto kBases = std::to_array<std::string_view>(
       {"decimal", "double", "date", "datetime", "timestamp", "time", "char", "varchar", "binary", "varbinary"});
   return !column.nullable && (column.type.integer_bits() != 0 || std::ranges::count(kBases, column.type.base) > 0);
@@ -199,7 +200,8 @@ void ComparedTable::select(const std::vector<compare::Column>& columns, const co
     const compare::Column& column = *std::ranges::find(columns, name, &compare::Column::name);
     key_parts_.push_back({.position = static_cast<std::size_t>(std::ranges::find(key, name) - key.begin()),
                           .target = table_.definition(name),
-                          .form = column.form, .notation = notation_of(column.type, *table_.definition(name))});
+                          .form = column.form,
+                          .notation = notation_of(column.type, *table_.definition(name))});
   }
 }
 

@@ -57,7 +57,8 @@ bool only_gains_labels(const Type& before, const Type& after) {
          std::ranges::all_of(earlier, [&](const std::string& label) { return std::ranges::count(labels, label) > 0; });
 }
 
-std::optional<std::vector<std::string>> relabelling_actions(const Column& column, const TableColumn& wanted, bool is_in_key, bool may_reload) {
+std::optional<std::vector<std::string>> relabelling_actions(const Column& column, const TableColumn& wanted, bool is_in_key,
+                                                            bool may_reload) {
   using Actions = std::vector<std::string>;
   const std::string unfinished = fmt::format("{}, and being renumbered", kValueComment);
   const std::vector<std::string> present = labels_of(column.stored);
@@ -68,7 +69,9 @@ std::optional<std::vector<std::string>> relabelling_actions(const Column& column
   const auto change_to = [&](const std::string& type, std::string_view comment) {
     return fmt::format("MODIFY COLUMN {} {} COMMENT {}", quote_identifier(wanted.name), type, quote_literal(comment));
   };
-  const auto renumbered = [&](const std::vector<std::string>& names) { return spell_type(with_labels(column.stored, names), is_nullable(column.type)); };
+  const auto renumbered = [&](const std::vector<std::string>& names) {
+    return spell_type(with_labels(column.stored, names), is_nullable(column.type));
+  };
   if (present.empty()) return Actions{change_to(renumbered(labels), kValueComment)};
   std::optional<std::string> extended = extend_enum(column.type, labels);
   if (!extended && is_in_key && !may_reload) {

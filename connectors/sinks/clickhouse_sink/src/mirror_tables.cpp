@@ -206,9 +206,12 @@ void MirrorTables::alter(const MirrorTable& table, const mirror::ColumnChange& c
   const auto found = table.columns.find(before.name);
   if (found == table.columns.end() || table.is_sinks_column(before.name)) return;
   if (kind == Kind::kRetype && only_gains_labels(before.type, after.type)) {
-    const auto steps = relabelling_actions(found->second, after, table.in_keys.contains(after.name), table.is_own && settings_.follow_migrations);
+    const auto steps =
+        relabelling_actions(found->second, after, table.in_keys.contains(after.name), table.is_own && settings_.follow_migrations);
     if (!steps) {
-      throw TransientError(std::string(mirror::kValuesLost), fmt::format("the labels of column {} need new numbers, but it is in the key of table {}", after.name, table.name));
+      throw TransientError(
+          std::string(mirror::kValuesLost),
+          fmt::format("the labels of column {} need new numbers, but it is in the key of table {}", after.name, table.name));
     }
     for (const std::string& step : *steps) run(step);
     return;

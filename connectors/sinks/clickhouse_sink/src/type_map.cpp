@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <array>
 
+#include <sluice/values/addresses.hpp>
 #include <sluice/values/times.hpp>
 #include <sluice/values/widening.hpp>
-#include <sluice/values/addresses.hpp>
 
 #include "sql_text.hpp"
 

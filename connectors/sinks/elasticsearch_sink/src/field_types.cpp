@@ -7,8 +7,8 @@
 #include <array>
 
 #include <sluice/change/table_info.hpp>
-#include <sluice/values/times.hpp>
 #include <sluice/values/addresses.hpp>
+#include <sluice/values/times.hpp>
 
 #include "dynamic_templates.hpp"
 #include "field_values.hpp"

@@ -40,7 +40,8 @@ SchemaFollower::SchemaFollower(Connection& sql, DdlConnection& ddl, const Settin
       settings_(settings),
       change_(change),
       table_(quote_name(change.target.table)),
-      options_{.collation = collation, .types = {.native_types = settings.native_types, .has_mariadb_types = settings.native_types && has_mariadb_types(sql)}} {
+      options_{.collation = collation,
+               .types = {.native_types = settings.native_types, .has_mariadb_types = settings.native_types && has_mariadb_types(sql)}} {
   cdc::Fingerprint columns;
   for (const sql::TrackedColumn& column : change.after) {
     columns.add(column.id).add(column.name).add(column.type).add(column.modifier).add(column.key ? 1 : 0);
@@ -76,8 +77,7 @@ std::string SchemaFollower::run() {
 }
 
 bool SchemaFollower::create() {
-  const std::string columns =
-      column_list(change_.after, options_.collation, options_.types);
+  const std::string columns = column_list(change_.after, options_.collation, options_.types);
   const std::string statement = fmt::format("CREATE TABLE {} {}", table_, table_definition(columns, key_list(change_.after)));
   if (!change_.revision.empty()) lost_ = kDropped;
   if (settings_.create_tables) return execute(fmt::format("{} COLLATE={}", statement, options_.collation), "");

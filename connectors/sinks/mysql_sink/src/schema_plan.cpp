@@ -95,9 +95,9 @@ void SchemaPlan::describe_source() {
     const Definition* const target = table_.definition(known_[i].name);
     const auto now = std::ranges::find(wanted_, known_[i].id, &mirror::PlanColumn::id);
     if (target == nullptr || target->type.name != plain_types[i] || now == wanted_.end()) continue;
-    const bool changes_key = now->key != known_[i].key || (now->key && plain_after[static_cast<std::size_t>(now - wanted_.begin())] != plain_types[i]);
-    if (now->type != known_[i].type || (changes_key && change_.refills))
-      known_[i].native = plain_types[i];
+    const bool changes_key =
+        now->key != known_[i].key || (now->key && plain_after[static_cast<std::size_t>(now - wanted_.begin())] != plain_types[i]);
+    if (now->type != known_[i].type || (changes_key && change_.refills)) known_[i].native = plain_types[i];
   }
   std::set<std::string> names;
   for (const Tracked& column : change_.after) {

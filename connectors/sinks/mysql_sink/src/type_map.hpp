@@ -14,10 +14,10 @@ namespace sluice::mysql_sink {
 // A PostgreSQL type, with a domain replaced by its base type.
 struct SourceType {
   Type type = {.kind = TypeKind::kOther};
-  std::uint32_t oid = 0;      // 0 for a user's type, which is taken for an array if its name starts with an underscore
-  std::string own_type = {};  // for a column of a MySQL source, if the target can have the same type
+  std::uint32_t oid = 0;          // 0 for a user's type, which is taken for an array if its name starts with an underscore
+  std::string own_type = {};      // for a column of a MySQL source, if the target can have the same type
   std::string mariadb_type = {};  // the same for a type that only MariaDB has
-  Type number = {};           // with `native_types`, it stands for a type such as an interval
+  Type number = {};               // with `native_types`, it stands for a type such as an interval
 
   [[nodiscard]] static SourceType of(const sql::TrackedColumn& column);
 };

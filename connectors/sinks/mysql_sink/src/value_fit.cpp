@@ -115,7 +115,8 @@ void ValueFit::apply(Field& field, bool is_key) {
   auto pair = pairs_.find(field.name);
   if (pair == pairs_.end()) pair = pairs_.find(field.column->name);
   if (pair == pairs_.end() || convert(pair->second, field)) return;
-  if (pair->second.allows_respelling && fitter_.fit(field, pair->second.storage, /*has_database_text=*/true) <= values::Fit::kRespelled) return;
+  if (pair->second.allows_respelling && fitter_.fit(field, pair->second.storage, /*has_database_text=*/true) <= values::Fit::kRespelled)
+    return;
   if (is_key || !pair->second.allows_misfits ||
       (fitter_.fit(field, pair->second.storage, /*has_database_text=*/true) == values::Fit::kExact && !pair->second.storage.notation))
     reject(pair->second);

@@ -90,7 +90,8 @@ std::string SchemaFollower::run() {
 const std::string& SchemaFollower::type_of(const Tracked& column) {
   std::string& type = types_[{column.type, column.modifier, column.base_type, column.base_modifier, column.details.encode()}];
   if (type.empty()) type = resolve_type(sql_, column.type, column.modifier, column.base_type, column.base_modifier);
-  if (type == "text" && config_.fits_values()) type = values::address_bits(column.closest_type()) != 0 ? "inet" : find_enum(sql_, column).value_or(type);
+  if (type == "text" && config_.fits_values())
+    type = values::address_bits(column.closest_type()) != 0 ? "inet" : find_enum(sql_, column).value_or(type);
   return type;
 }
 

@@ -14,10 +14,11 @@ def lacking(reason, operations, kinds):
 
 # docs/reference/column-types.md lists these.
 NO_COMPOUNDS = lacking("there is no type for a range or for an address with a mask", "greater sort", "compound")
-NO_ADDRESSES = lacking("MariaDB's addresses are described as text", "greater sort", "address")
+NO_ADDRESSES = lacking("there is no type for an address", "type greater sort max", "address")
+NO_SWAPPED_UUIDS = lacking("only MariaDB compares the groups of a UUID from last to first", "greater sort max", "swapped")
 NO_CHOICES = lacking("MySQL sorts labels by position but compares them as text, which no other type does", "sort", "choice set")
 NO_ENUMS = lacking("there is no ordered enum", "greater sort max", "enum")
-TEXT_ORDER = NO_COMPOUNDS | NO_ADDRESSES | NO_CHOICES | NO_ENUMS
+TEXT_ORDER = NO_COMPOUNDS | NO_SWAPPED_UUIDS | NO_CHOICES | NO_ENUMS
 
 
 class Queries:

@@ -4,6 +4,7 @@ import dataclasses
 import json
 from datetime import UTC, date, datetime, time, timedelta, timezone
 from decimal import Decimal
+from ipaddress import ip_address
 from uuid import UUID
 
 ORDERED = ("equal", "greater", "null", "sort", "max")
@@ -13,12 +14,12 @@ OPERATIONS = {
     **dict.fromkeys(("date", "time", "timestamp", "timestamptz"), ("type", *ORDERED)),
     **dict.fromkeys(("boolean", "bytes"), ("type", "equal", "null", "sort")),
     **dict.fromkeys(("interval", "money", "elapsed", "bits"), ("type", *ORDERED, "sum")),
-    **dict.fromkeys(("timetz", "lsn", "counter"), ("type", *ORDERED)),
-    **dict.fromkeys(("string", "enum", "choice", "set"), ORDERED),
-    **dict.fromkeys(("code", "compound", "address"), ("equal", "greater", "null", "sort")),
+    **dict.fromkeys(("timetz", "lsn", "counter", "address"), ("type", *ORDERED)),
+    **dict.fromkeys(("string", "enum", "choice", "set", "swapped"), ORDERED),
+    **dict.fromkeys(("code", "compound"), ("equal", "greater", "null", "sort")),
     "opaque": ("equal", "null"),
     "shape": ("null",),
-    "uuid": ("type", "equal", "null"),
+    "uuid": ("type", "equal", "greater", "null", "sort"),
     "list": ("type", "contains", "null"),
     "json": ("member_equal", "member_greater", "null"),
 }
@@ -71,7 +72,8 @@ class Column:
         if self.kind in ("date", "timestamp", "timestamptz"):
             moment = utc(datetime.fromisoformat(text))
             return {"date": moment.date(), "timestamp": moment, "timestamptz": moment.replace(tzinfo=UTC)}[self.kind]
-        return {"string": str, "enum": str, "choice": str, "set": str, "time": time.fromisoformat}.get(self.kind, Decimal)(text)
+        return {"string": str, "enum": str, "choice": str, "set": str, "swapped": UUID, "address": ip_address,
+                "time": time.fromisoformat}.get(self.kind, Decimal)(text)
 
 
 def utc(moment):
@@ -113,7 +115,11 @@ COLUMNS = [
     Column("seen", "timestamp", [datetime(1969, 12, 31, 23, 59, 59, 500_000), datetime(2024, 5, 1, 12, 0, 0, 500_000), datetime(2024, 5, 1, 12),
                                  datetime(1999, 1, 1)]),
     Column("paid", "timestamptz", [zoned(15, 9), zoned(8, -7), zoned(12, 0), zoned(13, 2)]),
-    Column("token", "uuid", [UUID(f"{digit * 8}-1234-4abc-8def-0123456789ab") for digit in "9fa0"]),
+    Column("token", "uuid", [UUID(f"{digit * 8}-1234-4abc-8def-0123456789a{number}") for number, digit in enumerate("9fa0")]),
+    Column("guid", "swapped", [UUID(f"{digit * 8}-1234-1abc-8def-0123456789a{number}") for number, digit in enumerate("9fa0")]),
+    Column("host", "address", ["9.0.0.200", "200.0.0.1", "20.0.0.0", "100.0.0.9"]),
+    Column("peer", "address", ["9::ff", "f000::2:3:4:5:6:7", "20::", "::ffff:1.2.3.4"]),
+    Column("shift", "timetz", noted({"11:00:00-01": "43200.0000000036", "12:30:00+00": 45_000, "12:00:00+00": 43_200, "13:00:00+01": "43199.9999999964"})),
     Column("body", "bytes", [b"\0\1", b"\xff\xfe", b"\x80'", b"a\\"]),
     Column("tags", "list", [["a", "b c"], ["b", "c", "b cd"], ["b c", 'x,"y"'], ["NULL"]]),
     Column("moods", "list", [["sad", "so so"], ["so"], ["so so", "glad"], ["glad"]]),
@@ -150,7 +156,7 @@ REMAINING = {"postgres": {
     "point": ("shape", "(1,2)", "(3,4)"), "circle": ("shape", "<(1,2),3>", "<(1,2),4>"), "box[]": ("shape", "{(1,1),(0,0)}", "{(1,1),(0,0);(2,2),(0,0)}"),
     "pair": ("shape", "(1,a)", "(2,)"), "pair[]": ("shape", '{"(1,a)"}', '{"(2,)"}'), "inet[]": ("shape", "{::1}", "{10.0.0.1}"),
 }, "mysql": {
-    "inet4": ("address", "9.0.0.1", "10.0.0.1"), "inet6": ("address", "9::1", "10::1"), "bigint unsigned": ("integer", 9, 10), "tinyint": ("integer", 9, 10),
+    "bigint unsigned": ("integer", 9, 10), "tinyint": ("integer", 9, 10),
 }}
 REMAINING_TYPES = {source: {f"{source}_{number}": name for number, name in enumerate(types)} for source, types in REMAINING.items()}
 COLUMNS += [Column(f"{source}_{number}", kind, values * 2) for source, types in REMAINING.items() for number, (kind, *values) in enumerate(types.values())]

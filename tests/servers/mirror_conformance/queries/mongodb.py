@@ -8,7 +8,7 @@ from bson import Binary, Decimal128
 
 from tests.servers.matrix import destinations
 from tests.servers.matrix.ends import TABLE
-from tests.servers.mirror_conformance.queries.adapter import TEXT_ORDER, Queries
+from tests.servers.mirror_conformance.queries.adapter import NO_ADDRESSES, TEXT_ORDER, Queries
 from tests.servers.mirror_conformance.queries.columns import Noted
 
 OPERANDS = {Decimal: Decimal128, Noted: Decimal128, UUID: Binary.from_uuid, time: str, date: lambda day: datetime.combine(day, time())}
@@ -16,7 +16,7 @@ OPERANDS = {Decimal: Decimal128, Noted: Decimal128, UUID: Binary.from_uuid, time
 
 class Adapter(Queries):
     destination = destinations.Mongodb
-    lacks = TEXT_ORDER | {"type time": "BSON has no time of day"}
+    lacks = TEXT_ORDER | NO_ADDRESSES | {"type time": "BSON has no time of day"}
     text_types = ".*str.*"
 
     def __init__(self, end):

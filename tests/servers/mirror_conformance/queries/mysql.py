@@ -2,13 +2,13 @@
 """Queries on the table of mysql_sink."""
 from tests.servers.matrix import destinations
 from tests.servers.matrix.ends import TABLE
-from tests.servers.mirror_conformance.queries.adapter import NO_ADDRESSES, NO_COMPOUNDS, SqlQueries, lacking
+from tests.servers.mirror_conformance.queries.adapter import NO_COMPOUNDS, SqlQueries, lacking
 from tests.servers.mirror_conformance.queries.columns import KINDS
 
 
 class Adapter(SqlQueries):
     destination = destinations.Mysql
-    lacks = {"type uuid": "MySQL has no UUID type", "type list": "MariaDB's JSON is text", **NO_COMPOUNDS, **NO_ADDRESSES,
+    lacks = {"type uuid": "MySQL has no UUID type, and MariaDB's has another order", "type list": "MariaDB's JSON is text", **NO_COMPOUNDS,
              **lacking("MySQL uses an enum's order only to sort", "greater max", "enum")}
     own_kinds = {"elapsed": "{}(TIME_TO_SEC({}))", "list": ""}
     text_types = ".*(text|char).*"

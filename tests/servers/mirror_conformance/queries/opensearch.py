@@ -11,7 +11,7 @@ from tests.servers.mirror_conformance.queries.adapter import TEXT_ORDER, Queries
 class Adapter(Queries):
     destination = destinations.Elasticsearch
     lacks = {"type uuid": "there is no UUID type", "type time": "there is no type for a time of day", "type list": "a list has the type of its items",
-             **lacking("max takes only numbers and dates", "max", "string time choice set"), **TEXT_ORDER,
+             **lacking("max takes only numbers and dates", "max", "string time choice set address"), **TEXT_ORDER,
              "sort bytes": "bytes are indexed as base64"}
     text_types = "text|keyword"
 

@@ -23,6 +23,9 @@ class Postgres(origins.PostgresChanges):
                  CREATE TYPE pair AS (a int, b text);"""
     lacks = lacking("a domain over an enum has no operators", "equal greater max", "temper")
     adapter = postgres.Adapter
+    key_types = {"span": "interval", "mood": "mood", "shift": "timetz", "wal": "pg_lsn", "tx": "xid8", "fee": "money"}
+    key_changes = f"""ALTER TYPE mood ADD VALUE 'worst' BEFORE 'sad'; ALTER TYPE mood ADD VALUE 'well' AFTER 'so'; ALTER TYPE mood ADD VALUE 'best';
+        UPDATE {TABLE} SET mood = ('{{best,worst,so so,well}}'::mood[])[id]"""
     # They run before the job starts, while it runs, and while it is stopped.
     migrations = (
         """CREATE TABLE keyed (span interval, fee money, mood mood, starts timetz, n int, PRIMARY KEY (span, fee, mood, starts));
@@ -52,7 +55,10 @@ class Postgres(origins.PostgresChanges):
 
     @property
     def columns(self):
-        return "id int PRIMARY KEY, " + ", ".join(f"{name} {kind}" for name, kind in self.types.items())
+        columns = ", ".join(f"{name} {kind}" for name, kind in self.types.items())
+        if self.types == self.key_types:
+            return f"id int NOT NULL UNIQUE, {columns}, PRIMARY KEY ({', '.join(self.types)})"
+        return f"id int PRIMARY KEY, {columns}"
 
     def literal(self, value):
         if isinstance(value, Noted):
@@ -76,19 +82,29 @@ class Mysql(Postgres):
     types = {"small": "smallint", "big": "bigint", "single": "float", "ratio": "double", "price": "decimal(10, 2)", "wide": "decimal(38, 10)",
              "amount": "decimal(65, 30)", "title": "varchar(40)", "born": "date", "seen": "datetime(6)", "paid": "timestamp(3) NULL",
              "body": "varbinary(8)", "closes": "time(2)", "mask": "bit(10)", "masks": "bit(64)", "vintage": "year",
-             "grade": "enum('none', 'low', 'it''s', 'high')", "extras": "set('c', 'b', 'a')", **REMAINING_TYPES["mysql"]}
+             "grade": "enum('none', 'low', 'it''s', 'high')", "extras": "set('c', 'b', 'a')", "host": "inet4", "peer": "inet6", "guid": "uuid",
+             **REMAINING_TYPES["mysql"]}
+    key_types = {name: kind for name, kind in types.items() if name in ("closes", "mask", "grade", "extras", "host", "peer", "guid")}
+    key_changes = f"""ALTER TABLE {TABLE} MODIFY grade enum('none', 'worst', 'low', 'it''s', 'high');
+        UPDATE {TABLE} SET grade = 'worst', peer = '100::' WHERE id = 2"""
     prelude = ""
     lacks = {}
     adapter = mysql.Adapter
     migrations = (
         """CREATE TABLE keyed (span time(1), n int, mask bit(64), PRIMARY KEY (span)); CREATE TABLE keyless (span time(1), n int, mask bit(64));
            INSERT INTO keyed VALUES ('-838:59:59', 1, ~0), ('01:00:00.5', 2, 2), ('100:00', 3, 10); INSERT INTO keyless SELECT * FROM keyed;
-           CREATE TABLE in_a_block (n int PRIMARY KEY, mask bit(8)); INSERT INTO in_a_block SELECT seq, seq FROM seq_1_to_200""",
+           CREATE TABLE in_a_block (n int PRIMARY KEY, mask bit(8)); INSERT INTO in_a_block SELECT seq, seq FROM seq_1_to_200;
+           CREATE TABLE hosts (n int, peer inet6 PRIMARY KEY, host inet4, note text); CREATE TABLE visits (n int, peer inet6, host inet4, note text);
+           INSERT INTO hosts SELECT seq, EXPORT_SET(seq, 'ffff', '0', ':', 8), CONCAT(seq, '.0.0.0'), '::1' FROM seq_0_to_255;
+           INSERT INTO visits SELECT * FROM hosts""",
         f"""ALTER TABLE {TABLE} MODIFY grade enum('none', 'worst', 'low', 'it''s', 'high'), MODIFY extras set('c', 'b', 'a', 'd');
             UPDATE {TABLE} SET grade = 'worst', extras = 'a,d' WHERE id = 1;
-            UPDATE keyed SET span = '00:00' WHERE n = 1; DELETE FROM keyed WHERE n = 2; DELETE FROM keyless WHERE n < 3""",
+            UPDATE keyed SET span = '00:00' WHERE n = 1; DELETE FROM keyed WHERE n = 2; DELETE FROM keyless WHERE n < 3;
+            DELETE FROM hosts WHERE n IN (0, 253); DELETE FROM visits WHERE n IN (0, 253)""",
         f"""ALTER TABLE {TABLE} MODIFY grade enum('high', 'none', 'worst', 'low');
-            ALTER TABLE keyed ADD pause time DEFAULT '30:00:00', ADD flags bit(3) DEFAULT b'101', ADD other enum('b', 'a') DEFAULT 'a'""",
+            ALTER TABLE keyed ADD pause time DEFAULT '30:00:00', ADD flags bit(3) DEFAULT b'101', ADD other enum('b', 'a') DEFAULT 'a';
+            ALTER TABLE hosts MODIFY note inet6, MODIFY host text; UPDATE hosts SET host = CONCAT('::ffff:', host) WHERE n = 1;
+            ALTER TABLE visits MODIFY peer text, ADD gate inet6 DEFAULT '1::2:3:4:5:6:7'""",
     )
 
     def literal(self, value):

@@ -6,7 +6,7 @@ import subprocess
 
 from tests.servers.matrix import destinations
 from tests.servers.matrix.ends import TABLE
-from tests.servers.mirror_conformance.queries.adapter import TEXT_ORDER, SqlQueries
+from tests.servers.mirror_conformance.queries.adapter import NO_ADDRESSES, TEXT_ORDER, SqlQueries
 from tests.support.catalogue import CACHE
 
 # Answers as DuckDB's command line does.
@@ -24,7 +24,7 @@ class Adapter(SqlQueries):
     destination = destinations.Parquet
     command = [CACHE / "parquet-tools/bin/python", "-c", SHELL]
     is_mirror = False
-    lacks = TEXT_ORDER | {"type uuid": "a UUID is a string, which every reader supports"}
+    lacks = TEXT_ORDER | NO_ADDRESSES | {"type uuid": "a UUID is a string, which every reader supports"}
     text_types = "VARCHAR"
     conditions = SqlQueries.conditions | {"contains": "list_contains({column}, {operand})", "member_equal": "({column} ->> 'colour') = {operand}",
                                           "member_greater": "({column} ->> '$.box.size')::DOUBLE > {operand}"}

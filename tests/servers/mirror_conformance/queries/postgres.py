@@ -2,12 +2,12 @@
 """Queries on the table of postgres_sink."""
 from tests.servers.matrix import destinations
 from tests.servers.matrix.ends import TABLE
-from tests.servers.mirror_conformance.queries.adapter import NO_ADDRESSES, NO_CHOICES, SqlQueries, lacking
+from tests.servers.mirror_conformance.queries.adapter import NO_CHOICES, NO_SWAPPED_UUIDS, SqlQueries, lacking
 
 
 class Adapter(SqlQueries):
     destination = destinations.Postgres
-    lacks = NO_ADDRESSES | NO_CHOICES | lacking("a bit string has no such aggregate", "max sum", "bits")
+    lacks = NO_SWAPPED_UUIDS | NO_CHOICES | lacking("a bit string has no such aggregate", "max sum", "bits")
     own_kinds = {**dict.fromkeys(("interval", "elapsed", "timetz"), "extract(epoch FROM {}({}))"), "money": "{}({})::numeric", "lsn": "{}({}) - '0/0'",
                  "bits": "", "list": ""}
     text_types = "text|character.*"

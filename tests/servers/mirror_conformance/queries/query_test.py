@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A destination's own queries give the source's answers, after a job file that holds only plugins, addresses and logins.
 
-Usage: BUILD DESTINATION [-k from_SOURCE] [-k healthy|odd|migrated], with sdk/python in PYTHONPATH.
+Usage: BUILD DESTINATION [-k from_SOURCE] [-k healthy|odd|keyed|migrated], with sdk/python in PYTHONPATH.
 """
 import importlib
 import os
@@ -34,6 +34,8 @@ class Job(unittest.TestCase):
         self.daemon = self.enterContext(Daemon(BUILD))
         self.source, self.faults = source, []
         self.origin, self.destination = ORIGINS[source](self.daemon, self.addCleanup), self.adapter.destination(self.daemon, self.addCleanup)
+        if case is Job.keyed:
+            self.origin.types = self.origin.key_types
         self.columns = [column for column in COLUMNS if column.name in self.origin.types]
         name = self.origin.name if self.origin.routes else TABLE
         self.keys = [f"{name}_source", f"{name}_sink"]
@@ -135,6 +137,21 @@ class Job(unittest.TestCase):
             self.verify()
         self.check_status(misfits)
 
+    def keyed(self):
+        """Every column but `id` is in the key."""
+        rows = HEALTHY_ROWS[:-1]
+        self.load(rows, "--strict")
+        follows = self.adapter.is_mirror and self.origin.plugin.endswith("_cdc")
+        if follows:
+            self.origin.sql(self.origin.key_changes)
+            self.drain("--strict")
+        self.open_copy(rows)
+        self.compare_answers()
+        if follows:
+            self.daemon.start()
+            self.verify()
+            self.check_status(set())
+
     def migrated(self):
         """Labels change, and values with a notation identify rows."""
         self.origin.sql(self.origin.migrations[0])
@@ -166,6 +183,7 @@ def test_of(case, source):
 
 TESTS = {f"test_{case.__name__}_from_{source}": test_of(case, source) for case in (Job.healthy, Job.odd) for source in ORIGINS}
 del TESTS["test_odd_from_polling"]  # its cursor would miss the later rows
+TESTS |= {f"test_keyed_from_{source}": test_of(Job.keyed, source) for source in ("postgres", "mysql", "polling")}
 MIRROR_TESTS = TESTS | {f"test_migrated_from_{source}": test_of(Job.migrated, source) for source in ("postgres", "mysql")}
 globals().update({name: type(name, (Job,), TESTS if name == "parquet" else MIRROR_TESTS) for name in DESTINATIONS})
 

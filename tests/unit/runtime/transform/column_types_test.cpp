@@ -70,6 +70,8 @@ TEST(ColumnTypes, AMirrorGetsWrittenDatabaseTypesAsText) {
   };
   expect_entry("v", "[`mysql:enum`,-1,1,25,-1,1,1,{`labels`:[`a`]}]", "[25,-1,1,25,-1,1,1]");
   expect_entry("v", "[1186,-1,0,1186,-1,0,0]", "[25,-1,0,25,-1,0,0]");
+  expect_entry("v", "[`mysql:inet6`,-1,0,25,-1,0,0]", "[25,-1,0,25,-1,0,0]");
+  expect_entry("v", "[`mysql:uuid`,-1,0,2950,-1,0,0]", "[25,-1,0,25,-1,0,0]");
   expect_entry("w", "[1186,-1,0,1186,-1,0,0]", "[1186,-1,0,1186,-1,0,0]");
   expect_entry("v", "[23,-1,0,23,-1,0,0]", "[23,-1,0,23,-1,0,0]");
   expect_entry("v", "[1186,-1,0]", "[1186,-1,0]");

@@ -61,6 +61,16 @@ TEST(Values, IntervalsAreSeconds) {
                  {"5", "!null"}});
 }
 
+TEST(Values, ZonedKeysKeepTheirZone) {
+  const Type key = cdc::closest_type({.name = "c", .key = true, .native_type = "1266"});
+  expect_stored(with_notation(Storage::of(key), key), {{R"("12:00:00+00")", "43200.000000000000"},
+                                                       {R"("13:00:00+01")", "43199.999999996400"},
+                                                       {R"("00:00:00.000001+15:59:59")", "-57598.999999057599"},
+                                                       {R"("24:00:00-15:30")", "142200.000000055800"},
+                                                       {R"("12:00:00Z")", "=43200.000000000000"},
+                                                       {R"("12:00:00+999")", "!null"}});
+}
+
 TEST(Values, MoneyHasTheSourcesScaleInEveryLocale) {
   expect_stored(closest_storage("790"), {{R"("-$92,233,720,368,547,758.08")", "-92233720368547758.08"},
                                          {R"("$0.05")", "0.05"},

@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include <sluice/values/bytes.hpp>
 #include <sluice/values/addresses.hpp>
+#include <sluice/values/bytes.hpp>
 
 #include "binlog/binary_json.hpp"
 #include "binlog/compression.hpp"
