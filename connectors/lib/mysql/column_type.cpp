@@ -32,14 +32,19 @@ values::Fit limit_nesting(values::Value& json) {
   return values::Fit::kReplaced;
 }
 
-// A label doubles its quotes.
+// A label doubles its quotes, and has escapes for a backslash, a line break and NUL.
 std::vector<std::string> enum_labels(std::string_view type) {
   std::vector<std::string> labels;
   for (std::size_t open = type.find('\''); open != std::string_view::npos; open = type.find('\'')) {
     std::string& label = open == 0 && !labels.empty() ? labels.back() += '\'' : labels.emplace_back();
     type.remove_prefix(open + 1);
     const std::string_view part = type.substr(0, type.find('\''));
-    label += part;
+    for (std::size_t i = 0; i < part.size(); ++i) {
+      const bool is_escape = part[i] == '\\' && i + 1 < part.size();
+      if (is_escape) ++i;
+      const std::size_t code = is_escape ? std::string_view("nr0").find(part[i]) : std::string_view::npos;
+      label += code == std::string_view::npos ? part[i] : std::string_view("\n\r\0", 3)[code];
+    }
     type.remove_prefix(std::min(part.size() + 1, type.size()));
   }
   return labels;

@@ -40,9 +40,9 @@ Form own_form(const Table::Definition& column) {
 
 // Whether comparing the column with a literal of its own text follows the order of its index.
 bool is_searchable(const Table::Definition& column, std::string_view exact_collation) {
-  // The type's name shows other labels escaped or replaced.
+  // The type's name shows an emoji as a question mark.
   if (column.type.base == "enum")
-    return !column.nullable && column.collation == exact_collation && column.type.name.find_first_of("\\?") == std::string::npos;
+    return !column.nullable && column.collation == exact_collation && column.type.name.find('?') == std::string::npos;
   constexpr auto kBases = std::to_array<std::string_view>(
       {"decimal", "double", "date", "datetime", "timestamp", "time", "char", "varchar", "binary", "varbinary"});
   return !column.nullable && (column.type.integer_bits() != 0 || std::ranges::count(kBases, column.type.base) > 0);

@@ -175,6 +175,7 @@ class MysqlPlanner final : public cutover::Planner {
   [[nodiscard]] bool from_mysql() const { return source().dialect == cutover::Dialect::kMysql; }
   [[nodiscard]] std::string definition(const cutover::Column& column) const;
   void override_type(const cutover::Column& source, cutover::Column& target);
+  void read_uncertain_labels(const cutover::Column& source, cutover::Column& target);
   void restore_type(const cutover::Column& source, cutover::Column& target);
   void fit_type_to_keys(const cutover::Column& source, cutover::Column& target);
   std::string new_default(const cutover::Column& source, const cutover::Column& target);
@@ -212,6 +213,16 @@ void MysqlPlanner::override_type(const cutover::Column& source, cutover::Column&
   }
   target.type = type;
   target.labels.clear();
+}
+
+// The server shows an emoji as `?`, so such labels are left unread. They are certain if the source has no emoji.
+void MysqlPlanner::read_uncertain_labels(const cutover::Column& source, cutover::Column& target) {
+  if (target.type != "enum" || !target.labels.empty() || target.collation != sql_.exact_collation() || source.labels.empty()) return;
+  const auto has_emoji = [](const std::string& label) { return std::ranges::any_of(label, [](unsigned char c) { return c >= 0xF0U; }); };
+  if (std::ranges::any_of(source.labels, has_emoji)) return;
+  for (const auto& row : sql_.query("SHOW COLUMNS FROM " + name(target_name()))) {
+    if (row.at(0) == target.name) target.labels = ColumnType::parse(row.at(1)).storage().names;
+  }
 }
 
 // The sink creates wide types that compare bytes. Any other type is the choice of the target's owner.
@@ -298,6 +309,7 @@ void MysqlPlanner::plan_columns() {
   std::string clauses;
   for (const cutover::Column& column : source().columns) {
     cutover::Column* const existing = target_column(column);
+    if (existing != nullptr && !from_mysql() && column.wanted_type.empty()) read_uncertain_labels(column, *existing);
     if (existing == nullptr || ((existing->type == "enum" || existing->type == "set") && existing->labels.empty())) continue;
     const cutover::Column before = *existing;
     if (!column.wanted_type.empty() && column.wanted_type != "keep") override_type(column, *existing);

@@ -275,7 +275,7 @@ class Cutover(unittest.TestCase):
             self.assertEqual(job.target(query), job.source(query))
 
     def test_native_types_from_postgres(self):
-        job = self.cut_over_native_types(PostgresIntoMysql(), """CREATE TYPE rating AS ENUM ('old', 'G');
+        job = self.cut_over_native_types(PostgresIntoMysql(), """CREATE TYPE rating AS ENUM ('old', 'G', 'why?\\\t\n!');
             CREATE TABLE film (id int PRIMARY KEY, rating rating, loan interval DEFAULT '1 day 0.5 seconds', starts timetz DEFAULT '01:00+02')""",
                                          "ALTER TYPE rating RENAME VALUE 'old' TO 'new'")
         job.target("INSERT INTO film (id) VALUES (3)")

@@ -106,10 +106,20 @@ std::string key_string_type(const SourceType& type, int share) {
   return fmt::format("varchar({})", characters_max(type) == 0 ? share : std::min(share, characters_max(type)));
 }
 
-// The server would trim, escape or replace a part of any other label, so the column's type would not show it.
+// The server would trim or replace a part of any other label, so the column's type would not show it.
 bool is_plain_label(std::string_view label) {
-  const auto is_plain = [](unsigned char c) { return c >= ' ' && c != '\\' && c != '?' && c < 0xF0U; };
+  const auto is_plain = [](unsigned char c) { return c != 0 && c < 0xF0U; };
   return !label.ends_with(' ') && std::ranges::all_of(label, is_plain);
+}
+
+// Spells a label as the column's type shows it.
+std::string label_literal(std::string_view label) {
+  std::string escaped;
+  for (const char c : label) {
+    if (c == '\\' || c == '\n' || c == '\r') escaped += '\\';
+    escaped += c == '\n' ? 'n' : c == '\r' ? 'r' : c;
+  }
+  return sql::quote(escaped, '\'');
 }
 
 // The type that `native_types` gives a column which would otherwise be text, if any.
@@ -120,8 +130,11 @@ std::string closest_mysql_type(const sql::TrackedColumn& column, const SourceTyp
   const std::vector<std::string>& labels = column.details.labels;
   const bool is_set = column.type.starts_with("mysql:set");
   if (labels.empty() || !std::ranges::all_of(labels, is_plain_label) || (is_set && labels.size() > kSetLabelsMax)) return "";
+  // A MySQL source shows an emoji as `?`, so a cutover could not redefine the column.
+  const auto is_uncertain = [](const std::string& label) { return label.find('?') != std::string::npos; };
+  if (column.type.starts_with(cdc::kMysqlTypePrefix) && std::ranges::any_of(labels, is_uncertain)) return "";
   std::string list;
-  for (const std::string& label : labels) sql::append_item(list, sql::quote(label, '\''), ",");
+  for (const std::string& label : labels) sql::append_item(list, label_literal(label), ",");
   return fmt::format("{}({})", is_set ? "set" : "enum", list);
 }
 

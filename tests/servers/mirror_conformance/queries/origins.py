@@ -19,8 +19,8 @@ class Postgres(origins.PostgresChanges):
              "token": "uuid", "body": "bytea", "tags": "text[]", "sizes": "int[]", "rates": "numeric[]", "doc": "jsonb", "moods": "mood[]",
              "span": "interval", "term": "term", "spans": "interval[]", "fee": "money", "fees": "money[]", "starts": "timetz", "wal": "pg_lsn",
              "ref": "oid", "refs": "oid[]", "tx": "xid8", "mood": "mood", "temper": "temper", **REMAINING_TYPES["postgres"]}
-    prelude = """CREATE TYPE mood AS ENUM ('sad', 'it''s', 'so', 'so so', 'glad'); CREATE DOMAIN temper AS mood; CREATE DOMAIN term AS interval;
-                 CREATE TYPE pair AS (a int, b text);"""
+    prelude = """CREATE TYPE mood AS ENUM ('sad', 'it''s', 'so', 'so so', 'glad', 'why?\\n\t\n!'); CREATE DOMAIN temper AS mood;
+                 CREATE DOMAIN term AS interval; CREATE TYPE pair AS (a int, b text);"""
     lacks = lacking("a domain over an enum has no operators", "equal greater max", "temper")
     adapter = postgres.Adapter
     key_types = {"span": "interval", "mood": "mood", "shift": "timetz", "wal": "pg_lsn", "tx": "xid8", "fee": "money"}
@@ -32,7 +32,10 @@ class Postgres(origins.PostgresChanges):
            CREATE TABLE keyless (LIKE keyed); ALTER TABLE keyless REPLICA IDENTITY FULL;
            INSERT INTO keyed VALUES ('1 mon', 1, 'so', '12:00+01', 1), ('1 mon', 1, 'so', '11:00+00', 2), ('1 day', 1000, 'sad', '12:00+01', 3);
            INSERT INTO keyless TABLE keyed; CREATE TABLE plain (id int PRIMARY KEY); INSERT INTO plain VALUES (1);
-           CREATE TYPE size AS ENUM ('s', 'a\\b', ''); CREATE TABLE sized (id int PRIMARY KEY, v size NOT NULL); INSERT INTO sized VALUES (1, 'a\\b')""",
+           CREATE TYPE size AS ENUM ('s', 'a\\b', ''); CREATE TABLE sized (id int PRIMARY KEY, v size NOT NULL); INSERT INTO sized VALUES (1, 'a\\b');
+           CREATE TYPE turn AS ENUM ('b', 'a', 'c'); CREATE TABLE paged (v turn, span interval, PRIMARY KEY (v, span));
+           INSERT INTO paged SELECT v, n * interval '7 hours' FROM unnest(enum_range(NULL::turn)) v, generate_series(1, 150) n;
+           CREATE TABLE turned (id int PRIMARY KEY, v turn); INSERT INTO turned VALUES (1, 'a'), (2, 'b')""",
         f"""ALTER TYPE mood ADD VALUE 'best'; UPDATE {TABLE} SET mood = 'best' WHERE id = 1;
             ALTER TYPE mood ADD VALUE 'worst' BEFORE 'sad'; UPDATE {TABLE} SET mood = 'worst', moods = '{{worst}}' WHERE id = 2;
             UPDATE keyed SET span = '30 days', mood = 'best' WHERE n = 1; DELETE FROM keyed WHERE n = 2; UPDATE keyed SET n = 4 WHERE n = 3;
@@ -40,6 +43,7 @@ class Postgres(origins.PostgresChanges):
         f"""ALTER TYPE mood ADD VALUE 'brief' AFTER 'so'; UPDATE {TABLE} SET mood = 'brief' WHERE id = 4;
             ALTER TYPE mood RENAME VALUE 'brief' TO 'zen'; ALTER TYPE mood RENAME VALUE 'best' TO 'ace';
             ALTER TABLE plain ADD pause interval DEFAULT '1 year', ADD other mood DEFAULT 'zen'; ALTER TYPE size RENAME TO bulk;
+            ALTER TYPE turn RENAME VALUE 'a' TO 'z'; ALTER TYPE turn RENAME VALUE 'b' TO 'a'; ALTER TYPE turn RENAME VALUE 'z' TO 'b';
             UPDATE sized SET id = 2""",
     )
 
