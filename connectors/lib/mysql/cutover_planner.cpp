@@ -6,7 +6,6 @@
 
 #include <sluice/compare/arguments.hpp>
 #include <sluice/utf8.hpp>
-#include <sluice/values/notation.hpp>
 #include "connectors/lib/cutover/planner.hpp"
 #include "connectors/lib/cutover/tokens.hpp"
 #include "connectors/lib/mysql/column_type.hpp"
@@ -87,11 +86,7 @@ std::int64_t key_share(const cutover::Table& table, const std::vector<std::strin
 
 std::optional<std::string> number_literal(std::string_view text, Notation notation) {
   if (!notation) return cutover::is_number(text) ? std::optional(std::string(text)) : std::nullopt;
-  const auto count = values::parse_notation(text, notation);
-  if (!count) return std::nullopt;
-  std::string number;
-  values::append_decimal({reinterpret_cast<const char*>(&*count), sizeof(*count)}, values::notation_scale(notation), number);
-  return number;
+  return notation_literal(text, notation);
 }
 
 // A literal of PostgreSQL, as the sink would store it in a column of `type`.
@@ -99,7 +94,7 @@ std::optional<std::string> postgres_value(const Expression& value, const cutover
   const auto text = [](std::string_view chars) { return cutover::quoted_text(chars, cutover::Dialect::kMysql); };
   std::string_view chars = value.text;
   if (value.kind == Expression::Kind::kKeyword) return chars == "true" ? "1" : "0";
-  if (cutover::is_number_type(type)) return number_literal(chars, postgres_notation(source.type));
+  if (cutover::is_number_type(type)) return number_literal(chars, postgres_notation(source.type, ColumnType::parse(type)));
   if (source.type.ends_with("[]") || (type == "json" && !source.type.starts_with("json"))) {
     return chars == "{}" ? std::optional(text(type == "json" ? "[]" : "{}")) : std::nullopt;
   }
@@ -180,6 +175,7 @@ class MysqlPlanner final : public cutover::Planner {
   [[nodiscard]] bool from_mysql() const { return source().dialect == cutover::Dialect::kMysql; }
   [[nodiscard]] std::string definition(const cutover::Column& column) const;
   void override_type(const cutover::Column& source, cutover::Column& target);
+  void read_uncertain_labels(const cutover::Column& source, cutover::Column& target);
   void restore_type(const cutover::Column& source, cutover::Column& target);
   void fit_type_to_keys(const cutover::Column& source, cutover::Column& target);
   std::string new_default(const cutover::Column& source, const cutover::Column& target);
@@ -217,6 +213,16 @@ void MysqlPlanner::override_type(const cutover::Column& source, cutover::Column&
   }
   target.type = type;
   target.labels.clear();
+}
+
+// The server shows an emoji as `?`, so such labels are left unread. They are certain if the source has no emoji.
+void MysqlPlanner::read_uncertain_labels(const cutover::Column& source, cutover::Column& target) {
+  if (target.type != "enum" || !target.labels.empty() || target.collation != sql_.exact_collation() || source.labels.empty()) return;
+  const auto has_emoji = [](const std::string& label) { return std::ranges::any_of(label, [](unsigned char c) { return c >= 0xF0U; }); };
+  if (std::ranges::any_of(source.labels, has_emoji)) return;
+  for (const auto& row : sql_.query("SHOW COLUMNS FROM " + name(target_name()))) {
+    if (row.at(0) == target.name) target.labels = ColumnType::parse(row.at(1)).storage().names;
+  }
 }
 
 // The sink creates wide types that compare bytes. Any other type is the choice of the target's owner.
@@ -303,6 +309,7 @@ void MysqlPlanner::plan_columns() {
   std::string clauses;
   for (const cutover::Column& column : source().columns) {
     cutover::Column* const existing = target_column(column);
+    if (existing != nullptr && !from_mysql() && column.wanted_type.empty()) read_uncertain_labels(column, *existing);
     if (existing == nullptr || ((existing->type == "enum" || existing->type == "set") && existing->labels.empty())) continue;
     const cutover::Column before = *existing;
     if (!column.wanted_type.empty() && column.wanted_type != "keep") override_type(column, *existing);
