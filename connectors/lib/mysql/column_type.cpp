@@ -4,6 +4,7 @@
 #include <charconv>
 #include <map>
 
+#include <sluice/values/notation.hpp>
 #include <sluice/values/times.hpp>
 
 namespace sluice::mysql {
@@ -31,14 +32,19 @@ values::Fit limit_nesting(values::Value& json) {
   return values::Fit::kReplaced;
 }
 
-// A label doubles its quotes.
+// A label doubles its quotes, and has escapes for a backslash, a line break and NUL.
 std::vector<std::string> enum_labels(std::string_view type) {
   std::vector<std::string> labels;
   for (std::size_t open = type.find('\''); open != std::string_view::npos; open = type.find('\'')) {
     std::string& label = open == 0 && !labels.empty() ? labels.back() += '\'' : labels.emplace_back();
     type.remove_prefix(open + 1);
     const std::string_view part = type.substr(0, type.find('\''));
-    label += part;
+    for (std::size_t i = 0; i < part.size(); ++i) {
+      const bool is_escape = part[i] == '\\' && i + 1 < part.size();
+      if (is_escape) ++i;
+      const std::size_t code = is_escape ? std::string_view("nr0").find(part[i]) : std::string_view::npos;
+      label += code == std::string_view::npos ? part[i] : std::string_view("\n\r\0", 3)[code];
+    }
     type.remove_prefix(std::min(part.size() + 1, type.size()));
   }
   return labels;
@@ -111,10 +117,19 @@ bool is_geometry(std::string_view base) {
   return base.starts_with("geom") || base.ends_with("point") || base.ends_with("linestring") || base.ends_with("polygon");
 }
 
-Notation postgres_notation(std::string_view source_type) {
+std::optional<std::string> notation_literal(std::string_view text, Notation notation) {
+  const auto count = values::parse_notation(text, notation);
+  if (!count) return std::nullopt;
+  std::string number;
+  values::append_decimal({reinterpret_cast<const char*>(&*count), sizeof(*count)}, values::notation_scale(notation), number);
+  return number;
+}
+
+Notation postgres_notation(std::string_view source_type, const ColumnType& target) {
   using enum Notation::Kind;
   if (source_type.starts_with("interval")) return {.kind = kInterval};
-  if (!source_type.starts_with("timestamp") && source_type.ends_with("with time zone")) return {.kind = kZonedTime};
+  if (!source_type.starts_with("timestamp") && source_type.ends_with("with time zone"))
+    return target.scale == values::kZonedKey.digits ? values::kZonedKey : Notation{.kind = kZonedTime};
   if (source_type == "pg_lsn") return {.kind = kLogPosition};
   return {.kind = source_type == "xid" || source_type == "xid8" || source_type == "cid" ? kNumeral : kNone};
 }

@@ -123,6 +123,7 @@ std::vector<std::string> RowFitter::fit_row(RowChange& change, bool has_database
 void RowFitter::fit_loaded(Field& field, bool has_database_text, const TableSchema* described) {
   if (field.column == nullptr) return;
   const Column& column = *field.column;
+  if (column.storage.kind == TypeKind::kJson && settings_.load.sends_text(field.name)) return;
   const Field given = field;
   const bool is_chosen = column.chosen && settings_.fits_values();
   Fit result = Fit::kExact;
@@ -193,7 +194,7 @@ std::vector<std::string> RowFitter::add_originals(std::vector<Field>& fields) {
   std::vector<std::string> missing;
   for (const Misfit& misfit : misfits_) {
     Field& original = original_field(*misfit.column, fields);
-    if (original.column == nullptr) missing.emplace_back(original.name);
+    if (original.column == nullptr && std::ranges::count(missing, original.name) == 0) missing.emplace_back(original.name);
     if (original.column == nullptr && !settings_.may_add_column()) {
       throw RecordError(syntax_ == ValueSyntax::kMysql ? "mysql.record" : "postgres.record",
                         fmt::format("a value does not fit column {}.{}", table_, misfit.column->name),

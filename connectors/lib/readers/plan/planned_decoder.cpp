@@ -2,6 +2,8 @@
 // Reads CSV and JSON Lines by a plan. A position also counts the consumed lines, so that a resumed load can name a bad one.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include <sluice/utf8.hpp>
 #include <sluice/values/widening.hpp>
 
@@ -28,6 +30,8 @@ class PlannedRow final : public CellRow {
            .column = column,
            .is_verbatim = column->type.kind == TypeKind::kString || (column->spelling.is_iso && values::is_time_kind(column->type.kind)),
            .member = (names_.empty() ? "" : ",") + json_quoted(*column->name) + ":"});
+      if (const auto found = std::ranges::find(sources, column->original); found != sources.end() && !found->empty())
+        fields_.back().original = found - sources.begin();
       names_.push_back(*column->name);
       columns.push_back(column);
     }
@@ -39,7 +43,7 @@ class PlannedRow final : public CellRow {
     std::size_t bytes = 0;
     json_nulls_.clear();
     for (Field& field : fields_) {
-      const CsvCell& cell = cells[field.index];
+      const CsvCell& cell = cells[field.original && !cells[*field.original].is_null ? *field.original : field.index];
       // Filling the cell in place is measurably faster than copying one.
       if (cell.is_null) {
         field.cell = {};
@@ -80,6 +84,7 @@ class PlannedRow final : public CellRow {
     blocks::Cell cell = {};
     std::string member = {};  // the JSON before the value
     std::string scratch = {};
+    std::optional<std::size_t> original = {};  // the index of PlanColumn::original
   };
 
   PlannedValues& values_;

@@ -78,6 +78,7 @@ values::Storage column_storage(const std::string& declared, const Type& source, 
   if (type.kind == kDecimal) return {.kind = kDecimal, .adjust = fit_numeric};
   if (type.kind == kDouble && source.kind == kDecimal) return {.kind = kDecimal, .adjust = fit_real};
   values::Storage storage{.kind = type.kind, .scale = type.scale, .count_digits = source.accepts_count ? source.scale : -1};
+  if (type.kind == kJson && source.kind == kOther) storage.kind = kOther;
   if (type.kind == kDouble) storage.adjust = fit_double;
   if (values::is_time_kind(type.kind) && type.kind != kTime) storage.adjust = fit_year;
   if ((type.kind == kOther || type.kind == kJson) && !has_text_affinity(effective)) storage.adjust = fit_text_despite_affinity;
@@ -98,6 +99,22 @@ Value stored_value(const values::Value& value) {
   std::erase_if(text, [](char c) { return c == '"' || c == 'Z'; });
   std::ranges::replace(text, 'T', ' ');
   return text;
+}
+
+void spell_like(std::string_view sample, std::string& timestamp) {
+  constexpr std::size_t kDateEnd = 10;
+  constexpr std::size_t kSecondsEnd = 19;
+  if (sample.size() <= kDateEnd || timestamp.size() < kSecondsEnd) return;
+  const auto moment = values::parse_moment(sample);
+  if (!moment) return;
+  if (sample[kDateEnd] == 'T') timestamp[kDateEnd] = 'T';
+  const std::size_t end = std::min(sample.find_first_not_of(":.0123456789", kDateEnd + 1), sample.size());
+  // Without a trailing zero or a suffix, the sample may be one of the sink's own.
+  if (end > timestamp.size() && (sample[end - 1] == '0' || moment->offset)) {
+    if (timestamp.size() == kSecondsEnd) timestamp += '.';
+    timestamp.resize(end, '0');
+  }
+  if (moment->offset) timestamp += moment->offset == 0 ? sample.substr(end) : "+00:00";
 }
 
 Value untyped_value(JsonValue field) {

@@ -201,6 +201,8 @@ class LoadPlanner {
 
   Result<void> follow_table(Column& column) const {
     const std::string declared = plan_string(*column.existing, "type");
+    // A SQLite column without a type stores any value.
+    if (declared == "auto" && plan_string(*column.existing, "native").empty()) return {};
     const TypeKind kind = plan_kind(column.type);
     const bool is_same_kind = kind == plan_kind(declared);
     // Otherwise a regular load would change a column's type whenever its texts happen to be numbers.
@@ -240,8 +242,11 @@ class LoadPlanner {
     std::vector<std::string> parts;
     if (column.name != column.source) parts.push_back(fmt::format("from \"{}\"", column.source));
     if (column.existing == nullptr && table_exists()) parts.emplace_back("a new column, which is added to the table");
+    if (plan_kind(plan_string(surveyed, "type")) == TypeKind::kTimestampTz && plan_kind(column.type) == TypeKind::kTimestamp)
+      parts.emplace_back("the input's time zones are not stored");
     if (column.is_retyped) parts.push_back("was " + plan_string(*column.existing, "native"));
-    if (value_field(surveyed, "guess").is_string() && (is_inferred || !is_text)) parts.push_back(plan_string(surveyed, "guess"));
+    if (value_field(surveyed, "guess").is_string() && (!is_text || (is_inferred && value_field(surveyed, "forced_by").is_null())))
+      parts.push_back(plan_string(surveyed, "guess"));
     if (const json::value& tie = value_field(surveyed, "tie"); is_inferred && !tie.is_null()) {
       std::vector<std::string> settings;
       for (const json::value& choice : array_field(tie, "choices")) {

@@ -102,7 +102,7 @@ Result<void> LoadRun::show_plan() {
   SLUICE_CHECK(endpoints_.check_destination());
   json::object result{{"dry_run", true}};
   std::string text;
-  if (job_.source.is_database()) {
+  if (job_.source.is_database() || job_.reads_sqlite) {
     const std::vector<std::string> tables = endpoints_.source_tables();
     result["plan"] = json::object{{"tables", json::value_from(tables)}};
     text = fmt::format("Plan: copy {} to {}.\n", counted_noun(tables.size(), "table"), printable(job_.destination.shown));
@@ -295,7 +295,7 @@ void LoadRun::print_summary() const {
   const std::string name(attempt_.load.at("table").at("name").as_string());
   const std::string table = job_.schema.empty() ? name : job_.schema + "." + name;
   std::string text = fmt::format("Copied {} to {} in {}.", counted_noun(rows, "row"), table, job_.destination.shown);
-  if (rows == 0) text = "The input has no rows, so no table was created.";
+  if (rows == 0 && attempt_.load.at("table").at("exists") != true) text = "The input has no rows, so no table was created.";
   if (bad_rows > 0) text += fmt::format(" Set {} aside in {}.", counted_noun(bad_rows, "bad row"), job_.options.bad_rows.string());
   for (const std::string& warning : console_.json() ? std::vector<std::string>() : warnings_) console_.warn("warning: " + warning);
   json::object result{{"rows", rows},
