@@ -138,6 +138,14 @@ class Tables(SqliteCase):
         self.assertIn("not two", self.rejection("id,v\n1,a\n2,b\n3,c\n", "--replace", "--bad-rows", "bad.jsonl"))
         self.assertEqual(self.query("SELECT * FROM t"), [(0, "old")])
 
+    def test_a_load_breaks_no_foreign_key(self):
+        self.script("CREATE TABLE t (id INT PRIMARY KEY, v); INSERT INTO t VALUES (1, 'a');"
+                    "CREATE TABLE child (id INT REFERENCES T ON DELETE CASCADE, v); INSERT INTO child (id) VALUES (1), (9)")
+        for options in ["--replace"], ["--append", "--table", "child", "--bad-rows", "bad.jsonl"]:
+            self.assertIn("foreign key of table child", self.rejection("id,v\n2,b\n", *options))
+        self.load("id,v\n1,c\n", "--replace")
+        self.assertEqual(self.query("SELECT id, t.v FROM child LEFT JOIN t USING (id)"), [(1, "c"), (9, None)])
+
     def test_names_stay_text(self):
         self.load('rowid,a`b,"c""?1",select\n5,a,b,c\n', "--table", "x`; --")
         self.load('rowid,a`b,"c""?1",select\n5,d,e,f\n', "--table", "x`; --", "--upsert", "--key", "rowid")

@@ -147,6 +147,7 @@ WriteRules Load::start() {
   if (!load_.direct) return rules;
   refuse_if_rejected([&] {
     target_.write_state(state_key_, "0");
+    earlier_orphans_ = count_orphans();
     staged.name = table_;
     if (!table.exists()) return staged.exists() ? create_table(target_, staged) : void();
     make_ready(table, staged);
@@ -165,6 +166,31 @@ std::uint64_t Load::written_rows() {
 
 void Load::add_rows(std::uint64_t rows) {
   target_.write_state(state_key_, std::to_string(written_rows() + rows));
+}
+
+std::map<std::string, std::int64_t> Load::count_orphans() {
+  std::map<std::string, std::int64_t> orphans;
+  target_.run(
+      "SELECT s.name FROM sqlite_schema s, pragma_foreign_key_list(s.name) k WHERE s.type = 'table' AND ? COLLATE NOCASE IN (s.name, "
+      "k.`table`)",
+      {table_}, [&](sqlite3_stmt* row) { orphans[text_of(row, 0)] = 0; });
+  for (auto& [name, count] : orphans) {
+    try {
+      count = select_integer(target_, "SELECT count(*) FROM pragma_foreign_key_check(?)", {name});
+    } catch (const TransientError&) {
+      count = 0;  // SQLite cannot check a key whose parent has no unique index
+    }
+  }
+  return orphans;
+}
+
+// With SQLite's own enforcement, a replace would cascade into other tables.
+void Load::refuse_new_orphans() {
+  for (const auto& [name, count] : count_orphans()) {
+    if (count <= earlier_orphans_[name]) continue;
+    sql::refuse_load(fmt::format("the load would violate a foreign key of table {}", name),
+                     "Load the referenced table first, and keep the rows that other tables refer to.");
+  }
 }
 
 void Load::make_ready(Definition& table, const Definition& staged) {
@@ -213,15 +239,17 @@ void Load::publish(std::uint64_t rows) {
       Definition table = read_definition(target_, table_);
       if (!table.exists()) return rename_table(target_, staging_, table_);
       const Definition staged = read_definition(target_, staging_);
+      earlier_orphans_ = count_orphans();
       make_ready(table, staged);
       move_rows(table, staged);
+      refuse_new_orphans();
     });
   });
 }
 
 void Load::commit_direct(std::uint64_t rows, bool commits) {
   sql::check_loaded_rows(written_rows(), rows);
-  if (!commits) return;
+  if (!commits) return refuse_new_orphans();
   target_.run("DROP INDEX IF EXISTS " + quote(staging_));
   target_.write_state(state_key_, kPublished);
   target_.commit();

@@ -34,6 +34,9 @@ class Load final : public sql::LoadSteps {
   [[nodiscard]] std::uint64_t written_rows();
   // Empties the table if the mode says so, and gives it the columns of `staged`.
   void make_ready(Definition& table, const Definition& staged);
+  // Counts the rows without a parent, in the table and in those that refer to it.
+  [[nodiscard]] std::map<std::string, std::int64_t> count_orphans();
+  void refuse_new_orphans();
   void move_rows(const Definition& table, const Definition& staged);
 
   Target& target_;
@@ -42,6 +45,7 @@ class Load final : public sql::LoadSteps {
   const std::string connector_;
   const std::string staging_ = sql::staging_name(connector_);
   const std::string state_key_ = connector_ + ":load";
+  std::map<std::string, std::int64_t> earlier_orphans_;
 };
 
 // The action `load_target`. Only the step `begin` creates the file.
