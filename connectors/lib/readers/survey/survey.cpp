@@ -93,9 +93,9 @@ class TableSurvey {
     std::uint64_t skipped = 0;
     for (auto& [layout, repeated_headers] : layouts_) {
       // Concatenated files repeat their header. In a table of text only, such a row may be data.
-      const bool skips = !rules_.options.csv.infer_types || std::ranges::any_of(layout.csv.names, [&](const std::string& name) -> bool {
-        return is_typed[columns_.index_of(name)];
-      });
+      const bool skips =
+          !rules_.options.csv.infer_types || (!rules_.options.csv.columns.empty() && layout.csv.header.size() != layout.csv.names.size()) ||
+          std::ranges::any_of(layout.csv.names, [&](const std::string& name) -> bool { return is_typed[columns_.index_of(name)]; });
       (skips ? skipped : rows_) += repeated_headers;
       if (!skips || repeated_headers == 0) layout.csv.header.clear();
       layouts.push_back(layout.to_json());

@@ -65,7 +65,8 @@ std::string_view InputBytes::next() {
 InputLines::InputLines(InputBytes& bytes, const LineOptions& options, bool guesses_encoding, bool skips_long_lines)
     : bytes_(bytes),
       decoder_(options),
-      guesses_encoding_(guesses_encoding && options.encoding == "auto" && !bytes.head().starts_with("\xEF\xBB\xBF")),
+      bytes_fed_(bytes.head().size()),
+      guesses_encoding_(guesses_encoding && options.encoding == "auto"),
       skips_long_lines_(skips_long_lines) {
   decoder_.feed(bytes_.next());
 }
@@ -95,6 +96,8 @@ bool InputLines::read() {
   while (!has_ended_) {
     if (const std::optional<DecodedLine> line = decoder_.next()) {
       ++lines_read_;
+      // The decoder has dropped more than a line end: the byte order mark of UTF-8.
+      if (line->end_offset - std::exchange(line_end_, line->end_offset) > line->full_bytes + 2) has_utf8_ = true;
       if (line->cut && !skips_long_lines_) throw Problem(lines_read_, "the line is longer than max_line_bytes");
       text = line->cut ? "" : line->text;
       crlf = line->crlf;
@@ -105,10 +108,11 @@ bool InputLines::read() {
     has_ended_ = is_finishing_;
     if (has_ended_) break;
     const std::string_view chunk = bytes_.next();
+    bytes_fed_ += chunk.size();
     is_finishing_ = chunk.empty();
     is_finishing_ ? decoder_.finish() : decoder_.feed(chunk);
   }
-  if (!western_.is_clear()) throw UnclearEncoding();
+  if (is_western_ && (has_utf8_ || line_end_ < bytes_fed_ || !western_.is_clear())) throw UnclearEncoding();
   return false;
 }
 

@@ -84,6 +84,8 @@ class InputLines {
   WesternText western_;
   std::string converted_;
   std::uint64_t lines_read_ = 0;
+  std::uint64_t line_end_ = 0;
+  std::uint64_t bytes_fed_;
   bool guesses_encoding_;
   bool skips_long_lines_;
   bool is_finishing_ = false;

@@ -65,6 +65,11 @@ TEST(Survey, FindsTheHeader) {
   EXPECT_EQ(loaded({"a,b\nx,y\na,b\n"}), "a:x,b:y a:a,b:b");
 }
 
+TEST(Survey, SettingsOverrideTheHeader) {
+  const readers::CsvOptions csv{.header_line = 2, .columns = {"a", "b"}, .infer_types = true};
+  EXPECT_EQ(loaded({.content = "\"open\ntitle\nx,y\ntitle\n", .csv = csv}), "a:x,b:y");
+}
+
 TEST(Survey, FindsTheDialectUnderAnyName) {
   for (const char* name : {"t.csv", "t.txt", "stdin"}) {
     for (const char delimiter : std::string_view(",;\t|^:"))
@@ -85,7 +90,7 @@ TEST(Survey, ARowBeyondTheSampleDecidesTheQuotingAndTheEncoding) {
   EXPECT_THAT(typed_as({rows + R"("C:\",1)"}), ::testing::EndsWith(R"( "C:\\")"));
   EXPECT_THAT(typed_as({rows + "caf\xE9 \x80,1\n"}), ::testing::EndsWith(" \"café €\""));
   // Czech, Russian, Mac Roman, and a mixture with UTF-8.
-  for (const char* cell : {"\xE8ist\xE1", "\xEC\xE8\xF0", "Mar\x92n", "caf\xE9,1\ncafé"})
+  for (const char* cell : {"\xE8ist\xE1", "\xEC\xE8\xF0", "Mar\x92n", "caf\xE9,1\ncafé", "caf\xE9,1\n\uFEFFx"})
     EXPECT_THAT(loaded({rows + cell + ",1\n"}), HasSubstr("line 1002: the row is not valid UTF-8"));
 }
 
