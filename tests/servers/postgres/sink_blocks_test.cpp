@@ -210,6 +210,23 @@ TEST_F(FirstCopy, BuildsTheKeyAtTheEndAlsoAfterARestart) {
   EXPECT_EQ(conditions(), "");
 }
 
+TEST_F(FirstCopy, AnUnfinishedSnapshotShowsThatTheKeyIsMissing) {
+  const auto status = [this] {
+    std::string all;
+    for (const auto& table : mirror().sink.host().tables()) all += table.state + ": " + table.text;
+    return all;
+  };
+  begin();
+  EXPECT_EQ(status(), "snapshot: ");
+  load({{1, "a"}, {2, "b"}});
+  EXPECT_THAT(status(), ::testing::ContainsRegex("snapshot: .*no primary key"));
+  restart();
+  EXPECT_THAT(status(), ::testing::ContainsRegex("snapshot: .*no primary key"));
+  EXPECT_EQ(conditions(), "");
+  mark("end");
+  EXPECT_EQ(status(), "streaming: ");
+}
+
 TEST_F(FirstCopy, BuildsTheKeyBeforeAChangeAndDropsRowsThatTheSourceReadTwice) {
   begin();
   load({{1, "a"}, {2, "b"}});

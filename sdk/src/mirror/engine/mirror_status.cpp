@@ -116,6 +116,10 @@ void MirrorStatus::publish(const std::string& key, Shown& shown, std::int64_t la
   if (!condition.code.empty()) {
     shown.status.state = condition.severity == Severity::kError ? "held" : table.reloading ? "snapshot" : "waiting";
     if (shown.held || table.frozen) shown.status.lag_ms = -1;
+  } else if (table.key_deferred) {
+    // This is no condition, because the sink cannot tell an abandoned snapshot from a slow one.
+    shown.status.text = "the copy is partial, and has no primary key until its snapshot ends";
+    shown.status.hint = fmt::format("`sluice why {}` shows whether the source is still reading it.", table.connector);
   }
   context_.set_table(shown.status);
 }
