@@ -85,6 +85,10 @@ class KeyLog:
     def partitions(self) -> set[int]:
         return {partition for partition in self._latest_us if partition >= 0}
 
+    def is_routed(self, write: Write) -> bool:
+        """Whether one Route explains this write and all later ones. Call it after choose()."""
+        return write.time_us > self._unrouted_us
+
     def choose(self, keys: Sequence[Sequence[Any]], writes: Sequence[Write], routes: Iterable[Route]) -> Choice:
         """Finds the newest row of each key, unless the table has a newer one. The rows are in the order of their arrival."""
         self._check_routes(keys, writes, routes)

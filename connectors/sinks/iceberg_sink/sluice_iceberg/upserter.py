@@ -2,7 +2,7 @@
 """Tables that keep one row per key."""
 import contextlib
 import functools
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 
 import pyarrow as pa
@@ -23,6 +23,7 @@ from .message import Later, Message
 from .row_format import RowFormat
 from .snapshot import FileChanges
 from .target import Attempt, Session
+from .unlisted_rows import UnlistedRows
 from .values import Column
 
 _KEY_OVERHEAD = 400  # of its Write, and of its tuple and digest in dicts, during the commit
@@ -72,6 +73,12 @@ class Upserter(Appender):
         self._keys_property = f"sluice.keys.{session.context.connector_key}"
         self._key_update: list[rest.TableUpdate] = []  # belongs to the snapshot of the last write_files()
         self._key_paths: set[str] = set()  # the files that the next commit may make obsolete
+        self._unlisted_property = f"sluice.unlisted.{session.context.connector_key}"
+        self._unlisted = UnlistedRows()
+
+    def inspect(self) -> None:
+        super().inspect()
+        self._unlisted = UnlistedRows.find(self.table, self.state, self.table.properties.get(self._unlisted_property, "")) if self.exists() else UnlistedRows()
 
     @functools.cached_property
     def _order(self) -> UpsertOrder:
@@ -80,8 +87,8 @@ class Upserter(Appender):
         return UpsertOrder(stored)
 
     def changed_properties(self) -> dict[str, str]:
-        order = self._order.encode()
-        return {} if order == self.table.properties.get(self._order_property, "") else {self._order_property: order}
+        wanted = {self._order_property: self._order.encode(), self._unlisted_property: self._unlisted.encode(self.session.writer)}
+        return {name: value for name, value in wanted.items() if value != self.table.properties.get(name, "")}
 
     def flush(self) -> None:
         """A rejected record changes the order without a row."""
@@ -161,8 +168,9 @@ class Upserter(Appender):
         keys, writes = zip(*written, *oldest.values(), strict=True)
         choice = log.choose(keys, writes, guess_routes(rejected[0].record_key, rejected[0].key, max(self._partitions(log)) + 1))
         known = set() if choice.has_tie else set(range(len(written), len(keys))).difference(choice.unknown)
+        doubted = self._behind_unlisted(log, list(oldest.values()), rejected[0].record_key, rejected[0].key)
         for each in rejected:
-            if choice.rows.get(digest_of(each.key)) not in known:
+            if choice.rows.get(digest_of(each.key)) not in known or each.key in doubted:
                 self._order.admit(each.spelled_key, "", 0, 0, is_retried=False)
 
     def _is_outdated(self, message: Message) -> bool:
@@ -234,11 +242,21 @@ class Upserter(Appender):
         tasks = filter(matcher.may_match, plan_files(self.table))
         return any(any(matcher.matches(piece)) for task in tasks for piece in read_file(self.table, task, matcher.schema))
 
+    def _behind_unlisted(self, log: KeyLog, rows: Iterable[tuple[Key, Write]], record_key: bytes | None, its_key: Key) -> set[Key]:
+        """Returns the keys whose unlisted rows may be newer. A route counts for those rows only if it depends on the key."""
+        late = {key: write for key, write in rows if self._unlisted.may_follow(self.state.topic, write)}
+        placed, routes = [(key, write.partition) for key, write in late.items()], guess_routes(record_key, its_key, max(self._partitions(log)) + 1)
+        if not late or (all(map(log.is_routed, late.values())) and any(route.values and route.explains(placed) for route in routes)):
+            return set()
+        return self._unlisted.committed_after(self.table, self._pieces()[0], {key: write.time_us for key, write in late.items()})
+
     def _keep_newest(self, log: KeyLog, ids: tuple[int, ...], pieces: list[dict[int, pa.Array]]) -> dict[bytes, int]:
         """Removes the outdated rows from `pieces`, and returns Choice.rows."""
         keys = self._keys_of(ids, pieces)
         choice = log.choose(keys, self._writes, guess_routes(self._first_record_key, keys[0], max(self._partitions(log)) + 1) if keys else ())
-        if choice.has_tie or (choice.unknown and self._has_any(ids, {keys[number] for number in choice.unknown})):
+        chosen = ((keys[number], self._writes[number]) for number in choice.rows.values())
+        doubted = keys and self._unlisted.logs and self._behind_unlisted(log, chosen, self._first_record_key, keys[0])
+        if doubted or choice.has_tie or (choice.unknown and self._has_any(ids, {keys[number] for number in choice.unknown})):
             self.report("iceberg.key_order", f"table {self.label} got a record that may have replaced a newer row from another partition",
                         "If a row's records can be in several partitions, send the current rows again, with the row's key as the record's key.")
         kept, end = set(choice.rows.values()), 0
