@@ -4,7 +4,6 @@ import contextlib
 import gc
 import importlib.metadata
 import importlib.util
-import os
 import sys
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -13,6 +12,7 @@ import sluice
 from sluice.mirror import VERIFY_ACTIONS, verify_action
 from sluice_iceberg.codes import CODES
 from sluice_iceberg.job import JOB
+from sluice_iceberg.memory import limit_libraries
 from sluice_iceberg.progress import TrafficMonitor
 from sluice_iceberg.settings import Settings
 
@@ -39,12 +39,6 @@ class CheckedSettings(Settings):
             raise sluice.ConfigError("/properties", f"SigV4 needs boto3, which {sys.executable} lacks", hint=f"Run `{sys.executable} -m pip install boto3`.")
 
 
-def _limit_libraries() -> None:
-    """Arrow's own allocator and a thread per core would reserve more than the process's memory limit."""
-    for name, value in (("ARROW_DEFAULT_MEMORY_POOL", "system"), ("OMP_NUM_THREADS", "2"), ("PYICEBERG_MAX_WORKERS", "2")):
-        os.environ.setdefault(name, value)
-
-
 class IcebergSink(sluice.Sink[CheckedSettings]):
     """Appends to Apache Iceberg tables, or mirrors a database into them"""
 
@@ -57,7 +51,7 @@ class IcebergSink(sluice.Sink[CheckedSettings]):
     def act_detached(cls, settings: CheckedSettings, context: sluice.Context, name: str, arguments: Mapping[str, Any]) -> Mapping[str, Any]:
         if not settings.mirrors:
             raise sluice.RecordError("mirror.compare", 'the sink is not a mirror, because `mode` is not "cdc"')
-        _limit_libraries()
+        limit_libraries()
         from sluice_iceberg.lake import retried_errors
         from sluice_iceberg.mirror import LakeTarget
 
@@ -65,13 +59,13 @@ class IcebergSink(sluice.Sink[CheckedSettings]):
             return verify_action(LakeTarget(settings, context), context, name, arguments)
 
     def open(self) -> None:
-        _limit_libraries()
+        limit_libraries()
+        gc.set_threshold(_GC_ALLOCATIONS)
         from sluice_iceberg.lake import retried_errors
         from sluice_iceberg.mirror import MirrorWriter
         from sluice_iceberg.writer import AppendWriter
 
         gc.freeze()  # collections would scan the libraries' objects again and again
-        gc.set_threshold(_GC_ALLOCATIONS)
         self._retried_errors = retried_errors
         self._block_rows = self.context.counter("block_rows_total")
         self._traffic = TrafficMonitor(self.context)

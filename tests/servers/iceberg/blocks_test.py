@@ -5,7 +5,10 @@ import random
 import re
 import subprocess
 import unittest
+import zlib
 
+from tests.bench import iceberg as benchmark
+from tests.bench.tables.costs import peak_mib, process_tree
 from tests.servers.iceberg.job import LakeJob, SinkCase
 from tests.servers.iceberg.servers import PYTHON, CommitProxy, LakeTable, shared_catalog
 from tests.servers.postgres.mirror_case import shared_server
@@ -62,6 +65,11 @@ class Cells(unittest.TestCase):
         python("-m", "tests.servers.iceberg.block_inputs", str(SEED))
 
 
+class Drafts(unittest.TestCase):
+    def test_encoded_rows_follow_later_changes(self):
+        python("-m", "tests.servers.iceberg.draft_inputs", str(SEED))
+
+
 class Append(SinkCase):
     def test_a_bad_row_and_a_crash_inside_a_block(self):
         rng, count = random.Random(SEED), 2 * ROWS
@@ -86,6 +94,22 @@ class Append(SinkCase):
         self.assertEqual(equal_rows(self.namespace, "events"), [count - 1])
         self.assertEqual((self.dead_letters(), block_rows(self.daemon, "twin")), (1, 0))
         self.assertGreater(block_rows(self.daemon, "lake"), count / 4)
+
+    def test_encoded_rows_survive_a_refused_commit_and_a_new_column(self):
+        def append(name, header, first, count, *more):
+            self.daemon.write(name, f"{header}\n" + "".join(",".join([str(n), f"n{n:01000}", *more]) + "\n" for n in range(first, first + count)))
+            self.daemon.deploy(name, connector_file(name, "file_source", 'topic = "events"', paths=[f"{self.daemon.root}/{name}"], format="csv"))
+            self.daemon.command("reload")
+            self.wait(lambda: any(topic["partitions"][0]["next_offset"] == first + count for topic in self.daemon.get("topics")["topics"]), "the source")
+
+        proxy = self.enterContext(CommitProxy())
+        proxy.faults.append(lambda _forward: (503, b"{}"))
+        self.start(f'batching.flush_interval = "1h"\nbatching.max_unacked_records = {ROWS}', url=proxy.url)
+        append("first", "id,note", 0, 2 * ROWS - 100)
+        append("second", "id,note,more", 2 * ROWS - 100, 100, "x")
+        self.settle()
+        self.assertEqual(json.loads(self.table.engine("checksum", "id,note")), [2 * ROWS, sum(zlib.crc32(f"{n},n{n:01000}".encode()) for n in range(2 * ROWS))])
+        self.assertEqual((self.table.data_objects(), list(self.table.columns())), (2, ["id", "note", "more"]))
 
 
 class Mirror(unittest.TestCase):
@@ -142,6 +166,16 @@ class Mirror(unittest.TestCase):
         self.compare("items")
         self.assertGreater(block_rows(job.daemon, "mirror"), ROWS / 4)
         self.assertIn("_sluice_original_price", job.table("items").columns())
+
+
+class Memory(unittest.TestCase):
+    def test_a_first_load_needs_less_than_200_mib(self):
+        with benchmark.Mirror(BUILD, shared_server(), "memory", 1_000_000) as mirror:
+            mirror.start()
+            peak = max(map(peak_mib, process_tree(mirror.daemon.process.pid)[1:]))
+            mirror.check_equal()
+            self.assertLess(peak, 200)
+            self.assertLessEqual(mirror.table.data_objects(), 3)
 
 
 if __name__ == "__main__":

@@ -1,2 +1,2 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The parts of iceberg_sink. Only `codes`, `settings`, `names` and `message` can be imported without pyiceberg."""
+"""The parts of iceberg_sink. Only `codes`, `settings`, `names`, `memory` and `message` can be imported without pyiceberg."""

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tables that get one row per record."""
 import dataclasses
+import itertools
 import time
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -12,9 +13,10 @@ from sluice.headers import COLUMNS_HEADER, CONNECT_COLUMNS_HEADER
 from sluice.mirror.plain import Misfit, OtherColumns, original_column
 from sluice.table_schema import TableSchema, read_table_schema
 
-from .arrays import to_table
+from .arrays import length_of, size_of, to_table
 from .column_types import described_types, kind_of, parse_type, source_types
 from .data_files import FileWriter
+from .draft import SPILL_BYTES, Draft
 from .evolution import Evolution, Needs
 from .json_value import to_text
 from .message import Later, Log, Message
@@ -61,12 +63,17 @@ class Appender(Target):
         self.clear_buffer()
 
     def buffered_bytes(self) -> int:
-        return self._open_bytes + self._sealed_bytes
+        return max(self._open_bytes + self._sealed_bytes, self._draft.file_bytes())
 
     def clear_buffer(self) -> None:
         self._rows: list[bytes] = []  # as typed JSON
         self._sealed: list[tuple[dict[int, pa.Array], int, Schema]] = []
+        self._draft = Draft()  # the rows before those
         self._open_bytes = self._sealed_bytes = 0
+
+    def spill(self, min_bytes: int = SPILL_BYTES) -> None:
+        if not self._key and self._sealed_bytes >= min_bytes and self._draft.take(self.table, [columns for columns, *_ in self._sealed], self._sealed_bytes):
+            self._sealed, self._sealed_bytes = [], 0
 
     def has_envelopes(self) -> bool:
         return self.exists() and {"op", "source"} <= {field.name for field in self.table.schema().fields}
@@ -83,9 +90,12 @@ class Appender(Target):
     def write_files(self) -> FileChanges:
         self._seal()
         writer = FileWriter(self.table)
-        for columns, length, schema in self._sealed:
+        if fits := self._draft.fits(self.table):
+            self.spill(0)
+        rewritten = () if fits else ((columns, length_of(columns), self._draft.schema) for columns in self._draft.read())
+        for columns, length, schema in itertools.chain(rewritten, self._sealed):
             writer.add(to_table(columns | self._for_successors(columns, schema), length, self.table.schema()))
-        return FileChanges(writer.finish())
+        return FileChanges(([self._draft.upload(self.table)] if fits else []) + writer.finish())
 
     def _for_successors(self, columns: dict[int, pa.Array], schema: Schema) -> dict[int, pa.Array]:
         """Another writer may have replaced a column since the rows were buffered. Its successor has the same name and a new id."""
@@ -190,7 +200,7 @@ class Appender(Target):
 
     def _add_sealed(self, columns: dict[int, pa.Array], length: int, schema: Schema) -> None:
         self._sealed.append((columns, length, schema))
-        self._sealed_bytes += sum(column.nbytes for column in columns.values())
+        self._sealed_bytes += size_of(columns)
 
     def _add(self, message: Message, line: bytes, row_format: RowFormat) -> None:
         if row_format is not self._open_format:

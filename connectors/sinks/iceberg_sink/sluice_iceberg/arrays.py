@@ -9,6 +9,16 @@ from pyiceberg.schema import Schema
 
 from .values import Row
 
+Columns = dict[int, pa.Array]  # by field id
+
+
+def length_of(columns: Columns) -> int:
+    return len(next(iter(columns.values())))
+
+
+def size_of(columns: Columns) -> int:
+    return sum(column.nbytes for column in columns.values())
+
 
 def arrow_schema(schema: Schema) -> pa.Schema:
     return schema_to_pyarrow(schema, include_field_ids=False)

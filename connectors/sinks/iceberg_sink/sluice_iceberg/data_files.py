@@ -1,34 +1,42 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads and writes data files a piece at a time. Columns are identified by field id, so that a rename changes nothing."""
-import itertools
+import contextlib
 import uuid
 from collections.abc import Iterable, Iterator, Sequence
 
 import pyarrow as pa
 import pyarrow.parquet as pq
 from pyiceberg.expressions import AlwaysTrue
+from pyiceberg.io import pyarrow as pyiceberg_io
 from pyiceberg.io.pyarrow import ArrowScan, ParquetFormatModel, _to_requested_schema, bin_pack_arrow_table, pyarrow_to_schema, write_file
 from pyiceberg.manifest import DataFile, DataFileContent, FileFormat
 from pyiceberg.schema import Schema, sanitize_column_names
 from pyiceberg.table import FileScanTask, Table, WriteTask
+from pyiceberg.typedef import Record
 from pyroaring import BitMap
 
-from .arrays import to_columns, to_table
+from .arrays import storage_of, to_columns, to_table
 from .deletes import deleted_positions, to_array
 from .partitions import partition_of, split
 from .values import Row
 
 _FILE_BYTES = 48 << 20  # before compression
-_ROW_GROUP_BYTES = 16 << 20
+_ROW_GROUP_BYTES = 8 << 20
 _PIECE_BYTES = 4 << 20
 _PIECE_ROWS = 8192
+_SAMPLE_ROWS = 8192
+_DISTINCT_SHARE = 0.95
 
 
 def _by_position(batch: pa.RecordBatch, schema: Schema) -> pa.Table:
     return to_table({field.field_id: column for field, column in zip(schema.fields, batch.columns, strict=True)}, len(batch), schema)
 
 
-def _read_parquet(file: pq.ParquetFile, wanted: dict[str, int], schema: Schema, only: BitMap | None, max_rows: int) -> Iterator[tuple[int, pa.Table]]:
+def field_ids_of(file: pq.ParquetFile) -> dict[str, int]:
+    return {field.name: int((field.metadata or {}).get(b"PARQUET:field_id", -1)) for field in file.schema_arrow}
+
+
+def read_parquet(file: pq.ParquetFile, wanted: dict[str, int], schema: Schema, only: BitMap | None, max_rows: int) -> Iterator[tuple[int, pa.Table]]:
     """`wanted` has the field ids by the file's column names."""
     is_flat = all(field.field_type.is_primitive for field in schema.fields)
     stored = None if is_flat else pyarrow_to_schema(pa.schema(map(file.schema_arrow.field, wanted)), downcast_ns_timestamp_to_us=True)
@@ -55,11 +63,11 @@ def read_pieces(table: Table, data: DataFile, schema: Schema, only: BitMap | Non
     if data.file_format == FileFormat.PARQUET:
         with table.io.new_input(data.file_path).open() as stream:
             file = pq.ParquetFile(stream, buffer_size=1 << 20, pre_buffer=False)
-            ids = {field.name: int((field.metadata or {}).get(b"PARQUET:field_id", -1)) for field in file.schema_arrow}
+            ids = field_ids_of(file)
             wanted = {name: field_id for name, field_id in ids.items() if field_id in schema.field_ids}
             missing = {field.field_id for field in schema.fields} - set(ids.values())
             if wanted and -1 not in ids.values() and not any(field.source_id in missing for field in table.specs()[data.spec_id].fields):
-                yield from _read_parquet(file, wanted, schema, only, max_rows)
+                yield from read_parquet(file, wanted, schema, only, max_rows)
                 return
     start = 0
     for batch in ArrowScan(table.metadata, table.io, schema, AlwaysTrue()).to_record_batches([FileScanTask(data)]):
@@ -96,23 +104,60 @@ def _row_groups(pieces: Iterable[pa.Table]) -> Iterator[pa.Table]:
         yield pa.concat_tables(group)
 
 
+def target_file_bytes(table: Table) -> int:
+    return int(table.properties.get("write.target-file-size-bytes", 512 << 20))
+
+
+def _is_distinct(column: pa.ChunkedArray) -> bool:
+    return not pa.types.is_nested(column.type) and len(storage_of(column[:_SAMPLE_ROWS]).unique()) > _DISTINCT_SHARE * _SAMPLE_ROWS
+
+
+class Encoder:
+    """Writes one Parquet file. A column that hardly repeats in `sample` gets no dictionary, which would cost time and space in each row group."""
+
+    def __init__(self, table: Table, stream: pa.NativeFile, sample: pa.Table) -> None:
+        self._schema, self._properties = table.schema(), dict(table.properties)
+        self._stored = sanitize_column_names(self._schema)
+        self._ids = pyiceberg_io.parquet_path_to_id_mapping(self._stored)
+        distinct = {field.field_id for field, column in zip(self._schema.fields, sample.columns, strict=True) if _is_distinct(column)}
+        self._writer = pq.ParquetWriter(stream, self._as_stored(sample[:1]).schema, store_decimal_as_integer=True,
+                                        use_dictionary=[path for path, field_id in self._ids.items() if field_id not in distinct],
+                                        **pyiceberg_io._get_parquet_writer_kwargs(self._properties))
+
+    def _as_stored(self, rows: pa.Table) -> pa.Table:
+        return pa.Table.from_batches([_to_requested_schema(self._stored, self._schema, batch, include_field_ids=True, format_model=ParquetFormatModel())
+                                      for batch in rows.to_batches()])
+
+    def write(self, group: pa.Table) -> None:
+        self._writer.write(self._as_stored(group), int(self._properties.get("write.parquet.row-group-limit", 1 << 20)))
+
+    def close(self) -> None:
+        self._writer.close()
+
+    def describe(self, path: str, size: int, spec_id: int, partition: Record) -> DataFile:
+        """Call it after close()."""
+        plan = pyiceberg_io.compute_statistics_plan(self._stored, self._properties)
+        statistics = pyiceberg_io.data_file_statistics_from_parquet_metadata(self._writer.writer.metadata, plan, self._ids)
+        file = DataFile.from_args(content=DataFileContent.DATA, file_path=path, file_format=FileFormat.PARQUET, partition=partition,
+                                  file_size_in_bytes=size, **statistics.to_serialized_dict())
+        file.spec_id = spec_id
+        return file
+
+
 def write_like(table: Table, model: DataFile, pieces: Iterable[pa.Table]) -> list[DataFile]:
     """Streams the rows into one file in the partition of `model`. Without rows it writes none."""
     groups = _row_groups(pieces)
-    if (first := next(groups, None)) is None:
+    if (group := next(groups, None)) is None:
         return []
-    schema, parquet = table.schema(), ParquetFormatModel()
-    stored = sanitize_column_names(schema)
     path = table.location_provider().new_data_location(f"{uuid.uuid4()}.parquet", partition_of(table, model))
     output = table.io.new_output(path)
-    with parquet.create_writer(output, stored, table.properties) as writer:
-        for group in itertools.chain([first], groups):
-            writer.write(pa.Table.from_batches([_to_requested_schema(stored, schema, batch, include_field_ids=True, format_model=parquet)
-                                                for batch in group.combine_chunks().to_batches()]))
-    file = DataFile.from_args(content=DataFileContent.DATA, file_path=path, file_format=FileFormat.PARQUET, partition=model.partition,
-                              file_size_in_bytes=len(output), **writer.result().to_serialized_dict())
-    file.spec_id = model.spec_id
-    return [file]
+    stream: pa.NativeFile = output.create(overwrite=True)
+    with stream, contextlib.closing(Encoder(table, stream, group)) as encoder:
+        while group is not None:
+            encoder.write(group.combine_chunks())
+            stream.flush()  # Arrow would queue all parts in memory
+            group = next(groups, None)
+    return [encoder.describe(path, len(output), model.spec_id, model.partition)]
 
 
 class FileWriter:
@@ -139,7 +184,7 @@ class FileWriter:
         """Returns all files written so far."""
         if self._pieces:
             metadata, schema = self._table.metadata, self._table.schema()
-            file_bytes = int(metadata.properties.get("write.target-file-size-bytes", 512 << 20))
+            file_bytes = target_file_bytes(self._table)
             parts = split(pa.concat_tables(self._pieces), metadata.spec(), schema)
             self._pieces, self._bytes = [], 0
             tasks = (WriteTask(uuid.uuid4(), 0, schema, batches, partition_key=partition)

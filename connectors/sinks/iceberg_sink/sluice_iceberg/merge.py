@@ -12,15 +12,17 @@ from typing import Any
 
 import pyarrow as pa
 import pyarrow.compute as pc
+from pyiceberg.manifest import DataFile
 from pyiceberg.schema import Schema
 from pyiceberg.table import FileScanTask, Table
 from pyiceberg.types import NestedField
 from pyroaring import BitMap
 from sluice import FatalError
 
-from .arrays import storage_of, to_table, to_tuples
+from .arrays import length_of, size_of, storage_of, to_table, to_tuples
 from .data_files import FileWriter, read_pieces, read_rows, select_rows
 from .deletes import deleted_positions, own_deletes, write_deletes
+from .draft import SPILL_BYTES, Draft
 from .manifests import plan_files
 from .policy import DELETED_SHARE_MAX, writes_deletes
 from .snapshot import FileChanges
@@ -100,12 +102,26 @@ class _Pending:
 
 
 class _Loaded:
-    """Whole rows in Arrow's arrays. A row counts while `numbers` has its key."""
+    """Whole rows in a draft, and then in Arrow's arrays. A row counts while `numbers` has its key."""
 
     def __init__(self) -> None:
         self.numbers: dict[Key, int] = {}
+        self.draft = Draft()
         self._pieces: list[dict[int, pa.Array]] = []
         self._starts = [0]  # the number of each piece's first row, and the next number
+
+    def is_unused(self) -> bool:
+        return not self._starts[-1]
+
+    def add_draft(self, keys: list[Key], draft: Draft) -> None:
+        """It must come first."""
+        self.numbers.update(zip(keys, itertools.count()))
+        self.draft, self._starts = draft, [draft.rows]
+
+    def _read_draft(self) -> None:
+        pieces, self.draft = list(self.draft.read()), Draft()
+        self._pieces[:0] = pieces
+        self._starts[:1] = itertools.accumulate(map(length_of, pieces), initial=0)
 
     def add(self, keys: list[Key], columns: dict[int, pa.Array]) -> None:
         self.numbers.update(zip(keys, itertools.count(self._starts[-1])))
@@ -113,14 +129,21 @@ class _Loaded:
         self._starts.append(self._starts[-1] + len(keys))
 
     def pop(self, key: Key) -> Row:
+        if self.numbers[key] < self.draft.rows:
+            self._read_draft()
         number = self.numbers.pop(key)
         piece = bisect.bisect_right(self._starts, number) - 1
         return {field_id: storage_of(column.slice(number - self._starts[piece], 1))[0].as_py() for field_id, column in self._pieces[piece].items()}
 
-    def tables(self, schema: Schema) -> Iterator[pa.Table]:
+    def write(self, table: Table, writer: FileWriter) -> list[DataFile]:
+        """Returns the draft's file if all its rows count. The other rows go to `writer`."""
         live = BitMap(self.numbers.values())
+        if not self.draft.fits(table) or live.range_cardinality(0, self.draft.rows) < self.draft.rows:
+            self._read_draft()
         for columns, (start, end) in zip(self._pieces, itertools.pairwise(self._starts), strict=True):
-            yield from select_rows(start, to_table(columns, end - start, schema), live)
+            for piece in select_rows(start, to_table(columns, end - start, table.schema()), live):
+                writer.add(piece)
+        return [self.draft.upload(table)] if self.draft.rows else []
 
 
 class ChangeBuffer:
@@ -140,9 +163,23 @@ class ChangeBuffer:
         self._loaded = _Loaded()  # has no key of _rows
         self._counts: collections.Counter[Key] = collections.Counter()  # without a key: how many copies to add or remove
         self._unindexed: list[dict[int, pa.Array]] = []  # the latest whole rows; a first load never needs their keys
+        self._unindexed_bytes = 0
+        self._draft = Draft()  # the unindexed rows before those
+
+    def used_bytes(self) -> int:
+        """In memory or in the draft's file, whichever is more."""
+        draft = self._draft if self._draft.rows else self._loaded.draft
+        return max(self.size - draft.arrow_bytes, draft.file_bytes())
+
+    def has_row_group(self) -> bool:
+        return self._unindexed_bytes >= SPILL_BYTES
+
+    def spill(self, table: Table) -> None:
+        if self._loaded.is_unused() and self._draft.take(table, self._unindexed, self._unindexed_bytes):
+            self._unindexed, self._unindexed_bytes = [], 0
 
     def has_rows(self) -> bool:
-        return bool(self._rows or self._loaded.numbers or self._counts or self._unindexed)
+        return bool(self._rows or self._loaded.numbers or self._counts or self._unindexed or self._draft.rows)
 
     def key_of(self, row: Row) -> Key:
         return tuple(_comparable(value) if type(value) in (list, dict) else value for value in map(row.get, self.key_ids))
@@ -177,17 +214,29 @@ class ChangeBuffer:
     def put_all(self, columns: dict[int, pa.Array]) -> None:
         """The columns hold whole rows."""
         self._unindexed.append(columns)
+        self._unindexed_bytes += size_of(columns)
 
     def _index(self) -> None:
+        if self._draft.rows:
+            keys = [key for columns in self._draft.read(self.key_ids) for key in _keys_of(columns, self.key_ids)]
+            self._note_keys(keys)
+            if self.has_key:
+                self._loaded.add_draft(keys, self._draft)
+            self._draft = Draft()
+        self._unindexed_bytes = 0
         while self._unindexed:
             columns = self._unindexed.pop(0)
             keys = _keys_of(columns, self.key_ids)
-            if not self.has_key:
-                self._counts.update(keys)
-                continue
-            for key in self._rows.keys() & keys if self._rows else ():
+            self._note_keys(keys)
+            if self.has_key:
+                self._loaded.add(keys, columns)
+
+    def _note_keys(self, keys: list[Key]) -> None:
+        if not self.has_key:
+            self._counts.update(keys)
+        elif self._rows:
+            for key in self._rows.keys() & keys:
                 del self._rows[key]
-            self._loaded.add(keys, columns)
 
     def _only_appends(self, table: Table) -> bool:
         """True if it is quick to tell that the unindexed rows replace no row and undo no delete."""
@@ -198,7 +247,7 @@ class ChangeBuffer:
             return False
         if str(table.schema().find_type(first)) not in _INTEGERS:
             return False
-        keys = pa.concat_arrays([storage_of(columns[first]).cast(pa.int64()) for columns in self._unindexed])
+        keys = pa.concat_arrays([storage_of(columns[first]).cast(pa.int64()) for columns in itertools.chain(self._draft.read([first]), self._unindexed)])
         if not keys or keys.null_count or not (pc.all(pc.less(keys[:-1], keys[1:])).as_py() or len(keys.unique()) == len(keys)):
             return False
         lowest = pc.min(keys).as_py()
@@ -215,7 +264,9 @@ class ChangeBuffer:
 
     def write(self, table: Table) -> FileChanges:
         """Keeps the buffered changes, because the commit can fail."""
-        if self._unindexed and not self._only_appends(table):
+        if self._draft.rows:
+            self.spill(table)
+        if (self._draft.rows and not self._draft.fits(table)) or ((self._draft.rows or self._unindexed) and not self._only_appends(table)):
             self._index()
         writer = FileWriter(table)
         heirs = {row.base: row for row in self._rows.values() if row and row.base}
@@ -239,8 +290,9 @@ class ChangeBuffer:
             self._report_missing("an update left out an unchanged TOAST value, and the table did not have the row")
         if +surplus and self._expects_rows:
             self._report_missing("the table did not have a row that the source updated or deleted")
-        for piece in self._loaded.tables(table.schema()):
-            writer.add(piece)
+        changes.added += self._loaded.write(table, writer)
+        if self._draft.rows:
+            changes.added.append(self._draft.upload(table))
         for columns in self._unindexed:
             writer.add(to_table(columns, len(columns[self.key_ids[0]]), table.schema()))
         writer.add_rows([row.values for row in self._rows.values() if row and row.base is None] + orphans)

@@ -230,6 +230,8 @@ class MirrorWriter:
 
     def _limit_memory(self) -> None:
         copies = self._target.copies()
+        for copy in copies:
+            copy.spill()
         while sum(copy.buffered_bytes() for copy in copies) >= self._buffer_size:
             self._target.tables.follow_settings()
             max(copies, key=Copy.buffered_bytes).commit()

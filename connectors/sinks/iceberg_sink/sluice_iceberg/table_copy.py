@@ -61,7 +61,11 @@ class Copy(Target):
     # The commit protocol
 
     def buffered_bytes(self) -> int:
-        return self._buffer.size
+        return self._buffer.used_bytes()
+
+    def spill(self) -> None:
+        if self._buffer.has_row_group() and self.exists():
+            self._buffer.spill(self.table)
 
     def write_files(self) -> FileChanges:
         for name in self.links().lost:

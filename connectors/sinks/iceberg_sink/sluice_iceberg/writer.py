@@ -151,6 +151,8 @@ class AppendWriter(Writer[Appender]):
                     target.flush()
 
     def _limit_memory(self) -> None:
+        for target in self.targets.values():
+            target.spill()
         while sum(target.buffered_bytes() for target in self.targets.values()) >= self.session.settings.buffer_size:
             self.follow_settings()
             max(self.targets.values(), key=lambda target: target.buffered_bytes()).commit()
