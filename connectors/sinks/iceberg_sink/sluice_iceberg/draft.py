@@ -110,7 +110,6 @@ class Draft:
     def upload(self, table: Table) -> DataFile:
         """Each attempt to commit gets its own copy."""
         self._end()
-        release_free_memory()  # the upload's buffers are too large for the gaps that the rows leave
         path = table.location_provider().new_data_location(f"{uuid.uuid4()}.parquet")
         self._spool.file.seek(0)
         stream: pa.NativeFile = table.io.new_output(path).create(overwrite=True)
@@ -118,7 +117,6 @@ class Draft:
             while data := self._spool.file.read(_COPY_BYTES):
                 stream.write(data)
                 stream.flush()  # Arrow would queue all parts in memory
-        release_free_memory()
         return self._encoder.describe(path, self._spool.size, table.metadata.default_spec_id, Record())
 
     def _wait(self) -> None:
@@ -130,3 +128,4 @@ class Draft:
         self._wait()
         self._is_ended = True
         self._encoder.close()
+        release_free_memory()  # the commit's buffers are too large for the gaps that the rows leave
