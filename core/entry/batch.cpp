@@ -185,7 +185,6 @@ Result<BatchView> BatchView::expand(const EntryView& entry, Buffer (*allocate)(s
   for (const StoredBlock& stored : parsed.blocks) size += stored.block.expanded_bytes();
   BatchView batch(entry, nullptr);
   batch.inflated_ = allocate(size);
-  batch.frames_ = {batch.inflated_.get(), size};
   std::byte* to = batch.inflated_.get();
   ByteVector message;
   std::uint32_t index = 0;
@@ -198,6 +197,7 @@ Result<BatchView> BatchView::expand(const EntryView& entry, Buffer (*allocate)(s
       to = frame::put(to, message);
     }
   }
+  batch.frames_ = {batch.inflated_.get(), to};  // `size` is only a bound for typed cells
   return batch;
 }
 

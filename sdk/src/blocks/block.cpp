@@ -2,8 +2,11 @@
 #include <sluice/blocks/block.hpp>
 
 #include <algorithm>
+#include <deque>
+#include <mutex>
 
 #include <sluice/blocks/builder.hpp>
+#include <sluice/blocks/typed.hpp>
 
 #include "format.hpp"
 
@@ -96,6 +99,7 @@ bool survey_tags(Column& column) {
   std::uint32_t nulls = 0;
   std::uint32_t bare = 0;
   std::uint32_t quoted = 0;
+  std::uint32_t typed = 0;
   Tag largest = 0;
   const std::size_t rows = column.tags.size() / sizeof(Tag);
   for (std::size_t row = 0; row < rows; ++row) {
@@ -105,17 +109,20 @@ bool survey_tags(Column& column) {
     nulls += tag == 0 ? 1U : 0U;
     bare += (tag & 3) == 1 ? 1U : 0U;
     quoted += (tag & 3) == 2 ? 1U : 0U;
+    typed += (tag & 3) == 3 ? 1U : 0U;
     largest = tag > largest ? tag : largest;
   }
   column.null_cells = nulls;
   column.quoted_cells = quoted;
+  column.typed_cells = typed;
   column.longest_cell = static_cast<std::uint32_t>(largest >> 2);
-  return length == column.text.size() && nulls + bare + quoted == rows;
+  return length == column.text.size() && nulls + bare + quoted + typed == rows;
 }
 
 Column read_column(BlockReader& reader, std::uint32_t rows) {
   Column column;
-  reader.require(reader.number<std::uint8_t>() == kTextEncoding);
+  column.encoding = static_cast<Encoding>(reader.number<std::uint8_t>());
+  reader.require(column.encoding <= Encoding::kBytes);
   column.tag_bytes = reader.number<std::uint8_t>();
   column.tags = reader.bytes(std::uint64_t{rows} * column.tag_bytes);
   column.text = reader.text();
@@ -163,6 +170,56 @@ Extent expanded_extent(const Column& column, std::uint32_t rows) {
           std::min(column.longest_cell + escapes, column.longest_cell * kEscapedByteMax) + kNullText.size()};
 }
 
+// An upper bound for a column with typed cells, or nothing if one is malformed.
+std::optional<Extent> typed_extent(const Column& column, std::uint32_t rows) {
+  const std::uint64_t size = fixed_size(column.encoding);
+  Extent extent{column.null_cells * kNullText.size(), kNullText.size()};
+  // Then every cell has the type's size, and any such bytes are a value.
+  if (size > 0 && column.null_cells + column.typed_cells == rows && column.longest_cell == size &&
+      column.text.size() == size * column.typed_cells) {
+    const std::uint64_t bound = expansion_bound(column.encoding, column.text.substr(0, size));
+    return Extent{extent.total + (bound * column.typed_cells), bound};
+  }
+  Cursor cursor = column.cursor();
+  for (std::uint32_t row = 0; row < rows; ++row) {
+    const Cell cell = cursor.next();
+    std::uint64_t bound = cell.text.size();
+    if (cell.kind == CellKind::kQuoted) bound += escape_bytes(cell.text) + 2;
+    if (cell.kind == CellKind::kTyped) {
+      bound = expansion_bound(column.encoding, cell.text);
+      if (!is_allowed_expansion(bound, cell.text.size())) return std::nullopt;
+    }
+    extent = {extent.total + bound, std::max(extent.row_bound, bound)};
+  }
+  return extent;
+}
+
+// The column with text in place of its typed cells. The result points into `bytes`.
+Column print_column(const Column& stored, std::uint32_t rows, std::string& bytes) {
+  constexpr std::size_t kTagBytes = sizeof(std::uint32_t);
+  bytes.resize(rows * kTagBytes);
+  std::string buffer;
+  Cursor cursor = stored.cursor();
+  for (std::uint32_t row = 0; row < rows; ++row) {
+    Cell cell = cursor.next();
+    if (cell.kind == CellKind::kTyped) cell = text_cell(stored.encoding, cell.text, buffer);
+    const std::uint32_t tag = static_cast<std::uint32_t>(cell.text.size() << 2) | static_cast<std::uint32_t>(cell.kind);
+    std::memcpy(bytes.data() + (row * kTagBytes), &tag, kTagBytes);
+    bytes += cell.text;
+  }
+  const std::string_view all = bytes;
+  Column column{.tags = all.substr(0, rows * kTagBytes), .text = all.substr(rows * kTagBytes), .tag_bytes = kTagBytes};
+  survey_tags<std::uint32_t, std::uint64_t>(column);
+  return column;
+}
+
+std::vector<Cursor> cursors_at(std::span<const Column> columns, std::uint32_t row) {
+  std::vector<Cursor> all;
+  all.reserve(columns.size());
+  for (const Column& column : columns) all.push_back(column.cursor(row));
+  return all;
+}
+
 // The digits of a counter's first `rows` values.
 std::uint64_t counter_digits(std::uint64_t first, std::uint64_t step, std::uint32_t rows) {
   const std::uint64_t last = first + step * (rows - 1);
@@ -185,16 +242,30 @@ std::uint32_t row_count(std::string_view bytes) {
 }
 
 Cursor Column::cursor(std::uint32_t row) const {
-  Cursor at(tags.data(), tag_bytes, text.data());
+  Cursor at(tags.data(), tag_bytes, text.data(), encoding);
   for (; row > 0; --row) at.next();
   return at;
 }
 
 std::vector<Cursor> Block::cursors(std::uint32_t row) const {
-  std::vector<Cursor> all;
-  all.reserve(columns_.size());
-  for (const Column& column : columns_) all.push_back(column.cursor(row));
-  return all;
+  return cursors_at(columns(), row);
+}
+
+std::vector<Cursor> Block::stored_cursors(std::uint32_t row) const {
+  return cursors_at(columns_, row);
+}
+
+struct Block::Printed {
+  std::mutex mutex;
+  std::vector<Column> columns;
+  std::deque<std::string> bytes;
+};
+
+std::span<const Column> Block::printed_columns() const {
+  const std::scoped_lock lock(printed_->mutex);
+  for (const Column& column : stored_columns().subspan(printed_->columns.size()))
+    printed_->columns.push_back(column.typed_cells == 0 ? column : print_column(column, rows_, printed_->bytes.emplace_back()));
+  return printed_->columns;
 }
 
 std::optional<Block> Block::parse(std::string_view bytes, ParseError* error) {
@@ -217,7 +288,12 @@ std::optional<Block> Block::parse(std::string_view bytes, ParseError* error) {
 
   std::vector<Extent> columns;
   columns.reserve(block.columns_.size());
-  for (const Column& column : block.columns_) columns.push_back(expanded_extent(column, rows));
+  for (const Column& column : block.columns_) {
+    const std::optional<Extent> extent = column.typed_cells == 0 ? expanded_extent(column, rows) : typed_extent(column, rows);
+    if (!extent) return refuse(ParseError::kMalformed);
+    columns.push_back(*extent);
+    if (column.typed_cells > 0 && !block.printed_) block.printed_ = std::make_shared<Printed>();
+  }
   std::uint64_t cells = 0;  // an empty cell costs time, but no bytes
   for_each_part(block.shape_, [&](Piece::Kind kind, std::uint64_t number, std::string_view text, std::uint8_t step = 1) {
     Extent part{text.size() * rows, text.size()};

@@ -106,6 +106,7 @@ void Builder::truncate(std::uint32_t rows) {
     if (rows_ == 0) {
       column.tags.clear();
       column.used = 0;
+      column.encoding = Encoding::kText;
     }
     for (; column.tags.size() > rows_; column.tags.pop_back()) column.used -= column.tags.back() >> 2;
     text_bytes_ += column.used;
@@ -120,7 +121,7 @@ void Builder::finish(std::string& out) {
   put_template(shape_, out);
   out.reserve(out.size() + text_bytes_ + columns_.size() * (2 * std::size_t{rows_} + 16));
   for (const Buffer& column : columns_) {
-    put_number<std::uint8_t>(kTextEncoding, out);
+    put_number<std::uint8_t>(static_cast<std::uint8_t>(column.encoding), out);
     put_tags(column.tags, out);
     put_text({column.text.data(), column.used}, out);
   }

@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include <sluice/blocks/typed.hpp>
+
 #include "../pure/json_plain.hpp"
 #include "format.hpp"
 
@@ -18,7 +20,11 @@ char* write_text(std::string_view text, char* to) {
 }  // namespace
 
 Expander::Expander(const Block& block, std::uint32_t first_row)
-    : cursors_(block.cursors(first_row)), cells_(cursors_.size()), row_(first_row), has_key_(block.shape().key.has_value()) {
+    : cursors_(block.stored_cursors(first_row)),
+      cells_(cursors_.size()),
+      printed_(cursors_.size()),
+      row_(first_row),
+      has_key_(block.shape().key.has_value()) {
   compile(block.shape().key.value_or(Pattern()), block);
   compile(block.shape().payload, block);
   for (const HeaderPattern& header : block.shape().headers) compile(header.value, block);
@@ -32,7 +38,8 @@ void Expander::compile(const Pattern& pattern, const Block& block) {
     literal += text;
     size_max += text.size();
     if (kind == Piece::Kind::kLiteral) return;
-    size_max += kind == Piece::Kind::kCell ? block.columns()[number].longest_cell * kEscapedByteMax + kNullText.size() : kCounterDigitsMax;
+    size_max +=
+        kind == Piece::Kind::kCell ? block.stored_columns()[number].longest_cell * kEscapedByteMax + kNullText.size() : kCounterDigitsMax;
     output.steps.push_back({literal, kind, number, step});
     literal.clear();
   });
@@ -55,7 +62,10 @@ char* Expander::write_cell(const Cell& cell, char* to) {
 }
 
 void Expander::next() {
-  for (std::size_t i = 0; i < cells_.size(); ++i) cells_[i] = cursors_[i].next();
+  for (std::size_t i = 0; i < cells_.size(); ++i) {
+    cells_[i] = cursors_[i].next();
+    if (cells_[i].kind == CellKind::kTyped) cells_[i] = text_cell(cursors_[i].encoding(), cells_[i].text, printed_[i]);
+  }
   for (Output& output : outputs_) {
     if (output.steps.empty()) continue;
     char* to = output.text.data();

@@ -12,7 +12,6 @@ namespace sluice::blocks {
 static_assert(std::endian::native == std::endian::little);
 
 inline constexpr std::uint8_t kFormatVersion = 1;
-inline constexpr std::uint8_t kTextEncoding = 0;
 // The stored kind of a counter whose step is above 1. A byte with the step follows its first value.
 inline constexpr std::uint8_t kSteppedCounter = 4;
 inline constexpr std::string_view kPadding{"\0\0\0", 3};
@@ -20,6 +19,11 @@ inline constexpr std::string_view kNullText = "null";
 inline constexpr std::uint64_t kHeaderOverheadBytes = 6;
 inline constexpr std::uint64_t kCounterDigitsMax = 19;
 inline constexpr std::uint64_t kEscapedByteMax = 6;
+
+// A typed cell may grow only as much as a text cell, so that the same limits serve both.
+[[nodiscard]] constexpr bool is_allowed_expansion(std::uint64_t bound, std::uint64_t cell_bytes) {
+  return bound > 0 && bound <= cell_bytes * kEscapedByteMax;
+}
 
 // Calls visit(kind, number, text) for each literal, cell and counter of the pattern, including those that a row consists of.
 // A counter's step is a fourth argument, which needs a default.

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// A row block: records of one shape, stored as a template and columns of text. docs/internals/row-blocks.md has the format.
+// A row block: records of one shape, stored as a template and columns. docs/internals/row-blocks.md has the format.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -19,7 +20,26 @@ inline constexpr std::uint64_t kRowOverheadBytes = 48;
 
 // A null cell expands to `null`, a bare one to its text, and a quoted one to its text as a JSON string.
 // The text can be any bytes: a sink must not assume that a bare cell is a JSON value, or that a cell is UTF-8.
-enum class CellKind : std::uint8_t { kNull = 0, kBare = 1, kQuoted = 2 };
+// Only Block::stored_columns() has typed cells; see <sluice/blocks/typed.hpp>.
+enum class CellKind : std::uint8_t { kNull = 0, kBare = 1, kQuoted = 2, kTyped = 3 };
+
+// The type of a column's typed cells. The numbers are stored.
+enum class Encoding : std::uint8_t {
+  kText,  // the column has no typed cells
+  kBool,
+  kInt16,
+  kInt32,
+  kInt64,
+  kFloat,
+  kDouble,
+  kNumeric,
+  kDate,
+  kTime,
+  kTimestamp,
+  kTimestampTz,
+  kUuid,
+  kBytes,
+};
 
 struct Cell {
   CellKind kind = CellKind::kNull;
@@ -77,8 +97,10 @@ struct Template {
 class Cursor {
  public:
   Cursor() = default;
-  Cursor(const char* tags, std::uint32_t tag_bytes, const char* text)
-      : tags_(tags), text_(text), tag_bytes_(tag_bytes), mask_(UINT32_MAX >> (32 - 8 * tag_bytes)) {}
+  Cursor(const char* tags, std::uint32_t tag_bytes, const char* text, Encoding encoding = Encoding::kText)
+      : tags_(tags), text_(text), tag_bytes_(tag_bytes), mask_(UINT32_MAX >> (32 - 8 * tag_bytes)), encoding_(encoding) {}
+
+  [[nodiscard]] Encoding encoding() const { return encoding_; }
 
   Cell next() {
     std::uint32_t tag = 0;
@@ -95,6 +117,7 @@ class Cursor {
   const char* text_ = nullptr;
   std::uint32_t tag_bytes_ = 0;
   std::uint32_t mask_ = 0;
+  Encoding encoding_ = Encoding::kText;
 };
 
 struct Column {
@@ -104,6 +127,8 @@ struct Column {
   std::uint32_t null_cells = 0;
   std::uint32_t quoted_cells = 0;
   std::uint32_t longest_cell = 0;
+  std::uint32_t typed_cells = 0;
+  Encoding encoding = Encoding::kText;
 
   // Takes time in proportion to `row`.
   [[nodiscard]] Cursor cursor(std::uint32_t row = 0) const;
@@ -123,23 +148,32 @@ class Block {
   [[nodiscard]] std::string_view bytes() const { return bytes_; }
   [[nodiscard]] std::uint32_t rows() const { return rows_; }
   [[nodiscard]] const Template& shape() const { return shape_; }
-  [[nodiscard]] std::span<const Column> columns() const { return columns_; }
+  // The columns with text in place of typed cells. The first call prints those; the text lives as long as the block or a copy of it.
+  [[nodiscard]] std::span<const Column> columns() const { return printed_ ? printed_columns() : columns_; }
   // A cursor at `row` for each column.
   [[nodiscard]] std::vector<Cursor> cursors(std::uint32_t row = 0) const;
+  // The same for a reader that handles typed cells.
+  [[nodiscard]] std::span<const Column> stored_columns() const { return columns_; }
+  [[nodiscard]] std::vector<Cursor> stored_cursors(std::uint32_t row = 0) const;
 
-  // The exact size of all expanded keys, payloads and headers. As in the log, a header counts its name, its value and six bytes.
+  // The size of all expanded keys, payloads and headers. As in the log, a header counts its name, its value and six bytes.
+  // It is exact without typed cells, and otherwise an upper bound.
   [[nodiscard]] std::uint64_t record_bytes() const { return record_bytes_; }
   [[nodiscard]] std::uint64_t expanded_bytes() const { return record_bytes_ + rows_ * kRowOverheadBytes; }
   // No expanded row is larger.
   [[nodiscard]] std::uint64_t row_bytes_bound() const { return row_bytes_bound_; }
 
  private:
+  struct Printed;
+
   Block() = default;
+  [[nodiscard]] std::span<const Column> printed_columns() const;
 
   std::string_view bytes_;
   std::uint32_t rows_ = 0;
   Template shape_;
   std::vector<Column> columns_;
+  std::shared_ptr<Printed> printed_;  // null without typed cells
   std::uint64_t record_bytes_ = 0;
   std::uint64_t row_bytes_bound_ = 0;
 };

@@ -26,6 +26,11 @@ class Builder {
     to.tags.push_back(static_cast<std::uint32_t>(text.size() << 2) | static_cast<std::uint32_t>(kind));
     text_bytes_ += text.size();
   }
+  // As add(), for bytes that satisfy is_typed_cell(). All typed cells of a column must have one encoding.
+  void add_typed(std::size_t column, Encoding encoding, std::string_view bytes) {
+    columns_[column].encoding = encoding;
+    add(column, CellKind::kTyped, bytes);
+  }
   void end_row() { ++rows_; }
   // Keeps the first `rows` rows. truncate(rows()) drops the cells of an unfinished row.
   void truncate(std::uint32_t rows);
@@ -43,6 +48,7 @@ class Builder {
     std::vector<std::uint32_t> tags{};
     std::string text{};
     std::size_t used = 0;
+    Encoding encoding = Encoding::kText;
   };
 
   static void grow(Buffer& buffer, std::size_t more);

@@ -38,6 +38,7 @@ class Expander {
 
   std::vector<Cursor> cursors_;
   std::vector<Cell> cells_;
+  std::vector<std::string> printed_;  // for each column, the buffer of a typed cell's text
   std::vector<Output> outputs_;
   std::string escaped_;
   std::uint32_t row_;

@@ -31,7 +31,7 @@ bool has_cells_as_key(const RowChange& first, const blocks::Block& block) {
   blocks::Pattern expected;
   for (const Field& key : first.match) {
     const auto index = static_cast<std::size_t>(std::ranges::find(first.values, key.name, &Field::name) - first.values.begin());
-    if (index == first.values.size() || block.columns()[index].null_cells > 0) return false;
+    if (index == first.values.size() || block.stored_columns()[index].null_cells > 0) return false;
     expected.push_back(Piece::literal((expected.empty() ? '{' : ',') + cdc::json_quote(block.shape().columns[index]) + ':'));
     expected.push_back(Piece::cell(index));
   }
