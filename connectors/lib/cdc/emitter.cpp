@@ -9,6 +9,8 @@
 namespace sluice::cdc {
 namespace {
 
+constexpr std::uint32_t kUsefulRowsMin = 16;  // the host expands a smaller block
+
 Phase phase_of(const SnapshotProgress& snapshot) {
   if (snapshot.waiting) return Phase::kPending;
   if (snapshot.reading && snapshot.reload) return Phase::kReload;
@@ -127,8 +129,11 @@ void Emitter::row(const EventTable& table, const Change& change) {
   push(table, event(table, change));
 }
 
+bool Emitter::prefers_typed_cells() const {
+  return block_limits_.rows >= kUsefulRowsMin && !settings_.is_debezium();
+}
+
 bool Emitter::begin_block(const EventTable& table, const Change& change, std::uint8_t index_step) {
-  constexpr std::uint32_t kUsefulRowsMin = 16;  // the host expands a smaller block
   end_block();
   const std::size_t columns = table.rows.columns().size();
   if (block_limits_.rows < kUsefulRowsMin || table.debezium || columns == 0 || columns > blocks::kColumnsMax) return false;

@@ -89,6 +89,8 @@ class Emitter {
   // Whether the snapshot needs an end marker, even if the settings have changed since it began.
   [[nodiscard]] bool marks_end_of(const SnapshotProgress& snapshot) const;
 
+  // Whether this poll's snapshot rows go into blocks. A read that starts now may then give typed cells, also in later polls.
+  [[nodiscard]] bool prefers_typed_cells() const;
   // Starts a row block with a snapshot row, after it has ended the open one. Returns false if the row needs row() instead.
   // Call end_block() before any other event, and before a state that covers the rows.
   [[nodiscard]] bool begin_block(const EventTable& table, const Change& change, std::uint8_t index_step = 1);

@@ -8,6 +8,8 @@
 
 #include <sluice/change/fingerprint.hpp>
 
+#include "connectors/lib/cdc/value_form.hpp"
+
 namespace sluice::cdc {
 namespace {
 
@@ -166,6 +168,7 @@ void OneTimeRead::start_table(std::size_t index) {
                                                        .add(static_cast<std::int64_t>(layout.order))
                                                        .value());
   const bool continues = state_.cursor && job.current == table.id && job.signature == signature && !layout.key.empty();
+  view_->allow_typed_cells(emitter_.prefers_typed_cells());
   view_->open(continues ? *state_.cursor : SnapshotView::Key());
   context_.log(LogLevel::kInfo, fmt::format("reading the snapshot of {}{}", table.id,
                                             continues ? fmt::format(", resuming after {} rows", state_.rows) : ""));
@@ -229,7 +232,8 @@ bool OneTimeRead::send_row(const Tuple& row) {
     send_record(change);
     return true;
   }
-  for (const std::size_t column : read_->key) block_keys_.bounds.push_back(block_keys_.text.append(row[column].text).size());
+  for (const std::size_t column : read_->key)
+    block_keys_.bounds.push_back(block_keys_.text.append(database_text(row[column], key_buffer_)).size());
   if (emitter_.block_has_space()) return true;
   emitter_.end_block();
   return false;
@@ -240,7 +244,7 @@ void OneTimeRead::send_record(const Change& change) {
   ++state_.rows;
   if (keep_progress()) {
     auto key = std::make_shared<SnapshotView::Key>();
-    for (const std::size_t column : read_->key) key->emplace_back((*change.rows.after)[column].text);
+    for (const std::size_t column : read_->key) key->emplace_back(database_text((*change.rows.after)[column], key_buffer_));
     state_.cursor = std::move(key);
   }
   // Only the last part of a split event gets the new state.

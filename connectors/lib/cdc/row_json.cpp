@@ -61,6 +61,11 @@ void RowJson::append_cell(std::size_t column, const Cell& cell, std::string& out
     case Cell::Kind::kText:
       append_value(columns_[column].type, cell.text, out);
       break;
+    case Cell::Kind::kTyped: {
+      std::string buffer;
+      append_value(columns_[column].type, database_text(cell, buffer), out);
+      break;
+    }
   }
 }
 

@@ -69,6 +69,8 @@ bool SnapshotBlock::add(const Tuple& row) {
     bytes += cell.text.size();
     if (cell.kind == Cell::Kind::kNull) {
       builder_.add(column, blocks::CellKind::kNull);
+    } else if (cell.kind == Cell::Kind::kTyped && bytes <= row_text_bytes_max_) {
+      builder_.add_typed(column, cell.encoding, cell.text);
     } else if (cell.kind != Cell::Kind::kText || bytes > row_text_bytes_max_ || !add_value(column, cell.text)) {
       builder_.truncate(builder_.rows());
       return false;

@@ -55,6 +55,8 @@ class SnapshotView {
   [[nodiscard]] virtual Listing begin(const std::set<std::string>& ids) = 0;
   // Makes the table at this index of begin()'s listing the current one. Its events have the given position and time.
   [[nodiscard]] virtual Layout select(std::size_t table, std::int64_t commit, std::int64_t time_us) = 0;
+  // Whether the rows after the next open() may have typed cells.
+  virtual void allow_typed_cells(bool /*is_allowed*/) {}
   // Starts to read the current table. An empty key is its start.
   virtual void open(const Key& after) = 0;
   // Returns false after the last row. The values are valid until the next call.

@@ -5,13 +5,21 @@
 #include <string>
 #include <string_view>
 
+#include <sluice/blocks/typed.hpp>
 #include <sluice/change_event.hpp>
+
+#include "connectors/lib/cdc/cell.hpp"
 
 namespace sluice::cdc {
 
 enum class ValueForm : std::uint8_t { kBoolean, kNumber, kTimestamp, kString };
 
 inline constexpr std::size_t kIsoDateLength = 10;
+
+// The value in the database's text format, also if the cell is typed. The result may point into `buffer`.
+[[nodiscard]] inline std::string_view database_text(const Cell& cell, std::string& buffer) {
+  return cell.kind == Cell::Kind::kTyped ? blocks::postgres_text(cell.encoding, cell.text, buffer) : cell.text;
+}
 
 [[nodiscard]] inline ValueForm form_of(ColumnType type, std::string_view text) {
   if (type == ColumnType::kBool) return ValueForm::kBoolean;

@@ -51,7 +51,7 @@ bool BlockReader::start_after(const blocks::Block& block, const Model& model) {
     if (!id) return false;
     columns_.push_back(*id);
   }
-  cursors_ = block.cursors(model.index);
+  cursors_ = block.stored_cursors(model.index);
   shared_cells_ = 0;
   if (!model.row.misfits.empty() || !convert_cells()) return false;
 

@@ -8,6 +8,7 @@
 #include <set>
 #include <utility>
 
+#include <sluice/blocks/typed.hpp>
 #include <sluice/change_event.hpp>
 #include <sluice/outcome.hpp>
 #include <sluice/utf8.hpp>
@@ -16,6 +17,8 @@
 #include <sluice/values/decoder.hpp>
 #include <sluice/values/scalars.hpp>
 #include <sluice/values/times.hpp>
+
+#include "connectors/lib/parquet/typed_cells.hpp"
 
 namespace sluice::parquet {
 namespace {
@@ -95,11 +98,19 @@ bool RowConverter::append_cells(const Schema& schema, std::span<const ColumnId> 
   object_ = {};
   fit_.reset();
   parsed_cells_ = 0;
+  printed_.resize(members.size());
   row.misfits.clear();
   if (!row.decoded.empty()) row.decoded.clear();
   try {
     for (std::size_t i = 0; i < members.size(); ++i) {
-      if (!add_cell(members[i], cursors[i].next())) return false;
+      blocks::Cell cell = cursors[i].next();
+      if (cell.kind == blocks::CellKind::kTyped) {
+        row.cells.emplace_back().column = members[i];
+        if (convert_typed_cell(cursors[i].encoding(), cell.text, column(members[i]), row.cells.back())) continue;
+        row.cells.pop_back();
+        cell = blocks::text_cell(cursors[i].encoding(), cell.text, printed_[i]);
+      }
+      if (!add_cell(members[i], cell)) return false;
     }
   } catch (const RecordError&) {
     return false;

@@ -66,6 +66,7 @@ class RowConverter {
   std::optional<values::Fit> fit_;  // of the current column, if that keeps originals
   values::Value nearest_;
   std::string item_;
+  std::vector<std::string> printed_;  // for each cursor, the buffer of a typed cell's text
   std::deque<JsonDocument> cell_documents_;
   std::size_t parsed_cells_ = 0;  // of the current row
 };

@@ -6,6 +6,7 @@
 #include <charconv>
 #include <cmath>
 
+#include <sluice/blocks/typed.hpp>
 #include <sluice/change/postgres_oids.hpp>
 #include <sluice/values/array_text.hpp>
 #include <sluice/values/bytes.hpp>
@@ -14,7 +15,6 @@
 namespace sluice::postgres {
 namespace {
 
-constexpr std::int64_t kDaysTo2000 = 10'957;
 constexpr std::size_t kTimeTextBytesMax = 40;
 
 void store_int32(std::size_t value, std::size_t at, std::string& out) {
@@ -64,7 +64,7 @@ bool append_binary_moment(std::uint32_t type, std::string_view text, std::string
   if (text.size() < 10 || text[4] != '-' || text.starts_with("0000") || text.ends_with('C')) return false;
   if (type == oid::kDate) {
     const auto days = values::parse_date(text);
-    append_big_endian(days.value_or(0) - kDaysTo2000, 4, out);
+    append_big_endian(days.value_or(0) - blocks::kEpochDaysSince1970, 4, out);
     return days.has_value();
   }
   const auto moment = values::parse_moment(text);
@@ -74,7 +74,7 @@ bool append_binary_moment(std::uint32_t type, std::string_view text, std::string
     if (has_seconds || std::abs(*moment->offset) > (type == oid::kTimestampTz ? kOffsetSecondsMax : 0)) return false;
   }
   const auto us = static_cast<std::int64_t>(moment->nanoseconds / 1000);
-  append_big_endian(us - (kDaysTo2000 * values::kDaySeconds * 1'000'000), 8, out);
+  append_big_endian(us - (blocks::kEpochDaysSince1970 * blocks::kDayMicroseconds), 8, out);
   return values::Int128{us} * 1000 == moment->nanoseconds;
 }
 

@@ -3,11 +3,26 @@
 
 #include <algorithm>
 
+#include <sluice/blocks/typed.hpp>
+
 namespace sluice::postgres {
 
 BlockWriter::BlockWriter(ChangeWriter& changes, const SinkConfig& config, const Options& options)
     : changes_(changes), config_(config), options_(options) {
   options_.change.in_block = true;
+}
+
+void BlockWriter::print_if_typed(std::size_t column) {
+  blocks::Cell& cell = cells_[column];
+  if (cell.kind == blocks::CellKind::kTyped) cell = blocks::text_cell(cursors_[column].encoding(), cell.text, printed_[column]);
+}
+
+inline bool BlockWriter::passes(std::size_t column) {
+  if (cells_[column].kind == blocks::CellKind::kTyped) {
+    if (rules_[column].passes_typed(cursors_[column].encoding(), cells_[column].text)) return true;
+    print_if_typed(column);
+  }
+  return rules_[column].passes(cells_[column]);
 }
 
 bool BlockWriter::write(const RowChange& first, const BlockRows& rows) {
@@ -21,13 +36,14 @@ bool BlockWriter::write(const RowChange& first, const BlockRows& rows) {
     return false;
   }
   plan(rows.block);
-  std::vector<blocks::Cursor> cursors = rows.block.cursors(rows.first + 1);
-  cells_.resize(cursors.size());
+  cursors_ = rows.block.stored_cursors(rows.first + 1);
+  cells_.resize(cursors_.size());
+  printed_.resize(cursors_.size());
   for (std::uint32_t row = 1; row < rows.count; ++row) {
     // Two loops, because reading a cell right after storing it stalls the processor.
-    for (std::size_t i = 0; i < cells_.size(); ++i) cells_[i] = cursors[i].next();
+    for (std::size_t i = 0; i < cells_.size(); ++i) cells_[i] = cursors_[i].next();
     bool is_ready = true;
-    for (std::size_t i = 0; is_ready && i < cells_.size(); ++i) is_ready = rules_[i].passes(cells_[i]);
+    for (std::size_t i = 0; is_ready && i < cells_.size(); ++i) is_ready = passes(i);
     if (!is_ready) {
       write_converted(first, shape);
       plan(rows.block);
@@ -39,7 +55,10 @@ bool BlockWriter::write(const RowChange& first, const BlockRows& rows) {
       const std::size_t field = statement.parameters()[i].field;
       const bool is_null = field >= cells_.size() || cells_[field].kind == blocks::CellKind::kNull;
       row_[i].kind = is_null ? Cell::Kind::kNull : Cell::Kind::kText;
-      if (!is_null) row_[i].text = cells_[field].text;
+      if (is_null) continue;
+      if (cells_[field].kind == blocks::CellKind::kTyped) row_[i].kind = Cell::Kind::kTyped;
+      row_[i].text = cells_[field].text;
+      row_[i].encoding = cursors_[field].encoding();
     }
     changes_.writer_.write(statement, row_, /*may_copy=*/true, /*needs_row=*/false);
   }
@@ -51,10 +70,10 @@ void BlockWriter::plan(const blocks::Block& block) {
   if (planned_sql_ == statement.sql()) return;
   planned_sql_ = statement.sql();
   row_.resize(statement.parameters().size());
-  rules_.assign(block.columns().size(), {});
+  rules_.assign(block.stored_columns().size(), {});
   for (const Statement::Parameter& parameter : statement.parameters()) {
     if (parameter.field >= rules_.size()) continue;
-    const std::string_view text = block.columns()[parameter.field].text;
+    const std::string_view text = block.stored_columns()[parameter.field].text;
     CellRule& rule = rules_[parameter.field];
     rule.is_sent = true;
     rule.kind = parameter.kind;
@@ -81,6 +100,7 @@ void BlockWriter::write_converted(const RowChange& first, const blocks::Template
   for (std::size_t i = 0; i < cells_.size(); ++i) {
     append_json_string(shape.columns[i], json_ += i == 0 ? '{' : ',');
     json_ += ':';
+    print_if_typed(i);
     if (cells_[i].kind == blocks::CellKind::kQuoted) {
       append_json_string(cells_[i].text, json_);
     } else {

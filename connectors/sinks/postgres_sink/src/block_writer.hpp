@@ -29,6 +29,9 @@ class BlockWriter {
  private:
   // Derives the rules from the statement of the last change.
   void plan(const blocks::Block& block);
+  // Whether the cell can go straight into COPY. It may become text.
+  [[nodiscard]] bool passes(std::size_t column);
+  void print_if_typed(std::size_t column);
   void write_converted(const RowChange& first, const blocks::Template& shape);
 
   ChangeWriter& changes_;
@@ -36,7 +39,9 @@ class BlockWriter {
   Options options_;
   std::string planned_sql_;
   std::vector<CellRule> rules_;  // for each column of the block
+  std::vector<blocks::Cursor> cursors_;
   std::vector<blocks::Cell> cells_;
+  std::vector<std::string> printed_;
   Tuple row_;
   RowChange change_;
   std::string json_;

@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "cell_rule.hpp"
 
+#include <sluice/blocks/typed.hpp>
 #include <sluice/change/postgres_oids.hpp>
 #include <sluice/utf8.hpp>
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/numbers.hpp>
+#include <sluice/values/times.hpp>
 
 #include "binary_format.hpp"
 #include "connectors/lib/sql/text.hpp"
@@ -95,6 +97,17 @@ bool is_within_scale(std::string_view text, UsualNumber number, int scale) {
 
 bool CellRule::has_nul(std::string_view text) {
   return text.find('\0') != std::string_view::npos || text.find("\\u0000") != std::string_view::npos;
+}
+
+bool CellRule::passes_typed(blocks::Encoding encoding, std::string_view bytes) const {
+  using enum blocks::Encoding;
+  if (is_converted || quotes_strings || storage) return false;
+  if (kind == TypeKind::kBinary) return encoding == kBytes;
+  if (forbids_time) return encoding == kDate;
+  if (!scale) return true;
+  if (encoding == kNumeric) return blocks::Numeric(bytes).scale <= *scale;
+  if ((encoding != kTime && encoding != kTimestamp && encoding != kTimestampTz) || *scale < 0) return false;
+  return *scale >= 6 || blocks::read_big_endian<std::int64_t>(bytes.data()) % values::counts_per_second(6 - *scale) == 0;
 }
 
 bool CellRule::passes(const blocks::Cell& cell) const {

@@ -21,6 +21,8 @@ struct CellRule {
   std::optional<values::Storage> storage = {};  // sql::RowFitter fits the values to it
 
   [[nodiscard]] bool passes(const blocks::Cell& cell) const;
+  // The same for a typed cell. If it does not pass, its text still may.
+  [[nodiscard]] bool passes_typed(blocks::Encoding encoding, std::string_view bytes) const;
   // Also true for a NUL character that is escaped as in JSON.
   [[nodiscard]] static bool has_nul(std::string_view text);
 };

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <sluice/blocks/typed.hpp>
 #include <sluice/change/postgres_oids.hpp>
 
 namespace sluice::postgres {
@@ -34,7 +35,22 @@ void append_copy_escaped(std::string_view text, std::string& out) {
   out += text.substr(start);
 }
 
+std::optional<blocks::Encoding> verbatim_encoding(BinaryType type) {
+  const blocks::Encoding encoding = blocks::encoding_of(type.base);
+  const bool is_text = type.base == oid::kText || type.base == oid::kVarchar || type.base == oid::kBpchar;
+  return type.element == 0 && (is_text || encoding != blocks::Encoding::kText) ? std::optional(encoding) : std::nullopt;
+}
+
+bool is_sent_as_null(const Cell& cell) {
+  return cell.kind != Cell::Kind::kText && cell.kind != Cell::Kind::kTyped;
+}
+
 }  // namespace
+
+std::optional<std::string_view> sent_text(const Cell& cell, std::string& buffer) {
+  if (is_sent_as_null(cell)) return std::nullopt;
+  return cell.kind == Cell::Kind::kTyped ? blocks::text_cell(cell.encoding, cell.text, buffer).text : cell.text;
+}
 
 void CopyWriter::write(const Statement& statement, const Tuple& row) {
   if (format_ == Format::kNone) {
@@ -73,6 +89,8 @@ bool CopyWriter::load_types(const Statement& statement) {
   const Rows description = sql_.finish();
   types_.clear();
   for (int i = 0; i < PQnparams(description.get()); ++i) types_.push_back(binary_type(PQparamtype(description.get(), i)));
+  verbatim_.resize(types_.size());
+  std::ranges::transform(types_, verbatim_.begin(), verbatim_encoding);
   return std::ranges::count(types_, 0U, &BinaryType::base) == 0;
 }
 
@@ -95,13 +113,34 @@ BinaryType CopyWriter::binary_type(Oid type) {
   return known_types_[type] = found;
 }
 
+inline std::size_t CopyWriter::append_verbatim(const Tuple& row, std::size_t first) {
+  std::size_t end = first;
+  std::size_t bytes = 0;
+  for (; end < row.size(); ++end) {
+    const Cell& cell = row[end];
+    if (is_sent_as_null(cell)) continue;
+    if (verbatim_.at(end) != (cell.kind == Cell::Kind::kTyped ? cell.encoding : blocks::Encoding::kText)) break;
+    bytes += cell.text.size();
+  }
+  if (end == first) return end;
+  bytes += (end - first) * sizeof(std::uint32_t);
+  data_.append(bytes, '\0');
+  char* to = data_.data() + data_.size() - bytes;
+  for (const Cell& cell : std::span(row).subspan(first, end - first)) {
+    const bool is_null = is_sent_as_null(cell);
+    const std::uint32_t size = is_null ? UINT32_MAX : __builtin_bswap32(static_cast<std::uint32_t>(cell.text.size()));
+    std::memcpy(to, &size, sizeof size);
+    to += sizeof size;
+    if (!is_null) to += cell.text.copy(to, cell.text.size());
+  }
+  return end;
+}
+
 bool CopyWriter::append_binary_row(const Tuple& row) {
   const std::size_t start = data_.size();
   append_big_endian(std::ssize(row), 2, data_);
-  for (std::size_t i = 0; i < row.size(); ++i) {
-    if (row[i].kind != Cell::Kind::kText) {
-      append_big_endian(-1, 4, data_);
-    } else if (!append_binary_value(types_.at(i), row[i].text, data_)) {
+  for (std::size_t i = append_verbatim(row, 0); i < row.size(); i = append_verbatim(row, i + 1)) {
+    if (!append_binary_value(types_[i], *sent_text(row[i], printed_), data_)) {
       data_.resize(start);
       return false;
     }
@@ -111,12 +150,13 @@ bool CopyWriter::append_binary_row(const Tuple& row) {
 
 void CopyWriter::append_text_row(const Tuple& row) {
   for (const Cell& cell : row) {
-    if (cell.kind != Cell::Kind::kText) {
+    const std::optional<std::string_view> text = sent_text(cell, printed_);
+    if (!text) {
       data_ += "\\N";
-    } else if (may_need_copy_escapes(cell.text)) {
-      append_copy_escaped(cell.text, data_);
+    } else if (may_need_copy_escapes(*text)) {
+      append_copy_escaped(*text, data_);
     } else {
-      data_ += cell.text;
+      data_ += *text;
     }
     data_ += '\t';
   }

@@ -68,8 +68,11 @@ void RowWriter::send_prepared(const Statement& statement, const Tuple& row, Comm
   }
   values_.resize(row.size());
   pointers_.resize(row.size());
-  for (std::size_t i = 0; i < row.size(); ++i)
-    pointers_[i] = row[i].kind == Cell::Kind::kText ? values_[i].assign(row[i].text).c_str() : nullptr;
+  std::string buffer;
+  for (std::size_t i = 0; i < row.size(); ++i) {
+    const std::optional<std::string_view> text = sent_text(row[i], buffer);
+    pointers_[i] = text ? values_[i].assign(*text).c_str() : nullptr;
+  }
   sql_.require(PQsendQueryPrepared(sql_.get(), name.c_str(), static_cast<int>(row.size()), pointers_.data(), nullptr, nullptr, 0) == 1);
   pipeline_.push_back(command);
 }

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "catalog/catalog.hpp"
+#include "connectors/lib/cdc/value_form.hpp"
 #include "snapshot/table_select.hpp"
 
 namespace sluice::postgres {
@@ -37,8 +38,8 @@ class ChunkQuery {
       chunk_.last = std::move(last);
       chunk_.normal_keys = std::move(normal_keys);
     }
-    select_.start_copy(condition, /*in_key_order=*/chunk_.kind == Chunk::Kind::kRange);
-    if (!read_rows()) return false;
+    const bool in_key_order = chunk_.kind == Chunk::Kind::kRange;
+    if (!read_rows(select_.start_copy(condition, in_key_order, chunk_.allows_typed_cells))) return false;
     sql_.query("COMMIT");
     return true;
   }
@@ -79,12 +80,13 @@ class ChunkQuery {
     return fmt::format(" AND ({}) IN (VALUES {})", select_.key_list(), values);
   }
 
-  bool read_rows() {
+  bool read_rows(std::optional<BinaryRows> binary) {
     RowBlock block;
+    Tuple tuple;
     while (const auto line = sql_.next_copy_row()) {
-      block.add_copy_row(*line, select_.width());
+      if (binary && !binary->decode(*line, tuple)) continue;
+      binary ? block.add(tuple) : block.add_copy_row(*line, select_.width());
       if (chunk_.kind == Chunk::Kind::kRange && block.bytes() >= kRangeBytesMax) {
-        Tuple tuple;
         block.read(block.size() - 1, tuple);
         const std::scoped_lock lock(chunk_.mutex);
         chunk_.last = key_of(tuple, key_);
@@ -175,7 +177,8 @@ std::vector<std::size_t> key_positions(const TableDefinition& table) {
 Key key_of(const Tuple& row, const std::vector<std::size_t>& positions) {
   Key key;
   key.reserve(positions.size());
-  for (const std::size_t position : positions) key.emplace_back(row.at(position).text);
+  std::string buffer;
+  for (const std::size_t position : positions) key.emplace_back(cdc::database_text(row.at(position), buffer));
   return key;
 }
 

@@ -25,6 +25,7 @@ struct Chunk {
   Key after;  // empty at the start of the table
   std::size_t rows_max = 0;
   std::vector<Key> keys;
+  bool allows_typed_cells = false;
 
   std::mutex mutex;  // guards the rest
   std::condition_variable_any consumed;

@@ -138,7 +138,7 @@ void ReadOnlyView::open(const Key& after) {
     std::string condition = fmt::format("({})", row_filter(sql_, config_.publication, table_->name.oid));
     if (!after.empty()) condition += fmt::format(" AND ({}) > {}", select.key_list(), select.key_value(after));
     width_ = select.width();
-    select.start_copy(condition, /*in_key_order=*/!table_->key_order.empty());
+    binary_ = select.start_copy(condition, /*in_key_order=*/!table_->key_order.empty(), allows_typed_cells_);
   } catch (const SqlError& error) {
     abandon_table(error);
   }
@@ -148,6 +148,7 @@ bool ReadOnlyView::next(Tuple& row) {
   std::optional<std::string_view> line;
   try {
     line = sql_.next_copy_row();
+    while (line && binary_ && !binary_->decode(*line, row)) line = sql_.next_copy_row();
   } catch (const SqlError& error) {
     abandon_table(error);
   }
@@ -155,6 +156,7 @@ bool ReadOnlyView::next(Tuple& row) {
     sql_.query(kLeaveSavepoint);
     return false;
   }
+  if (binary_) return true;
   block_.clear();
   block_.add_copy_row(*line, width_);
   block_.read(0, row);

@@ -3,6 +3,7 @@
 
 #include "catalog/catalog.hpp"
 #include "connectors/lib/cdc/snapshot_view.hpp"
+#include "snapshot/binary_rows.hpp"
 #include "snapshot/row_block.hpp"
 
 namespace sluice::postgres {
@@ -15,6 +16,7 @@ class ReadOnlyView final : public cdc::SnapshotView {
   [[nodiscard]] Listing list() override;
   [[nodiscard]] Listing begin(const std::set<std::string>& ids) override;
   [[nodiscard]] Layout select(std::size_t table, std::int64_t commit, std::int64_t time_us) override;
+  void allow_typed_cells(bool is_allowed) override { allows_typed_cells_ = is_allowed; }
   void open(const Key& after) override;
   [[nodiscard]] bool next(Tuple& row) override;
 
@@ -36,6 +38,8 @@ class ReadOnlyView final : public cdc::SnapshotView {
   std::shared_ptr<const TableDefinition> table_;
   std::size_t width_ = 0;
   RowBlock block_;
+  bool allows_typed_cells_ = false;
+  std::optional<BinaryRows> binary_;
 };
 
 }  // namespace sluice::postgres

@@ -19,13 +19,20 @@ char unescaped(char letter) {
   return kMeanings[index];
 }
 
+bool holds_bytes(cdc::Cell::Kind kind) {
+  return kind == cdc::Cell::Kind::kText || kind == cdc::Cell::Kind::kTyped;
+}
+
 }  // namespace
 
 void RowBlock::add(const cdc::Tuple& row) {
+  std::size_t end = text_.size();
+  std::size_t bytes = row.size();
+  for (const cdc::Cell& cell : row) bytes += holds_bytes(cell.kind) ? cell.text.size() : 0;
+  text_.resize(end + bytes);
   for (const cdc::Cell& cell : row) {
-    if (cell.kind == cdc::Cell::Kind::kText) text_ += cell.text;
-    end_cell(text_.size(), cell.kind);
-    text_ += '\t';
+    if (holds_bytes(cell.kind)) end += cell.text.copy(text_.data() + end, cell.text.size());
+    end_cell(end++, cell.kind, cell.encoding);
   }
   ++rows_;
 }
@@ -60,7 +67,8 @@ void RowBlock::read(std::size_t index, cdc::Tuple& row) const {
   for (cdc::Cell& cell : row) {
     const Stored& stored = cells_[at++];
     cell.kind = stored.kind;
-    cell.text = {text_.data() + start, stored.kind == cdc::Cell::Kind::kText ? stored.end - start : 0};
+    cell.encoding = stored.encoding;
+    cell.text = {text_.data() + start, holds_bytes(stored.kind) ? stored.end - start : 0};
     start = stored.end + 1;
   }
 }

@@ -27,11 +27,14 @@ class RowBlock {
 
  private:
   struct Stored {
-    std::size_t end : 56;
+    std::size_t end : 48;
     cdc::Cell::Kind kind : 8;
+    blocks::Encoding encoding : 8;
   };
 
-  void end_cell(std::size_t end, cdc::Cell::Kind kind) { cells_.push_back({.end = end & (SIZE_MAX >> 8U), .kind = kind}); }
+  void end_cell(std::size_t end, cdc::Cell::Kind kind, blocks::Encoding encoding = {}) {
+    cells_.push_back({.end = end & (SIZE_MAX >> 16U), .kind = kind, .encoding = encoding});
+  }
 
   std::string text_;  // a separator follows each cell, so that a line without escapes is copied in one piece
   std::vector<Stored> cells_;

@@ -1,7 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "snapshot/table_select.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
+
+#include <sluice/blocks/typed.hpp>
+#include <sluice/change/postgres_oids.hpp>
 
 #include "snapshot/chunk_reader.hpp"
 
@@ -20,6 +25,7 @@ TableSelect::TableSelect(Connection& sql, const TableDefinition& table) : sql_(s
 // A migration can commit between the snapshot and the lock. Names then refer to other objects, and a rewritten table looks empty.
 void TableSelect::lock() {
   const Rows shape = sql_.query(fmt::format("SELECT {} FROM {} LIMIT 0", select_list_, from_));
+  plan_binary_copy(shape);
   bool changed = false;
   for (std::size_t i = 0; i < selected_.size(); ++i) {
     const int field = static_cast<int>(i);
@@ -51,9 +57,36 @@ std::string TableSelect::key_value(const Key& key) {
   return '(' + list + ')';
 }
 
-void TableSelect::start_copy(std::string_view condition, bool in_key_order) {
+// Binary COPY covers all columns, so the server prints those of other types. concat calls a type's output function, as a cast to text
+// does not for inet or boolean. num_nulls tells a null from a composite value of nulls, as IS NULL does not.
+void TableSelect::plan_binary_copy(const Rows& shape) {
+  // ORDER BY would prefer an output column to the table's column of that name.
+  std::string alias = "printed";
+  for (int n = 0; std::ranges::count(table_.columns, alias, &SourceColumn::name) > 0; ++n) alias = fmt::format("printed{}", n);
+  std::size_t typed = 0;
+  std::size_t printed = 0;
+  for (std::size_t i = 0; i < selected_.size(); ++i) {
+    const SourceColumn& column = table_.columns[selected_[i]];
+    // For a domain this is the base type, whose values have another form in JSON.
+    const Oid type = PQftype(shape.get(), static_cast<int>(i));
+    const bool is_typed = type == column.type && blocks::encoding_of(type) != blocks::Encoding::kText;
+    const bool is_printed = !is_typed && !BinaryRows::is_sent_as_text(type);
+    std::string item = quote(column.name);
+    if (is_printed) item = fmt::format("CASE WHEN pg_catalog.num_nulls({0}) = 0 THEN pg_catalog.concat({0}) END AS {1}", item, alias);
+    append_item(binary_list_, item);
+    binary_types_.push_back(is_printed ? oid::kText : type);
+    typed += is_typed ? 1 : 0;
+    printed += is_printed ? 1 : 0;
+  }
+  if (typed <= printed) binary_list_.clear();
+}
+
+std::optional<BinaryRows> TableSelect::start_copy(std::string_view condition, bool in_key_order, bool allows_typed_cells) {
+  const bool is_binary = allows_typed_cells && !binary_list_.empty();
   const std::string order = in_key_order ? "ORDER BY " + key_list_ : "";
-  sql_.query(fmt::format("COPY (SELECT {} FROM {} WHERE {} {}) TO STDOUT", select_list_, from_, condition, order));
+  sql_.query(fmt::format("COPY (SELECT {} FROM {} WHERE {} {}) TO STDOUT{}", is_binary ? binary_list_ : select_list_, from_, condition,
+                         order, is_binary ? " (FORMAT binary)" : ""));
+  return is_binary ? std::optional(BinaryRows(binary_types_)) : std::nullopt;
 }
 
 }  // namespace sluice::postgres

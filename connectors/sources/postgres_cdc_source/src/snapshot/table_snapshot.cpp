@@ -131,6 +131,7 @@ void TableSnapshot::submit_next() {
     return;
   }
   next->table = table_;
+  next->allows_typed_cells = parts_.events.prefers_typed_cells();
   next->rows_max = static_cast<std::size_t>(parts_.throttle.limit(static_cast<std::int64_t>(chunk_rows_)));
   chunks_.push_back(next);
   parts_.readers.submit(std::move(next));
