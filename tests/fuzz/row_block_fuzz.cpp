@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-// Parses the input as a row block. An accepted block must expand to exactly the size that the parser computed, also from inside.
+// Parses the input as a row block. An accepted block must expand within the size that the parser computed, also from inside.
+#include <sluice/blocks/builder.hpp>
+#include <sluice/blocks/typed.hpp>
+
 #include "core/entry/row_blocks.hpp"
 
 namespace sluice::entry {
@@ -21,11 +24,28 @@ void fuzz(Bytes input) {
     size += frame_bytes(found.record);
     SLUICE_ASSERT(record_bytes(found.record) <= block->row_bytes_bound());
   }
-  SLUICE_ASSERT(size == block->expanded_bytes() && size <= blocks::kExpandedBytesMax);
+  bool is_exact = true;
+  for (const blocks::Column& column : block->stored_columns()) is_exact = is_exact && column.typed_cells == 0;
+  for (const blocks::Column& column : block->columns()) SLUICE_ASSERT(column.typed_cells == 0);
+  SLUICE_ASSERT(size <= block->expanded_bytes() && (size == block->expanded_bytes() || !is_exact) && size <= blocks::kExpandedBytesMax);
   const std::uint32_t middle = block->rows() / 2;
   blocks::Expander expander(*block, middle);
   expander.next();
   SLUICE_ASSERT(expander.payload() == as_text(*(*batch.from(Offset(middle))).record.payload));
+}
+
+// The input is an encoding and the bytes of one cell.
+void fuzz_typed_cell(std::string_view input) {
+  if (input.empty() || static_cast<blocks::Encoding>(input[0]) > blocks::Encoding::kBytes) return;
+  const auto encoding = static_cast<blocks::Encoding>(input[0]);
+  blocks::Builder builder;
+  builder.reset({.columns = {""}, .payload = {blocks::Piece::cell(0)}});
+  builder.add_typed(0, encoding, input.substr(1));
+  builder.end_row();
+  std::string bytes;
+  builder.finish(bytes);
+  SLUICE_ASSERT(blocks::Block::parse(bytes).has_value() == blocks::is_typed_cell(encoding, input.substr(1)));
+  fuzz(as_bytes(bytes));
 }
 
 }  // namespace
@@ -34,5 +54,6 @@ void fuzz(Bytes input) {
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer sets the name.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   sluice::entry::fuzz({reinterpret_cast<const std::byte*>(data), size});
+  sluice::entry::fuzz_typed_cell({reinterpret_cast<const char*>(data), size});
   return 0;
 }

@@ -6,6 +6,7 @@
 #include <sluice/blocks/builder.hpp>
 
 #include "block_comparison.hpp"
+#include "tests/support/typed_cells.hpp"
 
 namespace sluice::parquet {
 namespace {
@@ -117,12 +118,40 @@ void compare_random_block(std::mt19937_64& random, bool is_usual) {
   EXPECT_TRUE(!is_usual || stored.rows_from_cells == kRows - 1) << stored.text;
 }
 
+void compare_typed_block(std::mt19937_64& random, blocks::Encoding encoding, const std::string& type, Origin origin) {
+  const auto schema = std::make_shared<Schema>();
+  schema->set_type(kRoot, TypeKind::kStruct, Origin::kDatabase);
+  if (origin != Origin::kInferred) {
+    const ColumnId id = schema->member(kRoot, "v");
+    schema->declare(id, type, origin);
+    (*schema)[id].keeps_original = random() % 2 == 0;
+  }
+  blocks::Builder builder;
+  builder.reset({.columns = {"v"}, .payload = {Piece::row(1)}});
+  for (; builder.rows() < 100; builder.end_row()) builder.add_typed(0, encoding, blocks::random_typed_cell(encoding, random));
+  std::string bytes;
+  builder.finish(bytes);
+  const blocks::Block block = blocks::Block::parse(bytes).value();
+  EXPECT_EQ(store_block(block, schema, /*unwraps=*/false, /*reads_cells=*/true).text,
+            store_block(block, schema, /*unwraps=*/false, /*reads_cells=*/false).text);
+}
+
+void compare_typed_blocks(std::mt19937_64& random, blocks::Encoding encoding) {
+  std::vector<std::string> types{"decimal(38,18)", "decimal(38,0)", "decimal(5,5)", "time(3)", "timestamp(3)", "timestamptz(9)"};
+  for (const CellSamples& samples : fitting_cells()) types.push_back(samples.type);
+  for (const std::string& type : types)
+    compare_typed_block(random, encoding, type, random() % 2 == 0 ? Origin::kDatabase : Origin::kDeclared);
+  compare_typed_block(random, encoding, "", Origin::kInferred);
+}
+
 TEST(ParquetBlocks, StoreWhatTheirRecordsStore) {
   const char* const given = std::getenv("SLUICE_TEST_SEED");
   const std::uint64_t seed = given != nullptr ? std::stoull(given) : std::random_device()();
   SCOPED_TRACE("SLUICE_TEST_SEED=" + std::to_string(seed));
   std::mt19937_64 random(seed);
   for (int round = 0; round < 1000 && !HasFailure(); ++round) compare_random_block(random, /*is_usual=*/round % 4 == 0);
+  for (unsigned encoding = 1; encoding <= blocks::kTypedEncodings; ++encoding)
+    compare_typed_blocks(random, static_cast<blocks::Encoding>(encoding));
 }
 
 TEST(ParquetBlocks, AreDeclinedIfTheRowsCouldDifferInTheirMeaning) {

@@ -8,6 +8,7 @@
 
 #include "database.hpp"
 #include "postgres_sink.hpp"
+#include "tests/support/typed_cells.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -100,11 +101,67 @@ std::string with_random_edit(std::string text, std::mt19937_64& random) {
   return text.replace(draws[0] % (text.size() + 1), draws[1] % 2, draws[2] % 3, kEdits[draws[3] % kEdits.size()]);
 }
 
-TEST(SinkBlocks, LeaveTheSameTableAsRecords) {
+std::mt19937_64 sink_blocks_random() {
   const char* const given = std::getenv("SLUICE_TEST_SEED");  // NOLINT(concurrency-mt-unsafe): nothing sets variables
   const std::uint64_t seed = given == nullptr ? std::random_device()() : std::stoull(given);
   std::cout << "SLUICE_TEST_SEED=" << seed << '\n';
-  std::mt19937_64 random(seed);
+  return std::mt19937_64(seed);
+}
+
+// The first row is null, so that the COPY starts in binary. The last value of w ends that.
+std::string typed_block(blocks::Template shape, int id, blocks::Encoding encoding, std::string_view value) {
+  shape.columns = {"id", "v", "w"};
+  blocks::Builder builder;
+  builder.reset(std::move(shape));
+  for (int row = 0; row < 3; ++row, builder.end_row()) {
+    builder.add(0, CellKind::kBare, std::to_string(id + row));
+    row == 0 ? builder.add(1, CellKind::kNull) : builder.add_typed(1, encoding, value);
+    builder.add(2, CellKind::kQuoted, row == 2 ? "infinity" : "2024-01-01");
+  }
+  std::string bytes;
+  builder.finish(bytes);
+  return bytes;
+}
+
+TEST(SinkBlocks, TypedCellsLeaveTheSameTableAsRecords) {
+  std::mt19937_64 random = sink_blocks_random();
+  // For each encoding: its description, its own type and a similar one.
+  const std::vector<Lines> types{{"boolean", "boolean", "text"},
+                                 {"int16", "int2", "int8"},
+                                 {"int32", "int4", "float4"},
+                                 {"int64", "int8", "float8"},
+                                 {"float", "float4", "float8"},
+                                 {"double", "float8", "numeric(9,2)"},
+                                 {"decimal", "numeric", "numeric(9,1)"},
+                                 {"date", "date", "timestamp"},
+                                 {"time", "time", "time(3)"},
+                                 {"timestamp", "timestamp", "date"},
+                                 {"timestamptz", "timestamptz", "timestamptz(3)"},
+                                 {"uuid", "uuid", "jsonb"},
+                                 {"binary", "bytea", "text"}};
+  for (unsigned i = 0; i < blocks::kTypedEncodings; ++i) {
+    const auto encoding = static_cast<blocks::Encoding>(i + 1);
+    const blocks::Template shape{
+        .payload = {Piece::row(3)},
+        .headers = {{"sluice.schema", {Piece::literal(fmt::format("struct<id:int32,v:{},w:date>", types[i][0]))}}}};
+    for (const std::string& type : {types[i][1], types[i][2]}) {
+      SCOPED_TRACE(fmt::format("{} into {}", types[i][0], type));
+      const Client db = fresh_database(fmt::format("CREATE TABLE a (id int, v {}, w date); CREATE TABLE b (LIKE a)", type));
+      BlockSink with_blocks(R"("create_tables": true)", "a");
+      BlockSink with_records(R"("create_tables": true)", "b");
+      const std::string zero(blocks::fixed_size(encoding) > 0 ? blocks::fixed_size(encoding) : 8, '\0');
+      for (int id = 0; id < 24; id += 3) {
+        const std::string block = typed_block(shape, id, encoding, id == 0 ? zero : blocks::random_typed_cell(encoding, random));
+        EXPECT_TRUE(with_blocks.write_block(block) || id > 0 || type != types[i][1]);
+        with_records.write_records(block, 0);
+      }
+      EXPECT_EQ(db("SELECT a::text FROM a ORDER BY id"), db("SELECT b::text FROM b ORDER BY id"));
+    }
+  }
+}
+
+TEST(SinkBlocks, LeaveTheSameTableAsRecords) {
+  std::mt19937_64 random = sink_blocks_random();
   for (const BlockColumn& column : block_columns()) {
     for (const bool is_owners : {false, true}) {
       const Client db =

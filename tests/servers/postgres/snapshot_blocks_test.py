@@ -102,11 +102,19 @@ class Blocks(BlockCases, MirrorCase):
     def every_type(self, key, chance):
         columns = POSTGRES.columns | {'"a ""float"" é" float8': ("'NaN'", "'-Infinity'", "'-0'", "1e23"), "escapes text": (r"'\N'", r"'\'", "'null'"),
                                       "rare timestamptz": ("'infinity'", "'0044-03-15 BC'", "'12345-01-01'", "'2024-01-01'")}
+        columns |= {f"typed{n} int": ("1",) for n in range(len(columns))}  # so that the COPY is binary
         return self.job(f"""{POSTGRES.preamble} CREATE TABLE items (id int, name text, secret text, body text, {", ".join(columns)} {key});
             ALTER TABLE items REPLICA IDENTITY FULL; INSERT INTO items VALUES {random_rows(columns.values(), chance)}""")
 
     def invalid_text(self, script, row):
         return self.job(rf"{script}; UPDATE items SET v = E'\xff' WHERE id = {row}", source_options="ENCODING SQL_ASCII LOCALE 'C'")
+
+    def test_binary_copy_converts_the_servers_encoding(self):
+        job = self.job("""CREATE TABLE items AS SELECT n, n AS m, v, to_json(v) AS a, to_jsonb(v) AS b, ARRAY[v] AS c
+                          FROM generate_series(1, 100) n, chr(233) v""", source_options="ENCODING LATIN1 LOCALE 'C'")
+        job.capture["snapshot_only"] = True
+        records, _ = self.read(job, "", rows=100)
+        self.assertEqual(json.loads(records[50]["payload"])["after"], {"n": 50, "m": 50, "v": "é", "a": '"é"', "b": '"é"', "c": "{é}"})
 
 
 if __name__ == "__main__":

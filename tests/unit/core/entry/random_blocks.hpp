@@ -11,6 +11,7 @@
 
 #include "core/base/random.hpp"
 #include "core/entry/row_blocks.hpp"
+#include "tests/support/typed_cells.hpp"
 
 namespace sluice::entry {
 
@@ -30,9 +31,12 @@ inline std::string record_text(const RecordView& record) {
 
 class RandomBlock {
  public:
-  RandomBlock(SeededRandom& random, std::uint32_t rows) : first_id(random.next_u128()), random_(random) {
+  RandomBlock(SeededRandom& random, std::uint32_t rows, bool is_typed = false) : first_id(random.next_u128()), random_(random) {
     shape_.columns.resize(1 + random.below(5));
     for (std::string& name : shape_.columns) name = text(6);
+    encodings_.resize(shape_.columns.size());
+    for (blocks::Encoding& encoding : encodings_)
+      encoding = static_cast<blocks::Encoding>(is_typed ? random.below(blocks::kTypedEncodings + 1) : 0);
     if (random.below(2) == 0) shape_.key = pattern();
     shape_.payload = pattern();
     for (auto left = random.below(3); left > 0; --left) shape_.headers.push_back({fmt::format("h{}", random.below(2)), pattern()});
@@ -52,7 +56,8 @@ class RandomBlock {
 
   U128 first_id;
   std::string bytes;
-  std::vector<std::string> records;  // as record_text()
+  std::vector<std::string> records;                             // as record_text()
+  std::vector<std::pair<blocks::CellKind, std::string>> cells;  // as text, row by row
 
  private:
   std::string text(std::uint64_t size_max) {
@@ -94,10 +99,20 @@ class RandomBlock {
   void add_row(blocks::Builder& builder) {
     std::vector<std::string> values;
     for (std::size_t column = 0; column < shape_.columns.size(); ++column) {
-      const auto kind = static_cast<blocks::CellKind>(random_.below(3));
+      auto kind = static_cast<blocks::CellKind>(random_.below(3));
       const std::uint64_t size_max = random_.below(1000) == 0 ? 30'000 : 10 + 20 * column;  // all three sizes of a tag
-      const std::string cell = kind == blocks::CellKind::kNull ? "" : text(size_max);
-      builder.add(column, kind, cell);
+      std::string cell = kind == blocks::CellKind::kNull ? "" : text(size_max);
+      if (encodings_[column] != blocks::Encoding::kText && kind != blocks::CellKind::kNull && random_.below(20) > 0) {
+        const std::string typed = blocks::random_typed_cell(encodings_[column], [this] { return random_.next(); });
+        builder.add_typed(column, encodings_[column], typed);
+        std::string buffer;
+        const blocks::Cell printed = blocks::text_cell(encodings_[column], typed, buffer);
+        kind = printed.kind;
+        cell = printed.text;
+      } else {
+        builder.add(column, kind, cell);
+      }
+      cells.emplace_back(kind, cell);
       values.emplace_back(kind == blocks::CellKind::kNull ? "null" : "");
       if (kind == blocks::CellKind::kBare) values.back() = cell;
       if (kind == blocks::CellKind::kQuoted) append_json_string(cell, values.back());
@@ -117,6 +132,7 @@ class RandomBlock {
 
   SeededRandom& random_;
   blocks::Template shape_;
+  std::vector<blocks::Encoding> encodings_;
 };
 
 }  // namespace sluice::entry

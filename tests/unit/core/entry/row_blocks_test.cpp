@@ -31,11 +31,12 @@ SharedEntry stored_blocks(BatchBuilder builder, Codec codec) {
 
 TEST(RowBlocks, AnEntryExpandsToTheRecordsOfItsBlocks) {
   SeededRandom random = block_test_random();
-  for (int round = 0; round < 200; ++round) {
+  for (int round = 0; round < 400; ++round) {
     BatchBuilder builder;
     std::vector<std::string> expected;
     for (auto left = 1 + random.below(3); left > 0; --left) {
-      const RandomBlock made(random, static_cast<std::uint32_t>(1 + random.below(40)));
+      const bool is_typed = random.below(2) == 0;
+      const RandomBlock made(random, static_cast<std::uint32_t>(1 + random.below(40)), is_typed);
       const blocks::Block block = made.parsed();
       std::size_t size = 0;
       for (const std::string& record : made.records) {
@@ -43,7 +44,7 @@ TEST(RowBlocks, AnEntryExpandsToTheRecordsOfItsBlocks) {
         ASSERT_LE(record.size() - kMessageHeaderBytes, block.row_bytes_bound());
         expected.push_back(record);
       }
-      ASSERT_EQ(block.expanded_bytes(), size);
+      ASSERT_TRUE(is_typed ? block.expanded_bytes() >= size : block.expanded_bytes() == size);
       ASSERT_TRUE(builder.add_block(block, made.first_id));
     }
     const bool adds_record = random.below(4) == 0;
@@ -62,6 +63,40 @@ TEST(RowBlocks, AnEntryExpandsToTheRecordsOfItsBlocks) {
     ASSERT_EQ(found, expected);
     EXPECT_EQ(as_text(*batch.source_state()), "state");
   }
+}
+
+TEST(RowBlocks, ReadersGetTextUnlessTheyAskForTypedCells) {
+  SeededRandom random = block_test_random();
+  for (int round = 0; round < 200; ++round) {
+    const RandomBlock made(random, 20, /*is_typed=*/true);
+    const blocks::Block block = made.parsed();
+    std::vector<blocks::Cursor> cursors = blocks::Block(block).cursors(1);
+    for (std::size_t i = cursors.size(); i < made.cells.size(); ++i)
+      ASSERT_EQ(cursors[i % cursors.size()].next(), (blocks::Cell{made.cells[i].first, made.cells[i].second}));
+  }
+}
+
+TEST(RowBlocks, AMalformedOrOversizedTypedCellIsRefused) {
+  using enum blocks::Encoding;
+  const auto refusal = [](blocks::Encoding encoding, const std::vector<std::string>& cells, std::size_t uses = 1) {
+    blocks::Builder builder;
+    builder.reset({.columns = {""}, .payload = blocks::Pattern(uses, Piece::cell(0))});
+    for (; builder.rows() < cells.size(); builder.end_row()) builder.add_typed(0, encoding, cells[builder.rows()]);
+    std::string bytes;
+    builder.finish(bytes);
+    return refusal_of(bytes);
+  };
+  const auto numeric = [&](std::initializer_list<std::uint64_t> words) {
+    std::string bytes;
+    for (const std::uint64_t word : words) bytes += blocks::big_endian_bytes(word, 2);
+    return refusal(kNumeric, {bytes});
+  };
+  EXPECT_EQ(numeric({1, 0, 0, 2, 9999}), std::nullopt);
+  for (const auto found : {refusal(kText, {""}), refusal(static_cast<blocks::Encoding>(14), {"a"}), refusal(kInt16, {"a", "abc"}),
+                           refusal(kInt16, {"ab", ""}), numeric({0}), numeric({2, 0, 0, 0, 1}), numeric({1, 0, 1, 0, 1}),
+                           numeric({1, 0, 0, 0, 10'000}), numeric({1, 30'000, 0, 0, 1}), numeric({1, 0, 0, 16'000, 1})})
+    EXPECT_EQ(found, blocks::ParseError::kMalformed);
+  EXPECT_EQ(refusal(kInt64, std::vector<std::string>(50, "12345678"), 30'000), blocks::ParseError::kTooLarge);
 }
 
 TEST(RowBlocks, HaveTheDocumentedBytes) {
