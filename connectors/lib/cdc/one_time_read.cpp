@@ -232,8 +232,10 @@ bool OneTimeRead::send_row(const Tuple& row) {
     send_record(change);
     return true;
   }
-  for (const std::size_t column : read_->key)
-    block_keys_.bounds.push_back(block_keys_.text.append(database_text(row[column], key_buffer_)).size());
+  for (const std::size_t column : read_->key) {
+    block_keys_.bounds.push_back(block_keys_.text.append(row[column].text).size());
+    block_keys_.encodings.push_back(row[column].encoding);
+  }
   if (emitter_.block_has_space()) return true;
   emitter_.end_block();
   return false;
@@ -244,7 +246,8 @@ void OneTimeRead::send_record(const Change& change) {
   ++state_.rows;
   if (keep_progress()) {
     auto key = std::make_shared<SnapshotView::Key>();
-    for (const std::size_t column : read_->key) key->emplace_back(database_text((*change.rows.after)[column], key_buffer_));
+    std::string buffer;
+    for (const std::size_t column : read_->key) key->emplace_back(database_text((*change.rows.after)[column], buffer));
     state_.cursor = std::move(key);
   }
   // Only the last part of a split event gets the new state.
@@ -259,8 +262,11 @@ void OneTimeRead::enqueue(Event&& event) {
     state.rows += rows;
     if (width == 0) return state;
     auto key = std::make_shared<SnapshotView::Key>();
-    for (std::size_t i = (rows - 1) * width; i < rows * width; ++i)
-      key->emplace_back(keys.text, keys.bounds[i], keys.bounds[i + 1] - keys.bounds[i]);
+    std::string buffer;
+    for (std::size_t i = (rows - 1) * width; i < rows * width; ++i) {
+      const std::string_view value = std::string_view(keys.text).substr(keys.bounds[i], keys.bounds[i + 1] - keys.bounds[i]);
+      key->emplace_back(keys.encodings[i] == blocks::Encoding::kText ? value : blocks::postgres_text(keys.encodings[i], value, buffer));
+    }
     state.cursor = std::move(key);
     return state;
   };

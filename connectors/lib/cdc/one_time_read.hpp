@@ -52,7 +52,8 @@ class OneTimeRead {
   // The keys of the rows in a block.
   struct BlockKeys {
     std::string text;
-    std::vector<std::size_t> bounds{0};  // of each value in `text`
+    std::vector<std::size_t> bounds{0};       // of each value in `text`
+    std::vector<blocks::Encoding> encodings;  // of each value, because few typed ones ever need printing
   };
 
   void restore(OneTimeState stored);
@@ -91,8 +92,7 @@ class OneTimeRead {
   std::unique_ptr<SnapshotView> view_;
   std::deque<std::size_t> due_;  // indexes in the listing, starting with the current table
   std::optional<Read> read_;
-  BlockKeys block_keys_;  // of the open block; none is open between polls
-  std::string key_buffer_;
+  BlockKeys block_keys_;                 // of the open block; none is open between polls
   std::map<std::string, Problem> held_;  // by id; not stored, so the next start tries again
   std::map<std::string, int> failures_;  // by id, since the last progress that a new connection keeps
   std::int64_t index_ = 0;

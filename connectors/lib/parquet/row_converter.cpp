@@ -372,7 +372,9 @@ bool RowConverter::add_fixed(ColumnId id, const std::optional<T>& value) {
 }
 
 bool RowConverter::add_bytes(ColumnId id, std::string_view bytes) {
-  row_->cells.push_back({.column = id, .bytes = bytes});
+  Cell& cell = row_->cells.emplace_back();
+  cell.column = id;
+  cell.bytes = bytes;
   return true;
 }
 

@@ -92,31 +92,40 @@ Template read_template(BlockReader& reader) {
   return shape;
 }
 
-// Fills in the column's counts. Returns whether its tags are valid and cover exactly its text. The loop has no branch, so it vectorizes.
+// Fills in the column's counts. Returns whether its tags are valid and cover exactly its text. The inner loop has no branch, and its
+// counts are as narrow as a tag, so it vectorizes well.
 template <typename Tag, typename Sum>
 bool survey_tags(Column& column) {
-  Sum length = 0;
-  std::uint32_t nulls = 0;
-  std::uint32_t bare = 0;
-  std::uint32_t quoted = 0;
-  std::uint32_t typed = 0;
+  constexpr std::size_t kChunk = 224;
+  std::uint64_t length = 0;
+  std::uint32_t bare_cells = 0;
   Tag largest = 0;
   const std::size_t rows = column.tags.size() / sizeof(Tag);
-  for (std::size_t row = 0; row < rows; ++row) {
-    Tag tag = 0;
-    std::memcpy(&tag, column.tags.data() + row * sizeof tag, sizeof tag);
-    length += static_cast<Sum>(tag >> 2);
-    nulls += tag == 0 ? 1U : 0U;
-    bare += (tag & 3) == 1 ? 1U : 0U;
-    quoted += (tag & 3) == 2 ? 1U : 0U;
-    typed += (tag & 3) == 3 ? 1U : 0U;
-    largest = tag > largest ? tag : largest;
+  for (std::size_t first = 0; first < rows; first += kChunk) {
+    Sum sum = 0;
+    Tag nulls = 0;
+    Tag bare = 0;
+    Tag quoted = 0;
+    Tag typed = 0;
+    const std::size_t end = std::min(rows, first + kChunk);
+    for (std::size_t row = first; row < end; ++row) {
+      Tag tag = 0;
+      std::memcpy(&tag, column.tags.data() + row * sizeof tag, sizeof tag);
+      sum = static_cast<Sum>(sum + (tag >> 2));
+      nulls = static_cast<Tag>(nulls + Tag{tag == 0});
+      bare = static_cast<Tag>(bare + Tag{(tag & 3) == 1});
+      quoted = static_cast<Tag>(quoted + Tag{(tag & 3) == 2});
+      typed = static_cast<Tag>(typed + Tag{(tag & 3) == 3});
+      largest = tag > largest ? tag : largest;
+    }
+    length += sum;
+    bare_cells += bare;
+    column.null_cells += nulls;
+    column.quoted_cells += quoted;
+    column.typed_cells += typed;
   }
-  column.null_cells = nulls;
-  column.quoted_cells = quoted;
-  column.typed_cells = typed;
   column.longest_cell = static_cast<std::uint32_t>(largest >> 2);
-  return length == column.text.size() && nulls + bare + quoted + typed == rows;
+  return length == column.text.size() && column.null_cells + bare_cells + column.quoted_cells + column.typed_cells == rows;
 }
 
 Column read_column(BlockReader& reader, std::uint32_t rows) {
@@ -126,8 +135,8 @@ Column read_column(BlockReader& reader, std::uint32_t rows) {
   column.tag_bytes = reader.number<std::uint8_t>();
   column.tags = reader.bytes(std::uint64_t{rows} * column.tag_bytes);
   column.text = reader.text();
-  reader.require((column.tag_bytes == 1 && survey_tags<std::uint8_t, std::uint32_t>(column)) ||
-                 (column.tag_bytes == 2 && survey_tags<std::uint16_t, std::uint64_t>(column)) ||
+  reader.require((column.tag_bytes == 1 && survey_tags<std::uint8_t, std::uint16_t>(column)) ||
+                 (column.tag_bytes == 2 && survey_tags<std::uint16_t, std::uint32_t>(column)) ||
                  (column.tag_bytes == 4 && survey_tags<std::uint32_t, std::uint64_t>(column)));
   return column;
 }
@@ -153,13 +162,30 @@ std::uint64_t escape_bytes(std::string_view text) {
   return total;
 }
 
+// Skips whole chunks that need no escapes, which is cheaper than counting those.
+std::string_view after_plain_chunks(std::string_view text) {
+  constexpr std::size_t kChunk = 512;
+  for (; text.size() >= kChunk; text.remove_prefix(kChunk)) {
+    const char* const chunk = text.data();
+    std::uint8_t least = UINT8_MAX;  // 0 after a quote, a backslash or a byte below 32
+    for (std::size_t i = 0; i < kChunk; ++i) {
+      const auto byte = static_cast<std::uint8_t>(chunk[i]);
+      least = std::min(least, static_cast<std::uint8_t>(byte ^ '"'));
+      least = std::min(least, static_cast<std::uint8_t>(byte ^ '\\'));
+      least = std::min(least, static_cast<std::uint8_t>(byte & 0xE0));
+    }
+    if (least == 0) break;
+  }
+  return text;
+}
+
 struct Extent {
   std::uint64_t total = 0;
   std::uint64_t row_bound = 0;
 };
 
 Extent expanded_extent(const Column& column, std::uint32_t rows) {
-  std::uint64_t escapes = column.quoted_cells == 0 ? 0 : escape_bytes(column.text);
+  std::uint64_t escapes = column.quoted_cells == 0 ? 0 : escape_bytes(after_plain_chunks(column.text));
   if (escapes > 0 && column.null_cells + column.quoted_cells < rows) {
     Cursor cursor = column.cursor();
     for (std::uint32_t row = 0; row < rows; ++row) {

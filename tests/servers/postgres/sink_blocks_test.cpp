@@ -108,14 +108,14 @@ std::mt19937_64 sink_blocks_random() {
   return std::mt19937_64(seed);
 }
 
-// The first row is null, so that the COPY starts in binary. The last value of w ends that.
+// The outer rows are null, so the COPY starts in binary and the last offset is never rejected. An infinite date changes the COPY to text.
 std::string typed_block(blocks::Template shape, int id, blocks::Encoding encoding, std::string_view value) {
   shape.columns = {"id", "v", "w"};
   blocks::Builder builder;
   builder.reset(std::move(shape));
-  for (int row = 0; row < 3; ++row, builder.end_row()) {
+  for (int row = 0; row < 4; ++row, builder.end_row()) {
     builder.add(0, CellKind::kBare, std::to_string(id + row));
-    row == 0 ? builder.add(1, CellKind::kNull) : builder.add_typed(1, encoding, value);
+    row % 3 == 0 ? builder.add(1, CellKind::kNull) : builder.add_typed(1, encoding, value);
     builder.add(2, CellKind::kQuoted, row == 2 ? "infinity" : "2024-01-01");
   }
   std::string bytes;
@@ -150,7 +150,7 @@ TEST(SinkBlocks, TypedCellsLeaveTheSameTableAsRecords) {
       BlockSink with_blocks(R"("create_tables": true)", "a");
       BlockSink with_records(R"("create_tables": true)", "b");
       const std::string zero(blocks::fixed_size(encoding) > 0 ? blocks::fixed_size(encoding) : 8, '\0');
-      for (int id = 0; id < 24; id += 3) {
+      for (int id = 0; id < 24; id += 4) {
         const std::string block = typed_block(shape, id, encoding, id == 0 ? zero : blocks::random_typed_cell(encoding, random));
         EXPECT_TRUE(with_blocks.write_block(block) || id > 0 || type != types[i][1]);
         with_records.write_records(block, 0);

@@ -99,6 +99,22 @@ TEST(RowBlocks, AMalformedOrOversizedTypedCellIsRefused) {
   EXPECT_EQ(refusal(kInt64, std::vector<std::string>(50, "12345678"), 30'000), blocks::ParseError::kTooLarge);
 }
 
+TEST(RowBlocks, CountASingleEscapeInALongColumn) {
+  for (unsigned byte = 0; byte < 256; ++byte) {
+    std::string text(2000, 'a');
+    text[7 * byte] = static_cast<char>(byte);
+    blocks::Builder builder;
+    builder.reset({.columns = {""}, .payload = {Piece::cell(0)}});
+    builder.add(0, CellKind::kQuoted, text);
+    builder.end_row();
+    std::string bytes;
+    builder.finish(bytes);
+    std::string expanded;
+    append_json_string(text, expanded);
+    EXPECT_EQ(blocks::Block::parse(bytes).value().record_bytes(), expanded.size()) << byte;
+  }
+}
+
 TEST(RowBlocks, HaveTheDocumentedBytes) {
   const std::string bytes =
       block_of({.columns = {"a"}, .payload = {Piece::row(1)}, .headers = {{"h", {Piece::literal("v")}}}, .format = 1}, 2, "7");

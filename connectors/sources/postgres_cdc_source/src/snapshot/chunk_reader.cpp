@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::size_t kRangeBytesMax = 6U << 20U;
 constexpr std::size_t kBlockBytes = 1U << 20U;
+constexpr std::size_t kSampleRows = 128;
 constexpr std::size_t kQueuedBlocksMax = 3;
 constexpr Duration kStandbySlotWait{20'000};  // a busy primary logs its open transactions every 15 seconds
 
@@ -86,6 +87,7 @@ class ChunkQuery {
     while (const auto line = sql_.next_copy_row()) {
       if (binary && !binary->decode(*line, tuple)) continue;
       binary ? block.add(tuple) : block.add_copy_row(*line, select_.width());
+      if (block.size() == kSampleRows) block.reserve(chunk_.rows_max, chunk_.kind == Chunk::Kind::kTable ? kBlockBytes : kRangeBytesMax);
       if (chunk_.kind == Chunk::Kind::kRange && block.bytes() >= kRangeBytesMax) {
         block.read(block.size() - 1, tuple);
         const std::scoped_lock lock(chunk_.mutex);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "row_block.hpp"
 
+#include <algorithm>
+
 #include <sluice/outcome.hpp>
 
 namespace sluice::postgres {
@@ -57,6 +59,13 @@ void RowBlock::add_copy_row(std::string_view line, std::size_t width) {
   }
   text_ += line.substr(copied);
   ++rows_;
+}
+
+void RowBlock::reserve(std::size_t rows, std::size_t bytes_max) {
+  if (cells_.empty()) return;
+  rows = std::min(rows, (bytes_max * rows_ / bytes()) + 1);
+  cells_.reserve(cells_.size() / rows_ * rows);
+  text_.reserve(text_.size() * rows / rows_ * 9 / 8);
 }
 
 void RowBlock::read(std::size_t index, cdc::Tuple& row) const {

@@ -17,6 +17,8 @@ class RowBlock {
   void add_copy_row(std::string_view line, std::size_t width);
   // Points `row` at the values of one row. They stay valid while the block is unchanged and not moved.
   void read(std::size_t index, cdc::Tuple& row) const;
+  // Makes space for `rows` rows like those that it has, within about `bytes_max`.
+  void reserve(std::size_t rows, std::size_t bytes_max);
   void clear() {
     text_.clear();
     cells_.clear();
