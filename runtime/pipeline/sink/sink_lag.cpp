@@ -3,6 +3,7 @@
 #include "runtime/pipeline/topic_set.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -80,13 +81,29 @@ plugin::Condition moved_keys(const client::TopicName& name, TimestampUs since) {
 
 }  // namespace
 
+std::optional<TimestampUs> RecordTimes::find(const store::Store& store, const client::PartitionInfo& partition, Offset from,
+                                             TimestampUs now) {
+  // Retention and compaction change which record comes first.
+  if (from < partition.first_offset || from < partition.compaction.end) return taken_at(store, partition, from);
+  const std::int64_t second = now.value() / 1'000'000;
+  std::unique_lock lock(mutex_);
+  if (std::exchange(second_, second) != second) times_.clear();
+  if (const auto known = times_.find({partition.ref, from}); known != times_.end()) return known->second;
+  lock.unlock();
+  const auto time = taken_at(store, partition, from);
+  lock.lock();
+  if (time) times_.try_emplace({partition.ref, from}, *time);
+  return time;
+}
+
 bool has_moved_keys(const client::TopicInfo& topic) {
   if (topic.options.cleanup == client::Cleanup::kDelete || !topic.partitions.back().is_added) return false;
   const auto initial = topic.options.kafka_configs.find(kCopyPartitionsMark);
   return initial == topic.options.kafka_configs.end() || initial->second != std::to_string(topic.partitions.size());
 }
 
-void show_lag(const store::Store& store, const config::ConnectorConfig& config, TimestampUs now, ConnectorStatus& status) {
+void show_lag(const store::Store& store, const config::ConnectorConfig& config, TimestampUs now, ConnectorStatus& status,
+              RecordTimes* times) {
   const auto names = sink_topics(store.topics, config).value_or(std::vector<client::TopicName>{});
   for (const client::TopicName& name : names) {
     const auto topic = store.topics.describe_topic(name);
@@ -103,7 +120,9 @@ void show_lag(const store::Store& store, const config::ConnectorConfig& config, 
       if (shown->lag_records == 0) shown->oldest_at.reset();
       // The worker knows only an upper bound of the age, which is good enough while it is small.
       if (shown->lag_records != 0 && (!shown->oldest_at || shown->lag_seconds > 1)) {
-        if (const auto exact = taken_at(store, partition, shown->committed_next)) shown->oldest_at = exact;
+        const Offset from = shown->committed_next;
+        const auto exact = times != nullptr ? times->find(store, partition, from, now) : taken_at(store, partition, from);
+        if (exact) shown->oldest_at = exact;
       }
       shown->lag_seconds = shown->oldest_at ? std::max(0.0, static_cast<double>(now - *shown->oldest_at) / 1e6) : 0.0;
       if (shown->lag_records != 0)

@@ -298,7 +298,7 @@ ConnectorStatus Supervisor::Impl::snapshot(const Crew& crew) const {
 
 ConnectorStatus Supervisor::Impl::look_at(const Crew& crew) const {
   ConnectorStatus status = snapshot(crew);
-  if (status.type == config::ConnectorType::kSink) show_lag(*options.store, crew.config(), options.clock->wall(), status);
+  if (status.type == config::ConnectorType::kSink) show_lag(*options.store, crew.config(), options.clock->wall(), status, &record_times);
   const std::lock_guard lock(mutex);
   if (const auto found = defined.find(status.key); found != defined.end()) status.config_rejected = found->second.config_rejected;
   return status;

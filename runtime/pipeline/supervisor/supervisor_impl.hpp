@@ -9,6 +9,7 @@
 #include <set>
 #include <thread>
 
+#include "runtime/pipeline/sink/sink_lag.hpp"
 #include "runtime/pipeline/supervisor/connector_plugin.hpp"
 #include "runtime/pipeline/supervisor/crew.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
@@ -71,6 +72,7 @@ struct Supervisor::Impl {
 
   Options options;
   logging::Logger log;
+  mutable RecordTimes record_times;
   mutable std::mutex mutex;
   std::map<std::string, DesiredConnector> defined;  // each is in `crews` or, if disabled, in `idle`
   std::set<std::string> retiring;                   // told to stop by reconcile(), and not yet replaced
