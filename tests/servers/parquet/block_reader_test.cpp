@@ -137,7 +137,7 @@ void compare_typed_block(std::mt19937_64& random, blocks::Encoding encoding, con
 }
 
 void compare_typed_blocks(std::mt19937_64& random, blocks::Encoding encoding) {
-  std::vector<std::string> types{"decimal(38,18)", "decimal(38,0)", "decimal(5,5)", "timestamp(3)", "timestamptz(9)"};
+  std::vector<std::string> types{"decimal(38,18)", "decimal(38,0)", "decimal(5,5)", "timestamp(ms)", "timestamptz(ns)"};
   for (const CellSamples& samples : fitting_cells()) types.push_back(samples.type);
   for (const std::string& type : types)
     compare_typed_block(random, encoding, type, random() % 2 == 0 ? Origin::kDatabase : Origin::kDeclared);

@@ -30,7 +30,8 @@ class TypedCells : public ::testing::Test {
     EXPECT_EQ(problem(source->open(settings(R"("tables": ["t"], "mirror_protocol": 2, "snapshot_only": true)"))), "");
     Lines rows;
     for (const auto end = std::chrono::steady_clock::now() + std::chrono::seconds(120); std::chrono::steady_clock::now() < end;) {
-      const auto report = source->poll({.max_records = 200, .max_bytes = 4U << 20U, .wait = Duration(20), .takes_blocks = takes_blocks});
+      const auto report =
+          source->poll({.max_records = 200, .max_record_bytes = 1U << 20U, .wait = Duration(20), .takes_blocks = takes_blocks});
       if (report.failure) throw std::runtime_error(problem(report.failure));
       EXPECT_EQ(report.result_requested ? problem(source->ack()) : "", "");
       for (const testing::TakenRecord& record : report.records) {
