@@ -2,7 +2,6 @@
 #include "connectors/lib/postgres/connection.hpp"
 
 #include <poll.h>
-#include <sys/socket.h>
 
 #include <algorithm>
 #include <functional>
@@ -80,15 +79,6 @@ sql::ServerSession describe_session(std::string_view connector, std::string_view
                                      pid, server),
           .kill_statement =
               fmt::format("SELECT CASE WHEN {} THEN pg_terminate_backend(pid) END FROM pg_stat_activity a WHERE pid = {}", is_ours, pid)};
-}
-
-// The server sends a COPY in pieces of 8 KiB, and waking up for each costs both sides. This waits up to a millisecond for several.
-void await_copy_pieces(int socket) {
-  const auto wake_at = [&](int bytes) { return ::setsockopt(socket, SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof bytes) == 0; };
-  if (!wake_at(64 << 10)) return;
-  pollfd entry{.fd = socket, .events = POLLIN, .revents = 0};
-  ::poll(&entry, 1, 1);
-  wake_at(1);
 }
 
 }  // namespace
@@ -284,11 +274,7 @@ Rows Connection::next_row() {
 }
 
 std::optional<std::string_view> Connection::next_copy_row() {
-  std::uint64_t deadline = 0;
-  for (std::uint64_t attempt = 0;; ++attempt) {
-    if (attempt == 1) require(PQconsumeInput(get()) == 1);
-    if (attempt == 2) await_copy_pieces(socket_);
-    if (attempt >= 2) await_input(deadline);
+  for (std::uint64_t deadline = 0;; await_input(deadline)) {
     char* data = nullptr;
     const int size = PQgetCopyData(get(), &data, /*async=*/1);
     copy_row_.reset(data);
