@@ -17,6 +17,8 @@ class RowBlock {
   void add_copy_row(std::string_view line, std::size_t width);
   // Points `row` at the values of one row. They stay valid while the block is unchanged and not moved.
   void read(std::size_t index, cdc::Tuple& row) const;
+  // Makes space for `rows` rows like those that it has, within about `bytes_max`.
+  void reserve(std::size_t rows, std::size_t bytes_max);
   void clear() {
     text_.clear();
     cells_.clear();
@@ -27,11 +29,14 @@ class RowBlock {
 
  private:
   struct Stored {
-    std::size_t end : 56;
+    std::size_t end : 48;
     cdc::Cell::Kind kind : 8;
+    blocks::Encoding encoding : 8;
   };
 
-  void end_cell(std::size_t end, cdc::Cell::Kind kind) { cells_.push_back({.end = end & (SIZE_MAX >> 8U), .kind = kind}); }
+  void end_cell(std::size_t end, cdc::Cell::Kind kind, blocks::Encoding encoding = {}) {
+    cells_.push_back({.end = end & (SIZE_MAX >> 16U), .kind = kind, .encoding = encoding});
+  }
 
   std::string text_;  // a separator follows each cell, so that a line without escapes is copied in one piece
   std::vector<Stored> cells_;
