@@ -31,15 +31,18 @@ std::shared_ptr<const void> LogBlock::expand(std::uint64_t bytes_max, std::vecto
     std::byte* const begin = std::exchange(end, entry::frame::put(end, part));
     return Bytes(begin, part.size());
   };
-  const bool shares_headers = block.shape().has_constant_headers();
+  std::vector<std::optional<HeadersView>> shared_headers(block.parts().size());
   entry::BlockRecords records(*stored, first_row);
   std::uint64_t total = 0;
   for (std::uint32_t row = 0; row < rows && total <= bytes_max; ++row) {
     RecordView record = records.next();
     total += entry::record_bytes(record);
     if (record.key) record.key = kept(*record.key);
-    record.payload = kept(*record.payload);
-    record.headers = shares_headers && row > 0 ? out.back().record.headers : HeadersView::from_checked(kept(record.headers.encoded()));
+    if (record.payload) record.payload = kept(*record.payload);
+    const std::size_t part = block.part_of(first_row + row);
+    std::optional<HeadersView>& shared = shared_headers[part];
+    record.headers = shared ? *shared : HeadersView::from_checked(kept(record.headers.encoded()));
+    if (!shared && block.parts()[part].shape().has_constant_headers()) shared = record.headers;
     out.push_back({offset + row, timestamp, record});
   }
   return buffer;

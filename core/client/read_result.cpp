@@ -54,22 +54,20 @@ Result<void> append_blocks(const entry::SharedEntry& entry, Offset from, std::ve
 }
 
 // Returns the entries with row blocks at the start of `entries`. A short run before other records is not worth a write of its own.
-std::span<const entry::SharedEntry> leading_blocks(std::span<const entry::SharedEntry> entries) {
-  constexpr std::uint64_t kRowsMin = 1000;
+std::span<const entry::SharedEntry> leading_blocks(std::span<const entry::SharedEntry> entries, bool is_mixed) {
+  const std::uint64_t rows_min = is_mixed ? 4000 : 1000;  // a batch of change events has about 4000 records
   std::uint64_t rows = 0;
   for (std::size_t i = 0; i < entries.size(); ++i) {
     const entry::EntryHeader& header = entries[i].header();
-    if (!header.has(entry::flag::kRowBlocks) && header.next_offset > header.base_offset) return entries.first(rows < kRowsMin ? 0 : i);
+    if (!header.has(entry::flag::kRowBlocks) && header.next_offset > header.base_offset) return entries.first(rows < rows_min ? 0 : i);
     rows += header.message_count;
   }
   return entries;
 }
 
-// Expands the entry's rows from `result.next` on, within the request's limits. `bytes` is the weight of the result so far.
-Result<void> append_rows(const entry::SharedEntry& entry, const ReadRequest& request, std::uint64_t& bytes, ReadResult& result,
-                         std::vector<std::shared_ptr<const void>>& owners) {
-  std::vector<LogBlock> blocks;
-  SLUICE_CHECK(append_blocks(entry, result.next, blocks));
+// Expands the blocks within the request's limits. `bytes` is the weight of the result so far.
+void append_rows(std::span<LogBlock> blocks, const ReadRequest& request, std::uint64_t& bytes, ReadResult& result,
+                 std::vector<std::shared_ptr<const void>>& owners) {
   const std::size_t records_max = std::max<std::size_t>(request.records_max, 1);
   for (LogBlock& block : blocks) {
     const std::size_t before = result.records.size();
@@ -82,7 +80,6 @@ Result<void> append_rows(const entry::SharedEntry& entry, const ReadRequest& req
     result.gap_offsets += block.offset - result.next;
     result.next = result.records.back().offset.next();
   }
-  return {};
 }
 
 }  // namespace
@@ -108,17 +105,24 @@ Result<ReadResult> to_read_result(const ReadRequest& request, node::ReadOutcome 
     }
     if (result.records.size() >= records_max) break;
     if (header.has(entry::flag::kRowBlocks)) {
-      const auto run = leading_blocks({&entry, request.row_blocks ? std::to_address(outcome.entries.end()) : &entry});
+      std::vector<LogBlock> blocks;
+      SLUICE_CHECK(append_blocks(entry, result.next, blocks));
+      // In a stream, mixed blocks alternate with records. Ending a read at each change would make the batches small.
+      const bool is_mixed = !blocks.empty() && blocks.front().stored->block.is_mixed();
+      const bool keeps_blocks = request.row_blocks && (!is_mixed || result.records.empty());
+      const auto run = leading_blocks({&entry, keeps_blocks ? std::to_address(outcome.entries.end()) : &entry}, is_mixed);
       if (!run.empty() && header.base_offset <= result.next) {
         if (result.next > request.from) break;
-        for (const entry::SharedEntry& next : run) {
+        result.blocks = std::move(blocks);
+        result.next = header.next_offset;
+        for (const entry::SharedEntry& next : run.subspan(1)) {
           if (next.header().base_offset > result.next) break;
           if (next.header().message_count > 0) SLUICE_CHECK(append_blocks(next, result.next, result.blocks));
           result.next = next.header().next_offset;
         }
         break;
       }
-      SLUICE_CHECK(append_rows(entry, request, bytes, result, *owner));
+      append_rows(blocks, request, bytes, result, *owner);
       if (result.next < header.next_offset) break;
       continue;
     }

@@ -10,8 +10,10 @@ static_assert(blocks::kRowOverheadBytes == kMessageHeaderBytes);
 Result<void> check_block(const blocks::Block& block) {
   if (block.row_bytes_bound() > kRecordBytesMax)
     return fail(Errc::kRecordTooLarge, fmt::format("a row of the block can have more than {} bytes", kRecordBytesMax));
-  Headers names;
-  for (const blocks::HeaderPattern& header : block.shape().headers) SLUICE_CHECK(names.add(header.name, {}));
+  for (const blocks::Block& part : block.parts()) {
+    Headers names;
+    for (const blocks::HeaderPattern& header : part.shape().headers) SLUICE_CHECK(names.add(header.name, {}));
+  }
   return {};
 }
 
@@ -60,24 +62,29 @@ Result<BlockEntry> BlockEntry::parse(const EntryView& entry, BatchView::Buffer (
 }
 
 BlockRecords::BlockRecords(const StoredBlock& stored, std::uint32_t first_row)
-    : shape_(stored.block.shape()), expander_(stored.block, first_row), has_constant_headers_(shape_.has_constant_headers()) {
+    : expander_(stored.block, first_row), parts_(stored.block.parts().size()) {
   record_.id = {stored.first_id.low + first_row - 1, stored.first_id.high};
-  record_.origin_timestamp = TimestampUs(shape_.origin_timestamp_us);
-  record_.format = shape_.format;
 }
 
 const RecordView& BlockRecords::next() {
   expander_.next();
+  const blocks::Template& shape = expander_.shape();
+  const auto bytes = [](std::optional<std::string_view> text) { return text ? std::optional(as_bytes(*text)) : std::nullopt; };
   ++record_.id.low;
-  if (const auto key = expander_.key()) record_.key = as_bytes(*key);
-  record_.payload = as_bytes(expander_.payload());
-  if (has_constant_headers_ && !record_.headers.empty()) return record_;
-  headers_.clear();
-  for (std::size_t i = 0; i < shape_.headers.size(); ++i) {
-    const auto added = headers_.add(shape_.headers[i].name, as_bytes(expander_.header_value(i)));
-    SLUICE_ASSERT(added.has_value(), "header {} of a checked block", i);
+  record_.key = bytes(expander_.key());
+  record_.payload = bytes(expander_.payload());
+  record_.origin_timestamp = TimestampUs(expander_.origin_timestamp_us());
+  record_.format = shape.format;
+  PartHeaders& part = parts_[expander_.part()];
+  if (!part.is_final) {
+    part.headers.clear();
+    for (std::size_t i = 0; i < shape.headers.size(); ++i) {
+      const auto added = part.headers.add(shape.headers[i].name, as_bytes(expander_.header_value(i)));
+      SLUICE_ASSERT(added.has_value(), "header {} of a checked block", i);
+    }
+    part.is_final = shape.has_constant_headers();
   }
-  record_.headers = headers_.view();
+  record_.headers = part.headers.view();
   return record_;
 }
 

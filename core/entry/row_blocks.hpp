@@ -4,7 +4,7 @@
 
 #include <vector>
 
-#include <sluice/blocks/expander.hpp>
+#include <sluice/blocks/mixed.hpp>
 
 #include "core/entry/batch.hpp"
 
@@ -37,10 +37,13 @@ class BlockRecords {
   [[nodiscard]] const RecordView& next();
 
  private:
-  const blocks::Template& shape_;
-  blocks::Expander expander_;
-  bool has_constant_headers_;
-  Headers headers_;
+  struct PartHeaders {
+    Headers headers;
+    bool is_final = false;  // they are encoded, and constant
+  };
+
+  blocks::RecordExpander expander_;
+  std::vector<PartHeaders> parts_;
   RecordView record_;
 };
 

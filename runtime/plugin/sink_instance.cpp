@@ -28,7 +28,7 @@ struct SinkInstance::Core final : InstanceCore {
   sluice_sink sink{};                        // a copy: a plugin that overwrites its table changes nothing here
   const sluice_sink_async* async = nullptr;  // null: it has write
   const sluice_sink_blocks* blocks = nullptr;
-  bool takes_blocks = false;
+  std::int32_t takes_blocks = 0;  // the sink's response
   OwnedPartitions owned;
   Submissions submissions;
 };
@@ -91,7 +91,7 @@ CallResult<void> SinkInstance::open(std::string_view config_json, const CallOpti
   return core.simple_call("open", [&](const sluice_outcome_writer* failure) {
     const sluice_call abi_call = InstanceCore::call_of(call);
     const sluice_status status = core.sink.open(core.sink.self, &abi_call, {config_json.data(), config_json.size()}, failure);
-    core.takes_blocks = status == SLUICE_OK && core.blocks != nullptr && core.blocks->takes_blocks(core.sink.self) != 0;
+    core.takes_blocks = status == SLUICE_OK && core.blocks != nullptr ? core.blocks->takes_blocks(core.sink.self) : 0;
     return status;
   });
 }
@@ -146,7 +146,11 @@ WriteReport SinkInstance::write(client::PartitionRef partition, const sluice_bat
 }
 
 bool SinkInstance::takes_blocks() const {
-  return core().takes_blocks;
+  return core().takes_blocks != 0;
+}
+
+bool SinkInstance::takes_mixed_blocks() const {
+  return core().takes_blocks == SLUICE_TAKES_MIXED_BLOCKS;
 }
 
 WriteReport SinkInstance::write_blocks(client::PartitionRef partition, const sluice_batch& blocks, std::span<const sluice_row_range> ranges,

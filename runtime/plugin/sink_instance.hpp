@@ -88,6 +88,7 @@ class SinkInstance final : public Instance {
   [[nodiscard]] WriteReport write(client::PartitionRef partition, const sluice_batch& batch, const CallOptions& call);
   // Whether the open sink wants write_blocks().
   [[nodiscard]] bool takes_blocks() const;
+  [[nodiscard]] bool takes_mixed_blocks() const;
   // As write(), with the arguments of sluice.blocks/1. The report has no record failures.
   [[nodiscard]] WriteReport write_blocks(client::PartitionRef partition, const sluice_batch& blocks,
                                          std::span<const sluice_row_range> ranges, const CallOptions& call);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <sluice/blocks/batch.hpp>
 
-#include <sluice/blocks/expander.hpp>
+#include <sluice/blocks/mixed.hpp>
 #include <sluice/outcome.hpp>
 
 namespace sluice {
@@ -20,9 +20,9 @@ BlockBatch::BlockBatch(const sluice_batch& abi, const sluice_row_range* ranges) 
 
 Record BlockBatch::record(std::uint32_t index, std::uint32_t row) const {
   const BlockRows& rows = blocks_[index];
-  const blocks::Template& shape = rows.block.shape();
-  blocks::Expander expander(rows.block, rows.first + row);
+  blocks::RecordExpander expander(rows.block, rows.first + row);
   expander.next();
+  const blocks::Template& shape = expander.shape();
   Expanded& out = expanded_.emplace_back();
   const auto kept = [&](std::string_view text) { return abi_bytes(out.texts.emplace_back(text)); };
   for (std::size_t i = 0; i < shape.headers.size(); ++i)
@@ -30,16 +30,16 @@ Record BlockBatch::record(std::uint32_t index, std::uint32_t row) const {
   sluice_record& abi = out.record;
   abi = carriers_[index].abi();
   abi.struct_size = sizeof abi;
-  abi.flags = SLUICE_RECORD_HAS_PAYLOAD;
+  abi.flags = expander.payload() ? SLUICE_RECORD_HAS_PAYLOAD : 0;
   if (const auto key = expander.key()) {
     abi.flags |= SLUICE_RECORD_HAS_KEY;
     abi.key = kept(*key);
   }
-  abi.payload = kept(expander.payload());
+  abi.payload = kept(expander.payload().value_or(""));
   abi.headers = out.headers.data();
   abi.header_count = static_cast<std::uint32_t>(out.headers.size());
   abi.format = shape.format;
-  abi.origin_timestamp_us = shape.origin_timestamp_us;
+  abi.origin_timestamp_us = expander.origin_timestamp_us();
   abi.id_low += row;
   abi.offset += row;
   return Record(abi);

@@ -8,19 +8,9 @@
 #include <sluice/outcome.hpp>
 
 #include "json_reader.hpp"
+#include "json_tree.hpp"
 
 namespace sluice {
-
-// Values in document order. Keys and texts point into the parser's buffers.
-struct detail::JsonTree {
-  struct Node {
-    std::string_view key;
-    std::string_view text;
-    std::size_t next : 56;  // index of the first node after this value and its children
-    JsonKind kind : 8;
-  };
-  std::vector<Node> nodes;
-};
 
 // Builds the tree for read_json. One copy of the whole input is cheaper than a copy of each token.
 struct JsonDocument::Parser {

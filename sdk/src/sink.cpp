@@ -161,7 +161,8 @@ sluice_status sink_write(void* self, const sluice_call* call, const sluice_batch
 
 std::int32_t sink_takes_blocks(void* self) noexcept {
   const SinkInstance& instance = sink_instance(self);
-  return instance.sink != nullptr && instance.sink->takes_blocks() ? 1 : 0;
+  if (instance.sink == nullptr || !instance.sink->takes_blocks()) return 0;
+  return instance.sink->takes_mixed_blocks() ? SLUICE_TAKES_MIXED_BLOCKS : 1;
 }
 
 sluice_status sink_write_blocks(void* self, const sluice_call* call, const sluice_batch* blocks, const sluice_row_range* ranges,

@@ -2,7 +2,7 @@
 #include <vector>
 
 #include <sluice/abi/blocks.h>
-#include <sluice/blocks/expander.hpp>
+#include <sluice/blocks/mixed.hpp>
 #include <sluice/source.hpp>
 
 #include "thunk.hpp"
@@ -30,18 +30,18 @@ std::uint32_t SourceWriter::append_block(const SourceBlock& block, Route route) 
   blocks::ParseError error{};
   const auto parsed = blocks::Block::parse(block.bytes, &error);
   if (!parsed || block.first_row > parsed->rows()) throw FatalError("source.invalid_record", std::string(to_string(error)));
-  const blocks::Template& shape = parsed->shape();
-  blocks::Expander expander(*parsed, block.first_row);
+  blocks::RecordExpander expander(*parsed, block.first_row);
   std::vector<Header> headers;
   std::uint32_t row = block.first_row;
   for (; row < parsed->rows(); ++row) {
     expander.next();
+    const blocks::Template& shape = expander.shape();
     headers.clear();
     for (std::size_t i = 0; i < shape.headers.size(); ++i) headers.emplace_back(shape.headers[i].name, expander.header_value(i));
     const SourceRecord record{.key = expander.key(),
                               .payload = expander.payload(),
                               .headers = headers,
-                              .origin_timestamp_us = shape.origin_timestamp_us,
+                              .origin_timestamp_us = expander.origin_timestamp_us(),
                               .format = static_cast<Format>(shape.format),
                               .topic = block.topic};
     if (append(record, route) == AppendResult::kFull) break;

@@ -31,6 +31,9 @@ struct LaneOptions {
   // Nothing is written while something durable is not committed yet, so that a crash repeats one batch at most.
   bool commit_before_next = true;
   bool takes_blocks = false;
+  bool takes_mixed_blocks = false;
+
+  [[nodiscard]] bool takes(const client::LogBlock& block) const;
 };
 
 // Records of one partition on their way into one write call. Views stay valid while the batch lives.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <sluice/blocks/mixed.hpp>
 
 #include "runtime/pipeline/sink/lane.hpp"
 
@@ -13,7 +14,15 @@ namespace {
 // Entering a block costs time in proportion to its size, so that must not happen every few rows.
 constexpr std::uint64_t kBlockStepRowsMin = 256;
 
+bool is_mixed_block(const client::LogBlock& block) {
+  return blocks::is_mixed(as_text(block.bytes()));
+}
+
 }  // namespace
+
+bool LaneOptions::takes(const client::LogBlock& block) const {
+  return takes_blocks && (takes_mixed_blocks || !is_mixed_block(block));
+}
 
 Result<void> Lane::add_blocks(const client::ReadResult& result, Instant now) {
   Offset at = progress_.read_next();
@@ -34,7 +43,7 @@ Result<void> Lane::add_blocks(const client::ReadResult& result, Instant now) {
 }
 
 bool Lane::can_offer_block() const {
-  return options_.takes_blocks && waiting_.empty() && !fresh_.empty() && fresh_.front().block &&
+  return waiting_.empty() && !fresh_.empty() && fresh_.front().block && options_.takes(*fresh_.front().block) &&
          fresh_.front().block->offset >= declined_end_;
 }
 
@@ -45,7 +54,7 @@ bool Lane::take_blocks(Instant now, std::uint64_t rows_max, LaneBatch& batch) {
   const bool may_grow = limits.records_is_default && !options_.commit_before_next;
   rows_max = std::min(rows_max, may_grow ? limits.unacked_records_max - progress_.count(Fate::kAccepted) : limits.records_max);
   for (const Fresh& fresh : fresh_) {
-    if (!fresh.block || rows_max == 0) break;
+    if (!fresh.block || rows_max == 0 || is_mixed_block(*fresh.block) != is_mixed_block(*fresh_.front().block)) break;
     client::LogBlock block = *fresh.block;
     batch.bytes += block.bytes().size();
     if (!batch.blocks.empty() && (block.offset != batch.blocks.back().next_offset() || batch.bytes > limits.bytes_max)) break;

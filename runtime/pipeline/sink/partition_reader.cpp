@@ -81,7 +81,7 @@ void PartitionReader::add_to_lane(client::ReadResult result) {
   if (!result.records.empty()) arrivals_.emplace_back(from, result.records.front().timestamp);
   for (const client::LogBlock& block : result.blocks) bytes += block.record_bytes();
   if (!result.blocks.empty()) arrivals_.emplace_back(from, result.blocks.front().timestamp);
-  reads_blocks_ = !result.blocks.empty() && lane_.options().takes_blocks;
+  reads_blocks_ = !result.blocks.empty() && lane_.options().takes(result.blocks.back());
   const auto added = lane_.add(std::make_shared<const client::ReadResult>(std::move(result)), session_.now(),
                                redrive_end_ ? Fate::kSkipped : Fate::kGap, *std::move(outputs));
   if (!added) return session_.fail(to_outcome(added.error()), /*restartable=*/true);

@@ -158,6 +158,7 @@ LaneOptions SinkWorker::lane_options() const {
   if (transformer_) options.batching.records_max = config().batching.records_max;  // as for a source
   options.record_delays = context_.retries.record;
   options.takes_blocks = instance_->takes_blocks();
+  options.takes_mixed_blocks = instance_->takes_mixed_blocks();
   options.own_positions = descriptor_.own_positions;
   options.commit_before_next = !descriptor_.own_positions && !descriptor_.replay_idempotent && !instance_->completes_later();
   return options;

@@ -23,7 +23,6 @@ constexpr std::size_t kEntryRoom = entry::kEntryBytesMax - entry::kStateSectionB
 constexpr std::size_t kRouteErrorBytesMax = 1024;
 constexpr std::size_t kGrownBytesMax = 1536ULL << 10;
 constexpr std::size_t kGrownBytesPerTopic = 32ULL << 20;
-constexpr std::uint32_t kBlockRowsMin = 16;
 // An entry holds either blocks or records. Where they meet, blocks that expand to less than this are not worth an append of their own.
 constexpr std::size_t kOwnEntryBytesMin = 512ULL << 10;
 
@@ -166,12 +165,14 @@ std::optional<plugin::AppendAnswer> SourceBatch::append_block(const blocks::Bloc
   if (!has_partition(output, index)) return plugin::AppendAnswer::kInvalid;
   if (!partition && outputs_[output].partitions.size() > 1) return std::nullopt;
   // Only the record path keeps a producer from routing with this header.
-  if (std::ranges::count(block.shape().headers, SLUICE_KAFKA_TOPIC_HEADER, &blocks::HeaderPattern::name) > 0) return std::nullopt;
+  for (const blocks::Block& part : block.parts()) {
+    if (std::ranges::count(part.shape().headers, SLUICE_KAFKA_TOPIC_HEADER, &blocks::HeaderPattern::name) > 0) return std::nullopt;
+  }
   Partition& target = outputs_[output].partitions[index.value()];
   const bool first = target.batch.count() == 0;
   if (target.batch.has_blocks()) {
     if (target.batch.size_bytes() + block.bytes().size() > kGrownBytesMax) return plugin::AppendAnswer::kFull;
-  } else if (block.rows() < kBlockRowsMin || (!first && block.expanded_bytes() < kOwnEntryBytesMin)) {
+  } else if (block.rows() < blocks::kUsefulRowsMin || (!first && block.expanded_bytes() < kOwnEntryBytesMin)) {
     return std::nullopt;
   }
   if (!target.batch.add_block(block, {last_id_.low + 1, last_id_.high}))

@@ -102,6 +102,8 @@ class Sink {
 
   // An optional fast path for rows that the log holds as blocks; see <sluice/blocks/batch.hpp>. The host asks after open.
   [[nodiscard]] virtual bool takes_blocks() const { return false; }
+  // Whether a sink that takes blocks also takes mixed ones. The blocks of one batch are all mixed or all ordinary.
+  [[nodiscard]] virtual bool takes_mixed_blocks() const { return false; }
   // The rows that it does not accept come to write() as records, also after an error of scope record.
   virtual void write_blocks(const BlockBatch& /*batch*/, BlockResult& /*result*/) {}
 };

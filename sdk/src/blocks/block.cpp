@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include <sluice/blocks/builder.hpp>
+#include <sluice/blocks/mixed.hpp>
 
 #include "format.hpp"
 
@@ -204,11 +205,15 @@ std::optional<Block> Block::parse(std::string_view bytes, ParseError* error) {
   };
   BlockReader reader(bytes);
   const auto version = reader.number<std::uint8_t>();
-  if (version > kFormatVersion) return refuse(ParseError::kNewerVersion);
+  if (version > kFormatVersion && version != kMixedVersion) return refuse(ParseError::kNewerVersion);
   Block block;
   block.bytes_ = bytes;
   const std::uint32_t rows = block.rows_ = reader.number<std::uint32_t>();
   if (bytes.size() > kExpandedBytesMax || rows > kExpandedBytesMax / kRowOverheadBytes) return refuse(ParseError::kTooLarge);
+  if (version == kMixedVersion) {
+    if (const auto why = block.read_parts()) return refuse(*why);
+    return block;
+  }
   reader.require(version == kFormatVersion && rows > 0);
   block.shape_ = read_template(reader);
   block.columns_.resize(block.shape_.columns.size());
@@ -231,6 +236,42 @@ std::optional<Block> Block::parse(std::string_view bytes, ParseError* error) {
   });
   if (std::max(block.expanded_bytes(), cells) > kExpandedBytesMax) return refuse(ParseError::kTooLarge);
   return block;
+}
+
+std::int64_t Block::origin_timestamp_us(std::uint32_t row) const {
+  std::int64_t time = shape_.origin_timestamp_us;
+  if (is_mixed()) std::memcpy(&time, timestamps_.data() + row * sizeof time, sizeof time);
+  return time;
+}
+
+std::optional<ParseError> Block::read_parts() {
+  BlockReader reader(bytes_);
+  reader.bytes(sizeof kMixedVersion + sizeof rows_);
+  selectors_ = reader.bytes(rows_);
+  timestamps_ = reader.bytes(rows_ * sizeof(std::int64_t));
+  std::vector<std::uint32_t> selected(kPartsMax);
+  for (const char selector : selectors_) ++selected[static_cast<std::uint8_t>(selector)];
+  std::uint32_t rows = 0;
+  for (std::size_t left = reader.count(kPartsMax); left > 0; --left) {
+    const auto has_payload = reader.number<std::uint8_t>();
+    const std::string_view encoded = reader.text();
+    ParseError error = ParseError::kMalformed;
+    if (blocks::is_mixed(encoded) || row_count(encoded) != selected[parts_.size()]) return error;
+    std::optional<Block> part = parse(encoded, &error);
+    if (!part) return error;
+    part->has_tombstones_ = has_payload == 0;
+    reader.require(has_payload == 1 || (has_payload == 0 && part->shape_.payload.empty()));
+    rows += part->rows_;
+    record_bytes_ += part->record_bytes_;
+    row_bytes_bound_ = std::max(row_bytes_bound_, part->row_bytes_bound_);
+    if (expanded_bytes() > kExpandedBytesMax) return ParseError::kTooLarge;
+    parts_.push_back(*std::move(part));
+  }
+  if (!reader.is_valid() || !reader.rest().empty() || rows == 0 || rows != rows_) return ParseError::kMalformed;
+  shape_.origin_timestamp_us = INT64_MAX;
+  for (std::uint32_t row = 0; row < rows_; ++row)
+    shape_.origin_timestamp_us = std::min(shape_.origin_timestamp_us, origin_timestamp_us(row));
+  return std::nullopt;
 }
 
 }  // namespace sluice::blocks

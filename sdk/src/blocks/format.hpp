@@ -16,6 +16,7 @@ inline constexpr std::uint8_t kTextEncoding = 0;
 // The stored kind of a counter whose step is above 1. A byte with the step follows its first value.
 inline constexpr std::uint8_t kSteppedCounter = 4;
 inline constexpr std::string_view kPadding{"\0\0\0", 3};
+inline constexpr std::uint8_t kMixedVersion = 129;  // in place of kFormatVersion
 inline constexpr std::string_view kNullText = "null";
 inline constexpr std::uint64_t kHeaderOverheadBytes = 6;
 inline constexpr std::uint64_t kCounterDigitsMax = 19;

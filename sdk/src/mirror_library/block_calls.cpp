@@ -13,7 +13,7 @@ BlockRows parse_block_rows(JsonValue range, std::string_view bytes) {
   auto block = blocks::Block::parse(bytes);
   const auto first = static_cast<std::uint32_t>(unsigned_value(range["first"]));
   const auto count = static_cast<std::uint32_t>(unsigned_value(range["count"]));
-  if (!block || count == 0 || std::uint64_t{first} + count > block->rows())
+  if (!block || block->is_mixed() || count == 0 || std::uint64_t{first} + count > block->rows())
     throw FatalError("host.contract", "the host passed an invalid row block");
   return {*std::move(block), first, count, unsigned_value(range["offset"])};
 }

@@ -16,7 +16,7 @@ ROOT = os.path.abspath(sys.argv[1] if len(sys.argv) > 1 else os.path.join(os.pat
 CORE = {
     "core/base": [],
     "core/backup": ["core/base", "core/entry", "core/storage", "core/log", "core/partition", "core/metadata", "core/node", "core/client"],
-    "core/entry": ["core/base", "sluice/utf8.hpp", "sluice/blocks/expander.hpp"],
+    "core/entry": ["core/base", "sluice/utf8.hpp", "sluice/blocks/mixed.hpp"],
     "core/storage": ["core/base"],
     "core/log": ["core/base", "core/entry", "core/storage"],
     "core/metadata": ["core/base", "core/entry"],
@@ -26,7 +26,7 @@ CORE = {
     "core/node": ["core/base", "core/entry", "core/storage", "core/log", "core/metadata", "core/partition", "core/vsr", "core/bus"],
     "core/client": ["core/base", "core/entry", "core/log", "core/metadata", "core/partition", "core/node", "core/bus"],
 }
-PURE_SDK = ["sluice/blocks/block.hpp", "sluice/blocks/builder.hpp", "sluice/blocks/expander.hpp",
+PURE_SDK = ["sluice/blocks/block.hpp", "sluice/blocks/builder.hpp", "sluice/blocks/expander.hpp", "sluice/blocks/mixed.hpp",
             "sluice/values/array_text.hpp", "sluice/values/bytes.hpp", "sluice/values/calendar.hpp", "sluice/values/numbers.hpp", "sluice/values/times.hpp",
             "sluice/abi/", "sluice/base64.hpp", "sluice/duration.hpp", "sluice/outcome_class.hpp", "sluice/retry.hpp", "sluice/size.hpp",
             "sluice/split_name.hpp", "sluice/utf8.hpp", "sluice/line_decoder.hpp", "sluice/gzip.hpp", "sluice/edit_distance.hpp",

@@ -34,11 +34,14 @@ typedef struct sluice_row_range {
   uint32_t count;  // at least 1
 } sluice_row_range;
 
+// A result of a sink's takes_blocks: it also takes mixed blocks. The blocks of one call are all mixed or all ordinary.
+#define SLUICE_TAKES_MIXED_BLOCKS 2
+
 // What a synchronous sink's get_extension returns. Instance lifetime.
 typedef struct sluice_sink_blocks {
   uint32_t struct_size;
   uint32_t reserved;
-  // [worker] Asked after open. Zero: the sink gets only records.
+  // [worker] Asked after open. Zero: the sink gets only records. 1: it also gets ordinary blocks.
   int32_t (*takes_blocks)(void* self);
   // [worker] As write, but the payload of record i is a block, of which the sink gets the rows ranges[i]. The record has the offset, id and
   // log timestamp of the first of those rows. The offsets of all rows are consecutive.

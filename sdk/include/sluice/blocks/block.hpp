@@ -16,6 +16,8 @@ namespace sluice::blocks {
 // The most that the rows of a block may expand to, counting kRowOverheadBytes for each.
 inline constexpr std::uint64_t kExpandedBytesMax = 24U << 20;
 inline constexpr std::uint64_t kRowOverheadBytes = 48;
+// A template with fewer rows costs more than it saves. The host expands a smaller block, unless it follows another block of the same poll.
+inline constexpr std::uint32_t kUsefulRowsMin = 16;
 
 // A null cell expands to `null`, a bare one to its text, and a quoted one to its text as a JSON string.
 // The text can be any bytes: a sink must not assume that a bare cell is a JSON value, or that a cell is UTF-8.
@@ -133,8 +135,28 @@ class Block {
   // No expanded row is larger.
   [[nodiscard]] std::uint64_t row_bytes_bound() const { return row_bytes_bound_; }
 
+  // A mixed block interleaves the rows of ordinary blocks; see <sluice/blocks/mixed.hpp>. It has no columns of its own, and its template
+  // has only the earliest origin timestamp.
+  [[nodiscard]] bool is_mixed() const { return !parts_.empty(); }
+  // An ordinary block is its own only part.
+  [[nodiscard]] std::span<const Block> parts() const {
+    return is_mixed() ? std::span<const Block>(parts_) : std::span<const Block>(this, 1);
+  }
+  [[nodiscard]] std::size_t part_of(std::uint32_t row) const { return is_mixed() ? static_cast<std::uint8_t>(selectors_[row]) : 0; }
+  [[nodiscard]] std::int64_t origin_timestamp_us(std::uint32_t row) const;
+  // Whether the rows have no payload. Only a part of a mixed block can have tombstones.
+  [[nodiscard]] bool has_tombstones() const { return has_tombstones_; }
+
  private:
   Block() = default;
+
+  // Returns the error, if there is one.
+  [[nodiscard]] std::optional<ParseError> read_parts();
+
+  std::vector<Block> parts_;
+  std::string_view selectors_;
+  std::string_view timestamps_;
+  bool has_tombstones_ = false;
 
   std::string_view bytes_;
   std::uint32_t rows_ = 0;

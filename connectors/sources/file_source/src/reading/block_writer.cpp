@@ -12,8 +12,6 @@
 namespace sluice::file_source {
 namespace {
 
-// The host expands a smaller first block, and then takes no block in the same poll.
-constexpr std::uint32_t kFirstBlockRowsMin = 16;
 // The blocks of a poll must fit into one log entry, both as stored and expanded.
 constexpr std::uint64_t kPollStoredBytesMax = 1280U << 10;
 constexpr std::uint64_t kPollRepeatedBytesMax = 12U << 20;
@@ -37,7 +35,7 @@ void BlockWriter::begin_poll(const PollRequest& request, SourceWriter& writer) {
   if (request.max_record_bytes == 0) request_.max_record_bytes = UINT64_MAX;
   poll_ = {};
   builder_.truncate(0);
-  is_active_ = request.max_records >= kFirstBlockRowsMin && writer.takes_blocks();
+  is_active_ = request.max_records >= blocks::kUsefulRowsMin && writer.takes_blocks();
 }
 
 void BlockWriter::begin_file(const SourceRecord& common, Route route) {
@@ -99,7 +97,7 @@ bool BlockWriter::flush() {
   if (const std::uint32_t rows = builder_.rows(); rows > 0) {
     builder_.finish(encoded_);
     poll_.has_refused_rows = writer_->append_block({.bytes = encoded_}, route_) < rows;
-    if (poll_.rows < kFirstBlockRowsMin) is_active_ = false;
+    if (poll_.rows < blocks::kUsefulRowsMin) is_active_ = false;  // the host has expanded it, and takes no block after records
   }
   return !poll_.has_refused_rows;
 }
