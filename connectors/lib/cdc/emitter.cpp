@@ -24,6 +24,7 @@ bool changes_key(const RowJson& format, const Tuple& before, const Tuple& after)
 
 void append_before_index(const Change& change, std::string& out) {
   out.append(R"(,"source":{)").append(change.source);
+  for (const SourceNumber& number : change.numbers) append_number(out, number.label, number.value);
   append_number(out, R"(,"commit_lsn":)", change.commit);
   out += R"(,"index":)";
 }
@@ -62,11 +63,7 @@ Event event_in_own_envelope(const RowJson& format, const Change& change) {
     out += "null";
   } else {
     format.append_row(*rows.after, out);
-    std::string unchanged;
-    for (std::size_t i = 0; i < rows.after->size(); ++i) {
-      if ((*rows.after)[i].kind == Cell::Kind::kUnchanged) append_json_string(format.columns()[i].name, unchanged += ',');
-    }
-    if (!unchanged.empty()) out.append(R"(,"unchanged":[)").append(unchanged, 1).append("]");
+    out += format.unchanged_member(*rows.after);
   }
   append_before_index(change, out);
   append_number(out, "", change.index);
@@ -122,16 +119,34 @@ Event Emitter::event(const EventTable& table, Change change) {
 
 void Emitter::row(const EventTable& table, const Change& change) {
   const RowImages& rows = change.rows;
+  if (rows.before != nullptr && rows.after != nullptr && changes_key(table.rows, *rows.before, *rows.after)) return move_row(table, change);
+  if (push_packed(table, change)) return;
   if (rows.after == nullptr) return push_delete(table, event(table, change));
-  if (rows.before != nullptr && changes_key(table.rows, *rows.before, *rows.after)) return move_row(table, change);
   push(table, event(table, change));
 }
 
+bool Emitter::push_packed(const EventTable& table, const Change& change) {
+  // The host only estimates a block's largest row, so it would decline many blocks under a lower limit.
+  constexpr std::uint64_t kRecordLimitMin = 1U << 20;
+  if (change.numbers.empty() || source_.checks_text || block_limits_.rows < blocks::kUsefulRowsMin) return false;
+  if (record_bytes_max_ != 0 && record_bytes_max_ < kRecordLimitMin) return false;
+  std::optional<Event> packed = table.packer.pack(table.rows, change);
+  if (!packed) return false;
+  packed->destination = table.destination;
+  if (std::cmp_less(spare_bytes(*packed, record_bytes_max_), packed->shape->fixed_bytes + kPackedGrowthMax * packed->payload_bytes()))
+    return false;
+  transaction_open_ = transaction_open_ || table.atomic;
+  source_.enqueue(*std::move(packed));
+  if (change.rows.after != nullptr || !settings_.tombstones) return true;
+  if (auto key = table.rows.key(*change.rows.before))
+    source_.enqueue({.destination = table.destination, .key = std::move(key), .timestamp_us = change.time_us});
+  return true;
+}
+
 bool Emitter::begin_block(const EventTable& table, const Change& change, std::uint8_t index_step) {
-  constexpr std::uint32_t kUsefulRowsMin = 16;  // the host expands a smaller block
   end_block();
   const std::size_t columns = table.rows.columns().size();
-  if (block_limits_.rows < kUsefulRowsMin || table.debezium || columns == 0 || columns > blocks::kColumnsMax) return false;
+  if (block_limits_.rows < blocks::kUsefulRowsMin || table.debezium || columns == 0 || columns > blocks::kColumnsMax) return false;
   // The model has everything but the values, and the longest index.
   const Tuple nulls(columns);
   Change blank = change;

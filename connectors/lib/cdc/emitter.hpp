@@ -12,6 +12,7 @@
 
 #include "connectors/lib/cdc/capture_settings.hpp"
 #include "connectors/lib/cdc/envelope.hpp"
+#include "connectors/lib/cdc/packed_change.hpp"
 #include "connectors/lib/cdc/problem.hpp"
 #include "connectors/lib/cdc/row_json.hpp"
 #include "connectors/lib/cdc/snapshot_block.hpp"
@@ -41,6 +42,8 @@ struct EventTable {
   std::shared_ptr<const Destination> destination = {};
   std::uint64_t revision = 0;
   bool atomic = false;
+
+  mutable ChangePacker packer = {};
 
   // False if Emitter::describe must precede the next record. `now` is the revision of the source's state.
   [[nodiscard]] bool is_described(std::uint64_t now, bool as_atomic) const { return destination && revision == now && atomic == as_atomic; }
@@ -111,6 +114,8 @@ class Emitter {
   [[nodiscard]] Event event(const EventTable& table, Change change);
   void move_row(const EventTable& table, const Change& change);
   void push(const EventTable& table, Event event);
+  // Returns false if the change must be encoded as JSON at once.
+  [[nodiscard]] bool push_packed(const EventTable& table, const Change& change);
   void push_delete(const EventTable& table, Event event);
   [[nodiscard]] bool has_valid_text(const Event& event);
 

@@ -16,6 +16,11 @@ struct RowImages {
   const Tuple* after = nullptr;
 };
 
+struct SourceNumber {
+  std::string_view label;  // such as ,"lsn":
+  std::uint64_t value = 0;
+};
+
 // What a source supplies for one event.
 struct Change {
   char op = 0;
@@ -27,6 +32,9 @@ struct Change {
   std::int64_t now_us = 0;             // set by the Emitter, for Debezium's envelope
   std::string_view sequence = "null";  // JSON, for Debezium's envelope
   std::string_view source = {};        // the source's own members of "source"; in Debezium's envelope each follows a comma
+  // They follow `source` in Sluice's own envelope. Such changes can travel in mixed blocks, so all those of one EventTable must have the
+  // same `source` and labels.
+  std::span<const SourceNumber> numbers = {};
 };
 
 // Writes the events of one table in one envelope.

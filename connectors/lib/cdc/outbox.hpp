@@ -16,7 +16,11 @@
 
 #include <sluice/source.hpp>
 
+#include "connectors/lib/cdc/event_group.hpp"
+
 namespace sluice::cdc {
+
+struct ChangeShape;
 
 using Headers = std::vector<std::pair<std::string_view, std::string>>;
 
@@ -35,8 +39,11 @@ struct Event {
   std::int64_t timestamp_us = 0;
   Headers headers = {};  // in addition to the destination's
   Format format = Format::kJson;
-  std::uint32_t block_rows = 0;  // if not 0, `payload` is a row block that stands for this many events
+  std::uint32_t block_rows = 0;                   // if not 0, `payload` is a row block that stands for this many events
+  std::shared_ptr<const ChangeShape> shape = {};  // if set, `payload` has the cells of a packed change
 
+  // The key and payload of a packed change.
+  [[nodiscard]] Event unpack() const;
   // The events of a row block.
   [[nodiscard]] std::vector<Event> expand() const;
   [[nodiscard]] std::size_t payload_bytes() const { return (prefix ? prefix->size() : 0) + (payload ? payload->size() : 0); }
@@ -101,7 +108,8 @@ class Outbox {
     send(writer);
   }
 
-  void send(SourceWriter& writer) {
+  // With `request`, packed changes can be sent in mixed blocks.
+  void send(SourceWriter& writer, const PollRequest* request = nullptr) {
     if (resting_ && std::ranges::any_of(entries_, &Entry::has_record)) {
       if (in_flight()) return;
       entries_.push_front({{}, *std::exchange(resting_, std::nullopt)});
@@ -109,8 +117,9 @@ class Outbox {
       waking_ = true;
     }
     std::size_t end = sent_;
-    const auto follows_barrier = [&] { return end > 0 && entries_[end - 1].is_barrier; };
-    while (end < (waking_ ? 1 : entries_.size()) && !follows_barrier()) {
+    const bool groups = request != nullptr && unsent_.packed > 0 && !waking_ && writer.takes_blocks();
+    const bool is_full = groups && !send_group(*request, writer, end);
+    while (!is_full && end < (waking_ ? 1 : entries_.size()) && !follows_barrier(end)) {
       const std::uint32_t taken = append(entries_[end].event, writer);
       if (taken < entries_[end].events()) {
         if (taken > 0) expand_block(end);
@@ -168,16 +177,47 @@ class Outbox {
   struct Totals {
     std::size_t events = 0;
     std::size_t bytes = 0;
+    std::size_t packed = 0;
 
     void add(const Entry& entry) {
       events += entry.events();
       bytes += entry.bytes();
+      if (entry.event.shape) ++packed;
     }
     void remove(const Entry& entry) {
       events -= entry.events();
       bytes -= entry.bytes();
+      if (entry.event.shape) --packed;
     }
   };
+
+  [[nodiscard]] bool follows_barrier(std::size_t index) const { return index > 0 && entries_[index - 1].is_barrier; }
+
+  // Sends the entries from `end` on as an EventGroup, if that has blocks, and advances `end`. Returns false if the poll is full.
+  bool send_group(const PollRequest& request, SourceWriter& writer, std::size_t& end) {
+    EventGroup group(request);
+    for (std::size_t next = end; next < entries_.size() && !follows_barrier(next) && group.add(entries_[next].event);) ++next;
+    if (!group.has_blocks()) return true;
+    sent_event_ = true;
+    const std::vector<bool> taken = group.send(writer, [&](const Event& event) { return append(event, writer) > 0; });
+    auto flag = std::find(taken.begin(), taken.end(), false);
+    end += static_cast<std::size_t>(flag - taken.begin());
+    if (flag == taken.end()) return true;
+    // The poll has ended inside the group. Events that overtook others move before them, and the state stays before the first of those.
+    std::vector<Entry> left;
+    for (std::size_t at = end; flag != taken.end(); ++flag, ++at) {
+      Entry& entry = entries_[at];
+      if (*flag) {
+        left.back().state = std::exchange(entry.state, entries_[end - 1].state);
+        left.back().is_barrier = std::exchange(entry.is_barrier, false);
+        entries_[end++] = std::move(entry);
+      } else {
+        left.push_back(std::move(entry));
+      }
+    }
+    std::ranges::move(left, entries_.begin() + static_cast<std::ptrdiff_t>(end));
+    return false;
+  }
 
   // Replaces an unsent block with an entry for each row, so that a batch can end between them.
   void expand_block(std::size_t index) {
@@ -208,6 +248,7 @@ class Outbox {
   // Returns the number of events that the poll took.
   std::uint32_t append(const Event& event, SourceWriter& writer) {
     if (!event.destination) return 1;
+    if (event.shape) return append(event.unpack(), writer);
     sent_event_ = true;
     if (event.block_rows > 0)
       return writer.append_block({.bytes = *event.payload, .topic = event.destination->topic}, event.destination->route);

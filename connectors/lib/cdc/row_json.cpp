@@ -43,6 +43,15 @@ std::optional<std::string> RowJson::key(const Tuple& row) const {
   return out;
 }
 
+std::string RowJson::unchanged_member(const Tuple& row) const {
+  std::string out;
+  for (std::size_t i = 0; i < row.size(); ++i) {
+    if (row[i].kind == Cell::Kind::kUnchanged) append_json_string(columns_[i].name, out += out.empty() ? R"(,"unchanged":[)" : ",");
+  }
+  if (!out.empty()) out += ']';
+  return out;
+}
+
 std::string RowJson::value(std::size_t column, const Cell& cell) const {
   std::string out;
   append_cell(column, cell, out);

@@ -21,6 +21,8 @@ class RowJson {
   void append_key(const Tuple& row, std::string& out) const { append_object(row, /*key_only=*/true, out); }
   // The JSON value of one column.
   [[nodiscard]] std::string value(std::size_t column, const Cell& cell) const;
+  // The envelope's member "unchanged", after a comma. Empty if the row has all its values.
+  [[nodiscard]] std::string unchanged_member(const Tuple& row) const;
   // Nothing if the table has no key.
   [[nodiscard]] std::optional<std::string> key(const Tuple& row) const;
   [[nodiscard]] const std::vector<ColumnDescription>& columns() const { return columns_; }

@@ -84,7 +84,7 @@ void CdcSource::poll(const PollRequest& request, SourceWriter& writer) {
     throw;
   }
   if (marks_rest) progress_.outbox.rest(progress_.stored, context_.monotonic_ns(), config_.idle_interval / 10);
-  progress_.outbox.send(writer);
+  progress_.outbox.send(writer, &request);
 }
 
 void CdcSource::send_heartbeat(SourceWriter& writer) {

@@ -135,6 +135,13 @@ cdc::Change EventWriter::change_of(TableLayout& table, char op, const Stamp& sta
                      .time_us = stamp.time_us};
   source_ = events_of(table).source;
   if (!config_.is_debezium()) source_ += change.is_snapshot ? R"(,"snapshot":"true")" : R"(,"snapshot":"false")";
+  if (!config_.is_debezium() && !change.is_snapshot && stamp.time_us >= 0) {
+    numbers_ = {
+        {{R"(,"txId":)", stamp.xid}, {R"(,"ts_ms":)", static_cast<std::uint64_t>(stamp.time_us / 1000)}, {R"(,"lsn":)", stamp.lsn}}};
+    change.numbers = numbers_;
+    change.source = source_;
+    return change;
+  }
   source_.append(R"(,"txId":)").append(change.is_snapshot ? "null" : fmt::format_int(stamp.xid).c_str());
   if (!config_.is_debezium()) cdc::append_number(source_, R"(,"ts_ms":)", stamp.time_us / 1000);
   cdc::append_number(source_, R"(,"lsn":)", stamp.lsn);

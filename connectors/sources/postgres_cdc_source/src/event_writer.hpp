@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <array>
 #include <memory>
 #include <optional>
 #include <set>
@@ -98,6 +99,7 @@ class EventWriter {
   Position last_stamp_;
   std::string source_;
   std::string sequence_;
+  std::array<cdc::SourceNumber, 3> numbers_{};
   std::set<Oid> warned_;  // of skipped rows in this poll, so that a row needs no call to the host
 };
 

@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/cdc/packed_change.hpp"
+
+#include <sluice/blocks/builder.hpp>
+#include <sluice/blocks/mixed.hpp>
+#include <sluice/change/table_info.hpp>
+
+#include "connectors/lib/cdc/value_form.hpp"
+
+namespace sluice::cdc {
+namespace {
+
+constexpr std::size_t kShapesPerTableMax = 16;
+
+// Each cell is a tag, as in a row block, and its text.
+using PackedTag = std::uint32_t;
+
+class PatternWriter {
+ public:
+  explicit PatternWriter(blocks::Pattern& pattern) : pattern_(pattern) {}
+
+  void text(std::string_view bytes) {
+    if (pattern_.empty() || pattern_.back().kind != blocks::Piece::Kind::kLiteral) pattern_.emplace_back();
+    pattern_.back().text += bytes;
+  }
+  void cell(std::string_view label, std::size_t column) {
+    text(label);
+    pattern_.push_back(blocks::Piece::cell(column));
+  }
+  // Writes an object of the row or key whose cells begin at `next`. Returns the cell after them.
+  std::size_t object(const RowJson& format, std::size_t next, bool has_only_key, bool writes_only_key) {
+    std::string_view separator;
+    text("{");
+    for (const ColumnDescription& column : format.columns()) {
+      if (column.key || !writes_only_key) cell(fmt::format("{}{}:", std::exchange(separator, ","), json_quote(column.name)), next);
+      if (column.key || !has_only_key) ++next;
+    }
+    text("}");
+    return next;
+  }
+
+ private:
+  blocks::Pattern& pattern_;
+};
+
+ChangeShape shape_of(const RowJson& format, const Change& change) {
+  const RowImages& rows = change.rows;
+  ChangeShape shape;
+  PatternWriter payload(shape.patterns.payload);
+  payload.text(rows.before == nullptr ? R"({"before":null)" : R"({"before":)");
+  const std::size_t after = rows.before == nullptr ? 0 : payload.object(format, 0, rows.before_is_key, rows.before_is_key);
+  payload.text(rows.after == nullptr ? R"(,"after":null)" : R"(,"after":)");
+  std::size_t next = rows.after == nullptr ? after : payload.object(format, after, /*has_only_key=*/false, /*writes_only_key=*/false);
+  if (rows.after != nullptr) payload.text(format.unchanged_member(*rows.after));
+  payload.text(fmt::format(R"(,"source":{{{})", change.source));
+  for (const SourceNumber& number : change.numbers) payload.cell(number.label, next++);
+  payload.cell(R"(,"commit_lsn":)", next++);
+  payload.cell(R"(,"index":)", next++);
+  payload.cell(fmt::format(R"(}},"op":"{}","ts_ms":)", change.op), next++);
+  payload.text("}");
+  shape.patterns.columns.resize(next);
+
+  constexpr std::size_t kPieceBytes = 10;
+  for (const blocks::Piece& piece : shape.patterns.payload) shape.fixed_bytes += piece.text.size() + kPieceBytes;
+  if (std::ranges::none_of(format.columns(), &ColumnDescription::key)) return shape;
+  PatternWriter key(shape.patterns.key.emplace());
+  key.object(format, rows.after == nullptr ? 0 : after, rows.after == nullptr && rows.before_is_key, /*writes_only_key=*/true);
+  for (const blocks::Piece& piece : *shape.patterns.key) shape.fixed_bytes += piece.text.size() + kPieceBytes;
+  return shape;
+}
+
+class CellPacker {
+ public:
+  // False if a cell was omitted or did not fit.
+  [[nodiscard]] bool is_complete() const { return is_complete_; }
+  [[nodiscard]] std::string bytes() const { return {buffer_.data(), size_}; }
+
+  void row(const RowJson& format, const Tuple& cells, bool only_key) {
+    for (std::size_t i = 0; i < format.columns().size(); ++i) {
+      if (only_key && !format.columns()[i].key) continue;
+      const Cell& cell = cells.at(i);
+      if (cell.kind == Cell::Kind::kText) value(format.columns()[i].type, cell.text);
+      if (cell.kind == Cell::Kind::kNull) put(blocks::CellKind::kNull, "");
+      if (cell.kind == Cell::Kind::kUnchanged) put(blocks::CellKind::kQuoted, kUnavailableValue);
+      if (cell.kind == Cell::Kind::kOmitted) is_complete_ = false;
+    }
+  }
+  void number(const fmt::format_int& digits) { put(blocks::CellKind::kBare, {digits.data(), digits.size()}); }
+
+ private:
+  void value(ColumnType type, std::string_view text) {
+    const ValueForm form = form_of(type, text);
+    if (form == ValueForm::kBoolean) text = json_boolean(text);
+    if (form == ValueForm::kTimestamp) {
+      timestamp_.clear();
+      append_iso_timestamp(text, timestamp_);
+      text = timestamp_;
+    }
+    put(form == ValueForm::kBoolean || form == ValueForm::kNumber ? blocks::CellKind::kBare : blocks::CellKind::kQuoted, text);
+  }
+  void put(blocks::CellKind kind, std::string_view text) {
+    const PackedTag tag = static_cast<PackedTag>(text.size() << 2) | static_cast<PackedTag>(kind);
+    is_complete_ = is_complete_ && sizeof tag + text.size() <= buffer_.size() - size_;
+    if (!is_complete_) return;
+    std::memcpy(buffer_.data() + size_, &tag, sizeof tag);
+    size_ += sizeof tag;
+    size_ += text.copy(buffer_.data() + size_, text.size());
+  }
+
+  std::size_t size_ = 0;
+  bool is_complete_ = true;
+  std::string timestamp_;
+  std::array<char, kPackedBytesMax> buffer_;
+};
+
+}  // namespace
+
+void unpack_cells(std::string_view packed, std::vector<blocks::Cell>& cells) {
+  cells.clear();
+  while (!packed.empty()) {
+    PackedTag tag = 0;
+    std::memcpy(&tag, packed.data(), sizeof tag);
+    cells.push_back({static_cast<blocks::CellKind>(tag & 3), packed.substr(sizeof tag, tag >> 2)});
+    packed.remove_prefix(sizeof tag + (tag >> 2));
+  }
+}
+
+Event Event::unpack() const {
+  const blocks::Template& patterns = shape->patterns;
+  std::vector<blocks::Cell> cells;
+  cells.reserve(patterns.columns.size());
+  unpack_cells(*payload, cells);
+  Event event{.destination = destination, .timestamp_us = timestamp_us};
+  if (patterns.key) blocks::append_pattern(*patterns.key, patterns, cells, 0, event.key.emplace());
+  event.payload.emplace().reserve(shape->fixed_bytes + payload->size());
+  blocks::append_pattern(patterns.payload, patterns, cells, 0, *event.payload);
+  return event;
+}
+
+std::optional<Event> ChangePacker::pack(const RowJson& format, const Change& change) {
+  const RowImages& rows = change.rows;
+  CellPacker cells;
+  if (rows.before != nullptr) cells.row(format, *rows.before, rows.before_is_key);
+  if (rows.after != nullptr) cells.row(format, *rows.after, /*only_key=*/false);
+  for (const SourceNumber& number : change.numbers) cells.number(fmt::format_int(number.value));
+  for (const std::int64_t number : {change.commit, change.index, change.time_us / 1000}) cells.number(fmt::format_int(number));
+  if (!cells.is_complete() || format.columns().size() > blocks::kColumnsMax / 4) return std::nullopt;
+
+  shape_id_ = {change.op, static_cast<char>(rows.before != nullptr), static_cast<char>(rows.before_is_key)};
+  if (rows.after != nullptr) shape_id_ += format.unchanged_member(*rows.after);
+  auto found = shapes_.find(shape_id_);
+  if (found == shapes_.end()) {
+    if (shapes_.size() >= kShapesPerTableMax) return std::nullopt;
+    found = shapes_.emplace(shape_id_, std::make_shared<const ChangeShape>(shape_of(format, change))).first;
+  }
+  return Event{.payload = cells.bytes(), .timestamp_us = change.time_us, .shape = found->second};
+}
+
+}  // namespace sluice::cdc
