@@ -43,6 +43,7 @@ class SqlSink : public Sink {
 
   // For takes_blocks, in a sink whose session can write them.
   [[nodiscard]] bool settings_allow_blocks() const;
+  [[nodiscard]] bool takes_mixed_blocks() const override { return settings_.mode == Mode::kCdc; }
 
  private:
   using PartitionId = std::tuple<std::string, std::string, std::uint32_t>;

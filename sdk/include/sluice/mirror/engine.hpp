@@ -49,7 +49,7 @@ class Engine {
   // `queue` keeps the partition's incomplete transaction.
   [[nodiscard]] std::optional<Outcome> write(Backend backend, const Batch& batch, std::uint32_t begin, std::uint32_t end,
                                              const std::string& queue);
-  // Whether the block has snapshot rows of a tracked table.
+  // Whether the block has snapshot rows of a tracked table, or is a mixed block of tracked events.
   [[nodiscard]] static bool takes_block(const BlockRows& rows);
   // Commits a prefix of the rows with its offset, and returns the offset after it. The caller must pass the next row to write.
   [[nodiscard]] std::uint64_t write_blocks(Backend backend, const BlockBatch& batch, const std::string& queue);

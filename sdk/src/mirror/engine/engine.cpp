@@ -16,6 +16,13 @@ namespace {
 
 constexpr std::uint64_t kOpenTransactionWarningNs = 30'000'000'000;
 
+// After a seek, the log delivers the queued records again.
+void apply_queued(MirrorTransaction& transaction, const std::string& topic, const std::string& queue, Progress& progress) {
+  transaction.queues().take(queue, SIZE_MAX, [&](const Record& record) {
+    return record.offset() >= progress.next_offset || transaction.apply(record, topic, progress.applied);
+  });
+}
+
 }  // namespace
 
 class Engine::Impl {
@@ -32,6 +39,11 @@ class Engine::Impl {
   // Like Engine::write, but stops at Remedies::cut.
   [[nodiscard]] std::optional<Outcome> write_until_cut(Backend backend, const Batch& batch, std::uint32_t begin, std::uint32_t end,
                                                        const std::string& open, Remedies& remedies);
+  [[nodiscard]] std::uint64_t write_mixed(Backend backend, const BlockBatch& batch, const std::string& open);
+  // Applies the first `count` blocks. Returns whether they end inside a source transaction, whose rows then wait in the queue `open`.
+  [[nodiscard]] bool apply_mixed(MirrorTransaction& transaction, const BlockBatch& batch, std::uint32_t count, const std::string& topic,
+                                 const std::string& open, Progress& progress) const;
+  void note_transaction(const std::string& topic, bool is_open);
 
   const EngineOptions options;
   const Context& context;
@@ -89,9 +101,7 @@ std::optional<Outcome> Engine::Impl::write_until_cut(Backend backend, const Batc
     std::uint32_t complete = end;
     while (complete > first && !transaction.ends_transaction(batch[complete - 1])) --complete;
     const auto apply = [&](const Record& record) { return transaction.apply(record, topic, progress.applied); };
-    // After a seek, the log delivers the queued records again.
-    const auto apply_queued = [&](const Record& record) { return record.offset() >= progress.next_offset || apply(record); };
-    if (complete > first) transaction.queues().take(open, SIZE_MAX, apply_queued);
+    if (complete > first) apply_queued(transaction, topic, open, progress);
     std::uint32_t next = first;
     for (std::uint32_t taken = next; next < complete && apply(untracked.take(batch, taken, complete));) next = taken;
     const bool is_cut = next < complete;
@@ -99,13 +109,66 @@ std::optional<Outcome> Engine::Impl::write_until_cut(Backend backend, const Batc
     MirrorTransaction::Result result = transaction.finish();
     progress.next_offset = std::max(progress.next_offset, is_cut ? batch[next].offset() : batch[end - 1].offset() + 1);
     backend.store.commit(progress);
-    if (complete < end) {
-      open_since_ns[topic] = context.monotonic_ns();
-    } else if (open_since_ns.erase(topic) > 0) {
-      context.clear_condition("mirror.open_transaction", topic);
-    }
+    note_transaction(topic, /*is_open=*/complete < end);
     return result;
   });
+}
+
+void Engine::Impl::note_transaction(const std::string& topic, bool is_open) {
+  if (is_open) {
+    open_since_ns[topic] = context.monotonic_ns();
+  } else if (open_since_ns.erase(topic) > 0) {
+    context.clear_condition("mirror.open_transaction", topic);
+  }
+}
+
+bool Engine::Impl::apply_mixed(MirrorTransaction& transaction, const BlockBatch& batch, std::uint32_t count, const std::string& topic,
+                               const std::string& open, Progress& progress) const {
+  const std::uint64_t first = batch[0].offset;
+  const std::uint64_t end = batch[count - 1].next_offset();
+  std::uint64_t complete = end;
+  for (std::uint32_t i = count; i > 0 && complete == batch[i - 1].next_offset(); --i) {
+    const MixedRows rows(batch[i - 1], batch.first_records()[i - 1], context);
+    while (complete > batch[i - 1].offset && !transaction.ends_transaction(rows.headers_at(complete - 1))) --complete;
+  }
+  if (complete > first) apply_queued(transaction, topic, open, progress);
+  for (std::uint32_t i = 0; i < count; ++i) {
+    MixedRows rows(batch[i], batch.first_records()[i], context);
+    for (std::uint64_t offset = batch[i].offset; offset < batch[i].next_offset(); ++offset) {
+      rows.next();
+      if (offset < complete) {
+        transaction.apply_row(rows, topic, progress.applied);
+      } else {
+        transaction.queues().push(open, rows.record());
+      }
+    }
+  }
+  progress.next_offset = end;
+  return complete < end;
+}
+
+// After a failure, the next attempt takes no rows. The caller then gets them as records, in batches of the usual size.
+std::uint64_t Engine::Impl::write_mixed(Backend backend, const BlockBatch& batch, const std::string& open) {
+  const Batch& firsts = batch.first_records();
+  const std::string topic = fmt::format("{}/{}", firsts.stream(), firsts.topic());
+  std::uint32_t count = 0;
+  while (count < batch.size() && batch[count].block.is_mixed() && takes_block(batch[count])) ++count;
+  Remedies remedies;
+  std::uint64_t next = batch[0].offset;
+  bool is_first_attempt = true;
+  static_cast<void>(attempt(backend, remedies, [&](MirrorTransaction& transaction) {
+    Progress progress = backend.store.lock_progress(firsts);
+    const bool takes = std::exchange(is_first_attempt, false) && count > 0 && progress.next_offset <= next;
+    const bool is_open = takes && apply_mixed(transaction, batch, count, topic, open, progress);
+    MirrorTransaction::Result result = transaction.finish();
+    backend.store.commit(progress);
+    if (takes) {
+      note_transaction(topic, is_open);
+      next = progress.next_offset;
+    }
+    return result;
+  }));
+  return next;
 }
 
 Engine::Engine(EngineOptions options, const Context& context) : impl_(std::make_unique<Impl>(std::move(options), context)) {}
@@ -135,8 +198,9 @@ std::optional<Outcome> Engine::write(Backend backend, const Batch& batch, std::u
   }
 }
 
-// The rows must differ only in their values and in the index of their position.
 bool Engine::takes_block(const BlockRows& rows) {
+  if (rows.block.is_mixed()) return MixedRows::has_tracked_events(rows.block);
+  // The rows must differ only in their values and in the index of their position.
   const blocks::Template& shape = rows.block.shape();
   const auto has = [&](std::string_view name) { return std::ranges::count(shape.headers, name, &blocks::HeaderPattern::name) > 0; };
   if (!shape.has_constant_headers() || !has(cdc::kTableHeader) || has(cdc::kMarkerHeader) || has(cdc::kPartHeader) ||
@@ -155,6 +219,7 @@ bool Engine::takes_block(const BlockRows& rows) {
 
 // After a failure, the next attempt takes only the first row.
 std::uint64_t Engine::write_blocks(Backend backend, const BlockBatch& batch, const std::string& queue) {
+  if (batch[0].block.is_mixed()) return impl_->write_mixed(backend, batch, queue);
   const Batch& firsts = batch.first_records();
   const std::string topic = fmt::format("{}/{}", firsts.stream(), firsts.topic());
   Remedies remedies;

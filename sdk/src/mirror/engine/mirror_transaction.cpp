@@ -131,6 +131,13 @@ std::uint32_t MirrorTransaction::apply_block(const Record& first, const BlockRow
   return rows.count;
 }
 
+void MirrorTransaction::apply_row(MixedRows& rows, std::string_view topic, AppliedChanges& applied) {
+  row_change_ = rows.change();
+  if (row_change_ != nullptr) rows_ = &rows;
+  static_cast<void>(apply(rows_ != nullptr ? rows.bare_record() : rows.record(), topic, applied));
+  rows_ = nullptr;
+}
+
 // A source transaction is divided only if it has itself used the table before altering it.
 void MirrorTransaction::cut() {
   remedies_.cut = transaction_start_ > 1 ? transaction_start_ : event_start_;
@@ -173,6 +180,10 @@ void MirrorTransaction::decode(const Record& record, const EventSource* source, 
     const bool known = is_bulk || marker.kind == MarkerKind::kEnd || marker.kind == MarkerKind::kSchema || marker.kind == MarkerKind::kGone;
     if (!known || !applied.advance(header_or_empty(record, cdc::kGenerationHeader), marker.commit, marker.index)) return;
     if (is_bulk) event.bulk = read_bulk_change(record);
+  } else if (rows_ != nullptr) {
+    const ChangePosition& position = *row_change_->position;
+    if (!applied.advance(position.generation, position.commit, position.index)) return;
+    event.change = row_change_;
   } else {
     try {
       if (record.payload_or_empty().empty()) {
@@ -401,8 +412,9 @@ BulkEvent MirrorTransaction::bulk_event(const Event& event) const {
 // An endless queue would fill the target's disk and stop every table.
 void MirrorTransaction::hold(const std::string& key, TrackedTable& table, const Event& event) {
   if (table.queued_bytes < 0) return;
-  table.queued_bytes += std::ssize(event.record.payload_or_empty());
-  if (table.queued_bytes <= kQueueBytesMax || !mirror_.replaces(event.source.info)) return queues_.push(key, event.record);
+  const Record record = rows_ != nullptr ? rows_->record() : event.record;
+  table.queued_bytes += std::ssize(record.payload_or_empty());
+  if (table.queued_bytes <= kQueueBytesMax || !mirror_.replaces(event.source.info)) return queues_.push(key, record);
   queues_.discard(key);
   table.queued_bytes = -1;
 }

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "mirror_status.hpp"
+#include "mixed_rows.hpp"
 #include "record_pack.hpp"
 #include "table_mirror.hpp"
 
@@ -46,6 +47,8 @@ class MirrorTransaction {
   [[nodiscard]] bool apply(const Record& record, std::string_view topic, AppliedChanges& applied);
   // Applies the block's first record, and the other rows with it if that is written to its table. Returns the number of rows applied.
   [[nodiscard]] std::uint32_t apply_block(const Record& first, const BlockRows& rows, std::string_view topic, AppliedChanges& applied);
+  // As apply(), for the current row. The attempt must have no Remedies::cut.
+  void apply_row(MixedRows& rows, std::string_view topic, AppliedChanges& applied);
   // Applies the oldest queued events of a held table, and releases the table after the last.
   // Counts the events in `tried`.
   void retry(const std::string& key, std::size_t& tried);
@@ -119,6 +122,9 @@ class MirrorTransaction {
   std::size_t transaction_start_ = 1;           // the first record of its source transaction
   Run run_;
   OfferedBlock block_;
+  // Set while the current record is only a MixedRows::bare_record().
+  MixedRows* rows_ = nullptr;
+  RowChange* row_change_ = nullptr;
   bool retrying_ = false;
   bool has_untracked_record_ = false;
   std::string assembled_;
