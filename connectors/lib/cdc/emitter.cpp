@@ -143,6 +143,10 @@ bool Emitter::push_packed(const EventTable& table, const Change& change) {
   return true;
 }
 
+bool Emitter::prefers_typed_cells() const {
+  return block_limits_.rows >= blocks::kUsefulRowsMin && !settings_.is_debezium();
+}
+
 bool Emitter::begin_block(const EventTable& table, const Change& change, std::uint8_t index_step) {
   end_block();
   const std::size_t columns = table.rows.columns().size();

@@ -71,7 +71,7 @@ ChangeShape shape_of(const RowJson& format, const Change& change) {
 
 class CellPacker {
  public:
-  // False if a cell was omitted or did not fit.
+  // False if a cell was omitted or typed, or did not fit.
   [[nodiscard]] bool is_complete() const { return is_complete_; }
   [[nodiscard]] std::string bytes() const { return {buffer_.data(), size_}; }
 
@@ -82,7 +82,7 @@ class CellPacker {
       if (cell.kind == Cell::Kind::kText) value(format.columns()[i].type, cell.text);
       if (cell.kind == Cell::Kind::kNull) put(blocks::CellKind::kNull, "");
       if (cell.kind == Cell::Kind::kUnchanged) put(blocks::CellKind::kQuoted, kUnavailableValue);
-      if (cell.kind == Cell::Kind::kOmitted) is_complete_ = false;
+      if (cell.kind == Cell::Kind::kOmitted || cell.kind == Cell::Kind::kTyped) is_complete_ = false;
     }
   }
   void number(const fmt::format_int& digits) { put(blocks::CellKind::kBare, {digits.data(), digits.size()}); }
