@@ -6,6 +6,7 @@
 #include <string>
 
 #include <sluice/blocks/builder.hpp>
+#include <sluice/blocks/mixed.hpp>
 
 #include "core/base/checksum.hpp"
 #include "core/base/random.hpp"
@@ -13,16 +14,23 @@
 
 namespace sluice::sim {
 
-// Adds a record that has a payload as a row block of its own.
+// Adds a record as a row block of its own. The block is mixed for a tombstone or an odd id.
 inline Result<void> add_as_block(entry::BatchBuilder& batch, const RecordView& record) {
   blocks::Template shape{.columns = {""}, .payload = {blocks::Piece::cell(0)}, .origin_timestamp_us = record.origin_timestamp.value()};
   if (record.key) shape.key = blocks::Pattern{blocks::Piece::literal(as_text(*record.key))};
+  if (!record.payload) shape.payload.clear();
   blocks::Builder builder;
   builder.reset(std::move(shape));
-  builder.add(0, blocks::CellKind::kBare, as_text(*record.payload));
+  builder.add(0, blocks::CellKind::kBare, as_text(record.payload.value_or(Bytes())));
   builder.end_row();
   std::string bytes;
   builder.finish(bytes);
+  if (!record.payload || record.id.low % 2 == 1) {
+    blocks::MixedBuilder mixed;
+    mixed.add_row(0, record.origin_timestamp.value());
+    mixed.add_part(bytes, !record.payload);
+    bytes = mixed.finish();
+  }
   return batch.add_block(blocks::Block::parse(bytes).value(), record.id);
 }
 

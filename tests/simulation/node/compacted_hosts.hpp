@@ -92,7 +92,7 @@ class CompactedHosts : public SeveralHosts<node::PartitionHost> {
       record.origin_timestamp = written.origin = clock_.wall();
       if (written.key) record.key = as_bytes(*written.key);
       if (written.value) record.payload = as_bytes(*written.value);
-      const bool as_block = history_.size() % 2 == 0 && written.value && (builder.empty() || builder.has_blocks());
+      const bool as_block = history_.size() % 2 == 0 && (builder.empty() || builder.has_blocks());
       ASSERT_TRUE(as_block ? sim::add_as_block(builder, record) : builder.add(record));
     }
     entry::EntryDraft draft = *std::move(builder).finish(std::nullopt, entry::Codec::kLz4);

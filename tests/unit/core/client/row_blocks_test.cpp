@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "tests/unit/core/client/client_fixture.hpp"
-#include "tests/unit/core/entry/random_blocks.hpp"
+#include "tests/unit/core/entry/random_mixed_blocks.hpp"
 
 namespace sluice::client {
 namespace {
@@ -12,7 +12,8 @@ TEST_F(ClientTest, AnyReadOfBlocksAndRecordsReturnsEachRowOnce) {
   for (int i = 0; i < 30; ++i) {
     AppendBatch batch;
     for (auto left = 1 + random.below(2); left > 0; --left) {
-      const entry::RandomBlock made(random, static_cast<std::uint32_t>(i % 10 == 0 ? 1000 : 1 + random.below(50)));
+      const entry::AnyRandomBlock made(random, static_cast<std::uint32_t>(i % 10 == 0 ? 1000 : 1 + random.below(50)),
+                                       i != 0 && random.below(2) == 0);
       ASSERT_TRUE(batch.add_block(made.parsed(), made.first_id));
       expected.insert(expected.end(), made.records.begin(), made.records.end());
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <gtest/gtest.h>
 
-#include "tests/unit/core/entry/random_blocks.hpp"
+#include "tests/unit/core/entry/random_mixed_blocks.hpp"
 
 namespace sluice::entry {
 namespace {
@@ -101,6 +101,48 @@ TEST(RowBlocks, AnOversizedExpansionIsRefused) {
   EXPECT_FALSE(parse_blocks(body, 14));
   append_block(body, block, {});
   EXPECT_TRUE(parse_blocks(body, 26).error().is(Errc::kBadShape));
+}
+
+TEST(RowBlocks, AnEntryExpandsToTheRecordsOfItsMixedBlocks) {
+  SeededRandom random = block_test_random();
+  for (int round = 0; round < 200; ++round) {
+    BatchBuilder builder;
+    std::vector<std::string> expected;
+    for (auto left = 1 + random.below(3); left > 0; --left) {
+      const AnyRandomBlock made(random, static_cast<std::uint32_t>(1 + random.below(60)), random.below(4) != 0);
+      ASSERT_TRUE(builder.add_block(made.parsed(), made.first_id));
+      expected.insert(expected.end(), made.records.begin(), made.records.end());
+    }
+    std::size_t size = builder.expanded_bytes();
+    const SharedEntry entry = stored_blocks(std::move(builder), Codec::kLz4);
+    const BatchView batch = BatchView::parse(entry.view).value();
+    std::vector<std::string> found;
+    for (const PositionedRecord record : batch) {
+      ASSERT_GE(record.record.origin_timestamp, entry.header().min_origin_timestamp);
+      size -= found.emplace_back(record_text(record.record)).size();
+    }
+    ASSERT_EQ(found, expected);
+    ASSERT_EQ(size, 0U);
+  }
+}
+
+TEST(RowBlocks, AMixedBlockMustMatchItsParts) {
+  const auto mixed = [](const std::vector<std::uint8_t>& selectors, const std::vector<std::string>& parts, bool has_tombstones = false) {
+    blocks::MixedBuilder builder;
+    for (const std::uint8_t part : selectors) builder.add_row(part, 7);
+    for (const std::string& part : parts) builder.add_part(part, has_tombstones);
+    return builder.finish();
+  };
+  const std::string part = block_of({.columns = {""}, .payload = {Piece::cell(0)}}, 1, "a");
+  const std::string valid = mixed({0}, {part});
+  EXPECT_EQ(valid, std::string("\x81\1\0\0\0\0\7\0\0\0\0\0\0\0\1\0\0\0\1\x34\0\0\0", 23) + part);
+  EXPECT_EQ(refusal_of(valid), std::nullopt);
+  for (std::size_t size = 0; size < valid.size(); ++size) EXPECT_EQ(refusal_of(valid.substr(0, size)), blocks::ParseError::kMalformed);
+  for (const std::string& bytes : {valid + 'x', mixed({0}, {}), mixed({0, 0}, {part}), mixed({0, 1}, {part}), mixed({0}, {part, part}),
+                                   mixed({0}, {valid}), mixed({0}, {part}, /*has_tombstones=*/true)})
+    EXPECT_EQ(refusal_of(bytes), blocks::ParseError::kMalformed);
+  const std::string half = block_of({.columns = {""}, .payload = blocks::Pattern(13'000, Piece::cell(0))}, 1, std::string(1000, 'x'));
+  EXPECT_EQ(refusal_of(mixed({0, 1}, {half, half})), blocks::ParseError::kTooLarge);
 }
 
 TEST(RowBlocks, AFullBuilderStaysWithinTheLimit) {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "tests/unit/core/entry/random_blocks.hpp"
+#include "tests/unit/core/entry/random_mixed_blocks.hpp"
 #include "tests/unit/runtime/pipeline/lane_fixture.hpp"
 
 namespace sluice::pipeline {
@@ -9,8 +9,8 @@ class LaneBlocksTest : public LaneTest {
  protected:
   LaneBlocksTest() { options_.takes_blocks = true; }
 
-  void add_block(std::uint32_t rows) {
-    const entry::RandomBlock& made = made_.emplace_back(dice_, rows);
+  void add_block(std::uint32_t rows, bool is_mixed = false) {
+    const entry::AnyRandomBlock& made = made_.emplace_back(dice_, rows, is_mixed);
     const auto stored = std::make_shared<entry::StoredBlock>(entry::StoredBlock{made.first_id, made.parsed()});
     const Offset from = lane_->read_next();
     for (std::uint32_t row = 0; row < rows; ++row) expected_[from + row] = made.records[row];
@@ -29,7 +29,7 @@ class LaneBlocksTest : public LaneTest {
   }
 
   SeededRandom dice_ = entry::block_test_random();
-  std::deque<entry::RandomBlock> made_;
+  std::deque<entry::AnyRandomBlock> made_;
   std::map<Offset, std::string> expected_;
 };
 
@@ -54,9 +54,19 @@ TEST_F(LaneBlocksTest, ASinkResumesInsideABlockAndGetsDeclinedRowsAsRecords) {
   EXPECT_EQ(accounting().delivered, 20U);
 }
 
+TEST_F(LaneBlocksTest, MixedBlocksFillOneBatchOfRecordsUnlessTheSinkTakesThem) {
+  options_.batching.records_max = 100;
+  start(0, 0);
+  add_block(20, /*is_mixed=*/true);
+  add(read(20, 22));
+  add_block(20, /*is_mixed=*/true);
+  EXPECT_EQ(take(100).size(), 42U);
+}
+
 TEST_F(LaneBlocksTest, EveryRowIsDeliveredOrDeadLetteredOnceAndInOrder) {
   for (int round = 0; round < 100; ++round) {
     options_.takes_blocks = dice_.below(4) != 0;
+    options_.takes_mixed_blocks = dice_.below(2) == 0;
     options_.batching.records_max = static_cast<std::uint32_t>(1 + dice_.below(100));
     options_.batching.bytes_max = 1ULL << (6 + dice_.below(12));
     window_.emplace(1.0);
@@ -64,7 +74,7 @@ TEST_F(LaneBlocksTest, EveryRowIsDeliveredOrDeadLetteredOnceAndInOrder) {
     std::uint64_t next = reported_ = dice_.below(30);
     start(0, next);
     for (int i = 0; i < 6; ++i) {
-      add_block(static_cast<std::uint32_t>(5 + dice_.below(30)));
+      add_block(static_cast<std::uint32_t>(5 + dice_.below(30)), dice_.below(2) == 0);
       if (dice_.below(3) == 0) add(read(lane_->read_next().value(), lane_->read_next().value() + 2));
     }
     std::uint64_t dead_letters = 0;
@@ -73,6 +83,8 @@ TEST_F(LaneBlocksTest, EveryRowIsDeliveredOrDeadLetteredOnceAndInOrder) {
       const Offsets offsets = take(allowed);
       ASSERT_NE(offsets.empty(), batch_.blocks.empty());
       ASSERT_TRUE(options_.takes_blocks || batch_.blocks.empty());
+      for (const client::LogBlock& block : batch_.blocks)
+        ASSERT_EQ(block.stored->block.is_mixed(), options_.takes_mixed_blocks && batch_.blocks.front().stored->block.is_mixed());
       ASSERT_EQ(offsets.empty() ? batch_.blocks.front().offset.value() : offsets.front(), next);
       const std::uint64_t count = offsets.empty() ? batch_.blocks.back().next_offset().value() - next : offsets.size();
       ASSERT_LE(count, std::min<std::uint64_t>(allowed, options_.batching.records_max));
