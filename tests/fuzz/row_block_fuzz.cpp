@@ -25,13 +25,17 @@ void fuzz(Bytes input) {
     SLUICE_ASSERT(record_bytes(found.record) <= block->row_bytes_bound());
   }
   bool is_exact = true;
-  for (const blocks::Column& column : block->stored_columns()) is_exact = is_exact && column.typed_cells == 0;
-  for (const blocks::Column& column : block->columns()) SLUICE_ASSERT(column.typed_cells == 0);
+  for (const blocks::Block& part : block->parts()) {
+    for (const blocks::Column& column : part.stored_columns()) is_exact = is_exact && column.typed_cells == 0;
+    for (const blocks::Column& column : part.columns()) SLUICE_ASSERT(column.typed_cells == 0);
+  }
   SLUICE_ASSERT(size <= block->expanded_bytes() && (size == block->expanded_bytes() || !is_exact) && size <= blocks::kExpandedBytesMax);
   const std::uint32_t middle = block->rows() / 2;
-  blocks::Expander expander(*block, middle);
+  blocks::RecordExpander expander(*block, middle);
   expander.next();
-  SLUICE_ASSERT(expander.payload() == as_text(*(*batch.from(Offset(middle))).record.payload));
+  const RecordView record = (*batch.from(Offset(middle))).record;
+  SLUICE_ASSERT(record.payload ? expander.payload() == as_text(*record.payload) : !expander.payload());
+  SLUICE_ASSERT(expander.origin_timestamp_us() == record.origin_timestamp.value());
 }
 
 // The input is an encoding and the bytes of one cell.
