@@ -59,6 +59,7 @@ bool SetWriter::add(const Change& change) {
 
   if (!table.collected) {
     table.collected = std::make_unique<Collected>();
+    table.collected->latest.reserve(table.last_sent);
     waiting_.push_back(&table);
   }
   Collected& collected = *table.collected;
@@ -77,7 +78,7 @@ bool SetWriter::add(const Change& change) {
   collected.entries.push_back(entry);
   collected.bytes += bytes;
   bytes_ += bytes;
-  const bool is_first_due = ++added_ >= kChangesBeforeFirstSet && !table.has_sent && !entry.is_new;
+  const bool is_first_due = ++added_ >= kChangesBeforeFirstSet && table.last_sent == 0 && !entry.is_new;
   if (++collected.writes >= (is_first_due ? kFirstSetRowsMin : kSetRowsMax)) send(table);
   if (bytes_ >= kCollectedBytesMax) send();
   return true;
@@ -115,7 +116,7 @@ void SetWriter::send(Table& table) {
   Collected& collected = *taken;
   std::erase(waiting_, &table);
   bytes_ -= collected.bytes;
-  table.has_sent = true;
+  table.last_sent = collected.entries.size();
   // New rows come first, because the sink waits for a COPY but not for a set.
   std::ranges::sort(collected.entries, {}, [](const Entry& entry) {
     return std::tuple(entry.wave, entry.is_replaced, !entry.is_new, entry.statement->number, entry.needs_row, entry.rank, entry.first_cell);

@@ -67,7 +67,7 @@ class SetWriter {
   };
   struct Table {
     std::size_t changes = 0;
-    bool has_sent = false;
+    std::size_t last_sent = 0;  // the changes that were last sent together
     std::optional<SetRules> rules;
     std::map<const Statement*, std::optional<SetStatement>> statements;
     std::unique_ptr<Collected> collected;  // null if no change waits
