@@ -10,6 +10,9 @@ namespace sluice::cdc {
 namespace {
 
 constexpr std::size_t kMixedBlockBytesMax = 1U << 20;
+constexpr std::size_t kGroupedEventBytesMax = 64U << 10;
+// With more, copying the cells costs more than sharing the templates saves.
+constexpr std::size_t kCellBytesPerTemplateByteMax = 4;
 // Generous sizes for the lengths, counts and tags that accompany the texts.
 constexpr std::size_t kGroupedRowOverhead = 24;
 constexpr std::size_t kGroupedPartOverhead = 128;
@@ -38,13 +41,13 @@ void read_cells(const Event& event, std::vector<blocks::Cell>& cells) {
 bool can_be_row(const Event& event) {
   const Route route = event.destination->route;
   return event.block_rows == 0 && !event.prefix && event.format == Format::kJson && event.headers.size() <= 1 &&
-         event.payload_bytes() <= kPackedBytesMax && route.output == 0 && route.partition == 0;
+         event.payload_bytes() <= kGroupedEventBytesMax && route.output == 0 && route.partition == 0;
 }
 
 }  // namespace
 
 bool EventGroup::Size::is_block() const {
-  return rows > 0 && rows >= parts * blocks::kUsefulRowsMin;
+  return rows > 0 && rows >= parts * blocks::kUsefulRowsMin && cell_bytes <= kCellBytesPerTemplateByteMax * repeated_bytes;
 }
 
 std::size_t EventGroup::Size::sent_bytes() const {

@@ -11,6 +11,7 @@ namespace sluice::cdc {
 namespace {
 
 constexpr std::size_t kShapesPerTableMax = 16;
+constexpr std::size_t kPackedBytesMax = 8U << 10;
 
 // Each cell is a tag, as in a row block, and its text.
 using PackedTag = std::uint32_t;

@@ -19,7 +19,6 @@ struct ChangeShape {
 
 // A byte of a cell can need an escape of six bytes, in both the key and the payload.
 inline constexpr std::size_t kPackedGrowthMax = 12;
-inline constexpr std::size_t kPackedBytesMax = 64U << 10;
 
 // Replaces `cells` with views of a packed change's payload.
 void unpack_cells(std::string_view packed, std::vector<blocks::Cell>& cells);

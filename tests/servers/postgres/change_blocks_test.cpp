@@ -88,7 +88,8 @@ TEST_P(ChangeBlocks, GiveTheSameRecordsDespiteNacksAndRestarts) {
   ASSERT_TRUE(start_);
   db_("SELECT pg_copy_logical_replication_slot('s', 'saved')");
   db_(R"(DO $$ BEGIN FOR n IN 1..600 LOOP
-      INSERT INTO a VALUES (n, E'"\t' || n); INSERT INTO b VALUES (NULL, n); UPDATE b SET v = n WHERE id = n; DELETE FROM a WHERE id = n - 3;
+      INSERT INTO a VALUES (n, E'"\t' || n); INSERT INTO b VALUES (NULL, n); UPDATE b SET v = n WHERE id = n;
+      DELETE FROM a WHERE id = n - 3;
       IF n % 7 = 0 THEN COMMIT; END IF; END LOOP; TRUNCATE a, b; END $$)");
   const Topics expected = replay(Faults::kNone);
   ASSERT_EQ(blocks_, 0U);
