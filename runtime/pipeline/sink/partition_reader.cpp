@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 #include <algorithm>
+#include <sluice/blocks/mixed.hpp>
 
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/transform/chain.hpp"
@@ -82,6 +83,7 @@ void PartitionReader::add_to_lane(client::ReadResult result) {
   for (const client::LogBlock& block : result.blocks) bytes += block.record_bytes();
   if (!result.blocks.empty()) arrivals_.emplace_back(from, result.blocks.front().timestamp);
   reads_blocks_ = !result.blocks.empty() && lane_.options().takes(result.blocks.back());
+  reads_mixed_blocks_ = reads_blocks_ && blocks::is_mixed(as_text(result.blocks.back().bytes()));
   const auto added = lane_.add(std::make_shared<const client::ReadResult>(std::move(result)), session_.now(),
                                redrive_end_ ? Fate::kSkipped : Fate::kGap, *std::move(outputs));
   if (!added) return session_.fail(to_outcome(added.error()), /*restartable=*/true);

@@ -35,6 +35,8 @@ class PartitionReader {
 
   // Starts a read, unless the lane holds a full batch or `bytes_max`. An empty partition answers after `wait_max`.
   void read_ahead(Instant now, std::uint64_t bytes_max, std::chrono::milliseconds wait_max);
+  // Whether the last read ended with a mixed block that the sink takes.
+  [[nodiscard]] bool reads_mixed_blocks() const { return reads_mixed_blocks_; }
   // Discards the read in flight.
   void stop() { stopped_ = true; }
   // Drops what is remembered about records that are now committed.
@@ -74,7 +76,8 @@ class PartitionReader {
   std::deque<client::LogBlock> blocks_;                  // read but not transformed yet; they start at the lane's read position
   std::deque<std::pair<Offset, TimestampUs>> arrivals_;  // first offset and timestamp of each read that is not fully committed
   std::uint64_t record_bytes_mean_ = 256;                // of recent reads
-  bool reads_blocks_ = false;                            // the last read returned blocks, and the sink takes them
+  bool reads_mixed_blocks_ = false;
+  bool reads_blocks_ = false;  // the last read returned blocks, and the sink takes them
   bool reading_ = false;
   bool stopped_ = false;
 };

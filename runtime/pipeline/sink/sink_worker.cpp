@@ -15,7 +15,8 @@ namespace sluice::pipeline {
 
 namespace {
 
-constexpr std::uint64_t kReadAheadBytesMax = 64ULL << 20;  // of one instance, over all its partitions
+constexpr std::uint64_t kReadAheadBytesMax = 64ULL << 20;       // of one instance, over all its partitions
+constexpr std::uint64_t kMixedReadAheadBytesMax = 16ULL << 20;  // holds as many changes in mixed blocks
 // Each read that ends empty costs a turn over all partitions, so their number per second is limited. New records end a wait at once.
 constexpr std::chrono::milliseconds kReadWaitPerPartition{30};
 constexpr std::chrono::milliseconds kManyPartitionsReadWaitMax{30'000};
@@ -181,6 +182,7 @@ Ending SinkWorker::serve() {
   log_.info("running, {} partitions", partitions_.size());
   const std::uint64_t read_bytes_max =
       std::clamp(kReadAheadBytesMax / (2 * partitions_.size()), kReadBytesMin, std::max(config().batching.bytes_max, kReadBytesMin));
+  const std::uint64_t mixed_bytes_max = std::clamp(kMixedReadAheadBytesMax / (2 * partitions_.size()), kReadBytesMin, read_bytes_max);
   // On the Kafka back end, a read that outlives its session keeps the partition's cursor from the next session.
   const std::chrono::milliseconds read_wait = std::clamp(kReadWaitPerPartition * static_cast<std::int64_t>(partitions_.size()),
                                                          kReadWaitMax, context_.partitions ? kReadWaitMax : kManyPartitionsReadWaitMax);
@@ -197,7 +199,7 @@ Ending SinkWorker::serve() {
     writer_->take_completions(turn);
     if (const auto stop = context_.outcomes->stop()) session_.fail(*stop, /*restartable=*/false);
     for (const auto& partition : partitions_) {
-      partition->reader.read_ahead(turn, read_bytes_max, read_wait);
+      partition->reader.read_ahead(turn, partition->reader.reads_mixed_blocks() ? mixed_bytes_max : read_bytes_max, read_wait);
       partition->dead_letters.send(turn);
       partition->commit(turn);
     }
