@@ -44,14 +44,14 @@ class MixedBlocks(MirrorCase):
                        PERFORM pg_sleep(0.02); END LOOP; END $$""")
 
     def read_log(self, job, options):
-        """Returns the records of each topic, without the times at which the log took them."""
+        """Returns the records of each topic, without the random ids and the times that the daemon assigns."""
         job.capture_options = options
         job.daemon.deploy(job.source_key, job.files()[job.source_key])
         job.daemon.start()
         end = job.wait(lambda: job.act("position"), "the source's position")["current"]
         job.wait(lambda: job.act("position")["stored"] >= end and all(job.state(job.source_key, name) == "streaming" for name in [*NAMES, "other"]),
                  "the source to catch up")
-        records = [json.loads(line) | {"topic": topic, "timestamp": None}
+        records = [json.loads(line) | {"topic": topic, "id": None, "timestamp": None}
                    for topic in sorted(job.topic_ends()) for line in job.daemon.command("consume", topic).split("\n")[:-1]]
         self.stop(job)
         return records
