@@ -67,12 +67,16 @@ class Inputs(CopyCase):
         self.assertEqual(self.work_directories(), [])
 
     def test_any_file_name(self):
-        names = {"orders.2026-03.csv": "orders_2026-03", "{a}.csv": "_a_", "sluice_x.csv": "_sluice_x", "é" * 40 + ".csv": "é" * 31,
-                 "it's\"[1].dat": "it's\"[1]_dat", ".hidden": "_hidden", os.fsdecode(b"caf\xe9.csv"): "caf"}
+        names = {"orders.2026-03.csv": "orders_2026-03", "{a}.csv": "_a_", "sluice_x.csv": "_sluice_x",
+                 "it's\"[1].dat": "it's\"[1]_dat", ".hidden": "_hidden", os.fsdecode(b"caf\xe9.csv"): "caf_e9"}
         for name in names:
             self.write(name, ROWS)
             self.assertEqual(self.copy(name, SHOP)["rows"], 2)
         self.assertCountEqual(self.tables(), names.values())
+        for name in ("é" * 40 + "_jan.csv", "é" * 40 + "_feb.csv"):
+            self.write(name, ROWS)
+            self.copy(name, SHOP, "--replace")
+        self.assertEqual(len(self.tables()), len(names) + 2)
 
     def test_a_workbook_is_refused_by_content(self):
         book = io.BytesIO()

@@ -167,9 +167,9 @@ class ChangeBuffer:
         self._draft = Draft()  # the unindexed rows before those
 
     def used_bytes(self) -> int:
-        """In memory or in the draft's file, whichever is more."""
+        """In memory or in the draft's file, whichever is more. One change can load the draft, so its decoded size is limited too."""
         draft = self._draft if self._draft.rows else self._loaded.draft
-        return max(self.size - draft.arrow_bytes, draft.file_bytes())
+        return max(self.size - draft.arrow_bytes, draft.file_bytes(), draft.arrow_bytes // 2)
 
     def has_row_group(self) -> bool:
         return self._unindexed_bytes >= SPILL_BYTES

@@ -20,7 +20,10 @@ void append_copy_argument(const std::string& text, std::string& line) {
 
 std::string copy_command_line(const CopyOptions& options) {
   std::string line = "sluice copy";
-  append_copy_argument(options.source, line);
+  // Any parameter of a download can be a credential.
+  const std::string source = mask_urls(options.source);
+  const bool has_query = source.starts_with("http") && source.contains("://") && source.contains('?');
+  append_copy_argument(has_query ? source.substr(0, source.find('?') + 1).append(kSecretMask) : options.source, line);
   for (const std::string& argument : options.rest) append_copy_argument(argument, line);
   const auto add = [&](const char* option, const std::string& value) {
     if (!value.empty()) append_copy_argument(value, line.append(" --").append(option));

@@ -88,13 +88,15 @@ std::optional<CopyAddress> parse_spooled_address(const std::string& text) {
     return CopyAddress{.shown = text == "-" ? "standard input" : text, .path = "/dev/stdin", .identity = text, .is_spooled = true};
   // The job's configuration cannot hold such a name.
   if (!is_utf8(text) && fs::is_regular_file(text, ignored)) {
-    std::string name = fs::path(text).filename();
-    std::erase_if(name, [](unsigned char c) { return c >= 0x80U; });
+    std::string name;
+    for (const unsigned char c : fs::path(text).filename().string())
+      name += c < 0x80U ? std::string(1, static_cast<char>(c)) : fmt::format("_{:02x}", c);
     return CopyAddress{.shown = printable(text), .path = "/" + name, .identity = fs::absolute(text, ignored), .is_spooled = true};
   }
   if (!is_web_address(text)) return std::nullopt;
   // A query can hold a signature.
-  const std::string location = mask_urls(text.substr(0, text.find_first_of("?#")));
+  const std::string masked = mask_urls(text);
+  const std::string location = masked.substr(0, masked.find_first_of("?#"));
   std::string name = fs::path(percent_decoded(location)).filename();
   const bool has_path = std::ranges::count(location, '/') > 2;
   if (!has_path || name.empty() || name.starts_with('.') || name.contains('\0') || !is_utf8(name) || name.size() > kSpooledNameBytesMax)

@@ -8,6 +8,7 @@
 
 #include <sluice/utf8.hpp>
 
+#include "core/base/checksum.hpp"
 #include "runtime/app/commands/copy/column_names.hpp"
 
 namespace sluice::app {
@@ -37,9 +38,11 @@ std::string possible_table_name(std::string name, const CopyAddress& destination
     if ((has_template && (c == '{' || c == '}')) || (c == '.' && destination.kind == AddressKind::kPostgres)) c = '_';
   }
   if (name.starts_with("sluice_")) name.insert(0, 1, '_');
-  name.resize(std::min(name.size(), kCopyTableBytesMax));
+  if (name.size() <= kCopyTableBytesMax) return name;
+  const std::string checksum = fmt::format("_{:08x}", static_cast<std::uint32_t>(xxh3_64(as_bytes(name))));
+  name.resize(kCopyTableBytesMax - checksum.size());
   while (!is_utf8(name)) name.pop_back();
-  return name;
+  return name + checksum;
 }
 
 }  // namespace

@@ -64,6 +64,7 @@ TEST(LoadPlan, ATieStopsOnlyATypedColumn) {
 }
 
 TEST(LoadPlan, ACorrectedCommandIsQuotedAndHasNoPassword) {
+  EXPECT_EQ(copy_command_line({.source = "https://h/x.csv?auth=secret", .rest = {"x.db"}}), "sluice copy 'https://h/x.csv?***' x.db");
   EXPECT_EQ(copy_command_line({.source = "it's $x.csv", .rest = {"postgres://u:secret@h/d"}, .append = true, .source_settings = {"a=;"}}),
             R"(sluice copy 'it'\''s $x.csv' 'postgres://***@h/d' --append --source-option 'a=;')");
 }
