@@ -52,7 +52,8 @@ class OneTimeRead {
   // The keys of the rows in a block.
   struct BlockKeys {
     std::string text;
-    std::vector<std::size_t> bounds{0};  // of each value in `text`
+    std::vector<std::size_t> bounds{0};       // of each value in `text`
+    std::vector<blocks::Encoding> encodings;  // of each value, because few typed ones ever need printing
   };
 
   void restore(OneTimeState stored);

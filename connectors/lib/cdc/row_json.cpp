@@ -43,6 +43,15 @@ std::optional<std::string> RowJson::key(const Tuple& row) const {
   return out;
 }
 
+std::string RowJson::unchanged_member(const Tuple& row) const {
+  std::string out;
+  for (std::size_t i = 0; i < row.size(); ++i) {
+    if (row[i].kind == Cell::Kind::kUnchanged) append_json_string(columns_[i].name, out += out.empty() ? R"(,"unchanged":[)" : ",");
+  }
+  if (!out.empty()) out += ']';
+  return out;
+}
+
 std::string RowJson::value(std::size_t column, const Cell& cell) const {
   std::string out;
   append_cell(column, cell, out);
@@ -61,6 +70,11 @@ void RowJson::append_cell(std::size_t column, const Cell& cell, std::string& out
     case Cell::Kind::kText:
       append_value(columns_[column].type, cell.text, out);
       break;
+    case Cell::Kind::kTyped: {
+      std::string buffer;
+      append_value(columns_[column].type, database_text(cell, buffer), out);
+      break;
+    }
   }
 }
 

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tables that get one row per record."""
 import dataclasses
+import itertools
 import time
 from collections.abc import Callable, Sequence
 from typing import Any
@@ -12,9 +13,10 @@ from sluice.headers import COLUMNS_HEADER, CONNECT_COLUMNS_HEADER
 from sluice.mirror.plain import Misfit, OtherColumns, original_column
 from sluice.table_schema import TableSchema, read_table_schema
 
-from .arrays import to_table
+from .arrays import length_of, size_of, to_table
 from .column_types import described_types, kind_of, parse_type, source_types
 from .data_files import FileWriter
+from .draft import SPILL_BYTES, Draft
 from .evolution import Evolution, Needs
 from .json_value import to_text
 from .message import Later, Log, Message
@@ -61,12 +63,17 @@ class Appender(Target):
         self.clear_buffer()
 
     def buffered_bytes(self) -> int:
-        return self._open_bytes + self._sealed_bytes
+        return max(self._open_bytes + self._sealed_bytes, self._draft.file_bytes())
 
     def clear_buffer(self) -> None:
         self._rows: list[bytes] = []  # as typed JSON
         self._sealed: list[tuple[dict[int, pa.Array], int, Schema]] = []
+        self._draft = Draft()  # the rows before those
         self._open_bytes = self._sealed_bytes = 0
+
+    def spill(self, min_bytes: int = SPILL_BYTES) -> None:
+        if not self._key and self._sealed_bytes >= min_bytes and self._draft.take(self.table, [columns for columns, *_ in self._sealed], self._sealed_bytes):
+            self._sealed, self._sealed_bytes = [], 0
 
     def has_envelopes(self) -> bool:
         return self.exists() and {"op", "source"} <= {field.name for field in self.table.schema().fields}
@@ -83,9 +90,12 @@ class Appender(Target):
     def write_files(self) -> FileChanges:
         self._seal()
         writer = FileWriter(self.table)
-        for columns, length, schema in self._sealed:
+        if fits := self._draft.fits(self.table):
+            self.spill(0)
+        rewritten = () if fits else ((columns, length_of(columns), self._draft.schema) for columns in self._draft.read())
+        for columns, length, schema in itertools.chain(rewritten, self._sealed):
             writer.add(to_table(columns | self._for_successors(columns, schema), length, self.table.schema()))
-        return FileChanges(writer.finish())
+        return FileChanges(([self._draft.upload(self.table)] if fits else []) + writer.finish())
 
     def _for_successors(self, columns: dict[int, pa.Array], schema: Schema) -> dict[int, pa.Array]:
         """Another writer may have replaced a column since the rows were buffered. Its successor has the same name and a new id."""
@@ -123,7 +133,7 @@ class Appender(Target):
             self._follow(header, source, fields, later, names)
             self._followed |= set(names) - self._format.strict
             line, misfits = self._format.decode(message, later)
-        self._format.check(message, misfits)
+        self._format.check(message, misfits, self._key)
         if misfits := self._format.with_lost_texts(message, misfits):
             if missing := [name for misfit in misfits if (name := original_column(misfit.column)) not in self._format.fields]:
                 self._follow(header, source, fields | dict.fromkeys(missing, ""), later)
@@ -138,17 +148,19 @@ class Appender(Target):
         return misfit.column not in self._followed or not (misfit.is_rounded or self._format.fields[misfit.column].field_type.is_primitive)
 
     def _other_columns(self, source: TableSchema | None) -> OtherColumns:
-        """A key keeps no original, so it stays text."""
-        names = tuple(name for name, kind in source.columns.items() if kind.kind == "other" and name not in self._key) if source else ()
-        return OtherColumns(names, self._database_columns.decode(errors="replace") if names else "")
+        """A list cannot identify a row, so an array in the key stays text."""
+        names = tuple(name for name, kind in source.columns.items() if kind.kind == "other") if source else ()
+        others = OtherColumns(names, self._database_columns.decode(errors="replace") if names else "", self._key)
+        return others._replace(names=tuple(name for name, kind in others.closest_types().items() if name not in self._key or kind.kind != "list"))
 
     def _needs(self, header: bytes, source: TableSchema | None, fields: dict[str, Any], later: Later, misfits: Sequence[str] = ()) -> Needs:
         """A column keeps originals if a description has typed it. The type of any other is a guess, or its owner's choice."""
         is_native = has_native_types(self.table.properties) if self.exists() else self.session.settings.native_types
         described = described_types(source, is_native, self._key)
-        if is_native:
-            described |= {name: kind_of(kind, has_database_text=True) for name, kind in self._other_columns(source).closest_types().items()}
-        return Needs(fields, later, described, source_types(header), frozenset(described.keys() - set(self._key) if is_native else ()), misfits)
+        closest = self._other_columns(source).closest_types() if is_native else {}
+        described |= {name: kind_of(kind, has_database_text=True) for name, kind in closest.items()}
+        lenient = (described.keys() - set(self._key)) | closest.keys()
+        return Needs(fields, later, described, source_types(header), frozenset(lenient if is_native else ()), misfits)
 
     def _follow(self, header: bytes, source: TableSchema | None, fields: dict[str, Any], later: Later, misfits: Sequence[str] = ()) -> None:
         needs = self._needs(header, source, fields, later, misfits)
@@ -190,7 +202,7 @@ class Appender(Target):
 
     def _add_sealed(self, columns: dict[int, pa.Array], length: int, schema: Schema) -> None:
         self._sealed.append((columns, length, schema))
-        self._sealed_bytes += sum(column.nbytes for column in columns.values())
+        self._sealed_bytes += size_of(columns)
 
     def _add(self, message: Message, line: bytes, row_format: RowFormat) -> None:
         if row_format is not self._open_format:
