@@ -175,7 +175,8 @@ bool JsonView::read_parameterized_format(std::string_view format) {
 
 void JsonView::quote_json(std::string_view name) {
   for (JsonView& child : children_) {
-    if (child.name_ == name && child.form_ == Form::kJson) child.form_ = Form::kText;
+    JsonView& values = child.form_ == Form::kList ? child.children_.front() : child;
+    if (child.name_ == name && values.form_ == Form::kJson) values.form_ = Form::kText;
   }
 }
 

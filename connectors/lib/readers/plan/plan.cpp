@@ -143,7 +143,8 @@ const PlanColumn* Plan::column(std::string_view source) const {
 std::vector<std::string> Plan::json_text_columns() const {
   std::vector<std::string> names;
   for (const auto& [source, each] : columns_) {
-    if (each.form == ValueForm::kJsonText) names.push_back(source);
+    const bool has_documents = each.spelling.found != TypeKind::kList || each.type.kind == TypeKind::kList;
+    if (each.form == ValueForm::kJsonText && has_documents) names.push_back(source);
   }
   return names;
 }

@@ -161,7 +161,7 @@ bool PlannedValues::append_in_form(const PlanColumn& column, JsonValue value) {
   const bool is_parquet = layout_.format == FileFormat::kParquet;
   if (column.form == ValueForm::kJsonText) {
     const bool has_text = is_parquet || (layout_.format == FileFormat::kAvro && column.spelling.found == TypeKind::kString);
-    if (has_text && value.kind() == JsonKind::kString) return false;
+    if ((has_text && value.kind() == JsonKind::kString) || column.type.kind == TypeKind::kList) return false;
     scratch_.clear();
     value.append_json(scratch_);
     append_json_string(scratch_, json_);

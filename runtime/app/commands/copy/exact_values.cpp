@@ -40,6 +40,7 @@ const char* form_of_input(const std::string& input, const json::value& existing,
     return (native == "time" || native.starts_with("time(")) && input == "decimal(13,6)" ? "elapsed" : nullptr;
   }
   if (destination != CopyAddress::Kind::kPostgres) return nullptr;
+  if (input == "list<json>" && type == input && value_field(existing, "widens") != true) return "json_text";
   const auto has_year = [](const std::string& text) { return text.contains("date") || text.contains("timestamp"); };
   if (has_year(input) && has_year(type) && value_field(existing, "widens") != true) return "era";
   if (input.contains("decimal(38,18)") && (type == "decimal" || type == "list<decimal>")) return "padded";
