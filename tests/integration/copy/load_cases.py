@@ -118,11 +118,6 @@ class Loads(LoadHelpers):
         self.assertEqual([column["name"] for column in self.load("id,v\n1,a\n", "--dry-run")["plan"]["columns"]], ["id", "v"])
         self.assertEqual((self.tables(), self.work_directories()), ([], []))
 
-    def test_a_replace_deletes_no_row_of_another_table(self):
-        self.sql(CHECKED + "CREATE TABLE child (id int, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE); INSERT INTO child VALUES (1)")
-        self.refused("id,v\n3,a\n", "--replace")
-        self.assertEqual((self.rows(), self.sql("SELECT * FROM child")), (OLD, "1"))
-
     def test_two_loads_at_once(self):
         for name in "ab":
             self.write(f"{name}.csv", f"v,n\n{name},1\n")
@@ -160,6 +155,11 @@ class ServerLoads(Loads):
         self.become("second", "ALL")
         self.load("id,v\n2,b\n", "--replace")
         self.assertEqual(self.rows(), "2|b")
+
+    def test_a_replace_deletes_no_row_of_another_table(self):
+        self.sql(CHECKED + "CREATE TABLE child (id int, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE); INSERT INTO child VALUES (1)")
+        self.refused("id,v\n3,a\n", "--replace")
+        self.assertEqual((self.rows(), self.sql("SELECT * FROM child")), (OLD, "1"))
 
     def test_no_value_is_rounded(self):
         self.sql("CREATE TABLE t (id int, price decimal(5, 2), day date, moment time)")

@@ -126,7 +126,7 @@ class Postgres(ServerLoads, PostgresCase):
         self.assertIn("check constraint", self.refusal(WAREHOUSE, SHOP, "--replace"))
         self.assertEqual(self.rows(), OLD)
         self.sql("DELETE FROM t WHERE id > 5", "warehouse")
-        self.copy(WAREHOUSE, SHOP, "--replace", "--fresh")
+        self.copy(WAREHOUSE, SHOP, "--replace")
         self.assertEqual(self.rows(), "5|a")
 
 

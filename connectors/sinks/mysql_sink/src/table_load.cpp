@@ -226,7 +226,8 @@ void TableLoad::check_can_swap() {
   const Connection::Rows attached = sql_.query(fmt::format(R"(
       SELECT 1 FROM information_schema.triggers WHERE event_object_schema = DATABASE() AND event_object_table = {0}
       UNION SELECT 1 FROM information_schema.referential_constraints
-      WHERE (unique_constraint_schema = DATABASE() AND referenced_table_name = {0}) OR (constraint_schema = DATABASE() AND table_name = {0}))",
+      WHERE (unique_constraint_schema = DATABASE() AND referenced_table_name = {0})
+        OR (constraint_schema = DATABASE() AND table_name = {0}))",
                                                            sql_.literal(target())));
   if (attached.empty() && exists(staging("_done"))) return;
   sql::refuse_load(fmt::format("cannot change the column types of table {}, because {}", target(),

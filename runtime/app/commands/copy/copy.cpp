@@ -307,7 +307,8 @@ class CopyRun {
     // Without the attempt, only the check for existing rows would prevent duplicates.
     if (outcome.has_ended && outcome.delivered == 0 && !resumes_ && !job_.options.append) {
       SLUICE_CHECK(discard_attempt());
-    } else if (outcome.has_bad_input) {
+    } else if (outcome.has_bad_input || (job_.options.replace && has_cause(*outcome.failure, "mirror.held"))) {
+      // The next run starts over, so that it reads corrected rows.
       attempt_.input = kMalformedCopyInput;
       SLUICE_CHECK(work_.store(attempt_));
     }

@@ -68,6 +68,10 @@ Error copy_failure(std::string_view side, const std::string& code, const std::st
   return error;
 }
 
+bool has_cause(const Error& failure, const std::string& code) {
+  return std::ranges::count(failure.context(), std::pair<std::string, std::string>("cause", code)) > 0;
+}
+
 CopyEndpoints::CopyEndpoints(const CopyJob& job, const WorkDirectory& work)
     : job_(job), work_(work), plugins_(job.make_catalog(has_bundled_plugins(job) ? std::filesystem::path() : work.path() / "plugins")) {}
 

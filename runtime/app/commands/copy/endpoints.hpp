@@ -19,6 +19,7 @@ namespace sluice::app {
 
 // The error for a failure that a connector has reported. `side` is "source" or "destination".
 [[nodiscard]] Error copy_failure(std::string_view side, const std::string& code, const std::string& text, const std::string& hint);
+[[nodiscard]] bool has_cause(const Error& failure, const std::string& code);
 
 struct CopiedTable {
   std::string source{};  // as the source's status names it

@@ -258,7 +258,7 @@ Result<void> LoadRun::settle(const CopyOutcome& outcome) {
   if (!failure && !is_direct()) {
     const Result<json::value> published = step("publish", {{"rows", number_or_zero(attempt_.load, "rows")}});
     if (!published) failure = published.error();
-    may_resume = failure && std::ranges::count(failure->context(), std::pair<std::string, std::string>("cause", "load.refused")) == 0;
+    may_resume = failure && !has_cause(*failure, "load.refused");
   }
   if (!failure) return succeed();
   // The response to a commit may have been lost.
