@@ -20,6 +20,7 @@ std::span<const ErrorInfo> outcome_codes() {
       {"csv.guessed_header", kInvalidInput,
        "The CSV reader skipped lines that look like a title. If they are data, set `csv.header_line` to the line of the header."},
       // Values that do not fit their columns.
+      {"load.refused", kInvalidInput, "The database has refused a load of `sluice copy`. Correct the cause, and run the command again."},
       {"value.key", kInvalidInput,
        "A key's value does not fit its column, and rounding it could merge rows. Give the column a wider type."},
       {"value.replaced", kInvalidInput,
