@@ -19,8 +19,8 @@ std::span<const ErrorInfo> outcome_codes() {
        "The connector needs its secret state, such as a refresh token. Only a running daemon of version 0.3 or later provides it."},
       {"csv.guessed_header", kInvalidInput,
        "The CSV reader skipped lines that look like a title. If they are data, set `csv.header_line` to the line of the header."},
-      // Values that do not fit their columns.
       {"load.refused", kInvalidInput, "The database has refused a load of `sluice copy`. Correct the cause, and run the command again."},
+      // Values that do not fit their columns.
       {"value.key", kInvalidInput,
        "A key's value does not fit its column, and rounding it could merge rows. Give the column a wider type."},
       {"value.replaced", kInvalidInput,
