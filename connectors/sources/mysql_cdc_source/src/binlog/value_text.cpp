@@ -37,7 +37,6 @@ void append_uuid(std::string_view bytes, std::string& out) {
   for (const unsigned count : {2U, 2U, 2U, 6U}) values::append_hex(in.take(count), out += '-');
 }
 
-// Unlike inet_ntop, the server also abbreviates a single zero group.
 void append_bits(std::uint64_t value, std::uint32_t count, std::string& out) {
   for (std::uint32_t bit = std::min(count, 64U); bit > 0; --bit) out += ((value >> (bit - 1)) & 1U) != 0 ? '1' : '0';
 }
