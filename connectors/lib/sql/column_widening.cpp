@@ -41,7 +41,10 @@ mirror::PlanPolicy load_policy(const SinkSettings& settings, const TableSchema* 
         high != TypeKind::kTime)
       type = Type{.kind = high, .scale = std::max(found.type.scale, wanted.type.scale)};
     const TableColumn* const declared = type || described == nullptr ? nullptr : described->find(wanted.name);
-    if (declared != nullptr && declared->type == wanted.type && (described->has_database_text || found.key))
+    // The server's text for stored bytes is not base64, so later records would miss their rows.
+    const Type& item = found.type.kind == TypeKind::kList ? found.type.children.at(0) : found.type;
+    const bool key_needs_text = found.key && item.kind != TypeKind::kBinary;
+    if (declared != nullptr && declared->type == wanted.type && (described->has_database_text || key_needs_text))
       type = Type{.kind = TypeKind::kString};
     return type;
   };

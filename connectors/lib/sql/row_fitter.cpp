@@ -104,6 +104,11 @@ std::vector<std::string> RowFitter::fit_row(RowChange& change, bool has_database
     for (Field& field : *fields) {
       const Column* const column = field.column;
       if (column == nullptr || !column->chosen || !settings_.fits_values()) continue;
+      if (column->is_key && column->storage.kind == TypeKind::kBinary && !field.value.exists() && !field.is_payload && !has_database_text) {
+        // A record key that is not a JSON object has the same text as the field.
+        if (values::decode_scalar(field.bytes, column->storage, value_) != Fit::kExact) throw values::key_misfit(table_, column->name);
+        field.bytes = next_text() = value_.text;
+      }
       const TableColumn* const source = has_notations ? described->find(field.name) : nullptr;
       const Fit result = source != nullptr ? fit(field, values::with_notation(column->storage, source->type), has_database_text, described)
                                            : fit(field, column->storage, has_database_text, described);

@@ -79,6 +79,22 @@ class RowTables:
         self.assertEqual(self.select("column_name", f"information_schema.key_column_usage WHERE table_schema IN ('public', '{self.name}') "
                                      "AND table_name = 't' ORDER BY ordinal_position"), [["k"], ["id"]])
 
+    def test_native_types_store_a_key_as_bytes(self):
+        def send(kind, *records):
+            header = {"name": "sluice.schema", "value": f"key(k) struct<k: {kind}, n: int32>"}
+            lines = [json.dumps({"key": key, "payload": row and json.dumps(row), "headers": [header] if row else []}) for key, row in records]
+            self.daemon.command("produce", "db/t", stdin="\n".join(lines))
+
+        self.daemon.start()
+        self.daemon.command("topic", "create", "db/t")
+        send("binary", *(("", {"k": k, "n": n}) for n, k in enumerate(("/w==", "AAE=", "XHg0MQ==", "gA==", "gQ==", "", "?"))))
+        send("binary", ("/w==", {"n": 10}), ('{"k": "AAE="}', {"n": 11}), ("gA==", None), ('{"k": "gQ=="}', None), ("?", None))
+        send("string", ("", {"k": "XHg0MQ==", "n": 12}))
+        self.daemon.stop()
+        self.deploy_sink(mode="upsert", native_types=True)
+        self.assertIn("2 dead letters", self.run_job(code=1))
+        self.assertEqual(self.select("length(k), n", "t ORDER BY k"), [["0", "5"], ["2", "11"], ["4", "12"], ["1", "10"]])
+
     def test_native_types_read_other_spellings_and_widen_a_date(self):
         self.deploy_sink(native_types=True)
         self.deploy_stream("a", "t", "struct<at: date, b: boolean, x: double>", {"at": "2024-01-02", "b": "TRUE", "x": "+.5"})

@@ -130,7 +130,9 @@ TableColumn new_column(const Field& field, const TableSchema* described, bool na
 
 std::vector<std::string> RowTables::define_columns(const std::vector<TableColumn>& columns, const TableSchema* described) const {
   const bool has_database_text = described != nullptr && described->has_database_text;
-  const auto is_native = [&](const TableColumn& column) { return settings_.native_types && !column.key; };
+  const auto is_native = [&](const TableColumn& column) {
+    return settings_.native_types && (!column.key || (column.type.kind == TypeKind::kBinary && !has_database_text));
+  };
   std::vector<sql::TrackedColumn> sources;
   sources.reserve(columns.size());
   for (const TableColumn& column : columns) sources.push_back(as_source_column(column, has_database_text, is_native(column)));

@@ -168,8 +168,9 @@ void TargetTable::load() {
   }
 }
 
-bool TargetTable::is_native(std::string_view name) const {
-  return config_.native_types && std::ranges::count(primary_key_, name) == 0;
+bool TargetTable::is_native(std::string_view name, const Type& type) const {
+  if (type.kind == TypeKind::kList && !type.children.empty()) return is_native(name, type.children[0]);
+  return config_.native_types && (type.kind == TypeKind::kBinary || std::ranges::count(primary_key_, name) == 0);
 }
 
 mirror::FoundTable TargetTable::found() const {
@@ -198,9 +199,9 @@ void TargetTable::require_exists() const {
 }
 
 std::string TargetTable::choose_type(std::string_view name, const Type& type, bool has_database_text) {
-  const auto [id, modifier] = column_type_for(type, has_database_text, is_native(name));
-  const Type& element = is_native(name) && type.kind == TypeKind::kList ? type.children.at(0) : type;
-  const bool has_comment = !has_database_text && id != oid::kText && sql::has_type_comment(element.kind, is_native(name));
+  const auto [id, modifier] = column_type_for(type, has_database_text, is_native(name, type));
+  const Type& element = is_native(name, type) && type.kind == TypeKind::kList ? type.children.at(0) : type;
+  const bool has_comment = !has_database_text && id != oid::kText && sql::has_type_comment(element.kind, is_native(name, type));
   const std::string comment = has_comment ? sql::type_comment(type) : "";
   if (has_comment || column(name) != nullptr)
     comments_ += fmt::format("; COMMENT ON COLUMN {}.{} IS {}", sql_name_, checked_name(name), string_literal(comment));
@@ -219,7 +220,7 @@ std::vector<TableColumn> TargetTable::wider_columns(const TableSchema& described
   const mirror::FoundTable table = found();
   std::vector<TableColumn> wider;
   for (const mirror::ColumnStep& step : mirror::plan({}, wanted, table, sql::load_policy(config_, &described)).steps) {
-    const auto stored = [&](const Type& type) { return column_type_for(type, /*has_database_text=*/false, is_native(step.name)); };
+    const auto stored = [&](const Type& type) { return column_type_for(type, /*has_database_text=*/false, is_native(step.name, type)); };
     if (step.kind == mirror::ColumnStep::Kind::kRetype && stored(step.type) != stored(step.found->type))
       wider.push_back({.name = step.name, .type = step.type});
   }
@@ -255,7 +256,7 @@ std::string TargetTable::define(const Field& field, const std::vector<ColumnDesc
     type = resolve_type(sql_, source->native_type, source->native_modifier, source->base_type, source->base_modifier);
     if (type == "text" && config_.native_types && source->base_modifier == cdc::kTextArrayModifier) type = "text[]";
   } else if (column != nullptr && column->type.kind != TypeKind::kUnknown &&
-             ((is_native(field.name) && !described->has_database_text) || !is_date_with_time(column->type, field.value))) {
+             ((is_native(field.name, column->type) && !described->has_database_text) || !is_date_with_time(column->type, field.value))) {
     type = choose_type(field.name, column->type, described->has_database_text);
   } else if (described == nullptr && config_.mode != Mode::kCdc && source_columns.empty() && (type == "boolean" || type == "numeric")) {
     type = choose_type(field.name, {.kind = type == "boolean" ? TypeKind::kBool : TypeKind::kDecimal}, /*has_database_text=*/false);

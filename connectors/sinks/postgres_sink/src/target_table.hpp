@@ -78,8 +78,8 @@ class TargetTable {
   [[nodiscard]] bool needs_fitting() const { return needs_fitting_; }
 
  private:
-  // A key must hold every value exactly, and may come from the record's key.
-  [[nodiscard]] bool is_native(std::string_view name) const;
+  // A key must hold every value exactly, so it is native only if it has bytes.
+  [[nodiscard]] bool is_native(std::string_view name, const Type& type) const;
   [[nodiscard]] mirror::FoundTable found() const;
   void load();
   void add_source_key(const RowChange& change);

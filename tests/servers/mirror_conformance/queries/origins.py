@@ -137,6 +137,7 @@ class Singer(origins.Singer):
              "token": nullable("string", format="uuid"), "body": nullable("string", contentEncoding="base64"),
              "tags": nullable("array", items=nullable("string")), "sizes": nullable("array", items=nullable("integer")),
              "rates": nullable("array", items=nullable("number")), "doc": nullable("object")}
+    key_types = {name: kind for name, kind in types.items() if name in ("amount", "born", "opens", "paid", "token", "body")}
 
     @staticmethod
     def text(value):
@@ -146,7 +147,8 @@ class Singer(origins.Singer):
 
     def add(self, rows):
         self.table |= {row["id"]: row for row in rows}
-        entry = {"stream": TABLE, "schema": {"type": "object", "properties": {"id": {"type": "integer"}, **self.types}}, "key_properties": ["id"]}
+        key = list(self.types) if self.types == self.key_types else ["id"]
+        entry = {"stream": TABLE, "schema": {"type": "object", "properties": {"id": {"type": "integer"}, **self.types}}, "key_properties": key}
         records = [json_text({"type": "RECORD", "stream": TABLE, "record": row}, self.text) + "\n" for row in self.table.values()]
         self.daemon.write("script.json", json.dumps({"discover": [{"streams": [entry | {"tap_stream_id": TABLE}]}],
                                                      "runs": [[{"type": "SCHEMA", **entry}, *records]]}))

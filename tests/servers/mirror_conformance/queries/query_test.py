@@ -146,7 +146,8 @@ class Job(unittest.TestCase):
             self.origin.sql(self.origin.key_changes)
             self.drain("--strict")
         self.open_copy(rows)
-        self.compare_answers()
+        # The computed answers include the row of nulls.
+        self.compare_answers(without=() if hasattr(self.origin, "answers") else ("null",))
         if follows:
             self.daemon.start()
             self.verify()
@@ -183,7 +184,7 @@ def test_of(case, source):
 
 TESTS = {f"test_{case.__name__}_from_{source}": test_of(case, source) for case in (Job.healthy, Job.odd) for source in ORIGINS}
 del TESTS["test_odd_from_polling"]  # its cursor would miss the later rows
-TESTS |= {f"test_keyed_from_{source}": test_of(Job.keyed, source) for source in ("postgres", "mysql", "polling")}
+TESTS |= {f"test_keyed_from_{source}": test_of(Job.keyed, source) for source in ("postgres", "mysql", "polling", "singer")}
 MIRROR_TESTS = TESTS | {f"test_migrated_from_{source}": test_of(Job.migrated, source) for source in ("postgres", "mysql")}
 globals().update({name: type(name, (Job,), TESTS if name == "parquet" else MIRROR_TESTS) for name in DESTINATIONS})
 
