@@ -14,6 +14,7 @@ from tests.support.seed import choose_seed
 
 EDITION = "edition = 2"
 MIRROR = "_version UInt64, _deleted UInt8) ENGINE = ReplacingMergeTree(_version, _deleted) ORDER BY"
+UUIDS = ["0190000a-0000-7000-b000-00000000000f", "0190000b-0000-7000-8000-00000000000e"]
 
 
 def described(schema, **row):
@@ -25,18 +26,18 @@ def with_columns(record, **columns):
 
 
 class NativeTypeTests:
-    def capture(self, script, table="{plain_name}", **settings):
+    def capture(self, script, table="{plain_name}", options="request_snapshots = true", **settings):
         postgres = self.enterContext(Postgres())
         postgres.sql("postgres", script)
         self.daemon.define("capture", "postgres_cdc_source",
                            {"connection": postgres.uri("postgres"), "tables": ["public.*"], "mirror_protocol": 3}, EDITION)
-        self.daemon.define(self.name, self.plugin, self.settings(table) | {"mode": "cdc"} | settings, f"{EDITION}\nrequest_snapshots = true",
+        self.daemon.define(self.name, self.plugin, self.settings(table) | {"mode": "cdc"} | settings, f"{EDITION}\n{options}",
                            topics='topic_pattern = "public.*"')
         self.wait_until_verified()
 
-        def change(statements):
+        def change(statements, wait=self.wait_until_verified):
             postgres.sql("postgres", statements)
-            self.wait_until_verified()
+            wait()
 
         return change
 
@@ -105,6 +106,45 @@ class NativeTypeTests:
         self.connect(self.settings(), EDITION)
         self.deliver([described("struct<n: int64>", n=1), *(described("struct<n: string>", n=n) for n in ("2", "007", "1e3", "x"))])
         self.assertEqual(self.select("toString(n), _sluice_original_n", "t ORDER BY n"), [["1", None], ["2", None], ["7", "007"], ["1000", "1e3"], [None, "x"]])
+
+    def test_native_inserts_store_uuids_as_lower_case_text(self):
+        self.connect(self.settings(), EDITION)
+        self.deliver([described("key(id) struct<id: uuid, ids: list<uuid>>", id=text, ids=[text]) for text in (*UUIDS, UUIDS[1].upper())])
+        self.assertEqual(self.select("id, ids", "t FINAL ORDER BY ids, id"), [[text, [text]] for text in UUIDS])
+        self.assertEqual((self.types(), self.conditions()), ({"id": "String", "ids": "Array(Nullable(String))"}, {}))
+
+    def test_native_mirror_keeps_existing_uuid_columns(self):
+        change = self.capture(f"CREATE TABLE t (id uuid PRIMARY KEY, v uuid); INSERT INTO t VALUES ('{UUIDS[0]}', '{UUIDS[1]}')",
+                              options="request_snapshots = false")
+        self.server.query(f"ALTER TABLE {self.name}.t MODIFY COLUMN v Nullable(UUID)")
+        self.table(f"(id UUID, v Nullable(UUID), {MIRROR} id", "owned")
+        self.restart_daemon()
+        change("INSERT INTO t SELECT v, id FROM t; CREATE TABLE owned (LIKE t INCLUDING ALL); INSERT INTO owned TABLE t")
+        for table, key_type in ("t", "String"), ("owned", "UUID"):
+            self.wait(lambda table=table: sorted(self.select("id, v", f"{table} FINAL")) == [UUIDS, UUIDS[::-1]], "the rows")
+            self.assertEqual(self.types(table), {"id": key_type, "v": "Nullable(UUID)"})
+        self.wait_for_conditions()
+
+    def test_native_mirror_holds_an_enum_key_without_free_numbers_until_a_snapshot(self):
+        def insertion(n):
+            return f"ALTER TYPE step ADD VALUE 'new {n}' AFTER '0'; INSERT INTO t VALUES ('new {n}')"
+
+        def has_labels(count):
+            return self.select("k", "t FINAL ORDER BY k") == [["0"], *([f"new {n}"] for n in reversed(range(count))), ["1"]]
+
+        # These labels are 1057 numbers apart, and each insertion halves the gap.
+        change = self.capture(f"CREATE TYPE step AS ENUM {tuple(map(str, range(31)))}; CREATE TABLE t (k step PRIMARY KEY);"
+                              "INSERT INTO t VALUES ('0'), ('1')", options="request_snapshots = false")
+        for n in range(10):
+            change(insertion(n), lambda n=n: self.wait(lambda: has_labels(n + 1), "the label"))
+        self.wait_for_conditions()
+        change(insertion(10), lambda: self.wait_for_warning("the labels of column k need new numbers"))
+        self.assertIn("snapshot", self.conditions()["mirror.held"]["hint"])
+        self.assertTrue(has_labels(10))
+        self.daemon.command("connector", "snapshot", "capture", "public.t")
+        self.wait_for_conditions()
+        change(insertion(11))
+        self.assertEqual((has_labels(12), self.dead_lettered()), (True, 0))
 
     def test_native_inserts_leave_an_older_table_its_types(self):
         self.connect(self.settings() | {"create_tables": True})

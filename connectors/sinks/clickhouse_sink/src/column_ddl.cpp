@@ -9,6 +9,16 @@
 #include "type_map.hpp"
 
 namespace sluice::clickhouse_sink {
+namespace {
+
+// The server's UUID type compares its second half first. Lower-case text has the order of the bytes.
+Type with_uuids_as_text(Type type) {
+  if (type.kind == TypeKind::kUuid) type.kind = TypeKind::kString;
+  for (Type& child : type.children) child = with_uuids_as_text(child);
+  return type;
+}
+
+}  // namespace
 
 Type commented_type(std::string_view comment) {
   const std::size_t colon = comment.find(": ");
@@ -21,7 +31,7 @@ Type commented_type(std::string_view comment) {
 }
 
 std::string column_definition(const TableColumn& column, bool nullable, bool native) {
-  const Type stored = stored_type(column, native);
+  const Type stored = native ? with_uuids_as_text(stored_type(column, native)) : stored_type(column, native);
   std::string definition = fmt::format("{} {}", quote_identifier(column.name), spell_type(stored, nullable));
   if (!native) return definition;
   std::string comment(column.key ? kKeyComment : kValueComment);

@@ -56,6 +56,7 @@ std::string find_layout_problem(const MirrorTable& table, const std::vector<std:
 bool is_decoded(const MirrorTable& table, const Column& column, const TableColumn& source) {
   using enum TypeKind;
   if (column.stored.kind == kList) return source.type.kind == kList || source.type.kind == kOther;
+  if (column.stored.kind == kString && source.type.kind == kUuid) return is_sinks_comment(column.comment);
   if (column.stored.kind == kString) return source.type.kind == kTime && table.is_native;
   if (column.stored.kind == kOther) return !column.stored.names.empty() && is_sinks_comment(column.comment);
   if (!column.has_usual_type || is_nested(column.stored)) return false;

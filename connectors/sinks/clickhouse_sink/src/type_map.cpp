@@ -245,6 +245,7 @@ values::Storage storage_of(const Type& stored, const Type& source, StorageOption
   if (stored.kind == kString && source.kind == kJson && !options.has_database_text) return {.kind = kJson};
   // Times of day compare correctly as text only if they all lack trailing zeros.
   if (stored.kind == kString && source.kind == kTime) return {.kind = kTime, .scale = kNanoseconds};
+  if (stored.kind == kString && source.kind == kUuid) return {.kind = kUuid};
   if (stored.kind == kBinary && source.kind != kBinary && source.kind != kUnknown) return {.adjust = text_as_bytes};
   values::Storage storage{.kind = stored.kind,
                           .precision = stored.kind == kDecimal ? stored.precision : 0,

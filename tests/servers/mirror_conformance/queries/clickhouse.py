@@ -4,13 +4,13 @@ import json
 
 from tests.servers.matrix import destinations
 from tests.servers.matrix.ends import TABLE
-from tests.servers.mirror_conformance.queries.adapter import NO_CHOICES, NO_COMPOUNDS, NO_SWAPPED_UUIDS, SqlQueries, lacking
+from tests.servers.mirror_conformance.queries.adapter import NO_CHOICES, NO_COMPOUNDS, NO_SWAPPED_UUIDS, SqlQueries
 
 
 class Adapter(SqlQueries):
     destination = destinations.Clickhouse
     lacks = {"type bytes": "String is the type for bytes", "type time": "Time64 is experimental", "null list": "an Array cannot be null",
-             **NO_COMPOUNDS, **NO_SWAPPED_UUIDS, **NO_CHOICES, **lacking("the UUID type compares its second half first", "greater sort", "uuid")}
+             "type uuid": "the UUID type has another order", **NO_COMPOUNDS, **NO_SWAPPED_UUIDS, **NO_CHOICES}
     text_types = r"(Nullable\()?String\)?"
     as_text = "toString({})"
     conditions = SqlQueries.conditions | {"contains": "arrayExists(item -> item = {operand}, {column})",
