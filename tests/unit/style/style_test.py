@@ -33,7 +33,7 @@ PURE_SDK = ["sluice/blocks/block.hpp", "sluice/blocks/builder.hpp", "sluice/bloc
             "sluice/os/file_descriptor.hpp", "sluice/http_request_head.hpp", "sluice/json_pointer.hpp", "sluice/time/rfc3339.hpp",
             "sluice/time/time_parser.hpp", "sluice/connector/lasting_set.hpp", "sluice/change/table.hpp", "sluice/change/postgres_oids.hpp"]
 HEADER_NAMES = "sluice/change/headers.hpp"
-HTTP_SDK = ["sluice/http_client.hpp", "sluice/http/url.hpp"]
+HTTP_SDK = ["sluice/http_client.hpp", "sluice/http_download.hpp", "sluice/http/url.hpp"]
 CLIENT = ["core/client", "core/base", "core/entry/record.hpp", "core/entry/limits.hpp", "runtime/base"] + PURE_SDK
 # Code behind the store interfaces sees the client's value types, but neither the client nor its adapter.
 STORE_USER = [prefix for prefix in CLIENT if prefix != "core/client"] + [
@@ -44,7 +44,8 @@ ABOVE_API = CLIENT + ["runtime/plugin", "runtime/changes", "runtime/transform", 
                       "runtime/pipeline", "runtime/definitions", "runtime/api/http", "runtime/api/metrics",
                       "core/log", "core/storage", "core/node"]
 # The error catalog lists the codes of every library.
-APP = ABOVE_API + HTTP_SDK + ["codec/value", "runtime/placement", "runtime/placement/cluster", "core/backup", "core/metadata/kafka_configs.hpp",
+APP = ABOVE_API + HTTP_SDK + ["sluice/change/fingerprint.hpp", "sluice/change/type.hpp", "sluice/values/storage.hpp",
+                              "codec/value", "runtime/placement", "runtime/placement/cluster", "core/backup", "core/metadata/kafka_configs.hpp",
                               "core/partition/compacted_block.hpp", "core/partition/compacted_prefix.hpp",
                               "core/entry/errc.hpp", "core/metadata/errc.hpp", "core/partition/errc.hpp", "core/bus/errc.hpp"]
 MODULES = "runtime/modules/"
