@@ -9,6 +9,7 @@
 #include <sluice/change/fingerprint.hpp>
 
 #include "connectors/lib/cdc/query_settings.hpp"
+#include "connectors/lib/cdc/value_form.hpp"
 
 namespace sluice::cdc {
 namespace {
@@ -168,6 +169,7 @@ void OneTimeRead::start_table(std::size_t index) {
                                                        .add(static_cast<std::int64_t>(layout.order))
                                                        .value());
   const bool continues = state_.cursor && job.current == table.id && job.signature == signature && !layout.key.empty();
+  view_->allow_typed_cells(emitter_.prefers_typed_cells());
   view_->open(continues ? *state_.cursor : SnapshotView::Key());
   context_.log(LogLevel::kInfo, fmt::format("reading the snapshot of {}{}", table.id,
                                             continues ? fmt::format(", resuming after {} rows", state_.rows) : ""));
@@ -231,7 +233,10 @@ bool OneTimeRead::send_row(const Tuple& row) {
     send_record(change);
     return true;
   }
-  for (const std::size_t column : read_->key) block_keys_.bounds.push_back(block_keys_.text.append(row[column].text).size());
+  for (const std::size_t column : read_->key) {
+    block_keys_.bounds.push_back(block_keys_.text.append(row[column].text).size());
+    block_keys_.encodings.push_back(row[column].encoding);
+  }
   if (emitter_.block_has_space()) return true;
   emitter_.end_block();
   return false;
@@ -242,7 +247,8 @@ void OneTimeRead::send_record(const Change& change) {
   ++state_.rows;
   if (keep_progress()) {
     auto key = std::make_shared<SnapshotView::Key>();
-    for (const std::size_t column : read_->key) key->emplace_back((*change.rows.after)[column].text);
+    std::string buffer;
+    for (const std::size_t column : read_->key) key->emplace_back(database_text((*change.rows.after)[column], buffer));
     state_.cursor = std::move(key);
   }
   // Only the last part of a split event gets the new state.
@@ -257,8 +263,11 @@ void OneTimeRead::enqueue(Event&& event) {
     state.rows += rows;
     if (width == 0) return state;
     auto key = std::make_shared<SnapshotView::Key>();
-    for (std::size_t i = (rows - 1) * width; i < rows * width; ++i)
-      key->emplace_back(keys.text, keys.bounds[i], keys.bounds[i + 1] - keys.bounds[i]);
+    std::string buffer;
+    for (std::size_t i = (rows - 1) * width; i < rows * width; ++i) {
+      const std::string_view value = std::string_view(keys.text).substr(keys.bounds[i], keys.bounds[i + 1] - keys.bounds[i]);
+      key->emplace_back(keys.encodings[i] == blocks::Encoding::kText ? value : blocks::postgres_text(keys.encodings[i], value, buffer));
+    }
     state.cursor = std::move(key);
     return state;
   };
