@@ -141,7 +141,8 @@ POSTGRES_OID_FILES = ("sdk/include/sluice/change/postgres_oids.hpp", "sdk/python
 PRODUCT = ("core/", "codec/", "sdk/", "runtime/", "connectors/", "templates/")
 # Signs of a second parser or planner: the pattern, an example, the files that may have it, and what to use instead.
 SINGLE_HOMES = [
-    (r'"eE"', 'text.find_first_of("eE")', ("connectors/sinks/mongodb_sink/src/document.cpp",), "values::split_number"),
+    (r'"eE"', 'text.find_first_of("eE")', ("connectors/sinks/mongodb_sink/src/document.cpp", "connectors/lib/readers/plan/spellings.cpp"),
+     "values::split_number"),
     (r"year_month_day(?: \w+)?[({]std::chrono::year\(", "year_month_day day{std::chrono::year(y), m, d}",
      ("sdk/src/values/", "sdk/src/pure/retry.cpp", "connectors/sources/mysql_cdc_source/src/ddl/partitions.cpp"), "values::parse_moment"),
     (r'== "NULL"', 'item == "NULL"', ("sdk/src/values/", "sdk/python/sluice/mirror_conformance/", "connectors/lib/mysql/schema_reader.cpp",

@@ -50,7 +50,7 @@ std::vector<std::int64_t> series_of(const SampleRow& row) {
 bool is_year_cell(const SampleRow& row, std::size_t column) {
   if (row.shape(column) != CellShape::kInteger) return false;
   const std::string_view cell = trim_cell(row.cells[column]);
-  return cell.size() == 4 && cell >= "1700" && cell <= "2100";
+  return cell.size() == 4 && cell >= "1800" && cell <= "2100";
 }
 
 class HeaderSearch {
