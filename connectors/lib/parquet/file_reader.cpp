@@ -142,6 +142,10 @@ std::optional<std::string_view> FileReader::field_json(std::string_view name) {
   return json_;
 }
 
+std::vector<std::string_view> FileReader::json_nulls() const {
+  return view_->json_nulls(cursor_.rows.length - static_cast<std::int64_t>(loaded_rows_ - row_));
+}
+
 std::string_view FileReader::json() {
   json_.clear();
   view_->append(cursor_.rows.length - static_cast<std::int64_t>(loaded_rows_ - row_), scratch_, json_);

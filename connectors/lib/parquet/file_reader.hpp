@@ -34,6 +34,8 @@ class FileReader {
   [[nodiscard]] std::optional<std::string_view> field_json(std::string_view name);
   // The value of cdc::kTableSchemaHeader for the rows. Valid once there is a row.
   [[nodiscard]] std::string_view table_schema() const { return table_schema_; }
+  // The columns in which the row has the JSON document `null`, except for the quoted ones.
+  [[nodiscard]] std::vector<std::string_view> json_nulls() const;
   // Gives these JSON columns of the current batch as strings with their text.
   void quote_json(const std::vector<std::string>& columns) {
     for (const std::string& name : columns) view_->quote_json(name);

@@ -339,13 +339,31 @@ void JsonView::append_container(std::int64_t slot, JsonDocument& scratch, std::s
   out += is_object ? '}' : ']';
 }
 
-void JsonView::append(std::int64_t index, JsonDocument& scratch, std::string& out) const {
+bool JsonView::is_null(std::int64_t index) const {
   if (index < 0 || index >= array_->length) throw std::runtime_error(fmt::format("the column {} is corrupt", name_));
   const std::int64_t slot = index + array_->offset;
-  if (form_ == Form::kNull || (array_->null_count != 0 && array_->buffers[0] != nullptr && !is_bit_set(array_->buffers[0], slot))) {
+  return form_ == Form::kNull || (array_->null_count != 0 && array_->buffers[0] != nullptr && !is_bit_set(array_->buffers[0], slot));
+}
+
+std::vector<std::string_view> JsonView::json_nulls(std::int64_t index) const {
+  constexpr std::string_view kSpace = " \t\r\n";
+  std::vector<std::string_view> names;
+  const std::int64_t slot = index + array_->offset;
+  for (const JsonView& child : children_) {
+    if (child.form_ != Form::kJson || child.is_null(slot)) continue;
+    std::string_view text = child.bytes_at(slot + child.array_->offset);
+    text = text.substr(0, text.find_last_not_of(kSpace) + 1);
+    if (!text.empty() && text.substr(text.find_first_not_of(kSpace)) == "null") names.push_back(child.name_);
+  }
+  return names;
+}
+
+void JsonView::append(std::int64_t index, JsonDocument& scratch, std::string& out) const {
+  if (is_null(index)) {
     out += "null";
     return;
   }
+  const std::int64_t slot = index + array_->offset;
   switch (form_) {
     case Form::kBool:
       out += is_bit_set(array_->buffers[1], slot) ? "true" : "false";

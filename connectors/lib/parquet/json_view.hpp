@@ -23,6 +23,8 @@ class JsonView {
   void append(std::int64_t index, JsonDocument& scratch, std::string& out) const;
   // The member of a struct with that name, or null.
   [[nodiscard]] const JsonView* member(std::string_view name) const;
+  // The members of a struct whose value is the JSON document `null`. append writes it like a missing value.
+  [[nodiscard]] std::vector<std::string_view> json_nulls(std::int64_t index) const;
   // Makes a member of type JSON one of strings.
   void quote_json(std::string_view name);
   // The type of the values that append writes. `nanoseconds` is the schema of the constructor's array of that name.
@@ -54,6 +56,7 @@ class JsonView {
   void read_format(std::string_view format);
   [[nodiscard]] bool read_parameterized_format(std::string_view format);
   [[nodiscard]] Type scalar_type() const;
+  [[nodiscard]] bool is_null(std::int64_t index) const;
   [[nodiscard]] std::int64_t integer_at(int buffer, std::int64_t slot) const;
   [[nodiscard]] std::uint64_t unsigned_at(std::int64_t slot) const;
   [[nodiscard]] std::string_view bytes_at(std::int64_t slot) const;

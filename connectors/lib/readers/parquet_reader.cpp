@@ -66,11 +66,11 @@ Step ParquetReader::step(Consumer& consumer) {
     with_parquet_errors(rows_, [&] { load(); });
     return Step::kMore;
   }
-  PlannedConsumer converter(planned_.get(), consumer);
   for (; file_->has_row(); file_->advance(), ++rows_) {
     const std::string_view json = with_parquet_errors(rows_, [&] { return file_->json(); });
-    if (!converter.consume({.text = json, .end_offset = rows_ + 1, .json = true, .table_schema = file_->table_schema()}))
-      return Step::kFull;
+    Record record{.text = json, .end_offset = rows_ + 1, .json = true, .table_schema = file_->table_schema()};
+    if (planned_) record = planned_->convert_record(record, file_->json_nulls());
+    if (!consumer.consume(record)) return Step::kFull;
   }
   return Step::kMore;
 }

@@ -12,6 +12,7 @@ from tests.support.mysql_server import MysqlServer
 
 TEXTS = ["", " ", " a ", "a\r\nb", "a\rb\n", '"', '"a"', 'a\\"b', "a\\", "\\N", "\\.", "NULL", "null", "=1+1", "007", "a,b;c|d\te", "\ufeffé😀", "\\x00", "#", "'a'"]
 DOCUMENTS = ["null", '"null"', '""', '"12"', "12", "true", "[]", '[null,{"a":1.10}]', '{"b":"\\"\\n","a":123456789012345678901234567890}']
+SPACED = [' {"a" : 1,\n\t"a": 2} ', " null ", '["\\u00e9\\/"]']
 BYTES = [b"", b"\\x00", b"YQ==", bytes(range(256)) * 3]
 DOUBLES = [0.1 + 0.2, 1.7976931348623157e308, 5e-324, 1e-05, 1e21]
 
@@ -48,7 +49,8 @@ class RoundTrip(CopyCase):
         origin = origins.Postgres.__new__(origins.Postgres)
         types = origin.types | {"plain": "json", "bodies": "bytea[]", "docs": "jsonb[]", "flags": "bool[]", "moments": "timestamptz[]"}
         rows = rows_of("postgres", types, {
-            "title": TEXTS, "doc": DOCUMENTS, "plain": DOCUMENTS, "body": BYTES, "ratio": [*DOUBLES, "-0"], "single": ["1.2345678", "3.4028235e38"],
+            "title": TEXTS, "doc": DOCUMENTS, "plain": [*DOCUMENTS, *SPACED], "body": BYTES, "ratio": [*DOUBLES, "-0"],
+            "single": ["1.2345678", "3.4028235e38"],
             "tags": ["{}", '{"",NULL," a"}', "{{a},{b}}", "[0:0]={a}"], "sizes": ["{{1},{NULL}}"], "born": ["0044-03-15 BC", "12345-01-01"],
             "seen": ["0044-03-15 12:00 BC"], "opens": ["24:00"], "bodies": ['{"\\\\x00ff",NULL}'], "docs": ['{"null",NULL,"\\"a\\"","[1]"}'],
             "flags": ["{t,f}"], "moments": ["{2024-05-01 12:00Z,infinity}", "{0001-01-01 12:00Z BC}"]})
@@ -57,6 +59,32 @@ class RoundTrip(CopyCase):
         query = " UNION ALL ".join(f"SELECT '{name}', id, a.{name}::text, b.{name}::text FROM a FULL JOIN b USING (id) "
                                    f"WHERE a.{name}::text IS DISTINCT FROM b.{name}::text" for name in ("id", *types))
         self.check(SHOP, lambda: self.sql(query).splitlines())
+
+    def test_a_json_null_leaves_parquet(self):
+        self.sql("""CREATE TABLE a (id int, "Doc" json); CREATE TABLE b (id int, doc jsonb);
+                    INSERT INTO a VALUES (1, 'null'), (2, NULL), (3, '"null"'), (4, '[null]'), (5, ' null ')""")
+        documents = ["null", "missing", '"null"', "[null]", "null"]
+        query = "SELECT coalesce(CAST(doc AS text), 'missing') FROM {} ORDER BY id"
+        self.copy(SHOP, "new.parquet", "--table", "a")
+        self.copy("new.parquet", SHOP, "--snake-case")
+        self.assertEqual(self.sql(query.format("new")).splitlines(), documents)
+        self.copy("new.parquet", "shop.db")
+        with contextlib.closing(sqlite3.connect(self.root / "shop.db")) as database:
+            self.assertEqual([text for text, in database.execute(query.format("new"))], documents)
+        for source, output, *options in (("new.parquet", "b.csv"), ("new.parquet", "b.jsonl"), ("new.parquet", "b.parquet"), ("b.parquet", "c.jsonl"),
+                                         ("new.parquet", "lake"), ("new.parquet", "lines", "--format", "jsonl")):
+            with self.subTest(output):
+                self.assertEqual(self.copy(source, output, *options)["warnings"], [])
+                self.copy(output, SHOP, "--table", "b", "--replace")
+                self.assertEqual(self.sql(query.format("b")).splitlines(), documents)
+
+    def test_mixed_sqlite_columns_are_named(self):
+        with contextlib.closing(sqlite3.connect(self.root / "shop.db")) as database:
+            database.executescript("CREATE TABLE t (a, b, c, n, s); INSERT INTO t VALUES (1, x'00', 1.5, 1, 'x'), ('1', 'x', x'00', 1.5, NULL)")
+        for output in ("t.csv", "lake"):
+            warning, = self.copy("shop.db", output, "--table", "t")["warnings"]
+            self.assertIn("of `a`, `b`, `c` have mixed types", warning)
+        self.assertEqual(self.copy("shop.db", "u.csv", "--query", "SELECT CAST(a AS text) a, n, s FROM t")["warnings"], [])
 
     def test_mariadb(self):
         server = MysqlServer.launch(self.addCleanup)

@@ -109,6 +109,7 @@ Plan::Plan(std::string_view json, const Options& options) {
   }
   table_ = plan["source_table"].text();
   keeps_bad_rows_ = plan["keeps_bad_rows"].as_bool() == true;
+  adds_originals_ = plan["adds_originals"].as_bool() == true;
   std::vector<const PlanColumn*> kept;
   for (const JsonValue entry : plan["columns"]) {
     const PlanColumn& added = columns_.emplace(entry["source"].text(), read_plan_column(entry)).first->second;

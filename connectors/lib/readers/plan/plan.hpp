@@ -71,6 +71,8 @@ class Plan {
   [[nodiscard]] std::vector<std::string> json_text_columns() const;
   [[nodiscard]] bool changes_columns() const { return changes_columns_; }
   [[nodiscard]] bool keeps_bad_rows() const { return keeps_bad_rows_; }
+  // Whether the destination needs `_sluice_original_NAME` in place of kJsonNullsHeader.
+  [[nodiscard]] bool adds_originals() const { return adds_originals_; }
 
  private:
   std::map<std::string, PlanColumn, std::less<>> columns_;
@@ -80,6 +82,7 @@ class Plan {
   std::string description_;
   bool changes_columns_ = false;
   bool keeps_bad_rows_ = false;
+  bool adds_originals_ = false;
 };
 
 // Returns the options with the plan in that file, unless `path` is empty. Throws ConfigError.

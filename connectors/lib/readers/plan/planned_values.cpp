@@ -3,12 +3,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <bit>
 
 #include <sluice/base64.hpp>
 #include <sluice/utf8.hpp>
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/notation.hpp>
+#include <sluice/values/storage.hpp>
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/readers/csv_table.hpp"
@@ -230,11 +232,36 @@ Record PlannedValues::bad_record(std::string_view text, std::string_view place, 
   return {.text = text, .bad_row = problem_};
 }
 
-Record PlannedValues::convert_record(const Record& record) {
+void PlannedValues::mark_json_nulls(const std::vector<std::string_view>& sources, Record& record) {
+  std::vector<std::string> names;
+  for (const std::string_view source : sources) {
+    const PlanColumn* const column = plan_.column(source);
+    if (column != nullptr && column->name && column->type.kind == TypeKind::kJson)
+      names.push_back(plan_.adds_originals() ? values::original_column(*column->name) : *column->name);
+  }
+  if (names.empty()) return;
+  if (!plan_.adds_originals()) {
+    record.json_nulls = marked_ = json_list(names);
+    return;
+  }
+  marked_ = '{';
+  for (const JsonValue member : parse_json_row(row_, record.text)) {
+    if (std::ranges::find(names, member.key()) != names.end()) continue;
+    append_json_string(member.key(), marked_);
+    member.append_json(marked_.append(":"));
+    marked_ += ',';
+  }
+  for (const std::string& name : names) marked_.append(json_quoted(name)).append(R"(:"null",)");
+  marked_.back() = '}';
+  record.text = marked_;
+}
+
+Record PlannedValues::convert_record(const Record& record, const std::vector<std::string_view>& json_nulls) {
   Record converted = record;
   try {
     converted.text = convert_object(record.text);
     converted.table_schema = plan_.description();
+    mark_json_nulls(json_nulls, converted);
   } catch (const BadRow& error) {
     const char* const unit = layout_.format == FileFormat::kParquet ? "row" : "before byte";
     converted = bad_record(record.text, fmt::format("{} {}", unit, record.end_offset), error.what());

@@ -33,7 +33,8 @@ class PlannedValues {
   // The record of a bad row at `place`, such as "line 3". Throws ReadError unless the plan keeps bad rows.
   [[nodiscard]] Record bad_record(std::string_view text, std::string_view place, std::string_view cause);
   // Converts a record of a JSON array, an Avro file or a Parquet file. Throws as bad_record does.
-  [[nodiscard]] Record convert_record(const Record& record);
+  // `json_nulls` has the input columns whose null is a JSON document.
+  [[nodiscard]] Record convert_record(const Record& record, const std::vector<std::string_view>& json_nulls = {});
 
   [[nodiscard]] const Plan& plan() const { return plan_; }
   [[nodiscard]] const FileLayout& layout() const { return layout_; }
@@ -43,6 +44,7 @@ class PlannedValues {
   // Returns false if the column's form does not apply to the value.
   [[nodiscard]] bool append_in_form(const PlanColumn& column, JsonValue value);
   void append_member(const PlanColumn& column, JsonValue value);
+  void mark_json_nulls(const std::vector<std::string_view>& sources, Record& record);
 
   const Plan& plan_;
   const FileLayout& layout_;
@@ -52,6 +54,7 @@ class PlannedValues {
   std::string json_;
   std::string scratch_;
   std::string problem_;
+  std::string marked_;  // the header or the row that mark_json_nulls has written
 };
 
 // Passes records on, converted if there are `values`.

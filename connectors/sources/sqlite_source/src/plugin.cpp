@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <sluice/change/fingerprint.hpp>
 #include <sluice/change/table_info.hpp>
@@ -63,7 +64,7 @@ class SqliteSource final : public Source {
     SqliteSource source(config, context);
     source.connect();
     std::string columns;
-    for (const TableColumn& column : find_result_types(*source.database_, source.query_))
+    for (const TableColumn& column : find_result_types(*source.database_, source.query_).columns)
       add(columns, fmt::format(R"({{"name":{},"type":"{}"}})", cdc::json_quote(column.name), format_type(column.type)));
     return fmt::format(R"({{"columns":[{}]}})", columns);
   }
@@ -99,7 +100,13 @@ class SqliteSource final : public Source {
     sqlite3_reset(statement_.get());
     if (sqlite3_get_autocommit(database_->handle()) != 0) database_->run("BEGIN");
     try {
-      columns_ = find_result_types(*database_, query_);
+      ResultTypes types = find_result_types(*database_, query_);
+      if (columns_.empty() && !types.mixed.empty()) {
+        context_.log(LogLevel::kWarn,
+                     fmt::format("the values of {} have mixed types, so they all become text; to choose a type, use CAST in a query",
+                                 fmt::join(types.mixed, ", ")));
+      }
+      columns_ = std::move(types.columns);
     } catch (const TransientError& error) {
       throw FatalError(kError, error.what());
     }

@@ -27,6 +27,8 @@ struct SeenValues {
     if (reals) return TypeKind::kDouble;
     return integers ? TypeKind::kInt64 : TypeKind::kString;
   }
+
+  [[nodiscard]] bool is_mixed() const { return common_kind() == TypeKind::kString && (integers || reals || blobs); }
 };
 
 bool is_text_of(const Type& type, std::string_view text, JsonDocument& document) {
@@ -66,7 +68,7 @@ void note_value(sqlite3_stmt* row, int at, const TableColumn& column, JsonDocume
 
 }  // namespace
 
-std::vector<TableColumn> find_result_types(Database& database, const std::string& query) {
+ResultTypes find_result_types(Database& database, const std::string& query) {
   const Database::Statement statement = database.prepare(query);
   std::vector<TableColumn> columns;
   for (int i = 0; i < sqlite3_column_count(statement.get()); ++i) {
@@ -81,10 +83,12 @@ std::vector<TableColumn> find_result_types(Database& database, const std::string
   database.run(query, {}, [&](sqlite3_stmt* row) {
     for (std::size_t i = 0; i < columns.size(); ++i) note_value(row, static_cast<int>(i), columns[i], document, seen[i]);
   });
+  std::vector<std::string> mixed;
   for (std::size_t i = 0; i < columns.size(); ++i) {
+    if (seen[i].is_mixed()) mixed.push_back(quote(columns[i].name));
     if (!seen[i].fit_declared || columns[i].type.kind <= TypeKind::kOther) columns[i].type = {.kind = seen[i].common_kind()};
   }
-  return columns;
+  return {.columns = std::move(columns), .mixed = std::move(mixed)};
 }
 
 }  // namespace sluice::sqlite

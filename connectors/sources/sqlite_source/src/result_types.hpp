@@ -5,8 +5,13 @@
 
 namespace sluice::sqlite {
 
+struct ResultTypes {
+  std::vector<TableColumn> columns;
+  std::vector<std::string> mixed;  // the quoted names of the columns whose numbers or blobs become text
+};
+
 // Runs the query and finds the types that hold all of its values, because a SQLite column may have values of any type.
 // Throws FatalError for a repeated column name, and for text that is not UTF-8.
-[[nodiscard]] std::vector<TableColumn> find_result_types(Database& database, const std::string& query);
+[[nodiscard]] ResultTypes find_result_types(Database& database, const std::string& query);
 
 }  // namespace sluice::sqlite

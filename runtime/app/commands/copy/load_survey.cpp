@@ -47,6 +47,7 @@ Result<LoadPlan> survey_input(const Console& console, const CopyJob& job, CopyEn
   SLUICE_TRY(LoadPlan plan, plan_load(job.options, survey.as_object(), table));
   mark_inferred_columns(array_field(survey, "columns"), plan);
   plan_exact_values(survey, described, originals, job.destination.kind, plan);
+  if (job.fills_directory_once()) plan.source["adds_originals"] = true;
   return plan;
 }
 

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include <sluice/change/postgres_oids.hpp>
 #include <sluice/csv_writer.hpp>
 #include <sluice/outcome.hpp>
 #include <sluice/values/array_text.hpp>
@@ -25,13 +26,31 @@ bool is_ambiguous_field(std::string_view text) {
          text.starts_with("\xEF\xBB\xBF") || text.find('|') != std::string_view::npos;
 }
 
+void append_original_member(const TableColumn& column, std::string_view text, std::string& out) {
+  append_json_string(values::original_column(column.name), out.append(","));
+  append_json_string(text, out.append(":"));
+}
+
+// Takes a member of cdc::kColumnsHeader. Its first item is the type, and its fourth the base type of a domain.
+bool is_postgres_json(JsonValue column) {
+  for (int at = 0; const JsonValue item : column) {
+    if ((at == 0 || at == 3) && item.text() == std::to_string(oid::kJson)) return true;
+    ++at;
+  }
+  return false;
+}
+
 }  // namespace
 
-RowEncoder::RowEncoder(ExportFormat format, const CsvConfig& csv, TableSchema table)
+RowEncoder::RowEncoder(ExportFormat format, const CsvConfig& csv, TableSchema table, std::string_view database_columns)
     : format_(format), csv_(csv), table_(std::move(table)), nested_(table_.columns.size()) {
   for (const TableColumn& column : table_.columns) {
     append_json_string(column.name, labels_.emplace_back());
     labels_.back() += ':';
+  }
+  if (database_columns.empty()) return;
+  for (const JsonValue column : document_.parse(database_columns)) {
+    if (is_postgres_json(column)) verbatim_.emplace(column.key());
   }
 }
 
@@ -60,7 +79,7 @@ void RowEncoder::append(std::span<const blocks::Cell> cells, std::string& out) {
   out += is_csv ? "\n" : "}\n";
 }
 
-void RowEncoder::append(JsonValue row, std::string& out) {
+void RowEncoder::append(JsonValue row, std::string_view json_nulls, std::string& out) {
   if (row.kind() != JsonKind::kObject) throw RecordError("file.export", "a row must be a JSON object");
   const std::vector<TableColumn>& columns = table_.columns;
   cells_.assign(columns.size(), {});
@@ -79,7 +98,18 @@ void RowEncoder::append(JsonValue row, std::string& out) {
     }
     ++at;
   }
+  if (!json_nulls.empty()) {
+    for (const JsonValue name : document_.parse(json_nulls)) set_json_null(name.text());
+  }
   append(cells_, out);
+}
+
+void RowEncoder::set_json_null(std::string_view name) {
+  if (const TableColumn* const original = table_.find(values::original_column(name))) {
+    cells_[original - table_.columns.data()] = {blocks::CellKind::kQuoted, "null"};
+    if (format_ != ExportFormat::kCsv) return;
+  }
+  if (const TableColumn* const column = table_.find(name)) cells_[column - table_.columns.data()] = {blocks::CellKind::kBare, "null"};
 }
 
 void RowEncoder::append_csv_text(std::string_view text, bool may_be_formula, std::string& out) const {
@@ -111,6 +141,8 @@ void RowEncoder::append_csv_cell(const Type& type, blocks::Cell cell, std::strin
 void RowEncoder::append_json_cell(const TableColumn& column, blocks::Cell cell, std::string& out) {
   if (cell.kind != blocks::CellKind::kQuoted) {
     out += cell.kind == blocks::CellKind::kNull ? "null" : cell.text;
+    if (column.type.kind == TypeKind::kJson && cell.kind == blocks::CellKind::kBare && cell.text == "null")
+      append_original_member(column, cell.text, out);
     return;
   }
   const TypeKind kind = format_ == ExportFormat::kJsonLines ? column.type.kind : TypeKind::kString;
@@ -133,10 +165,11 @@ void RowEncoder::append_document(const TableColumn& column, std::string_view tex
   } catch (const RecordError&) {
     value = {};
   }
+  const std::size_t start = out.size();
   value.append_json(out);
-  if (value.exists() && !value.is_null() && value.kind() != JsonKind::kString) return;
-  append_json_string(values::original_column(column.name), out.append(","));
-  append_json_string(text, out.append(":"));
+  const bool is_respelled = verbatim_.contains(column.name) && std::string_view(out).substr(start) != text;
+  if (!is_respelled && value.exists() && !value.is_null() && value.kind() != JsonKind::kString) return;
+  append_original_member(column, text, out);
 }
 
 // An array with bounds, several dimensions or documents as its items stays text.

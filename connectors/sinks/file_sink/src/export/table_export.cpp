@@ -15,6 +15,7 @@ namespace sluice::file_sink {
 namespace {
 
 constexpr std::size_t kExportBufferBytes = 1U << 20U;
+constexpr std::string_view kJsonNullsHeader = "sluice.json_nulls";
 
 template <typename Work>
 auto with_fatal_io(Work work) {
@@ -31,7 +32,7 @@ void TableExport::start(TableSchema table, std::string_view header, std::string_
   file_ = with_fatal_io([&] { return open_or_throw(lines_path(), O_WRONLY | O_CREAT | O_TRUNC); });
   size_ = 0;
   description_ = description;
-  encoder_.emplace(format_, csv_, std::move(table));
+  encoder_.emplace(format_, csv_, std::move(table), header == cdc::kColumnsHeader ? description : "");
   lines_ = format_ == ExportFormat::kParquet ? spool_header(header, description) : encoder_->header();
 }
 
@@ -79,7 +80,8 @@ void TableExport::append(const Record& record) {
     if (source_table_.empty() || row["op"].text() != "r") throw FatalError("file.export", "an export takes only a marked snapshot");
     row = row["after"];
   }
-  if (format_ == ExportFormat::kCsv || !description_.empty()) return encoder_->append(row, lines_);
+  if (format_ == ExportFormat::kCsv || !description_.empty())
+    return encoder_->append(row, header_or_empty(record, kJsonNullsHeader), lines_);
   row.append_json(lines_);
   lines_ += '\n';
 }
