@@ -32,9 +32,10 @@ std::string loaded_table_json(const LoadedTable& table) {
                      table.exists, table.has_rows ? fmt::format("{}", *table.has_rows) : "null", table.is_ours, key, columns);
 }
 
-std::string without_case_and_punctuation(std::string_view name) {
+std::string folded_table_name(std::string_view name, bool folds_separators) {
   std::string folded = lower_case(name);
-  std::erase_if(folded, [](unsigned char c) { return c < 0x80 && (c < 'a' || c > 'z') && (c < '0' || c > '9'); });
+  const auto is_separator = [](char c) { return c == ' ' || c == '-' || c == '.'; };
+  if (folds_separators) std::ranges::replace_if(folded, is_separator, '_');
   return folded;
 }
 
@@ -45,7 +46,7 @@ std::optional<std::string> act_on_load(LoadSteps& steps, std::string_view argume
   JsonDocument document;
   const JsonValue request = document.parse(arguments);
   const std::string step = compare::text_argument(request["step"], "step");
-  if (step == "describe") return loaded_table_json(steps.describe());
+  if (step == "describe") return loaded_table_json(steps.describe(request["is_named"].as_bool().value_or(false)));
   if (step == "begin") return fmt::format(R"({{"direct":{}}})", !steps.begin());
   if (step == "status")
     return fmt::format(R"({{"state":"{}"}})", kStates.at(static_cast<std::size_t>(steps.status(request["token"].text()))));
@@ -59,11 +60,14 @@ std::optional<std::string> act_on_load(LoadSteps& steps, std::string_view argume
   return "{}";
 }
 
-std::string matching_table_name(const std::vector<std::string>& names, const std::string& wanted) {
-  const std::string folded = without_case_and_punctuation(wanted);
-  if (folded.empty() || std::ranges::count(names, folded, without_case_and_punctuation) != 1) return wanted;
-  const std::string& found = *std::ranges::find(names, folded, without_case_and_punctuation);
-  return found.starts_with("sluice_") ? wanted : found;
+std::string matching_table_name(const std::vector<std::string>& names, const std::string& wanted, bool is_named) {
+  for (const bool folds_separators : {false, !is_named}) {
+    const auto fold = [&](const std::string& name) { return folded_table_name(name, folds_separators); };
+    if (std::ranges::count(names, fold(wanted), fold) != 1) continue;
+    const std::string& found = *std::ranges::find(names, fold(wanted), fold);
+    return found.starts_with("sluice_") ? wanted : found;
+  }
+  return wanted;
 }
 
 void check_loaded_rows(std::uint64_t found, std::uint64_t expected) {

@@ -41,7 +41,8 @@ class LoadSteps {
  public:
   virtual ~LoadSteps() = default;
 
-  [[nodiscard]] virtual LoadedTable describe() = 0;
+  // `is_named` says that the user has given the table's name.
+  [[nodiscard]] virtual LoadedTable describe(bool is_named) = 0;
   // Drops abandoned staging tables, and creates this load's. Returns false if the load must be direct instead.
   [[nodiscard]] virtual bool begin() = 0;
   // A direct load passes the `token` that `load_commit` has returned.
@@ -54,8 +55,8 @@ class LoadSteps {
 // Returns nothing for a step that LoadSteps lacks.
 [[nodiscard]] std::optional<std::string> act_on_load(LoadSteps& steps, std::string_view arguments);
 
-// `wanted` if it is among `names`, else the only name that differs just by case and punctuation, else `wanted`.
-[[nodiscard]] std::string matching_table_name(const std::vector<std::string>& names, const std::string& wanted);
+// The only one of `names` that differs from `wanted` at most in case, else `wanted`. Unless `is_named`, any separator matches any other.
+[[nodiscard]] std::string matching_table_name(const std::vector<std::string>& names, const std::string& wanted, bool is_named);
 // Throws unless the numbers are equal.
 void check_loaded_rows(std::uint64_t found, std::uint64_t expected);
 // Throws the error for LoadMode::kCreate and a table that has rows.

@@ -13,8 +13,8 @@
 
 namespace sluice::sql {
 
-LoadedTable ServerLoad::describe() {
-  LoadedTable table = read(matching_table_name(table_names(), target_));
+LoadedTable ServerLoad::describe(bool is_named) {
+  LoadedTable table = read(matching_table_name(table_names(), target_, is_named));
   if (table.exists) table.has_rows = has_rows(table.name);
   return table;
 }

@@ -16,7 +16,7 @@ inline constexpr std::string_view kLoadOrder = "sluice_load_row";
 // The part of a load that PostgreSQL and MySQL share. Table names are unquoted, and in the target's schema.
 class ServerLoad : public LoadSteps {
  public:
-  [[nodiscard]] LoadedTable describe() final;
+  [[nodiscard]] LoadedTable describe(bool is_named) final;
   void forget() final;
 
  protected:

@@ -91,9 +91,9 @@ void SqlSink::write(const Batch& batch, WriteResult& result) {
     session_ = std::move(session);
   }
   write_in_transactions(batch, result, [this](const Batch& records, std::uint32_t begin, std::uint32_t end, bool first_attempt) {
-    if (settings_.load.direct) return write_direct(records, begin, end, first_attempt);
     while (true) {
       try {
+        if (settings_.load.direct) return write_direct(records, begin, end, first_attempt);
         return transact(records, begin, end, first_attempt);
       } catch (const RepeatTransaction&) {
         if (context_.cancelled()) throw;

@@ -63,6 +63,12 @@ std::optional<Outcome> SqlSink::write_direct(const Batch& batch, std::uint32_t b
     for (std::uint32_t i = begin; i < end; ++i) session->apply(batch[i], batch.topic(), unused, first_attempt);
     session->flush();
     direct_rows_ += end - begin;
+  } catch (const RepeatTransaction&) {
+    // MySQL has rolled the transaction back to create or alter the table.
+    if (direct_rows_ > 0) refuse_load("a row needed other columns, which the table now has", "Run the command again.");
+    direct_token_ = session->begin_direct_load(context_.connector_key());
+    session_ = std::move(session);
+    throw;
   } catch (const RecordError& error) {
     fault = error.outcome();
   } catch (const ConnectorError& error) {

@@ -100,6 +100,45 @@ class Loads(LoadHelpers):
         self.load("name,n\nb,3\nc,4\n", "--upsert", "--key", "name")
         self.assertEqual(self.rows(), "a|1\nb|3\nc|4")
 
+    def test_an_upsert_changes_only_the_columns_that_a_row_has(self):
+        self.sql(f"""CREATE TABLE t (id {self.SERIAL}, code varchar(9) UNIQUE, name text NOT NULL, n int DEFAULT 0);
+                     INSERT INTO t (code, name, n) VALUES ('a', 'ann', 1), ('b', 'bob', 2)""")
+        upsert = ["--upsert", "--key", "code"]
+        rows = [{"code": "a", "name": "amy"}, {"code": "b", "n": None}, {"id": 9, "code": "c", "name": "cy"}, {"code": "c", "n": 3}]
+        self.load("".join(json.dumps(row) + "\n" for row in rows), *upsert, name="t.jsonl")
+        self.assertEqual(self.rows(), "1|a|amy|1\n2|b|bob|\n9|c|cy|3")
+        self.load("code,n\nb,5\nd,6\n", *upsert, "--bad-rows", "bad.jsonl")
+        self.assertEqual([bad["row"] for bad in self.bad_rows()], [2])
+        self.write("t/1.csv", "code,n\na,7\n")
+        self.write("t/2.csv", "code,name\nc,col\n")
+        self.copy("t", self.url, *upsert)
+        self.assertEqual(self.rows(), "1|a|amy|7\n2|b|bob|5\n9|c|col|3")
+
+    def test_a_similar_name_is_another_table(self):
+        self.sql("CREATE TABLE t_11_1 (id int, v text)")
+        for name, options, table in (("t_1_11", [], "t_1_11"), ("T 11-1", [], "t_11_1"), ("t", ["--table", "t-11-1"], "t-11-1")):
+            self.assertEqual(self.load("id,v\n1,a\n", "--replace", *options, name=f"{name}.csv")["tables"], {table: 1})
+
+    def test_a_replace_takes_no_parent_from_another_table(self):
+        self.sql(CHECKED)
+        for action in ("CASCADE", "NO ACTION"):
+            self.sql(f"CREATE TABLE child (id int, FOREIGN KEY (id) REFERENCES t (id) ON DELETE {action}); INSERT INTO child VALUES (1)")
+            self.assertIn("--upsert", self.refused("id,v\n1,a\n", "--replace"))
+            self.assertEqual((self.rows(), self.sql("SELECT * FROM child")), (OLD, "1"))
+            self.sql("DROP TABLE child")
+
+    def test_an_append_with_the_sinks_own_settings_is_atomic(self):
+        self.sql(CHECKED)
+        options = ["--append", "--destination-option", "create_tables=false"]
+        self.refused("id,v\n3,a\n4,too long\n", *options)
+        self.refused("id,v,w\n3,a,x\n", *options)
+        self.assertEqual(self.copy("t.csv", self.url, *options, "--dry-run")["plan"]["columns"], [])
+        self.assertEqual(self.load("id,v\n", *options)["rows"], 0)
+        self.assertEqual(self.rows(), OLD)
+        self.load("id,v\n3,a\n", *options)
+        self.assertEqual(self.rows(), OLD + "\n3|a")
+        self.assert_clean()
+
     def test_bad_rows_are_set_aside(self):
         self.sql(CHECKED)
         summary = self.load("id,v\n3,a\n1,dup\n4,too long\n5,b,c\n6,d\n", "--append", "--bad-rows", "bad.jsonl")
@@ -151,15 +190,17 @@ class ServerLoads(Loads):
 
     def test_a_second_user_needs_nothing_of_the_first(self):
         self.load("id,v\n1,a\n", "--destination-option", "mode=upsert", "--destination-option", 'key_columns=["id"]')
-        self.assertIn("sluice_offsets", self.tables())
+        self.assertEqual((self.rows(), self.tables()), ("1|a", ["t"]))
+        self.sql("CREATE TABLE sluice_offsets (connector text)")
         self.become("second", "ALL")
         self.load("id,v\n2,b\n", "--replace")
         self.assertEqual(self.rows(), "2|b")
 
-    def test_a_replace_deletes_no_row_of_another_table(self):
-        self.sql(CHECKED + "CREATE TABLE child (id int, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE); INSERT INTO child VALUES (1)")
-        self.refused("id,v\n3,a\n", "--replace")
-        self.assertEqual((self.rows(), self.sql("SELECT * FROM child")), (OLD, "1"))
+    def test_a_sparse_upsert_needs_a_unique_index(self):
+        self.load("id,v\n1,a\n")
+        self.assertIn("unique index", self.refused('{"id": 1}\n{"id": 2, "v": "b"}\n', "--upsert", "--key", "id", name="t.jsonl"))
+        self.assertEqual(self.rows(), "1|a")
+        self.assert_clean()
 
     def test_no_value_is_rounded(self):
         self.sql("CREATE TABLE t (id int, price decimal(5, 2), day date, moment time)")

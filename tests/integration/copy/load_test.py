@@ -80,6 +80,15 @@ class Postgres(ServerLoads, PostgresCase):
             self.assertEqual(reader.communicate("TABLE t;")[0], "1|old\n")
         self.assertEqual(self.rows(), "5|new")
 
+    def test_a_replace_does_not_scan_for_the_children_of_each_row(self):
+        for timing in ("IMMEDIATE", "DEFERRED"):
+            self.sql(f"""CREATE TABLE t (id int PRIMARY KEY, parent int); INSERT INTO t SELECT generate_series(1, 10000), 1;
+                         ALTER TABLE t ADD FOREIGN KEY (parent) REFERENCES t INITIALLY {timing}; ANALYZE t""")
+            self.load("id,parent\n1,2\n2,\n", "--replace")
+            scans = wait_for(lambda: self.sql("SELECT seq_scan FROM pg_stat_user_tables WHERE relname = 't' AND n_tup_ins > 10000"), "statistics")
+            self.assertLess(int(scans), 100)
+            self.assertEqual(self.sql("TABLE t; SELECT indexname FROM pg_indexes WHERE tablename = 't'; DROP TABLE t"), "1|2\n2|\nt_pkey")
+
     def test_a_publication_sees_only_the_table(self):
         self.sql("CREATE PUBLICATION everything FOR ALL TABLES; SELECT pg_create_logical_replication_slot('watch', 'test_decoding')")
         self.addCleanup(self.sql, "SELECT pg_drop_replication_slot('watch')")
@@ -116,7 +125,7 @@ class Postgres(ServerLoads, PostgresCase):
             process.kill()
             process.wait()
             self.sql("DELETE FROM gate")
-            self.assertTrue(self.copy("t.csv", url, "--append")["resumed"])
+            self.assertTrue(self.copy("t.csv", url, "--append", "--bad-rows", "bad.jsonl")["resumed"])
             self.assertEqual(self.rows(), "1|a")
 
     def test_a_failed_replace_from_a_database_keeps_the_old_rows(self):
@@ -136,6 +145,16 @@ class Mysql(ServerLoads, MysqlCase):
         self.assertIn("not a transactional table", self.refused("id,v\n3,a\n", "--replace"))
         self.assertEqual(self.rows(), OLD)
 
+    def test_a_replace_deletes_no_row_of_a_hidden_table(self):
+        self.sql(CHECKED)
+        for name, action in {"follows": "CASCADE", "forbids": "RESTRICT"}.items():
+            self.sql(f"CREATE TABLE {name} (id int, FOREIGN KEY (id) REFERENCES t (id) ON DELETE {action}); INSERT INTO {name} VALUES (1)")
+        self.become("narrow", "ALL")
+        self.assertIn("foreign key", self.refused("id,v\n1,a\n", "--replace"))
+        self.sql("DROP TABLE forbids")
+        self.load("id,v\n1,a\n", "--replace")
+        self.assertEqual((self.rows(), self.sql("SELECT * FROM follows")), ("1|a", "1"))
+
     def test_a_user_who_may_not_drop_tables_creates_one(self):
         self.become("creator", "CREATE, SELECT, INSERT, UPDATE", on="*")
         self.load("id,v\n1,a\n")
@@ -151,7 +170,10 @@ class Mysql(ServerLoads, MysqlCase):
 
 
 class Sqlite(Loads, SqliteCase):
-    pass
+    def test_an_upsert_follows_the_collation_of_the_key(self):
+        self.sql("CREATE TABLE t (name text COLLATE NOCASE, n int); INSERT INTO t VALUES ('a', 0)")
+        self.load("name,n\na,1\nA,2\nB,3\nb,4\n", "--upsert", "--key", "name")
+        self.assertEqual(self.rows(), "A|2\nb|4")
 
 
 class PostgresFaults(Faults, PostgresCase):

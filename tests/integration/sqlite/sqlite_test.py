@@ -143,7 +143,7 @@ class Tables(SqliteCase):
                     "CREATE TABLE child (id INT REFERENCES T ON DELETE CASCADE, v); INSERT INTO child (id) VALUES (1), (9)")
         for options in ["--replace"], ["--append", "--table", "child", "--bad-rows", "bad.jsonl"]:
             self.assertIn("foreign key of table child", self.rejection("id,v\n2,b\n", *options))
-        self.load("id,v\n1,c\n", "--replace")
+        self.load("id,v\n1,c\n", "--upsert")
         self.assertEqual(self.query("SELECT id, t.v FROM child LEFT JOIN t USING (id)"), [(1, "c"), (9, None)])
 
     def test_names_stay_text(self):

@@ -139,6 +139,7 @@ class FilePass final : private Consumer {
   void describe(std::string_view description) {
     const TableSchema table = parse_table_schema(description);
     file_.table = table.name;
+    columns_.width_min = std::min(columns_.width_min, table.columns.size());
     for (const TableColumn& column : table.columns) {
       const std::size_t index = columns_.index_of(column.name);
       columns_.surveys[index].add(column.type);
@@ -208,13 +209,16 @@ class FilePass final : private Consumer {
   void add_object(JsonValue row) {
     // Most rows have their members in the same order.
     std::size_t index = 0;
+    std::size_t width = 0;
     for (const JsonValue member : row) {
+      ++width;
       if (index >= columns_.names.size() || columns_.names[index] != member.key()) index = columns_.index_of(member.key());
       columns_.surveys[index++].add(member, place_);
       if (index <= CsvParser::kFieldsMax) continue;
       file_.is_tabular = false;
       return;
     }
+    columns_.width_min = std::min(columns_.width_min, width);
   }
 
   void read_csv(InputLines& lines, bool is_certain) {
@@ -238,6 +242,7 @@ class FilePass final : private Consumer {
         surveys[i] = columns_.surveys[columns_.index_of(layout.names[i], ignores_case)];
     }
     layout.names.resize(read_csv_rows(lines, chosen, surveys));
+    if (file_.rows > 0) columns_.width_min = std::min(columns_.width_min, layout.names.size());
     for (std::size_t i = 0; i < layout.names.size(); ++i) {
       const std::size_t index = columns_.index_of(layout.names[i], ignores_case);
       columns_.surveys[index] = std::move(surveys[i]);

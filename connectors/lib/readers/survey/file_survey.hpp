@@ -20,6 +20,7 @@ struct SurveyedColumns {
   std::vector<ColumnSurvey> surveys;
   std::map<std::string, std::size_t, std::less<>> exact;
   std::map<std::string, std::size_t> folded;
+  std::size_t width_min = SIZE_MAX;  // the fewest columns that a row has
 };
 
 struct SurveyRules {

@@ -101,7 +101,8 @@ class TableSurvey {
       layouts.push_back(layout.to_json());
     }
     if (skipped > 0) notes.push_back(fmt::format("Rows that repeat the header are skipped ({}).", skipped));
-    const std::string counts = fmt::format(R"("rows":{},"bad_rows":{},"notes":{})", rows_, bad_rows_, json_list(notes));
+    std::string counts = fmt::format(R"("rows":{},"bad_rows":{},"notes":{})", rows_, bad_rows_, json_list(notes));
+    if (columns_.width_min < columns.size()) counts += R"(,"is_sparse":true)";
     if (columns.empty()) return fmt::format("{{{}}}", counts);
     return fmt::format(R"({{{},"columns":[{}],"source_table":{},"keeps_bad_rows":{},"layouts":[{}],"files":[{}]}})", counts,
                        fmt::join(columns, ","), json_quoted(table_), rules_.keeps_bad_rows, fmt::join(layouts, ","),

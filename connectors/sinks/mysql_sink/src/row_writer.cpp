@@ -43,9 +43,13 @@ std::string RowWriter::same_key_guard(const Table& table, const std::vector<Fiel
 void RowWriter::write(const Table& table, const RowChange& change, std::string_view exact_collation) {
   if (exact_collation != exact_collation_) flush();
   exact_collation_ = exact_collation;
-  if (change.operation == ChangeOperation::kInsert || change.operation == ChangeOperation::kUpsert) return insert(table, change);
+  // ON DUPLICATE KEY would check the required columns that the row lacks, even if its key exists.
+  const bool updates_first =
+      load_.has_plan() && change.operation == ChangeOperation::kUpsert && change.values.size() < table.definitions().size();
+  if (change.operation == ChangeOperation::kInsert || (change.operation == ChangeOperation::kUpsert && !updates_first))
+    return insert(table, change);
   flush();
-  const bool update = change.operation == ChangeOperation::kUpdate;
+  const bool update = updates_first || change.operation == ChangeOperation::kUpdate;
   if (update && change.values.empty()) return;
   // A truncate is a DELETE too, because TRUNCATE would commit the transaction.
   std::string statement = (update ? "UPDATE " : "DELETE FROM ") + table.quoted();
@@ -55,6 +59,7 @@ void RowWriter::write(const Table& table, const RowChange& change, std::string_v
   }
   if (change.operation != ChangeOperation::kTruncate) append_where(table, change, statement);
   sql_.query(statement);
+  if (updates_first && sql_.matched_rows() == 0) return insert(table, change);
   const bool needs_row = update || (change.operation == ChangeOperation::kDelete && change.match_whole_row);
   if (needs_row && !change.row_may_be_missing && sql_.matched_rows() == 0)
     reject_record(fmt::format("the old row is not in table {}", table.quoted()));
@@ -112,12 +117,6 @@ void RowWriter::begin_insert(const Table& table, const RowChange& change) {
   const bool loose_key = std::ranges::any_of(key, [&](const Column* column) { return compares_bytes(table, *column); });
   if (loose_key || table.has_several_unique_indexes()) suffix_ += same_key_guard(table, change.match);
   for (const Field& cell : change.values) suffix_ += fmt::format("{0} = VALUES({0}),", cell.column->quoted);
-  // As in a staging table, a missing field means the default.
-  for (const sql::LoadColumn& planned : load_.columns) {
-    const Column* const column = table.find(planned.name);
-    if (column != nullptr && std::ranges::count(change.values, column, &Field::column) == 0)
-      suffix_ += fmt::format("{0} = VALUES({0}),", column->quoted);
-  }
   suffix_.pop_back();
 }
 

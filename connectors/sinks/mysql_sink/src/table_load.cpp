@@ -147,7 +147,7 @@ bool TableLoad::create_marker() {
 }
 
 bool TableLoad::wants_direct(const Plan& plan) {
-  if (!load().direct || load().retype) return plan.empty();
+  if (!load().direct || load().retype) return false;
   const Table table(sql_, target());
   Table::Key key;
   for (const Planned& column : key_of(plan)) key.insert(table.find(column.name));
@@ -221,6 +221,14 @@ bool TableLoad::check_references() {
   return !keys.empty() && std::ranges::all_of(keys, [](const auto& key) { return key.at(2) == "1"; });
 }
 
+// The catalogue hides the tables on which the user has no privilege. A foreign key can refer only to a table with an index.
+bool TableLoad::may_have_hidden_references() {
+  if (Table(sql_, target()).create_statement().find(" KEY ") == std::string::npos) return false;
+  const Connection::Rows global = sql_.query(R"(
+      SELECT 1 FROM information_schema.user_privileges WHERE privilege_type = 'DELETE' AND REPLACE(grantee, CHAR(39), '') = CURRENT_USER())");
+  return global.empty();
+}
+
 // Triggers and foreign keys would stay with the old table.
 void TableLoad::check_can_swap() {
   const Connection::Rows attached = sql_.query(fmt::format(R"(
@@ -243,7 +251,7 @@ bool TableLoad::begin() {
   if (table.exists && load().mode == LoadMode::kReplace) check_references();
   const bool can_stage = create_marker();
   if (load().retype) check_can_swap();
-  if (!can_stage || (table.exists && wants_direct(plan))) return false;
+  if (!can_stage || plan.empty() || (table.exists && wants_direct(plan))) return false;
   try {
     create_staging(table, plan);
     return true;
@@ -265,12 +273,20 @@ LoadState TableLoad::status(std::string_view /*token*/) {
 void TableLoad::open_target() {
   sql_.query("BEGIN");
   if (exists(staging("_done"))) sql_.query(fmt::format("INSERT INTO {} VALUES (1)", quote_name(staging("_done"))));
-  if (load().mode != LoadMode::kReplace || !has_rows(target()).value_or(true)) return;
+  if (load().mode != LoadMode::kReplace || !exists(target()) || !has_rows(target()).value_or(true)) return;
   // The server checks a foreign key after each row, so it would not delete a parent before its child.
   const bool refers_to_itself = check_references();
-  if (refers_to_itself) sql_.query("SET foreign_key_checks = 0");
-  sql_.query("DELETE FROM " + quote_name(target()));
-  if (refers_to_itself) sql_.query("SET foreign_key_checks = 1");
+  const std::string deletion = "DELETE FROM " + quote_name(target());
+  if (!refers_to_itself) {
+    sql_.query("SAVEPOINT sluice_delete");
+    sql_.query(deletion);
+    if (!may_have_hidden_references()) return;
+    // No foreign key forbids the deletion, but a hidden one may have passed it on. Without the checks, none does.
+    sql_.query("ROLLBACK TO SAVEPOINT sluice_delete");
+  }
+  sql_.query("SET foreign_key_checks = 0");
+  sql_.query(deletion);
+  sql_.query("SET foreign_key_checks = 1");
 }
 
 // An upsert avoids ON DUPLICATE KEY, which needs a unique index, and acts on any of them.
@@ -355,7 +371,8 @@ void TableLoad::begin_direct() {
     lock(target());
     const LoadedTable table = read(target());
     check_may_fill(table);
-    table.exists ? alter(target(), table, plan_for(table)) : create(target(), plan_for(table));
+    // Without a plan, the session creates a missing table.
+    if (load().has_plan()) table.exists ? alter(target(), table, plan_for(table)) : create(target(), plan_for(table));
     open_target();
   } catch (const OutcomeError& error) {
     sql::refuse_load(error.what(), error.outcome().hint);

@@ -201,14 +201,24 @@ void Statement::follow_load(const TargetTable& table, const RowChange& change, c
       scaled_values_.emplace_back(sent.field, kDefaultTimeScale);
   }
   if (change.operation != ChangeOperation::kUpsert) return;
-  // As in a staging table, a missing field means the default.
-  constexpr std::string_view kNothing = "NOTHING";
-  for (const sql::LoadColumn& planned : load.columns) {
-    const Column* const column = table.column(planned.name);
-    if (column == nullptr || column->identity_always || std::ranges::count(change.values, planned.name, &Field::name) > 0) continue;
-    sql_ = sql_.ends_with(kNothing) ? sql_.substr(0, sql_.size() - kNothing.size()) + "UPDATE SET " : sql_ + ", ";
-    sql_ += fmt::format("{0} = excluded.{0}", column->quoted);
+  // ON CONFLICT would check the required columns that the row lacks, even if its key exists. The load has locked the table.
+  std::string names;
+  std::string values;
+  std::string set;
+  for (std::size_t i = 0; i < parameters_.size(); ++i) {
+    const Column& column = *table.column(parameters_[i].column);
+    append_item(names, column.quoted);
+    append_item(values, fmt::format("${}", i + 1));
+    if (!column.identity_always) append_item(set, fmt::format("{} = ${}", column.quoted, i + 1));
   }
+  const std::string row = condition(table, change);
+  const std::string found = set.empty() ? fmt::format("{} WHERE {}", select(table), row)
+                                        : fmt::format("UPDATE {} SET {} WHERE {} RETURNING 1", table.own_rows(), set, row);
+  sql_ =
+      fmt::format("WITH sluice_found AS ({}) INSERT INTO {} ({}) OVERRIDING SYSTEM VALUE SELECT {} WHERE NOT EXISTS (TABLE sluice_found)",
+                  found, table.sql_name(), names, values);
+  copy_sql_.clear();
+  is_plain_ = false;
 }
 
 // The parts see the same rows, and at most one of them acts. A row whose identity changes is replaced.

@@ -40,6 +40,18 @@ constexpr const char* kStagedAttributes = R"(
       pg_get_serial_sequence(attrelid::regclass::text, $2::text) sequence
     WHERE attrelid = $1::regclass AND attname = $2::text)";
 
+// The columns of each foreign key to the table itself that no index serves. A small table needs none.
+constexpr const char* kUnindexedSelfReferences = R"(
+    SELECT (SELECT string_agg(quote_ident(attname), ', ') FROM pg_attribute WHERE attrelid = c.oid AND attnum = ANY (conkey))
+    FROM pg_constraint JOIN pg_class c ON c.oid = conrelid
+    WHERE c.oid = $1::regclass AND confrelid = c.oid
+      AND greatest(pg_relation_size(c.oid), (SELECT sum(pg_relation_size(relid)) FROM pg_partition_tree(c.oid))) > 256 * 1024
+      AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisvalid AND indpred IS NULL
+                        AND (indkey::int2[])[0:cardinality(conkey) - 1] @> conkey))";
+
+// For a lookup of each row. The statistics do not describe a table that this transaction fills or empties.
+constexpr const char* kPreferIndexes = "SET LOCAL enable_seqscan = off; SET LOCAL jit = off";
+
 // Connection, deadlock, resources, lock timeout, shutdown.
 bool is_passing_fault(const SqlError& error) {
   constexpr auto kPrefixes = std::to_array<std::string_view>({"08", "40", "53", "55P03", "57"});
@@ -145,9 +157,9 @@ std::string TableLoad::staged_definition(const Planned& column, bool has_checks)
 }
 
 bool TableLoad::wants_direct(const Plan& plan) {
-  if (plan.empty() || !holds(target(), "relkind IN ('r', 'p') AND has_schema_privilege(relnamespace, 'CREATE')")) return true;
+  if (!holds(target(), "relkind IN ('r', 'p') AND has_schema_privilege(relnamespace, 'CREATE')")) return true;
   if (!load().direct || load().mode != LoadMode::kUpsert) return load().direct;
-  // ON CONFLICT needs a unique index.
+  // A direct upsert looks up each row.
   std::string names;
   for (const Planned& column : key_of(plan)) append_item(names, string_literal(column.name));
   return holds(target(), fmt::format(R"(EXISTS (
@@ -169,7 +181,7 @@ bool TableLoad::begin() {
   const LoadedTable table = read(target());
   const Plan plan = plan_for(table);
   if (table.exists && load().mode == LoadMode::kReplace) check_no_cascade();
-  if (table.exists && wants_direct(plan)) return false;
+  if (plan.empty() || (table.exists && wants_direct(plan))) return false;
   // A subscriber stops at a table that it lacks. Publications leave out unlogged tables.
   const bool is_hidden = publishes_new_tables();
   // A BEFORE INSERT trigger may correct a row.
@@ -213,17 +225,35 @@ void TableLoad::check_no_cascade() {
   if (!children.empty() && has_rows(target()).value_or(true)) refuse_cascade(children.view(0, 0));
 }
 
-// After a TRUNCATE, a reader with an older snapshot sees no rows at all. It is used only where DELETE is forbidden or could spare rows.
+// The server looks for the children of each deleted row, which takes quadratic time without an index.
+bool TableLoad::delete_rows() {
+  const Rows keys = sql_.query(kUnindexedSelfReferences, {qualified(target())});
+  // An index cannot be dropped while a trigger is pending.
+  const bool may_index = holds(target(), R"(pg_has_role(relowner, 'USAGE') AND has_schema_privilege(relnamespace, 'CREATE')
+      AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tginitdeferred AND tgtype & 8 = 8))");
+  const bool may_truncate = holds(target(), R"(has_table_privilege(oid, 'TRUNCATE')
+      AND NOT EXISTS (SELECT FROM pg_constraint WHERE confrelid = c.oid AND conrelid <> c.oid AND conparentid = 0)
+      AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND NOT tgisinternal AND tgtype & 8 = 8))");
+  if (!keys.empty() && !may_index && may_truncate) return false;
+  std::string indexes;
+  for (int i = 0; may_index && i < keys.size(); ++i) {
+    const std::string index = staging(fmt::format("_index{}", i));
+    sql_.query(fmt::format("CREATE INDEX {} ON {} ({}); {}", quote(index), qualified(target()), keys.view(i, 0), kPreferIndexes));
+    append_item(indexes, qualified(index));
+  }
+  sql_.query("DELETE FROM " + own_rows(target()));
+  if (!indexes.empty()) sql_.query("DROP INDEX " + indexes);
+  return !has_rows(target()).value_or(false);
+}
+
+// After a TRUNCATE, a reader with an older snapshot sees no rows at all. It is used only where DELETE is forbidden, slow or incomplete.
 void TableLoad::empty_target() {
   if (!has_rows(target()).value_or(true) && !holds(target(), "row_security_active(oid)")) return;
   check_no_cascade();
   const std::string rows = own_rows(target());
   sql_.query("SAVEPOINT sluice_delete");
   try {
-    if (!holds(target(), "row_security_active(oid)")) {
-      sql_.query("DELETE FROM " + rows);
-      if (!has_rows(target()).value_or(false)) return;
-    }
+    if (!holds(target(), "row_security_active(oid)") && delete_rows()) return;
   } catch (const SqlError& error) {
     if (error.sqlstate() == "23503") sql::refuse_load(error.what(), "Pass --upsert in place of --replace.");
     // No privilege, a publication without a replica identity, or a trigger.
@@ -318,7 +348,9 @@ std::string TableLoad::begin_direct() {
   try {
     lock(staging());
     const LoadedTable table = open_target();
-    prepare_target(table, plan_for(table));
+    // Without a plan, the session creates a missing table.
+    if (table.exists || load().has_plan()) prepare_target(table, plan_for(table));
+    if (load().mode == LoadMode::kUpsert) sql_.query(kPreferIndexes);
     return sql_.query("SELECT pg_current_xact_id()").text(0, 0);
   } catch (const SqlError& error) {
     sql::refuse_load(error.what());

@@ -45,6 +45,8 @@ class TableLoad final : public sql::ServerLoad {
   // Creates, empties and alters the target as the load needs.
   void prepare_target(const sql::LoadedTable& table, const Plan& plan);
   void empty_target();
+  // Returns false if the table should be truncated instead.
+  [[nodiscard]] bool delete_rows();
   void alter_column(const Planned& column, const Type& type);
   void copy_rows(const Plan& plan, bool in_order);
 

@@ -60,10 +60,10 @@ std::vector<std::string> Load::table_names() {
   return names;
 }
 
-sql::LoadedTable Load::describe() {
+sql::LoadedTable Load::describe(bool is_named) {
   if (sql::lower_case(table_).starts_with("sqlite_") || sql::lower_case(table_).starts_with("sluice_"))
     sql::refuse_load("the table name " + table_ + " is reserved", "Choose another with --table.");
-  const Definition table = read_definition(target_, sql::matching_table_name(table_names(), table_));
+  const Definition table = read_definition(target_, sql::matching_table_name(table_names(), table_, is_named));
   sql::LoadedTable described{.name = table.name,
                              .exists = table.exists(),
                              .has_rows = table.exists() && count_rows(target_, table.name, /*exact=*/false) > 0,
@@ -97,6 +97,7 @@ Definition Load::staging_definition(const Definition& table) const {
     }
     staged.columns.push_back(chooses_type(table, column) ? Column{.name = column.name, .declared = declared_type(column.type)}
                                                          : *table.find(column.name));
+    if (has_name(staged.key, column.name)) staged.columns.back().collation = collation_of(target_, table_, column.name);
   }
   for (const sql::LoadColumn& column : load_.columns) {
     const Column* const originals = table.find(values::original_column(column.name));
@@ -185,17 +186,20 @@ std::map<std::string, std::int64_t> Load::count_orphans() {
 }
 
 // With SQLite's own enforcement, a replace would cascade into other tables.
-void Load::refuse_new_orphans() {
+void Load::refuse_new_orphans(const char* hint) {
   for (const auto& [name, count] : count_orphans()) {
     if (count <= earlier_orphans_[name]) continue;
-    sql::refuse_load(fmt::format("the load would violate a foreign key of table {}", name),
-                     "Load the referenced table first, and keep the rows that other tables refer to.");
+    sql::refuse_load(fmt::format("the load would violate a foreign key of table {}", name), hint);
   }
 }
 
 void Load::make_ready(Definition& table, const Definition& staged) {
   if (load_.mode == LoadMode::kCreate && count_rows(target_, table_, /*exact=*/false) > 0) sql::refuse_filled_table(table_);
-  if (load_.mode == LoadMode::kReplace) target_.run("DELETE FROM " + quote(table_));
+  if (load_.mode == LoadMode::kReplace) {
+    target_.run("DELETE FROM " + quote(table_));
+    // A new row could get the key of an old one, and with it that row's children.
+    refuse_new_orphans("Pass --upsert in place of --replace.");
+  }
   bool is_retyped = false;
   for (const Column& column : staged.columns) {
     Column* const existing = table.find(column.name);

@@ -15,7 +15,7 @@ class Load final : public sql::LoadSteps {
   Load(Target& target, const Settings& settings, std::string_view connector)
       : target_(target), load_(settings.load), table_(settings.table), connector_(connector) {}
 
-  [[nodiscard]] sql::LoadedTable describe() override;
+  [[nodiscard]] sql::LoadedTable describe(bool is_named) override;
   [[nodiscard]] bool begin() override;
   [[nodiscard]] sql::LoadState status(std::string_view token) override;
   void publish(std::uint64_t rows) override;
@@ -36,7 +36,7 @@ class Load final : public sql::LoadSteps {
   void make_ready(Definition& table, const Definition& staged);
   // Counts the rows without a parent, in the table and in those that refer to it.
   [[nodiscard]] std::map<std::string, std::int64_t> count_orphans();
-  void refuse_new_orphans();
+  void refuse_new_orphans(const char* hint = "Load the referenced table first.");
   void move_rows(const Definition& table, const Definition& staged);
 
   Target& target_;

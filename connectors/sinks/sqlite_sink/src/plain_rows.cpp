@@ -35,7 +35,9 @@ void PlainRows::assign(std::span<const Assignment> parts, std::span<std::uint64_
     cluster_ = parts[i].cluster_id();
     resume_next[i] = stored_offset(offset_key(parts[i])).value_or(resume_next[i]);
   }
-  if (settings_.load.is_set && !load_rules_) load_rules_ = load_.start();
+  if (!settings_.load.is_set || load_rules_) return;
+  load_rules_ = load_.start();
+  load_rules_->alters = settings_.create_tables;
 }
 
 RowWriter& PlainRows::writer_for(const Batch& batch, const Record& record) {

@@ -212,7 +212,8 @@ void RowWriter::prepare(const std::vector<std::string>& fields) {
     add(marks, fmt::format("?{}", i + 1));
     if (has_name(rules_.key, columns[i])) add(matches, fmt::format("{} = ?{}", quote(columns[i]), i + 1), " AND ");
   }
-  const bool replaces = rules_.upserts && rules_.table != rules_.shown;
+  const bool is_new_table = !table_.key.empty() && has_name(rules_.new_columns, table_.key.front());
+  const bool replaces = rules_.upserts && (rules_.table != rules_.shown || is_new_table);
   const char* const policy = replaces ? "OR REPLACE" : table_.resolves_conflicts ? "OR ABORT" : "";
   const std::string row = columns.empty() ? "DEFAULT VALUES" : fmt::format("({}) VALUES ({})", name_list(columns), marks);
   insert_ = database_.prepare(fmt::format("INSERT {} INTO {} {}", policy, quote(table_.name), row));

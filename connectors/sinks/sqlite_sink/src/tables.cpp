@@ -11,6 +11,7 @@ namespace {
 
 std::string column_sql(const Column& column) {
   std::string text = quote(column.name) + (column.declared.empty() ? "" : " ") + column.declared;
+  if (!column.collation.empty()) text += " COLLATE " + quote(column.collation);
   if (column.default_sql.empty()) return text;
   // A default that is written like a name is a string, but only without parentheses.
   const bool is_word = column.default_sql.starts_with('"') || column.default_sql.find_first_of(" ()+-*/%|&<>=~") == std::string::npos;
@@ -67,6 +68,12 @@ Definition read_definition(Database& database, const std::string& table) {
     if (sql::same_ignoring_case(column.declared, "any")) column.declared = found.is_strict ? "" : "ANY VALUE";
   }
   return found;
+}
+
+std::string collation_of(Database& database, const std::string& table, const std::string& column) {
+  const char* name = nullptr;
+  sqlite3_table_column_metadata(database.handle(), "main", table.c_str(), column.c_str(), nullptr, &name, nullptr, nullptr, nullptr);
+  return name == nullptr || sql::same_ignoring_case(name, "binary") ? "" : name;
 }
 
 void create_table(Database& database, const Definition& table) {

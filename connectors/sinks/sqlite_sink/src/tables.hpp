@@ -12,6 +12,7 @@ struct Column {
   std::string default_sql = {};
   bool not_null = false;
   bool generated = false;
+  std::string collation = {};  // read_definition leaves it empty
 };
 
 struct Definition {
@@ -29,6 +30,8 @@ struct Definition {
 };
 
 [[nodiscard]] Definition read_definition(Database& database, const std::string& table);
+// Empty for the default collation, and for a missing column.
+[[nodiscard]] std::string collation_of(Database& database, const std::string& table, const std::string& column);
 void create_table(Database& database, const Definition& table);
 void add_column(Database& database, Definition& table, Column column);
 // Views and other tables keep the names that they refer to.

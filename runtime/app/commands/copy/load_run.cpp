@@ -36,6 +36,17 @@ std::string setting_against_plan(const CopyJob& job) {
   return text_field(settings, "table").contains('{') ? "table" : "";
 }
 
+// Whether a --destination-option lets each record choose its table, or makes the records change events.
+bool routes_records(const CopyJob& job) {
+  const json::value settings = job.request.sink.plugin_config;
+  return text_field(settings, "table").contains('{') || value_field(settings, "follow_description") == true ||
+         value_field(settings, "mode") == "cdc";
+}
+
+const char* unplanned_mode(const CopyOptions& options) {
+  return options.replace ? "replace" : options.append ? "append" : "create";
+}
+
 }  // namespace
 
 Result<void> check_load_options(const CopyJob& job) {
@@ -83,7 +94,9 @@ Result<void> LoadRun::open_new_attempt() {
 
 Result<json::object> LoadRun::describe() {
   if (!job_.is_sql_load()) return json::object{{"name", job_.table}};
-  SLUICE_TRY(const json::value table, step("describe"));
+  const auto names_table = [](const std::string& setting) { return setting.starts_with("table="); };
+  const bool is_named = !job_.options.tables.empty() || std::ranges::any_of(job_.options.destination_settings, names_table);
+  SLUICE_TRY(const json::value table, step("describe", {{"is_named", is_named}}));
   return table.as_object();
 }
 
@@ -107,6 +120,15 @@ Result<void> LoadRun::show_plan() {
     result["plan"] = json::object{{"tables", json::value_from(tables)}};
     text = fmt::format("Plan: copy {} to {}.\n", counted_noun(tables.size(), "table"), printable(job_.destination.shown));
     for (const std::string& table : tables) text += fmt::format("  {}\n", printable(table));
+  } else if (const std::string setting = job_.is_sql_load() ? setting_against_plan(job_) : ""; !setting.empty()) {
+    SLUICE_TRY(const json::value table, describe());
+    SLUICE_CHECK(check_may_fill(table));
+    const std::string cause = fmt::format("With --destination-option {}, the sink decides the columns and their types.", setting);
+    result["plan"] = json::object{{"table", table.at("name")},
+                                  {"mode", unplanned_mode(job_.options)},
+                                  {"columns", json::array()},
+                                  {"notes", json::array(1, json::value(cause))}};
+    text = fmt::format("Plan: load the input into {}.\n{}\n", text_field(table, "name"), cause);
   } else {
     SLUICE_TRY(const json::object table, describe());
     SLUICE_CHECK(check_may_fill(table));
@@ -136,10 +158,12 @@ Result<void> LoadRun::discard() {
 Result<LoadRun::Next> LoadRun::resume(CopyAttempt earlier, const json::object& table) {
   const auto command = [](const CopyAttempt& each) { return std::tie(each.input, each.options, each.replaces, each.appends); };
   const bool is_same = !job_.options.fresh && command(earlier) == command(attempt_);
+  // Whatever its other options, an append would repeat the rows of a published load.
+  const bool may_repeat = !job_.options.fresh && job_.options.append && earlier.input == attempt_.input;
   attempt_ = std::move(earlier);
   SLUICE_CHECK(endpoints_.configure(attempt_));
-  SLUICE_TRY(const std::string found, is_same ? state() : Result<std::string>("none"));
-  if (found == "unknown" && attempt_.appends) {
+  SLUICE_TRY(const std::string found, is_same || may_repeat ? state() : Result<std::string>("none"));
+  if (found == "unknown" && job_.options.append) {
     return fail(copy_failure("destination", "", "an earlier run was stopped while it committed, so the table has all of its rows or none",
                              "Look at the table. If the rows are missing, pass --fresh."));
   }
@@ -156,14 +180,14 @@ Result<LoadRun::Next> LoadRun::resume(CopyAttempt earlier, const json::object& t
     return Next::kExit;
   }
   SLUICE_CHECK(check_may_fill(now));
-  resumes_ = found == "staged" && is_same_table;
+  resumes_ = found == "staged" && is_same && is_same_table;
   if (resumes_) return Next::kRun;
   SLUICE_CHECK(discard());
   return Next::kDeclined;
 }
 
 Result<LoadRun::Next> LoadRun::prepare() {
-  if (!job_.options.replace && !setting_against_plan(job_).empty()) {
+  if (!job_.options.replace && routes_records(job_)) {
     SLUICE_CHECK(work_.discard_attempt());
     return Next::kDeclined;
   }
@@ -185,7 +209,8 @@ Result<LoadRun::Next> LoadRun::begin(const json::object& table) {
   const std::string identity = fmt::format("{:?} {::?} {:?} {::?} {:?} {}", job_.source.identity, job_.paths, job_.destination.identity,
                                            job_.options.destination_settings, job_.schema, json::serialize(table.at("name")));
   attempt_.load = json::object{{"table", table}, {"ends", fmt::format("{:016x}", xxh3_64(as_bytes(identity)))}};
-  json::object setting{{"mode", "replace"}, {"direct", true}};
+  json::object setting{{"mode", unplanned_mode(job_.options)}, {"direct", true}};
+  bool is_partial_update = false;
   if (setting_against_plan(job_).empty()) {
     SLUICE_TRY(const LoadPlan plan, survey_input(console_, job_, endpoints_, table));
     if (plan.shown.at("rows") == 0 && (has_columns(plan) || !job_.paths.empty())) {
@@ -197,12 +222,14 @@ Result<LoadRun::Next> LoadRun::begin(const json::object& table) {
     SLUICE_CHECK(adopt_plan(console_, job_.options, work_, plan, attempt_));
     if (has_columns(plan)) {
       setting = plan.load;
-      setting["direct"] = !job_.options.bad_rows.empty();
+      // A staging table cannot tell a missing value from a default.
+      is_partial_update = job_.options.upsert && plan.source.contains("is_sparse") && table.at("has_rows") != false;
+      setting["direct"] = is_partial_update || !job_.options.bad_rows.empty();
     } else if (!attempt_.options.empty()) {
       return fail(copy_failure("source", "", "the input has no columns", "If it is a table, pass --format csv or --format jsonl."));
     }
   }
-  if (attempt_.plan.is_null() && (!job_.options.replace || table.at("has_rows") == false)) return Next::kDeclined;
+  if (routes_records(job_) && table.at("has_rows") == false) return Next::kDeclined;
   // The attempt comes first, so that a later run finds the staging table.
   SLUICE_CHECK(note("setting", setting));
   SLUICE_CHECK(endpoints_.configure(attempt_));
@@ -212,6 +239,12 @@ Result<LoadRun::Next> LoadRun::begin(const json::object& table) {
     return fail(begun.error());
   }
   if (value_field(*begun, "direct") == is_direct()) return Next::kRun;
+  if (is_partial_update) {
+    SLUICE_CHECK(discard());
+    return fail(copy_failure("destination", "", "some rows lack columns that others have, so this upsert needs a unique index on its key",
+                             "Create that index, or give every row the same columns.")
+                    .with("note", kLoadUnchanged));
+  }
   setting["direct"] = !is_direct();
   SLUICE_CHECK(note("setting", setting));
   SLUICE_CHECK(endpoints_.configure(attempt_));
@@ -237,6 +270,8 @@ Result<void> LoadRun::complete(pipeline::Supervisor& supervisor, const store::St
   const std::filesystem::path& file = job_.options.bad_rows;
   SLUICE_TRY(const std::uint64_t bad_rows, file.empty() ? Result<std::uint64_t>(0) : write_bad_rows(store, attempt_.run, file));
   const std::uint64_t rows = attempt_.plan.is_null() ? outcome.rows : number_or_zero(attempt_.plan, "rows") - bad_rows;
+  const bool replaces_rows = job_.options.replace && attempt_.load.at("table").at("has_rows") != false;
+  if (rows == 0 && bad_rows == 0 && !replaces_rows) return {};
   if (rows == 0)
     return fail(copy_failure("source", "", bad_rows == 0 ? "the input has no rows" : "every row was rejected; see " + file.string(), ""));
   attempt_.load.as_object()["bad_rows"] = bad_rows;
@@ -296,7 +331,8 @@ void LoadRun::print_summary() const {
   const std::string table = job_.schema.empty() ? name : job_.schema + "." + name;
   std::string text = fmt::format("Copied {} to {} in {}.", counted_noun(rows, "row"), table, job_.destination.shown);
   if (rows == 0 && attempt_.load.at("table").at("exists") != true) text = "The input has no rows, so no table was created.";
-  if (bad_rows > 0) text += fmt::format(" Set {} aside in {}.", counted_noun(bad_rows, "bad row"), job_.options.bad_rows.string());
+  const std::string file = job_.options.bad_rows.empty() ? "the earlier run's file" : job_.options.bad_rows.string();
+  if (bad_rows > 0) text += fmt::format(" Set {} aside in {}.", counted_noun(bad_rows, "bad row"), file);
   for (const std::string& warning : console_.json() ? std::vector<std::string>() : warnings_) console_.warn("warning: " + warning);
   json::object result{{"rows", rows},
                       {"tables", json::object{{table, rows}}},
