@@ -225,7 +225,8 @@ bool TableLoad::check_references() {
 bool TableLoad::may_have_hidden_references() {
   if (Table(sql_, target()).create_statement().find(" KEY ") == std::string::npos) return false;
   const Connection::Rows global = sql_.query(R"(
-      SELECT 1 FROM information_schema.user_privileges WHERE privilege_type = 'DELETE' AND REPLACE(grantee, CHAR(39), '') = CURRENT_USER())");
+      SELECT 1 FROM information_schema.user_privileges
+      WHERE privilege_type = 'DELETE' AND REPLACE(grantee, CHAR(39), '') = CURRENT_USER())");
   return global.empty();
 }
 
