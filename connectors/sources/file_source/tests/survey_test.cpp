@@ -65,6 +65,11 @@ TEST(Survey, FindsTheHeader) {
   EXPECT_EQ(loaded({"a,b\nx,y\na,b\n"}), "a:x,b:y a:a,b:b");
 }
 
+TEST(Survey, SettingsOverrideTheHeader) {
+  const readers::CsvOptions csv{.header_line = 2, .columns = {"a", "b"}, .infer_types = true};
+  EXPECT_EQ(loaded({.content = "\"open\ntitle\nx,y\ntitle\n", .csv = csv}), "a:x,b:y");
+}
+
 TEST(Survey, FindsTheDialectUnderAnyName) {
   for (const char* name : {"t.csv", "t.txt", "stdin"}) {
     for (const char delimiter : std::string_view(",;\t|^:"))
@@ -85,7 +90,7 @@ TEST(Survey, ARowBeyondTheSampleDecidesTheQuotingAndTheEncoding) {
   EXPECT_THAT(typed_as({rows + R"("C:\",1)"}), ::testing::EndsWith(R"( "C:\\")"));
   EXPECT_THAT(typed_as({rows + "caf\xE9 \x80,1\n"}), ::testing::EndsWith(" \"café €\""));
   // Czech, Russian, Mac Roman, and a mixture with UTF-8.
-  for (const char* cell : {"\xE8ern\xE1", "\xEC\xE8\xF0", "Mar\x92n", "caf\xE9,1\ncafé"})
+  for (const char* cell : {"\xE8ist\xE1", "\xEC\xE8\xF0", "Mar\x92n", "caf\xE9,1\ncafé", "caf\xE9,1\n\uFEFFx"})
     EXPECT_THAT(loaded({rows + cell + ",1\n"}), HasSubstr("line 1002: the row is not valid UTF-8"));
 }
 
@@ -97,6 +102,13 @@ TEST(Survey, StopsAtATieWithItsCure) {
   EXPECT_THAT(loaded({"a,b\nr1,1,2\nr2,3,4\n"}), HasSubstr("omits the first column"));
   EXPECT_THAT(loaded({"id,v,note\n1,a,\n2,,b,\n3,c,\n"}), HasSubstr("line 3: the row has 4 fields"));
   EXPECT_THAT(loaded({"id,v\n1,\"a 5\" nail\"\n"}), HasSubstr("csv.quoting=double"));
+}
+
+TEST(Survey, NotesRowsThatMayNotBeData) {
+  EXPECT_THAT(Surveying{"v,n\na,1\nTotal,1\n,\n"}.survey(), ::testing::AllOf(HasSubstr("like a total"), HasSubstr("all empty")));
+  EXPECT_THAT(Surveying{"id,v\n1,a\n,\nStaff,\nann,b\n"}.survey(), HasSubstr("Line 4 may start a footnote or another table"));
+  EXPECT_THAT(Surveying{"mass,time\nkg,s\n1,2\n"}.survey(), HasSubstr("looks like a second header"));
+  EXPECT_THAT(Surveying{"id,v\n1,a\n\n2,\n"}.survey(), HasSubstr(R"("notes":[])"));
 }
 
 TEST(Survey, ReadsNumbersAsProgramsPrintThem) {
