@@ -23,12 +23,12 @@ std::ptrdiff_t count_filled(std::span<const std::string> cells) {
   return std::ranges::count_if(cells, [](const std::string& cell) { return !trim_cell(cell).empty(); });
 }
 
+}  // namespace
+
 bool is_number_or_date(std::string_view cell) {
   return cell.find_first_of("0123456789") != std::string_view::npos &&
          cell.find_first_not_of("0123456789.,+-/: ") == std::string_view::npos;
 }
-
-}  // namespace
 
 // Databases separate with tabs or vertical bars without quoting. A cell that starts with a quote then swallows the rows up to the next
 // quote.

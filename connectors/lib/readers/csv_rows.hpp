@@ -99,4 +99,7 @@ class CsvRows final : public CellRow {
   std::string padded_delimiter_;  // set if a detected header has a space after each delimiter
 };
 
+// Whether a cell has only digits and their separators, which is unusual for a name.
+[[nodiscard]] bool is_number_or_date(std::string_view cell);
+
 }  // namespace sluice::readers

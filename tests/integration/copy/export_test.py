@@ -43,6 +43,28 @@ class Exports(CopyCase):
             self.assertIn(cause, self.refusal(SHOP, "-", "--query", query))
         self.assertEqual(self.sql("SELECT count(*) FROM v"), "3")
 
+    def test_queries_run_in_the_servers_time_zone(self):
+        self.sql("""ALTER DATABASE shop SET TimeZone = 'Asia/Kolkata'; CREATE TABLE t AS SELECT timestamptz '2026-03-01 20:00:10Z' at;
+                    CREATE VIEW v AS SELECT at, ARRAY[at + '0.5s', NULL, 'infinity'] a FROM t WHERE at::date = '2026-03-02';""")
+        self.env.pop("PGTZ", None)
+        self.sql("SET TimeZone = 'Asia/Kolkata'; CREATE TABLE kept AS TABLE v")
+        expected = self.printed(SHOP, "--table", "kept")
+        self.assertIn("2026-03-01T20:00:10Z", expected)
+        for selection in (["--table", "v"], ["--query", "TABLE v"]):
+            self.assertEqual(self.printed(SHOP, *selection), expected)
+
+    def test_a_query_that_always_fails_late_ends_the_copy(self):
+        self.sql("CREATE FUNCTION fail() RETURNS int LANGUAGE plpgsql AS $$BEGIN RAISE disk_full; END$$")
+        self.assertIn("disk_full", self.refusal(SHOP, "t.csv", "--query", "SELECT generate_series(1, 200000) id UNION ALL SELECT fail()"))
+        self.assertEqual(self.names(), [])
+
+    def test_the_advice_for_a_single_column_works(self):
+        self.write("days", "day\n01/02/2026\n")
+        self.assertIn("pass --source-option format=csv", self.refusal("days", "t.jsonl"))
+        said = "".join(self.finish(self.start("days", "t.jsonl", "--source-option", "format=csv")))
+        self.assertIn(" days line 2: the date", said)
+        self.assertEqual((self.root / "t.jsonl").read_text(), '{"day":"01/02/2026"}\n')
+
     def test_a_file_appears_whole_or_not_at_all(self):
         self.sql("CREATE TABLE pause AS SELECT 600 seconds")
         self.write("t.csv", "old")

@@ -112,6 +112,7 @@ class Loads(LoadHelpers):
         self.assertEqual(self.rows(), OLD + "\n3|new\n6|d")
         self.assertEqual(self.load('{"id": 1}\n\n{"id":\n{"id": 2}\n', "--bad-rows", "bad.jsonl", name="new.jsonl")["rows"], 2)
         self.refusal("t.csv", self.url, "--bad-rows", "t.csv", code=2)
+        self.assertIn("would overwrite new.jsonl", self.refusal("--bad-rows", "new.jsonl", "t.csv", self.url, code=2))
         self.assert_clean()
 
     def test_a_dry_run_writes_nothing(self):

@@ -131,6 +131,26 @@ class Postgres(ServerLoads, PostgresCase):
 
 
 class Mysql(ServerLoads, MysqlCase):
+    def test_queries_run_in_the_servers_time_zone_and_mode(self):
+        # In this zone, both rows have the local time 02:30.
+        self.sql("""INSERT INTO mysql.time_zone VALUES (9000, 'N'); INSERT INTO mysql.time_zone_name VALUES ('Fold', 9000);
+                    INSERT INTO mysql.time_zone_transition_type VALUES (9000, 0, 7200, 1, 'S'), (9000, 1, 3600, 0, 'W');
+                    INSERT INTO mysql.time_zone_transition VALUES (9000, 1774746000, 0), (9000, 1792890000, 1);
+                    SET time_zone = '+00:00', sql_mode = ''; CREATE TABLE t (id int, seen timestamp(1) NULL);
+                    INSERT INTO t VALUES (1, '2026-10-25 00:30:00.5'), (2, '2026-10-25 01:30:00.5'), (3, NULL), (4, 0);
+                    CREATE VIEW v AS SELECT * FROM t WHERE hour(seen) = 2 OR id > 2 ORDER BY id DESC""")
+        zone, mode = self.sql("SELECT @@global.time_zone, @@global.sql_mode").split("|")
+        self.addCleanup(self.sql, f"SET GLOBAL time_zone = '{zone}', GLOBAL sql_mode = '{mode}'")
+        self.sql("SET GLOBAL time_zone = 'Fold', GLOBAL sql_mode = 'ANSI_QUOTES'")
+        header, *rows = self.finish(self.start(self.url, "-", "--table", "t"))[0].splitlines()
+        self.assertEqual(rows[1], "2,2026-10-25T01:30:00.5Z")
+        query = 'SELECT "id", seen FROM t WHERE hour(seen) = 2 OR id > 2 ORDER BY id DESC'
+        for selection in (["--table", "v"], ["--query", "SELECT * FROM v"], ["--query", query + ";"], ["--query", query + " LIMIT 4 -- all"],
+                          ["--query", f"WITH q AS ({query}) SELECT * FROM q UNION SELECT * FROM q ORDER BY id DESC"]):
+            with self.subTest(selection):
+                self.assertEqual(self.finish(self.start(self.url, "-", *selection))[0].splitlines(), [header, *reversed(rows)])
+        self.assertIn("after its semicolon", self.refusal(self.url, "-", "--query", query + "; -- all"))
+
     def test_a_table_without_transactions_is_refused(self):
         self.sql(CHECKED + "ALTER TABLE t ENGINE=MyISAM")
         self.assertIn("not a transactional table", self.refused("id,v\n3,a\n", "--replace"))

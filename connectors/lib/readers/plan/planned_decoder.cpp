@@ -124,7 +124,7 @@ class PlannedDecoder final : public Decoder {
     if (const Step step = drain(consumer); step != Step::kMore) return step;
     if (splitter_.is_open()) {
       splitter_.abandon();
-      reject(splitter_.text(), splitter_.problem());
+      reject_split_row();
     }
     return record_ ? emit(consumer) : Step::kMore;
   }
@@ -160,7 +160,7 @@ class PlannedDecoder final : public Decoder {
 
   void read_csv(const DecodedLine& line) {
     const RowSplitter::Row row = splitter_.add(line.text, line.crlf, is_utf8(line.text));
-    if (row == RowSplitter::Row::kBad) reject(splitter_.text(), splitter_.problem());
+    if (row == RowSplitter::Row::kBad) reject_split_row();
     if (row != RowSplitter::Row::kCells) return;
     row_.set(splitter_.cells());
     Record& record = record_.emplace();
@@ -174,6 +174,12 @@ class PlannedDecoder final : public Decoder {
     if (trim_cell(line).empty()) return;
     record_ =
         Record{.text = values_.convert_object(line), .json = true, .is_json_line = true, .table_schema = values_.plan().description()};
+  }
+
+  void reject_split_row() {
+    if (splitter_.may_hide_rows())
+      throw ReadError(ReadError::Cause::kCsv, fmt::format("line {}: {}", lines_consumed_ + 1, splitter_.problem()));
+    reject(splitter_.text(), splitter_.problem());
   }
 
   void reject(std::string_view text, std::string_view cause) {

@@ -9,6 +9,7 @@
 #include <sluice/utf8.hpp>
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/notation.hpp>
+#include <sluice/values/numbers.hpp>
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/readers/csv_table.hpp"
@@ -99,7 +100,8 @@ void append_unstored(ValueForm form, JsonValue value, std::string& out) {
   std::string_view number = value.text();
   if (value.kind() != JsonKind::kNumber) return value.append_json(out);
   if (form == ValueForm::kPadded) {
-    const bool has_fraction = number.find('.') != std::string_view::npos && number.find_first_of("eE") == std::string_view::npos;
+    const std::optional<values::Number> parts = values::split_number(number);
+    const bool has_fraction = parts && parts->written_scale > 0 && !parts->written_exponent;
     if (has_fraction) number = number.substr(0, number.find_last_not_of('0') + 1);
     out += number.substr(0, number.size() - (number.ends_with('.') ? 1 : 0));
     return;

@@ -134,6 +134,16 @@ RowSplitter::Row RowSplitter::reject(Fault fault) {
   return Row::kBad;
 }
 
+bool RowSplitter::may_hide_rows() const {
+  const std::string_view lines = text_.substr(0, text_.find_last_not_of('\n') + 1);
+  const std::size_t first_end = lines.find('\n');
+  if (first_end == std::string_view::npos || fault_ == Fault::kEncoding) return false;
+  if (fault_ != Fault::kWidth && fault_ != Fault::kShifted) return true;
+  // The quotes are paired, so only enough delimiters for a row in the lines between them are suspect.
+  const std::string_view inner = lines.substr(first_end, lines.rfind('\n') - first_end);
+  return !inner.empty() && static_cast<std::size_t>(std::ranges::count(inner, layout_.delimiter)) + 1 >= layout_.cells_min;
+}
+
 std::string RowSplitter::problem() const {
   const char* const plural = cells_.size() == 1 ? "" : "s";
   switch (fault_) {

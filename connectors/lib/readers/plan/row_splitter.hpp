@@ -61,6 +61,8 @@ class RowSplitter {
   [[nodiscard]] bool is_irregular() const { return is_irregular_; }
   [[nodiscard]] Fault fault() const { return fault_; }
   [[nodiscard]] std::string problem() const;
+  // Whether a stray quote may have joined good rows to this bad one.
+  [[nodiscard]] bool may_hide_rows() const;
 
  private:
   [[nodiscard]] Row parse(std::string_view line, bool crlf);

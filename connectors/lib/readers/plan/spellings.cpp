@@ -7,6 +7,8 @@
 #include <chrono>
 #include <iterator>
 
+#include <sluice/values/numbers.hpp>
+
 #include "connectors/lib/readers/csv_types.hpp"
 
 namespace sluice::readers {
@@ -147,16 +149,17 @@ std::optional<SpeltNumber> read_spelt_number(std::string_view text, char separat
   const bool has_separator = in.skip({&separator, 1});
   if (has_separator) number.fraction = in.digits();
   if (lead.empty() && number.fraction.empty()) return std::nullopt;
-  char exponent_sign = '\0';
-  if (in.take_any("eE") != '\0') {
-    exponent_sign = in.take_any("+-");
-    const int size = small_number(in.digits(), 1, 3);
-    if (size < 0 || number.is_grouped) return std::nullopt;
-    number.exponent = exponent_sign == '-' ? -size : size;
+  if (!in.rest.empty()) {
+    if (number.is_grouped || in.rest.size() > 5 || !is_ascii_letter(in.rest.front())) return std::nullopt;
+    const std::string power = fmt::format("1{}", in.rest);
+    const std::optional<std::int64_t> exponent = values::split_number(power).value_or(values::Number()).written_exponent;
+    if (!exponent || std::ranges::count_if(in.rest, is_ascii_digit) > 3) return std::nullopt;
+    number.exponent = static_cast<int>(*exponent);
     number.has_exponent = true;
   }
-  number.may_be_code = number.fraction.empty() && exponent_sign == '\0' && (number.sign == '+' || has_separator || number.has_exponent);
-  return in.rest.empty() ? std::optional(number) : std::nullopt;
+  const bool has_signed_exponent = in.rest.find_first_of("+-") != std::string_view::npos;
+  number.may_be_code = number.fraction.empty() && !has_signed_exponent && (number.sign == '+' || has_separator || number.has_exponent);
+  return number;
 }
 
 void SpeltNumber::append(bool is_float, std::string& out) const {

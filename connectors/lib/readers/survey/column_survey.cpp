@@ -194,12 +194,11 @@ std::optional<ColumnSurvey::Form> ColumnSurvey::choose_separator(const Conventio
   if (!has(doubt)) return std::nullopt;
   // A program that writes 500 without a fraction would not write 100 as 100.000.
   const bool may_group = has(kRoundEither) && has(kShortInteger) && !has(kLongInteger);
-  if (doubt != kComma && !conventions.has_decimal_comma && !may_group) {
-    if (conventions.has_decimal_point) return std::nullopt;
-    if (doubt == kEitherPoint && (!conventions.has_semicolons || has(kLongInteger))) {
-      verdict.guess = fmt::format("{} has a decimal point; if it groups thousands, set csv.decimal_separator=comma", example(doubt).text);
-      return std::nullopt;
-    }
+  if (doubt != kComma && conventions.has_decimal_point && !conventions.has_decimal_comma && !may_group) return std::nullopt;
+  const bool suggests_point = !conventions.has_semicolons || conventions.has_decimal_point || has(kLongInteger);
+  if (doubt == kEitherPoint && (conventions.has_only_commas || (suggests_point && !conventions.has_decimal_comma))) {
+    verdict.guess = fmt::format("{} has a decimal point; if it groups thousands, set csv.decimal_separator=comma", example(doubt).text);
+    return std::nullopt;
   }
   if (doubt != kComma && conventions.has_decimal_comma && !conventions.has_decimal_point && conventions.has_semicolons) {
     separator = ',';
@@ -210,7 +209,7 @@ std::optional<ColumnSurvey::Form> ColumnSurvey::choose_separator(const Conventio
   verdict.tie = Problem(cell.place.line, fmt::format("the decimal separator of {} is uncertain", cell.text),
                         {{"numbers are written like 1,234.5", {"csv.decimal_separator=point"}},
                          {"numbers are written like 1.234,5", {"csv.decimal_separator=comma"}}})
-                    .to_json(*cell.place.file);
+                    .to_json(without_directory(*cell.place.file));
   return doubt;
 }
 
@@ -236,7 +235,8 @@ std::optional<ColumnSurvey::Form> ColumnSurvey::choose_order(const Conventions& 
   if (std::has_single_bit(orders)) return century;
   const Example& cell = example(orders == 0 ? kOtherOrder : kOrdered);
   const char* const cause = orders == 0 ? "has another order than the dates before it" : "can be read in more than one order";
-  verdict.tie = Problem(cell.place.line, fmt::format("the date {} {}", cell.text, cause), choices).to_json(*cell.place.file);
+  verdict.tie =
+      Problem(cell.place.line, fmt::format("the date {} {}", cell.text, cause), choices).to_json(without_directory(*cell.place.file));
   return cell.form;
 }
 

@@ -23,6 +23,7 @@ struct Conventions {
   bool has_decimal_point = false;
   bool has_decimal_comma = false;
   bool has_semicolons = false;  // spreadsheets use them where the comma is the decimal separator
+  bool has_only_commas = true;  // as delimiters
   unsigned date_orders = kAnyOrder;
 };
 

@@ -74,13 +74,23 @@ auto merit_of(const CsvSample& sample, const LayoutQuestion& question) {
   return std::tuple(rank_of(sample, question.options), sample.fitting, SIZE_MAX - sample.torn, is_favoured, values_percent);
 }
 
+// Whether the delimiter is more probably part of the values, as in 25 Mar 1990, 12 High Street or 10:30.
+bool splits_values(const LayoutQuestion& question, const CsvSample& sample) {
+  const bool is_space = sample.layout.delimiter == ' ';
+  if (is_space && question.is_declared_csv && !sample_contains(question, " \"") && !sample_contains(question, "\" ")) return true;
+  return std::ranges::all_of(std::span(sample.rows).subspan(1), [&](const SampleRow& row) {
+    const CellShape shape = shape_of_cell(row.text);
+    return is_space ? shape == CellShape::kTime : is_value(shape);
+  });
+}
+
 // Ordinary values contain these delimiters, so the evidence must be complete.
 std::optional<CsvSample> sample_with_rare_delimiter(const LayoutQuestion& question, CsvLayout dialect) {
   for (const char delimiter : std::string_view("\x01\x1F^~: ")) {
     if (!sample_contains(question, {&delimiter, 1})) continue;
     dialect.delimiter = delimiter;
     CsvSample sample = sample_with(question, dialect);
-    if (sample.width == 1 || misfits_of(sample) > 0) continue;
+    if (sample.width == 1 || misfits_of(sample) > 0 || (delimiter >= ' ' && splits_values(question, sample))) continue;
     if (delimiter < ' ' || (sample.labels(0) > 0 && (delimiter != ' ' || (sample.width > 2 && sample.rows.size() > 2)))) return sample;
   }
   return std::nullopt;
@@ -96,8 +106,8 @@ CsvSample choose_dialect(const LayoutQuestion& question) {
   // Excel's way to name the delimiter.
   if (const std::string_view first = question.lines.empty() ? std::string_view() : question.lines.front().text;
       first.starts_with("sep=") && is_csv_delimiter(first.substr(4))) {
-    delimiters = first.substr(4);
-    dialect.top_lines = 1;
+    if (options.delimiter == "auto" || options.header_line < 2) delimiters = first.substr(4);
+    if (dialect.top_lines == 0) dialect.top_lines = 1;
   }
   dialect.delimiter = delimiters.front();
   CsvSample best = sample_with(question, dialect);

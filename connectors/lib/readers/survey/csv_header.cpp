@@ -50,7 +50,21 @@ std::vector<std::int64_t> series_of(const SampleRow& row) {
 bool is_year_cell(const SampleRow& row, std::size_t column) {
   if (row.shape(column) != CellShape::kInteger) return false;
   const std::string_view cell = trim_cell(row.cells[column]);
-  return cell.size() == 4 && cell >= "1700" && cell <= "2100";
+  return cell.size() == 4 && cell.substr(0, 2) >= "17" && cell <= "2100";
+}
+
+// Amounts can look like years, but are rarely so many or so close together.
+bool names_years(const SampleRow& row) {
+  std::size_t years = 0;
+  for (std::size_t column = 0; column < row.extent; ++column) years += is_year_cell(row, column) ? 1 : 0;
+  if (years != row.values || years < 2) return false;
+  const std::vector<std::int64_t> series = series_of(row);
+  return !series.empty() && (years > 4 || series.back() - series.front() <= 10 * (std::ssize(series) - 1));
+}
+
+bool names_percentiles(const SampleRow& row) {
+  const auto is_round = [](const std::string& cell) { return cell.ends_with("0%") || cell.ends_with("5%") || cell == "99%"; };
+  return row.values > 1 && static_cast<std::size_t>(std::ranges::count_if(row.cells, is_round)) == row.values;
 }
 
 class HeaderSearch {
@@ -128,6 +142,10 @@ class HeaderSearch {
     if (!spans_table(index)) return true;
     if (index + 1 == rows_.size()) return false;
     if (row.filled > 1) {
+      // A name can start with # too, so a comment as wide as the table needs another sign.
+      const std::string& below = rows_[index + 1].text;
+      const bool is_prose = below.starts_with("# ") || below.starts_with("##") || (is_padded(index) && !is_padded(index + 1));
+      if (!is_prose && !is_expected(index + 1)) return false;
       std::size_t next = index;
       while (next + 1 < rows_.size() && is_comment(rows_[next]) && (next == index || rows_[next].values < 2)) ++next;
       return next > index && rows_[next].values == 0 && sample_.labels(next) > 0;
@@ -156,7 +174,11 @@ class HeaderSearch {
       return static_cast<std::size_t>(std::ranges::find_if(titles, [](const SampleRow& row) { return row.filled != 1; }) - titles.begin());
     }
     const bool may_be_column = titles.back().cells.size() == 1 && (sample_.width == 2 || is_padded(first));
-    if (first > kTitleRowsMax || (!is_clear && (may_be_column || titles.back().shape(0) == CellShape::kEmpty))) {
+    // A padded title looks like a row whose other cells are empty.
+    const bool may_be_row = spans_table(first - 1);
+    const bool is_sparse = may_be_row && sample_.width == 2 && !is_apart && !is_expected(first) &&
+                           !std::ranges::all_of(std::span(rows_).subspan(first), has_several);
+    if (first > kTitleRowsMax || is_sparse || (!is_clear && (may_be_column || may_be_row || titles.back().shape(0) == CellShape::kEmpty))) {
       Choice top = header_choice(0);
       if (may_be_column)
         top = {"the file has one column", {top.options[0], delimiter_option(sample_.layout.delimiter == '|' ? '\t' : '|')}};
@@ -185,11 +207,11 @@ class HeaderSearch {
       const auto is_short = [&](const SampleRow& row) { return row.extent <= 2 && lower.filled > 2 && lower.filled == lower.extent; };
       const bool is_sentence = index == first + 1 && is_padded(first) && !is_padded(index);
       if (is_sentence || std::ranges::all_of(std::span(rows_).subspan(first, index - first), is_short)) return index;
-      if (unnamed > 0 || upper.values > 0) {
+      if (unnamed > 0 || upper.values > 0 || (first > 0 && is_comment(upper))) {
         throw Problem(upper.line, fmt::format("this line and line {} both look like a header", lower.line),
                       {joined_choice(first, index), header_choice(index), header_choice(first)});
       }
-      if (labels > 1)
+      if (labels > 1 || upper.text.starts_with("# "))
         chosen_.notes.push_back(fmt::format("Line {} is loaded as a row, although it looks like a second header.", lower.line));
       break;
     }
@@ -214,6 +236,8 @@ class HeaderSearch {
   [[nodiscard]] Role role_of(std::size_t index) const {
     const SampleRow& row = rows_[index];
     if (row.values == 0 || is_expected(index)) return Role::kHeader;
+    // A running connector takes such a line as the header.
+    const bool may_be_names = std::ranges::none_of(row.cells, is_number_or_date);
     if (index + 1 == rows_.size()) return Role::kEither;
     std::size_t alike = 0;
     std::size_t years = 0;
@@ -225,12 +249,21 @@ class HeaderSearch {
     }
     const std::size_t labels = sample_.labels(index);
     const std::vector<std::int64_t> series = series_of(row);
-    if (labels > 0) return alike <= labels || series.size() > 2 || years == row.values ? Role::kHeader : Role::kEither;
-    if (has_recurring_word && alike * 2 >= row.values) return Role::kData;
-    if (alike == 0) return Role::kHeader;
     const bool is_counting = series.size() > 1 && series.back() - series.front() + 1 == std::ssize(series);
     const bool is_unique_series = series.size() > 1 && series_of(rows_[index + 1]).size() != series.size();
-    if (is_unique_series && (years == row.values || (is_counting && series.size() > 3))) return Role::kHeader;
+    const bool has_only_dates = static_cast<std::size_t>(std::ranges::count(row.shapes, CellShape::kTime)) == row.values;
+    if (alike == 0 && (may_be_names || has_only_dates || names_years(row))) return Role::kHeader;
+    if (labels > 0) {
+      // A word above numbers may stand for a missing one.
+      const bool is_scale = names_years(row) || (series.size() > 2 && is_counting && is_unique_series);
+      return may_be_names || is_scale || labels > 2 * row.values || (alike == 0 && years != 1 && labels > 1) ? Role::kHeader
+                                                                                                             : Role::kEither;
+    }
+    if (has_recurring_word && alike * 2 >= row.values) return Role::kData;
+    if (may_be_names)
+      return names_percentiles(row) && !std::ranges::all_of(std::span(rows_).subspan(index + 1), names_percentiles) ? Role::kHeader
+                                                                                                                    : Role::kEither;
+    if (is_unique_series && (names_years(row) || (is_counting && series.size() > 3))) return Role::kHeader;
     const bool has_corner = row.shape(0) == CellShape::kEmpty && rows_[index + 1].shape(0) != CellShape::kEmpty;
     const bool may_be_scale = is_counting || years == row.values || (is_unique_series && (series.size() > 2 || !is_value(row.shape(0))));
     return has_corner || (series.size() > 1 && may_be_scale) || alike * 2 <= row.values ? Role::kEither : Role::kData;

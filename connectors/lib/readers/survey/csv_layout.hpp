@@ -16,6 +16,7 @@ struct LayoutQuestion {
   std::string_view extension;
   const std::vector<std::string>& expected;  // the columns of an earlier file, or of the destination
   std::optional<QuoteStyle> style;           // set if a row has refuted the first choice
+  bool is_declared_csv = false;              // by its name or the setting `format`
 };
 
 struct ChosenLayout {

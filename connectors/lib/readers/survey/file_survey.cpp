@@ -219,7 +219,7 @@ class FilePass final : private Consumer {
 
   void read_csv(InputLines& lines, bool is_certain) {
     const std::vector<SampleLine>& head = lines.sample(options_.csv.header_line);
-    const LayoutQuestion question{head, lines.has_ended(), options_.csv, extension_, rules_.expected, assumed_.style};
+    const LayoutQuestion question{head, lines.has_ended(), options_.csv, extension_, rules_.expected, assumed_.style, is_certain};
     const CsvSample sample = choose_dialect(question);
     const bool is_described = options_.csv.delimiter != "auto" || options_.csv.header_line > 0 || !options_.csv.columns.empty();
     const bool has_expected_column = !sample.rows.empty() && std::ranges::count(rules_.expected, sample.rows.front().text) > 0;
@@ -314,6 +314,11 @@ class FilePass final : private Consumer {
 
   void reject_row(const RowSplitter& splitter, const ChosenLayout& chosen) {
     doubt_quoting(splitter, chosen.layout);
+    if (splitter.may_hide_rows()) {
+      const auto last = place_.line + static_cast<std::uint64_t>(std::ranges::count(splitter.text(), '\n'));
+      throw Problem(place_.line, fmt::format("{}; the rows up to line {} cannot be told apart", splitter.problem(), last),
+                    choices_for_row(splitter.fault(), chosen));
+    }
     reject(splitter.problem(), choices_for_row(splitter.fault(), chosen));
     ++file_.rows;
   }

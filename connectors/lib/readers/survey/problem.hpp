@@ -9,6 +9,11 @@
 
 namespace sluice::readers {
 
+// How the plan names a file.
+[[nodiscard]] inline std::string without_directory(const std::string& file) {
+  return file.substr(file.rfind('/') + 1);
+}
+
 // Settings that cure a problem in one case.
 struct Choice {
   std::string when;

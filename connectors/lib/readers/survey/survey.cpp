@@ -54,16 +54,17 @@ class TableSurvey {
 
   void add(const SurveyInput& input) {
     SurveyedFile file = survey_file(input, rules_, columns_);
-    if (!file.is_tabular && not_tabular_.empty()) not_tabular_ = input.shown;
+    if (!file.is_tabular && not_tabular_.empty()) not_tabular_ = without_directory(input.shown);
     ++files_;
     rows_ += file.rows;
     bad_rows_ += file.bad_rows;
     if (table_.empty()) table_ = file.table;
     if (!file.layout.csv.header.empty()) rules_.expected = file.layout.csv.names;
     conventions_.has_semicolons = conventions_.has_semicolons || file.layout.csv.delimiter == ';';
+    conventions_.has_only_commas = conventions_.has_only_commas && file.layout.csv.delimiter == ',';
     for (std::string& text : file.notes) {
       const auto [note, is_new] = note_indexes_.emplace(text, notes_.size());
-      if (is_new) notes_.push_back({std::move(text), input.shown, 0});
+      if (is_new) notes_.push_back({std::move(text), without_directory(input.shown), 0});
       ++notes_[note->second].files;
     }
     const auto [entry, is_new] = layout_indexes_.emplace(file.layout.to_json(), layouts_.size());

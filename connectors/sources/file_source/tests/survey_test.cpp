@@ -104,6 +104,51 @@ TEST(Survey, StopsAtATieWithItsCure) {
   EXPECT_THAT(loaded({"id,v\n1,\"a 5\" nail\"\n"}), HasSubstr("csv.quoting=double"));
 }
 
+TEST(Survey, DropsNoRowOnAGuess) {
+  for (const char* content :
+       {"email,\na@x,\nb@x,\nc@x,bounced\nd@x,\n", "email,\na@x,\nb@x,bounced\nc@x,5\nd@x,\n", "Rent,1800\nFood,420\nCar,95\n",
+        "Rent,1800,1900\nFood,420,400\n", "Ann,34,pending\nBob,28,5\nCy,40,7\n", "Ann,$5\nBob,$7\n", "North,12%,30%\nSouth,9%,41%\n"})
+    EXPECT_THAT(loaded({content}), HasSubstr("csv.header_line=1")) << content;
+  EXPECT_EQ(loaded({.content = "email,\na,\nb,x\n", .csv = {.header_line = 1, .infer_types = true}}),
+            "email:a,column_2:null email:b,column_2:x");
+}
+
+TEST(Survey, KeepsUnusualNames) {
+  EXPECT_EQ(loaded({"Region,25%,50%\nNorth,12%,30%\n"}), "Region:North,25%:12%,50%:30%");
+  EXPECT_EQ(loaded({"q,True,False\na,3,4\n"}), "q:a,True:3,False:4");
+  for (const char* name : {"#", "#id", "# id"})
+    EXPECT_EQ(loaded({fmt::format("{},n,s\nA1,Ann,absent\nA2,Bob,5\n", name)}),
+              fmt::format("{0}:A1,n:Ann,s:absent {0}:A2,n:Bob,s:5", name));
+}
+
+TEST(Survey, DoesNotSplitTheValuesOfOneColumn) {
+  EXPECT_EQ(loaded({"Date of birth\n25 Mar 1990\n3 Apr 1985\n"}), "Date of birth:1990-03-25 Date of birth:1985-04-03");
+  EXPECT_EQ(loaded({"a b c\n12 High St\n3 Low Rd\n"}), "a b c:12 High St a b c:3 Low Rd");
+  EXPECT_EQ(loaded({"hh:mm\n10:30\n"}), "hh:mm:10:30");
+  EXPECT_EQ(loaded({"x y z\n1 2 3\n4 5 6\n", "t.txt"}), "x:1,y:2,z:3 x:4,y:5,z:6");
+}
+
+TEST(Survey, TheHeaderLineCountsExcelsDelimiterLine) {
+  EXPECT_EQ(loaded({.content = "sep=;\nTitle;x\na;b\n1;2\n", .csv = {.header_line = 3, .infer_types = true}}), "a:1,b:2");
+}
+
+TEST(Survey, ABadRowNeverHidesGoodOnes) {
+  const auto surveyed = [](const std::string& rows) {
+    return Surveying{.content = "id,v\n1,a\n" + rows, .arguments = R"({"bad_rows":true})"}.survey();
+  };
+  for (const char* rows : {"2,\"b\n3,c\n4,d\n", "2,\"b\n3,c\n4,\"d\"\n", "2,\"b\n3,c\n4\",d\n"})
+    EXPECT_THAT(surveyed(rows), ::testing::AllOf(HasSubstr("up to line 5"), HasSubstr(R"("is_bad_row":false)"))) << rows;
+  for (const char* rows : {"2,\"b\n\n", "2,\"b\nc\",d\n"}) EXPECT_THAT(surveyed(rows), HasSubstr(R"("rows":2,"bad_rows":1)")) << rows;
+}
+
+TEST(Survey, APointIsDecimalWithoutSignsOfADecimalComma) {
+  for (const Surveying& input : {column_of({"0", "1.250"}, ','), column_of({"0", "1.250"}, '\t'), Surveying{"v;p\n0;9.99\n1.250;4.50\n"},
+                                 Surveying{"v,p\n0,\"9,99\"\n1.250,\"4,50\"\n"}}) {
+    EXPECT_EQ(typed_as(input), "decimal(38,3) 0 1.250");
+    EXPECT_THAT(input.survey(), HasSubstr("1.250 has a decimal point"));
+  }
+}
+
 TEST(Survey, NotesRowsThatMayNotBeData) {
   EXPECT_THAT(Surveying{"v,n\na,1\nTotal,1\n,\n"}.survey(), ::testing::AllOf(HasSubstr("like a total"), HasSubstr("all empty")));
   EXPECT_THAT(Surveying{"id,v\n1,a\n,\nStaff,\nann,b\n"}.survey(), HasSubstr("Line 4 may start a footnote or another table"));
@@ -123,7 +168,7 @@ TEST(Survey, ReadsNumbersAsProgramsPrintThem) {
 
 TEST(Survey, NeverGuessesAThousandsSeparatorSilently) {
   EXPECT_THAT(column_of({"100.000"}).survey(), HasSubstr("100.000 has a decimal point"));
-  for (Surveying input : {column_of({"100.000", "500"}), column_of({"100.000", "1.234"}, ';')}) {
+  for (Surveying input : {column_of({"100.000", "500"}, ';'), column_of({"100.000", "1.234"}, ';')}) {
     EXPECT_THAT(input.survey(), HasSubstr("\"tie\""));
     EXPECT_THAT(typed_as(input), HasSubstr(R"(string "100.000")"));
     input.csv.decimal_separator = readers::DecimalSeparator::kComma;

@@ -3,6 +3,7 @@
 
 #include <cerrno>
 #include <cstdio>
+#include <fstream>
 #include <memory>
 
 #include <fnmatch.h>
@@ -34,6 +35,13 @@ std::string bad_row_line(const pipeline::DeadLetter& letter) {
   return text + '\n';
 }
 
+bool starts_with_bad_row(const fs::path& file) {
+  std::string start(64, '\0');
+  std::ifstream(file, std::ios::binary).read(start.data(), std::ssize(start));
+  std::erase_if(start, [](char c) { return c >= '0' && c <= '9'; });
+  return start.starts_with(R"({"row":,"error":")");
+}
+
 }  // namespace
 
 Result<void> check_bad_rows_file(const CopyJob& job) {
@@ -49,6 +57,11 @@ Result<void> check_bad_rows_file(const CopyJob& job) {
   const fs::path written = fs::exists(job.options.bad_rows, ignored) ? job.options.bad_rows : file.parent_path();
   if (fs::is_directory(file, ignored) || access(written.c_str(), W_OK) != 0)
     return fail(Errc::kInvalidArgument, fmt::format("--bad-rows cannot write the file {}", job.options.bad_rows.string()));
+  if (fs::is_regular_file(file, ignored) && !fs::is_empty(file, ignored) && !starts_with_bad_row(file)) {
+    return fail(Errc::kInvalidArgument,
+                fmt::format("--bad-rows would overwrite {}, which is not a file of bad rows; name a new file, such as bad.jsonl",
+                            job.options.bad_rows.string()));
+  }
   return {};
 }
 

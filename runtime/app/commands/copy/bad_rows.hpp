@@ -11,7 +11,7 @@
 
 namespace sluice::app {
 
-// Fails if the file cannot be written, or is part of the input or the destination.
+// Fails if the file cannot be written, has other content than bad rows, or is part of the input or the destination.
 [[nodiscard]] Result<void> check_bad_rows_file(const CopyJob& job);
 // Replaces the file with one JSON line for each dead letter of the sink. Returns their number.
 [[nodiscard]] Result<std::uint64_t> write_bad_rows(const store::Store& store, const std::string& sink, const std::filesystem::path& path);

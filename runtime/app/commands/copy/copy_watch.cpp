@@ -75,13 +75,17 @@ const pipeline::Problem* retried_problem(const ConnectorStatus& status) {
 }
 
 // Replaces advice about a daemon's settings and commands with this command's.
-std::string copy_hint(const CopyProblem& problem) {
+std::string copy_hint(const CopyProblem& problem, const CopyJob& job) {
+  // If the destination is not a database, --format describes the output.
+  const bool takes_format = job.destination.is_database();
   if (problem.code == "s3.directory_not_empty") return std::string(error_info(CopyErrc::kNotEmpty).explanation);
-  if (problem.code.ends_with(".unreadable")) return "Correct the file, or describe it with --format or --source-option KEY=VALUE.";
+  if (problem.code.ends_with(".unreadable"))
+    return fmt::format("Correct the file, or describe it with {}--source-option KEY=VALUE.", takes_format ? "--format or " : "");
   if (problem.code == "s3.object_changed") return "Copy it again with --replace.";
   if (problem.code.ends_with(".column_retyped")) return "Copy it again with --replace --source-option csv.infer_types=false.";
   if (problem.code == "clickhouse.missing_column") return "For a table of your own, pass --destination-option id_column= with no value.";
-  if (problem.code == "record.invalid_json") return "If the file is a table, pass --format csv.";
+  if (problem.code == "record.invalid_json")
+    return fmt::format("If the file is a table, pass {}.", takes_format ? "--format csv" : "--source-option format=csv");
   if (problem.hint.contains("failure.record") || problem.hint.contains("sluice connector")) return "";
   return problem.hint;
 }
@@ -173,7 +177,7 @@ void CopyWatch::show_new_problems(std::span<const ConnectorStatus> statuses) {
     const std::lock_guard lock(mutex_);
     line_.clear();
     console_.warn(fmt::format("error: {}: {}", problem.side, problem.text));
-    if (const std::string hint = copy_hint(problem); !hint.empty()) console_.warn("  " + hint);
+    if (const std::string hint = copy_hint(problem, job_); !hint.empty()) console_.warn("  " + hint);
   }
   shown_problems_ = std::move(shown);
 }
@@ -246,7 +250,7 @@ std::optional<Error> CopyWatch::find_failure(std::span<const ConnectorStatus> st
   for (const ConnectorStatus& status : statuses) add_copy_problems(status, job_, has_timed_out_, problems);
   if (problems.empty()) return std::nullopt;
   const CopyProblem& first = problems.front();
-  Error error = copy_failure(first.side, first.code, first.text, copy_hint(first));
+  Error error = copy_failure(first.side, first.code, first.text, copy_hint(first, job_));
   for (std::size_t i = 1; i < std::min(problems.size(), kCopyMessagesMax); ++i)
     error.with(fmt::format("error {} of {}", i + 1, problems.size()), fmt::format("{}: {}", problems[i].side, problems[i].text));
   return error;

@@ -3,10 +3,12 @@
 
 #include <errmsg.h>
 #include <fmt/format.h>
+#include <mysqld_error.h>
 
 #include <algorithm>
 
 #include "binlog/value_text.hpp"
+#include "connectors/lib/cdc/query_settings.hpp"
 #include "snapshot/table_query.hpp"
 
 namespace sluice::mysql_cdc {
@@ -57,20 +59,65 @@ bool is_real_column(const Column& column) {
   return column.type == Type::kFloat || column.type == Type::kDouble;
 }
 
+// A local time is ambiguous when the clocks go back, but UNIX_TIMESTAMP reads the stored instant.
+std::string selected_in_utc(const Column& column, const std::string& name) {
+  if (column.type != Type::kTimestamp) return name;
+  return fmt::format(
+      "IF(UNIX_TIMESTAMP({0}) > 0, CONCAT(CAST(TIMESTAMP '1970-01-01 00:00:00' + INTERVAL UNIX_TIMESTAMP({0}) SECOND AS DATETIME({1}))), "
+      "CONCAT({0}))",
+      name, column.length);
+}
+
 }  // namespace
 
-PreparedQuery::PreparedQuery(Connection& sql, std::string_view text) : sql_(sql) {
+void PreparedQuery::prepare(std::string_view text) {
   sql_.call([&](MYSQL* handle) {
     statement_.reset(mysql_stmt_init(handle));
     if (!statement_) throw std::bad_alloc();
     check(mysql_stmt_prepare(statement_.get(), text.data(), text.size()) == 0);
   });
+}
+
+PreparedQuery::PreparedQuery(Connection& sql, std::string_view text) : sql_(sql) {
+  prepare(text);
   for (const MYSQL_FIELD& field : std::span(mariadb_stmt_fetch_fields(statement_.get()), mysql_stmt_field_count(statement_.get())))
     columns_.emplace_back(type_of_field(field)).name = field.name;
 }
 
 PreparedQuery::~PreparedQuery() {
   if (is_running_) sql_.interrupt();
+}
+
+void PreparedQuery::select_in_utc(std::string_view text, std::string_view view) {
+  if (std::ranges::count(columns_, Type::kTimestamp, &Column::type) == 0) return;
+  const std::string zone = sql_.query("SELECT IF(@@time_zone = 'SYSTEM', @@system_time_zone, @@time_zone)").at(0).at(0);
+  if (zone == "UTC" || zone == "+00:00") return;
+  std::string names;
+  std::string list;
+  for (std::size_t i = 0; i < columns_.size(); ++i) {
+    const std::string name = view.empty() ? fmt::format("c{}", i) : mysql::quote_name(columns_[i].name);
+    sql::append_item(names, name);
+    sql::append_item(list, selected_in_utc(columns_[i], name));
+  }
+  if (!view.empty()) return prepare(fmt::format("SELECT {} FROM {}", list, view));
+  text = text.substr(0, text.find_last_not_of("; \t\r\n") + 1);
+  const auto parses_with = [&](std::string_view ending) {
+    try {
+      prepare(fmt::format("WITH sluice_result ({}) AS ({}\n{}) SELECT {} FROM sluice_result", names, text, ending, list));
+      return true;
+    } catch (const mysql::ServerError& error) {
+      if (error.number() != ER_PARSE_ERROR) throw;
+      return false;
+    }
+  };
+  const auto mentions = [&](std::string_view word) {
+    return !std::ranges::search(text, word, {}, [](char c) { return static_cast<char>(c | ' '); }).empty();
+  };
+  // MariaDB ignores the ORDER BY of a subquery that has no limit.
+  if (parses_with("LIMIT 9223372036854775807") || ((mentions("limit") || mentions("fetch")) && parses_with(""))) return;
+  throw RecordError("mysql.snapshot",
+                    "a query that returns a TIMESTAMP must be a SELECT with no locking clause and nothing after its semicolon",
+                    {.hint = cdc::kQueryHint});
 }
 
 void PreparedQuery::check(bool succeeded) {

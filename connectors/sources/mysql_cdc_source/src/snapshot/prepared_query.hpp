@@ -22,6 +22,9 @@ class PreparedQuery {
   ~PreparedQuery();
 
   [[nodiscard]] const Columns& columns() const { return columns_; }
+  // Makes the server send each TIMESTAMP in UTC, whatever the session's zone. `view` is the quoted name if the query reads a whole view.
+  // Throws RecordError if the statement cannot be a subquery.
+  void select_in_utc(std::string_view text, std::string_view view);
   void execute();
   // Returns false after the last row.
   [[nodiscard]] bool next(Row& row);
@@ -35,6 +38,7 @@ class PreparedQuery {
     bool has_digits = false;  // a BIT is sent as a decimal number
   };
 
+  void prepare(std::string_view text);
   void check(bool succeeded);
   void bind_values();
   void append_value(std::size_t index, std::string& out) const;

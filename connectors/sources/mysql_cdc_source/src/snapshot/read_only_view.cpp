@@ -85,14 +85,26 @@ void ReadOnlyView::add_query(Query read, Listing& listing) {
   const TableName& name = read.name;
   if (std::ranges::count(listing.tables, name.sql(), &Table::id) > 0) return;
   Table table{.id = name.sql(), .label = selection_.label(name), .container = name.database, .name = name.table};
+  use_server_defaults();
   try {
     table.problem =
         with_query_errors([&] { return cdc::result_problem("mysql.table", PreparedQuery(server_.sql(), read.sql).columns(), settings_); });
   } catch (const RecordError& error) {
     table.problem = {"mysql.table", error.what(), cdc::kQueryHint};
   }
+  restore_session();
   queries_.emplace(listing.tables.size(), std::move(read));
   listing.tables.push_back(std::move(table));
+}
+
+void ReadOnlyView::use_server_defaults() {
+  own_mode_ = server_.sql().query("SELECT @@sql_mode").at(0).at(0);
+  server_.sql().query("SET SESSION time_zone = DEFAULT, SESSION sql_mode = DEFAULT");
+}
+
+void ReadOnlyView::restore_session() {
+  if (own_mode_) server_.sql().query(fmt::format("SET SESSION time_zone = '+00:00', SESSION sql_mode = '{}'", *own_mode_));
+  own_mode_.reset();
 }
 
 // InnoDB starts the snapshot with the first row that is read, so it follows the locks.
@@ -118,9 +130,13 @@ void ReadOnlyView::lock(const TableName& table) {
 
 ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t /*commit*/, std::int64_t time_us) {
   prepared_.reset();
+  restore_session();
   if (const auto found = queries_.find(table); found != queries_.end()) {
-    with_query_errors([&] { prepared_.emplace(server_.sql(), found->second.sql); });
-    table_ = std::make_shared<Definition>(Definition{.name = found->second.name, .columns = prepared_->columns()});
+    const Query& read = found->second;
+    use_server_defaults();
+    with_query_errors(
+        [&] { prepared_.emplace(server_.sql(), read.sql).select_in_utc(read.sql, settings_.query.empty() ? read.name.sql() : ""); });
+    table_ = std::make_shared<Definition>(Definition{.name = read.name, .columns = prepared_->columns()});
   } else {
     table_ = tables_.at(table);
   }

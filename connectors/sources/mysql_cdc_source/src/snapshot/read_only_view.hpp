@@ -28,6 +28,9 @@ class ReadOnlyView final : public cdc::SnapshotView {
 
   [[nodiscard]] std::optional<Query> find_view(const std::string& entry);
   void add_query(Query read, Listing& listing);
+  // A query runs in the server's time zone and SQL mode, as in any other client.
+  void use_server_defaults();
+  void restore_session();
   void lock(const TableName& table);
   [[nodiscard]] TableQuery query() { return {server_.sql(), *table_, layout_}; }
 
@@ -40,6 +43,7 @@ class ReadOnlyView final : public cdc::SnapshotView {
   std::map<std::size_t, Query> queries_;   // by index in the last listing
   std::optional<PreparedQuery> prepared_;  // if the current table is one of them
   mysql_cdc::Layout layout_;
+  std::optional<std::string> own_mode_;  // set while the session has the server's defaults
   Row row_;
   std::int64_t chunk_rows_ = 0;  // that the open statement has returned
 };

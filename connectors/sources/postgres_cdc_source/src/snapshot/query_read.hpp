@@ -19,6 +19,8 @@ struct QueryRead {
   [[nodiscard]] static std::optional<QueryRead> of_view(Connection& connection, const std::string& entry);
   // Sets `columns` without running the query. Throws SqlError, also if there are several statements.
   void describe(Connection& connection);
+  // Rewrites a row's timestamps as a session in UTC prints them. The changed cells point into `texts`.
+  void move_to_utc(Tuple& row, std::vector<std::string>& texts) const;
 };
 
 }  // namespace sluice::postgres

@@ -19,7 +19,7 @@ constexpr std::string_view kLockTimeoutState = "55P03";
 // It also frees the locks that the read has taken on indexes.
 constexpr const char* kLeaveSavepoint = "ROLLBACK TO SAVEPOINT one_table; RELEASE SAVEPOINT one_table";
 // A query returns the rows that it would in psql.
-constexpr const char* kEnterQuery = "SAVEPOINT one_table; SET LOCAL row_security = on";
+constexpr const char* kEnterQuery = "SAVEPOINT one_table; SET LOCAL row_security = on; SET LOCAL TimeZone TO DEFAULT";
 
 // Connection failures, conflicts with a standby's recovery, a lack of resources, lock timeouts, cancellations and expired snapshots.
 bool needs_new_snapshot(const SqlError& error) {
@@ -98,7 +98,7 @@ void ReadOnlyView::add_query(QueryRead query, Listing& listing) {
     query.describe(sql_);
     table.problem = cdc::result_problem("postgres.table", query.columns, config_);
     // This keeps the statement's locks, and with them its columns.
-    sql_.query("SET LOCAL row_security = off; RELEASE SAVEPOINT one_table");
+    sql_.query("SET LOCAL row_security = off; SET LOCAL TimeZone = UTC; RELEASE SAVEPOINT one_table");
   } catch (const SqlError& error) {
     if (needs_new_snapshot(error)) throw;
     table.problem = {"postgres.table", error.what(), cdc::kQueryHint};
@@ -191,6 +191,7 @@ bool ReadOnlyView::next_of_query(Tuple& row) {
   }
   read_tuple(query_row_, row);
   if (row.size() != query_->columns.size()) throw ConnectorError("postgres.snapshot", "the result's columns have changed");
+  query_->move_to_utc(row, utc_cells_);
   return true;
 }
 

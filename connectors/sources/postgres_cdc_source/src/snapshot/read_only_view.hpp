@@ -40,6 +40,7 @@ class ReadOnlyView final : public cdc::SnapshotView {
   std::map<std::size_t, QueryRead> queries_;  // by index in the last listing
   const QueryRead* query_ = nullptr;          // instead of table_
   Rows query_row_;
+  std::vector<std::string> utc_cells_;
   std::size_t width_ = 0;
   RowBlock block_;
 };
