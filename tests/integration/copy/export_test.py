@@ -2,9 +2,10 @@
 """`sluice copy` to one file, to standard output and to a directory. Usage: export_test.py BUILD_DIR [unittest arguments]"""
 import json
 import signal
+import subprocess
 
 from tests.integration.copy.copy_case import SHOP, WAREHOUSE, CopyCase
-from tests.support.command_line import main
+from tests.support.command_line import PROGRAM, main
 from tests.support.waiting import wait_for
 
 
@@ -64,6 +65,10 @@ class Exports(CopyCase):
         said = "".join(self.finish(self.start("days", "t.jsonl", "--source-option", "format=csv")))
         self.assertIn(" days line 2: the date", said)
         self.assertEqual((self.root / "t.jsonl").read_text(), '{"day":"01/02/2026"}\n')
+
+    def test_a_pipe_is_written_to_a_file(self):
+        subprocess.run([PROGRAM, "copy", "-", "t.tsv"], input=b"id,v\n1,a\n", cwd=self.root, env=self.env, check=True, timeout=240)
+        self.assertEqual((self.root / "t.tsv").read_text(), "id\tv\n1\ta\n")
 
     def test_a_file_appears_whole_or_not_at_all(self):
         self.sql("CREATE TABLE pause AS SELECT 600 seconds")

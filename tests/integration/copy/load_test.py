@@ -149,7 +149,9 @@ class Mysql(ServerLoads, MysqlCase):
                           ["--query", f"WITH q AS ({query}) SELECT * FROM q UNION SELECT * FROM q ORDER BY id DESC"]):
             with self.subTest(selection):
                 self.assertEqual(self.finish(self.start(self.url, "-", *selection))[0].splitlines(), [header, *reversed(rows)])
-        self.assertIn("after its semicolon", self.refusal(self.url, "-", "--query", query + "; -- all"))
+        self.assertRegex(self.refusal(self.url, "-", "--query", query + "; -- all"), "^error: source: .*after its semicolon")
+        unnamed = self.finish(self.start(self.url, "-", "--query", f"SELECT max(seen), count(*){' + 0' * 20} FROM t WHERE id = 2"))[0]
+        self.assertEqual(unnamed.splitlines()[1], "2026-10-25T01:30:00.5Z,1")
 
     def test_a_table_without_transactions_is_refused(self):
         self.sql(CHECKED + "ALTER TABLE t ENGINE=MyISAM")

@@ -236,8 +236,8 @@ class HeaderSearch {
   [[nodiscard]] Role role_of(std::size_t index) const {
     const SampleRow& row = rows_[index];
     if (row.values == 0 || is_expected(index)) return Role::kHeader;
-    // A running connector takes such a line as the header.
-    const bool may_be_names = std::ranges::none_of(row.cells, is_number_or_date);
+    // A running connector takes a line without plain numbers as the header. NumPy's rows have only numbers with exponents.
+    const bool may_be_names = std::ranges::none_of(row.cells, is_number_or_date) && row.shape(0) != CellShape::kFraction;
     if (index + 1 == rows_.size()) return Role::kEither;
     std::size_t alike = 0;
     std::size_t years = 0;

@@ -105,6 +105,7 @@ TEST(Survey, StopsAtATieWithItsCure) {
 }
 
 TEST(Survey, DropsNoRowOnAGuess) {
+  EXPECT_EQ(loaded({"1e+00,0e+00\n2e+00,5e+00\n"}), "column_1:1,column_2:0 column_1:2,column_2:5");
   for (const char* content :
        {"email,\na@x,\nb@x,\nc@x,bounced\nd@x,\n", "email,\na@x,\nb@x,bounced\nc@x,5\nd@x,\n", "Rent,1800\nFood,420\nCar,95\n",
         "Rent,1800,1900\nFood,420,400\n", "Ann,34,pending\nBob,28,5\nCy,40,7\n", "Ann,$5\nBob,$7\n", "North,12%,30%\nSouth,9%,41%\n"})

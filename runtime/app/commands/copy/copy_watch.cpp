@@ -249,6 +249,8 @@ std::optional<Error> CopyWatch::find_failure(std::span<const ConnectorStatus> st
   std::vector<CopyProblem> problems;
   for (const ConnectorStatus& status : statuses) add_copy_problems(status, job_, has_timed_out_, problems);
   if (problems.empty()) return std::nullopt;
+  // A source that fails before its first row creates no topic.
+  if (problems.size() > 1 && problems.front().code == "pipeline.no_matching_topic") problems.erase(problems.begin());
   const CopyProblem& first = problems.front();
   Error error = copy_failure(first.side, first.code, first.text, copy_hint(first, job_));
   for (std::size_t i = 1; i < std::min(problems.size(), kCopyMessagesMax); ++i)

@@ -70,7 +70,7 @@ Result<void> check_one_file(const CopyJob& job) {
     return fs::equivalent(input, output, ignored) || output.starts_with(fs::weakly_canonical(input, ignored).string() + "/") ||
            fnmatch(input.c_str(), output.c_str(), input.contains("**") ? 0 : FNM_PATHNAME) == 0;
   };
-  if (std::ranges::none_of(job.paths, includes_output)) return {};
+  if (job.source.is_spooled || std::ranges::none_of(job.paths, includes_output)) return {};
   return fail(Errc::kInvalidArgument, fmt::format("{} overlaps the source; choose another destination", job.destination.shown));
 }
 

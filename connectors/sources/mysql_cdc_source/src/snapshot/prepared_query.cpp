@@ -60,7 +60,8 @@ bool is_real_column(const Column& column) {
 }
 
 // A local time is ambiguous when the clocks go back, but UNIX_TIMESTAMP reads the stored instant.
-std::string selected_in_utc(const Column& column, const std::string& name) {
+std::string selected_in_utc(const Column& column) {
+  std::string name = mysql::quote_name(column.name);
   if (column.type != Type::kTimestamp) return name;
   return fmt::format(
       "IF(UNIX_TIMESTAMP({0}) > 0, CONCAT(CAST(TIMESTAMP '1970-01-01 00:00:00' + INTERVAL UNIX_TIMESTAMP({0}) SECOND AS DATETIME({1}))), "
@@ -92,18 +93,13 @@ void PreparedQuery::select_in_utc(std::string_view text, std::string_view view) 
   if (std::ranges::count(columns_, Type::kTimestamp, &Column::type) == 0) return;
   const std::string zone = sql_.query("SELECT IF(@@time_zone = 'SYSTEM', @@system_time_zone, @@time_zone)").at(0).at(0);
   if (zone == "UTC" || zone == "+00:00") return;
-  std::string names;
   std::string list;
-  for (std::size_t i = 0; i < columns_.size(); ++i) {
-    const std::string name = view.empty() ? fmt::format("c{}", i) : mysql::quote_name(columns_[i].name);
-    sql::append_item(names, name);
-    sql::append_item(list, selected_in_utc(columns_[i], name));
-  }
+  for (const Column& column : columns_) sql::append_item(list, selected_in_utc(column));
   if (!view.empty()) return prepare(fmt::format("SELECT {} FROM {}", list, view));
   text = text.substr(0, text.find_last_not_of("; \t\r\n") + 1);
   const auto parses_with = [&](std::string_view ending) {
     try {
-      prepare(fmt::format("WITH sluice_result ({}) AS ({}\n{}) SELECT {} FROM sluice_result", names, text, ending, list));
+      prepare(fmt::format("SELECT {} FROM ({}\n{}) AS sluice_result", list, text, ending));
       return true;
     } catch (const mysql::ServerError& error) {
       if (error.number() != ER_PARSE_ERROR) throw;
