@@ -10,6 +10,7 @@
 #include <sluice/utf8.hpp>
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/notation.hpp>
+#include <sluice/values/numbers.hpp>
 #include <sluice/values/storage.hpp>
 #include <sluice/values/widening.hpp>
 
