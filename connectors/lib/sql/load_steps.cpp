@@ -28,8 +28,9 @@ std::string loaded_table_json(const LoadedTable& table) {
                                      load_json_text(column.name), load_json_text(format_type(column.type)), load_json_text(column.native),
                                      column.required, column.generated, column.widens));
   }
-  return fmt::format(R"({{"name":{},"exists":{},"has_rows":{},"is_ours":{},"key":[{}],"columns":[{}]}})", load_json_text(table.name),
-                     table.exists, table.has_rows ? fmt::format("{}", *table.has_rows) : "null", table.is_ours, key, columns);
+  return fmt::format(R"({{"name":{},"exists":{},"has_rows":{},"is_ours":{},"may_hide_references":{},"key":[{}],"columns":[{}]}})",
+                     load_json_text(table.name), table.exists, table.has_rows ? fmt::format("{}", *table.has_rows) : "null", table.is_ours,
+                     table.may_hide_references, key, columns);
 }
 
 std::string folded_table_name(std::string_view name, bool folds_separators) {

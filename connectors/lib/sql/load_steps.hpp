@@ -31,6 +31,7 @@ struct LoadedTable {
   bool exists = false;
   std::optional<bool> has_rows = false;  // nothing if the user may not read it
   bool is_ours = false;
+  bool may_hide_references = false;  // the user cannot see every foreign key to it
   std::vector<std::string> key = {};
   std::vector<Column> columns = {};
 };

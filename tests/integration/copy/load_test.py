@@ -174,7 +174,7 @@ class Mysql(ServerLoads, MysqlCase):
         self.become("narrow", "ALL")
         self.assertIn("foreign key", self.refused("id,v\n1,a\n", "--replace"))
         self.sql("DROP TABLE forbids")
-        self.load("id,v\n1,a\n", "--replace")
+        self.assertIn("lose their parent", str(self.load("id,v\n1,a\n", "--replace")["plan"]["notes"]))
         self.assertEqual((self.rows(), self.sql("SELECT * FROM follows")), ("1|a", "1"))
 
     def test_a_user_who_may_not_drop_tables_creates_one(self):

@@ -78,6 +78,7 @@ LoadedTable TableLoad::read(const std::string& table) {
     if (each.column.is_key) described.key.push_back(each.column.name);
   }
   described.is_ours = found.create_statement().find(fmt::format("COMMENT='{}'", own_comment(described))) != std::string::npos;
+  described.may_hide_references = may_have_hidden_references(table);
   return described;
 }
 
@@ -222,8 +223,8 @@ bool TableLoad::check_references() {
 }
 
 // The catalogue hides the tables on which the user has no privilege. A foreign key can refer only to a table with an index.
-bool TableLoad::may_have_hidden_references() {
-  if (Table(sql_, target()).create_statement().find(" KEY ") == std::string::npos) return false;
+bool TableLoad::may_have_hidden_references(const std::string& table) {
+  if (Table(sql_, table).create_statement().find(" KEY ") == std::string::npos) return false;
   const Connection::Rows global = sql_.query(R"(
       SELECT 1 FROM information_schema.user_privileges
       WHERE privilege_type = 'DELETE' AND REPLACE(grantee, CHAR(39), '') = CURRENT_USER())");
@@ -281,7 +282,7 @@ void TableLoad::open_target() {
   if (!refers_to_itself) {
     sql_.query("SAVEPOINT sluice_delete");
     sql_.query(deletion);
-    if (!may_have_hidden_references()) return;
+    if (!may_have_hidden_references(target())) return;
     // No foreign key forbids the deletion, but a hidden one may have passed it on. Without the checks, none does.
     sql_.query("ROLLBACK TO SAVEPOINT sluice_delete");
   }

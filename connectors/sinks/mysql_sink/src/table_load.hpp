@@ -43,7 +43,7 @@ class TableLoad final : public sql::ServerLoad {
   void mark_as_ours(const std::string& name);
   // Throws if a foreign key would pass a DELETE on. Returns whether only the target's own rows refer to it.
   bool check_references();
-  [[nodiscard]] bool may_have_hidden_references();
+  [[nodiscard]] bool may_have_hidden_references(const std::string& table);
   void check_can_swap();
   // Begins the transaction, marks the load in it, and deletes the rows that it replaces.
   void open_target();

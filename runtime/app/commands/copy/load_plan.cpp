@@ -88,6 +88,8 @@ class LoadPlanner {
   Result<LoadPlan> plan() {
     if (const json::value& problem = value_field(survey_, "problem"); !problem.is_null()) return fail(survey_failure(options_, problem));
     for (const json::value& note : array_field(survey_, "notes")) notes_.emplace_back(in_command_terms(std::string(note.as_string())));
+    if (options_.replace && value_field(table_, "may_hide_references") == true)
+      notes_.emplace_back("Tables that this user cannot see are not checked for rows that lose their parent.");
     SLUICE_CHECK(match_columns());
     SLUICE_CHECK(read_requested_types());
     for (Column& column : columns_) SLUICE_CHECK(choose_type(column));
