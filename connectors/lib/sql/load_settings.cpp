@@ -28,6 +28,7 @@ LoadSettings load_settings_of(JsonValue root) {
   LoadSettings load{.is_set = true,
                     .mode = static_cast<LoadMode>(mode - kModes.begin()),
                     .retype = root["retype"].as_bool().value_or(false),
+                    .resumed = root["resumed"].as_bool().value_or(false),
                     .direct = root["direct"].as_bool().value_or(false)};
   for (const JsonValue name : root["key"]) load.key.emplace_back(name.text());
   for (const JsonValue column : root["columns"]) {

@@ -33,6 +33,7 @@ struct LoadSettings {
   std::vector<std::string> key = {};
   std::vector<LoadColumn> columns = {};
   bool retype = false;
+  bool resumed = false;
   bool direct = false;
 
   // An empty text is no load. Throws ConfigError.

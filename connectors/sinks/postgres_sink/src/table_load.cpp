@@ -329,8 +329,12 @@ void TableLoad::publish(std::uint64_t rows) {
     const LoadedTable table = open_target();
     const LoadedTable staged = read(staging());
     const Plan plan = plan_for(table, staged);
-    sql::check_loaded_rows(sql_.query("SELECT count(*) FROM " + qualified(staging())).number(0, 0), rows);
-    if (table.exists || is_ordered(staged)) {
+    const bool is_copied = table.exists || is_ordered(staged);
+    // The offset commits with the rows, so it counts them without a scan, unless the table was left alone between two runs.
+    const std::string offset = fmt::format("SELECT FROM {} WHERE next_offset = {}", qualified(staging("_offsets")), rows);
+    if (is_copied || load().resumed || sql_.query(offset).empty())
+      sql::check_loaded_rows(sql_.query("SELECT count(*) FROM " + qualified(staging())).number(0, 0), rows);
+    if (is_copied) {
       prepare_target(table, plan);
       copy_rows(plan, is_ordered(staged));
     } else {

@@ -181,7 +181,11 @@ Result<LoadRun::Next> LoadRun::resume(CopyAttempt earlier, const json::object& t
   }
   SLUICE_CHECK(check_may_fill(now));
   resumes_ = found == "staged" && is_same && is_same_table;
-  if (resumes_) return Next::kRun;
+  if (resumes_) {
+    attempt_.load.at("setting").as_object()["resumed"] = true;
+    SLUICE_CHECK(endpoints_.configure(attempt_));
+    return Next::kRun;
+  }
   SLUICE_CHECK(discard());
   return Next::kDeclined;
 }
