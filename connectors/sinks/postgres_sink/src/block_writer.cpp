@@ -18,11 +18,12 @@ void BlockWriter::print_if_typed(std::size_t column) {
 }
 
 inline bool BlockWriter::passes(std::size_t column) {
+  encoded_[column].encoding = blocks::Encoding::kText;
   if (cells_[column].kind == blocks::CellKind::kTyped) {
     if (rules_[column].passes_typed(cursors_[column].encoding(), cells_[column].text)) return true;
     print_if_typed(column);
   }
-  return rules_[column].passes(cells_[column]);
+  return rules_[column].passes(cells_[column], encoded_[column]);
 }
 
 bool BlockWriter::write(const RowChange& first, const BlockRows& rows) {
@@ -39,6 +40,7 @@ bool BlockWriter::write(const RowChange& first, const BlockRows& rows) {
   cursors_ = rows.block.stored_cursors(rows.first + 1);
   cells_.resize(cursors_.size());
   printed_.resize(cursors_.size());
+  encoded_.resize(cursors_.size());
   for (std::uint32_t row = 1; row < rows.count; ++row) {
     // Two loops, because reading a cell right after storing it stalls the processor.
     for (std::size_t i = 0; i < cells_.size(); ++i) cells_[i] = cursors_[i].next();
@@ -59,6 +61,10 @@ bool BlockWriter::write(const RowChange& first, const BlockRows& rows) {
       if (cells_[field].kind == blocks::CellKind::kTyped) row_[i].kind = Cell::Kind::kTyped;
       row_[i].text = cells_[field].text;
       row_[i].encoding = cursors_[field].encoding();
+      if (encoded_[field].encoding == blocks::Encoding::kText) continue;
+      row_[i].kind = Cell::Kind::kTyped;
+      row_[i].text = std::string_view(encoded_[field].field).substr(sizeof(std::uint32_t));
+      row_[i].encoding = encoded_[field].encoding;
     }
     changes_.writer_.write(statement, row_, /*may_copy=*/true, /*needs_row=*/false);
   }

@@ -42,6 +42,7 @@ class BlockWriter {
   std::vector<blocks::Cursor> cursors_;
   std::vector<blocks::Cell> cells_;
   std::vector<std::string> printed_;
+  std::vector<EncodedCell> encoded_;
   Tuple row_;
   RowChange change_;
   std::string json_;

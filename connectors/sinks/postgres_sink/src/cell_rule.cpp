@@ -39,17 +39,18 @@ UsualNumber measure_usual_number(std::string_view text) {
 }
 
 // A time has a binary form only if the server reads it as the fitter does.
-bool is_exact_time(std::uint32_t type, std::string_view text, int scale) {
+bool is_exact_time(std::uint32_t type, std::string_view text, int scale, EncodedCell& encoded) {
   constexpr int kBinaryScale = 6;
-  std::string unused;
-  return append_binary_value({.base = type}, text, unused) && (scale >= kBinaryScale || sql::fraction_digits(text) <= scale);
+  encoded.encoding = blocks::encoding_of(type);
+  encoded.field.clear();
+  return append_binary_value({.base = type}, text, encoded.field) && (scale >= kBinaryScale || sql::fraction_digits(text) <= scale);
 }
 
 bool is_json_bool(std::string_view text) {
   return text == "true" || text == "false";
 }
 
-bool fits_unchanged(std::string_view text, UsualNumber number, const values::Storage& storage) {
+bool fits_unchanged(std::string_view text, UsualNumber number, const values::Storage& storage, EncodedCell& encoded) {
   using enum TypeKind;
   constexpr int kOpenDigitsMax = 1000;
   constexpr int kExactDoubleDigits = 15;
@@ -76,13 +77,13 @@ bool fits_unchanged(std::string_view text, UsualNumber number, const values::Sto
     case kUuid:
       return values::is_uuid(text);
     case kTime:
-      return is_exact_time(oid::kTime, text, storage.scale);
+      return is_exact_time(oid::kTime, text, storage.scale, encoded);
     case kDate:
-      return is_exact_time(oid::kDate, text, storage.scale);
+      return is_exact_time(oid::kDate, text, storage.scale, encoded);
     case kTimestamp:
-      return is_exact_time(oid::kTimestamp, text, storage.scale);
+      return is_exact_time(oid::kTimestamp, text, storage.scale, encoded);
     case kTimestampTz:
-      return is_exact_time(oid::kTimestampTz, text, storage.scale);
+      return is_exact_time(oid::kTimestampTz, text, storage.scale, encoded);
     default:
       return false;
   }
@@ -110,7 +111,7 @@ bool CellRule::passes_typed(blocks::Encoding encoding, std::string_view bytes) c
   return *scale >= 6 || blocks::read_big_endian<std::int64_t>(bytes.data()) % values::counts_per_second(6 - *scale) == 0;
 }
 
-bool CellRule::passes(const blocks::Cell& cell) const {
+bool CellRule::passes(const blocks::Cell& cell, EncodedCell& encoded) const {
   if (cell.kind == blocks::CellKind::kNull) return true;
   const std::string_view text = cell.text;
   const bool is_bare = cell.kind == blocks::CellKind::kBare;
@@ -118,7 +119,7 @@ bool CellRule::passes(const blocks::Cell& cell) const {
   if (is_bare && !number && !is_json_bool(text) && !values::split_number(text, values::NumberSyntax::kJson)) return false;
   if (!is_sent) return is_utf8(text);
   if (is_converted || (quotes_strings && !is_bare) || (may_have_nul && has_nul(text))) return false;
-  if (storage) return fits_unchanged(text, number, *storage);
+  if (storage) return fits_unchanged(text, number, *storage, encoded);
   if (kind == TypeKind::kBinary) return text.starts_with('\\');
   if (kind == TypeKind::kTimestamp && text.starts_with("0000")) return false;
   if (forbids_time && text.find(':') != std::string_view::npos) return false;

@@ -9,6 +9,11 @@
 
 namespace sluice::postgres {
 
+struct EncodedCell {
+  blocks::Encoding encoding = blocks::Encoding::kText;  // kText if there is none
+  std::string field = {};                               // of a binary COPY: a length of four bytes, and the value
+};
+
 // Recognizes the cells of a column that ChangeWriter would neither convert, reject nor warn about. In doubt, a cell does not pass.
 struct CellRule {
   bool is_sent = false;              // the table takes the column, so the server validates its encoding
@@ -20,7 +25,8 @@ struct CellRule {
   std::optional<int> scale = {};                // more fraction digits are rejected
   std::optional<values::Storage> storage = {};  // sql::RowFitter fits the values to it
 
-  [[nodiscard]] bool passes(const blocks::Cell& cell) const;
+  // If the check has to encode the cell, it stores the result in `encoded`.
+  [[nodiscard]] bool passes(const blocks::Cell& cell, EncodedCell& encoded) const;
   // The same for a typed cell. If it does not pass, its text still may.
   [[nodiscard]] bool passes_typed(blocks::Encoding encoding, std::string_view bytes) const;
   // Also true for a NUL character that is escaped as in JSON.
