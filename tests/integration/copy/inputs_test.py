@@ -103,6 +103,11 @@ class Inputs(CopyCase):
             self.copy(*shlex.split(command)[2:])
         self.assertEqual(self.sql("SELECT day FROM t ORDER BY day").split(), ["2026-01-02", "2026-02-01"])
 
+    def test_only_a_load_is_advised_to_set_rows_aside(self):
+        self.write("t.csv", ROWS + b"3,c,d\n")
+        self.assertIn("--bad-rows", self.refusal("t.csv", SHOP))
+        self.assertNotIn("--bad-rows", self.refusal("t.csv", "out.jsonl"))
+
     def test_shortened_names_match_again(self):
         self.write("t.csv", f"{'q' * 70}1,{'q' * 70}2\n1,2\n")
         self.copy("t.csv", SHOP)

@@ -43,6 +43,8 @@ Result<LoadPlan> survey_input(const Console& console, const CopyJob& job, CopyEn
                                {"expected", expected},
                                {"one_table", job.paths.size() <= 1 && !job.source.shown.contains('*')}};
   SLUICE_TRY(json::value survey, endpoints.act(endpoints.source(), "source", "survey", arguments));
+  // Only a SQL database takes --bad-rows, which the error would suggest.
+  if (!job.is_sql_load() && value_field(survey, "problem").is_object()) survey.at("problem").as_object().erase("is_bad_row");
   const json::array originals = take_originals(survey, described);
   SLUICE_TRY(LoadPlan plan, plan_load(job.options, survey.as_object(), table));
   mark_inferred_columns(array_field(survey, "columns"), plan);

@@ -2,12 +2,12 @@
 """Queries on the table of sqlite_sink."""
 from tests.servers.matrix import destinations
 from tests.servers.matrix.ends import TABLE
-from tests.servers.mirror_conformance.queries.adapter import TEXT_ORDER, SqlQueries
+from tests.servers.mirror_conformance.queries.adapter import NO_ADDRESSES, TEXT_ORDER, SqlQueries
 
 
 class Adapter(SqlQueries):
     destination = destinations.Sqlite
-    lacks = {"type uuid": "SQLite has no UUID type", **TEXT_ORDER}
+    lacks = {"type uuid": "SQLite has no UUID type", **TEXT_ORDER, **NO_ADDRESSES}
     text_types = "TEXT"
     bytes_literal = "x'{}'"
     conditions = SqlQueries.conditions | {"contains": "EXISTS (SELECT 1 FROM json_each({column}) WHERE value = {operand})",
