@@ -15,7 +15,7 @@ using ::testing::HasSubstr;
 
 // The records, without braces and double quotes, or the problem.
 std::string loaded(const Surveying& input) {
-  const std::string plan = input.survey();
+  std::string plan = input.survey();
   JsonDocument document;
   const JsonValue result = document.parse(plan);
   if (!result["columns"].exists()) return plan;
