@@ -19,7 +19,7 @@ class Migrations(CaptureCase):
                           "/* tool */ ALTER TABLE items CHANGE v w VARCHAR(20), CHANGE w v VARCHAR(20)",
                           "ALTER TABLE items MODIFY id BIGINT UNSIGNED NOT NULL, MODIFY e ENUM('x', 'y'), MODIFY v VARCHAR(300)",
                           "SET sql_mode = ANSI_QUOTES; ALTER TABLE \"items\" RENAME COLUMN \"E\" TO f",
-                          "ALTER TABLE items DROP w, ADD w INT; OPTIMIZE TABLE items",
+                          "ALTER TABLE items DROP w, ADD w INT", "OPTIMIZE TABLE items",
                           "ALTER TABLE items DROP f; TRUNCATE items; INSERT INTO items (id) VALUES (18446744073709551615)"):
             job.source(statement)
             job.converges("items")
