@@ -284,8 +284,8 @@ bool RowWriter::convert(std::size_t at, JsonValue field) {
   const bool is_nan = field.text() == "NaN" && values::is_number_kind(slot.storage.kind);
   const bool loses_clock = slot.storage.kind == TypeKind::kDate && fit == Fit::kRounded;
   const bool has_other_type = (is_integer && !is_padded) || loses_clock || (decoded_.is_null() && !is_nan);
-  if (slot.is_key || has_name(table_.key, slot.field) || (!slot.is_ours && !slot.original) || (rules_.is_load && has_other_type))
-    reject(slot, field);
+  const bool changes_key = fit > Fit::kRespelled && (slot.is_key || has_name(table_.key, slot.field));
+  if (changes_key || (!slot.is_ours && !slot.original) || (rules_.is_load && has_other_type)) reject(slot, field);
   if (!slot.original) {
     add_column(database_, table_, {.name = values::original_column(slot.field), .declared = "TEXT"});
     return false;
