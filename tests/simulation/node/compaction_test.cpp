@@ -121,7 +121,7 @@ TEST_F(CompactedHosts, RecognizeARetryOfARemovedBatch) {
   RecordView record;
   record.key = as_bytes("a");
   record.origin_timestamp = history_[0].origin;
-  ASSERT_TRUE(builder.add(record).has_value());
+  ASSERT_TRUE(sim::add_as_block(builder, record).has_value());
   entry::EntryDraft draft = *std::move(builder).finish();
   draft.set_request(ClientId{7, 7}, RequestNumber(1));
   EXPECT_EQ(await<node::Proposed>([&](auto done) { host(primary()).append({draft}, std::move(done)); }).value().base_offset, Offset(0));
