@@ -86,8 +86,6 @@ void apply_plan(const CopyJob& job, const WorkDirectory& work, const CopyAttempt
   if (!is_unplanned && (is_mysql || job.destination.kind == CopyAddress::Kind::kPostgres)) settings.emplace("native_types", true);
   // One statement publishes all rows.
   if (is_mysql) settings.emplace("timeout", "24h");
-  // The server is idle during each commit's round trips.
-  if (job.destination.kind == CopyAddress::Kind::kPostgres) request.sink.connector["batching"] = json::object{{"max_bytes", "8MiB"}};
   if (job.options.bad_rows.empty()) return;
   request.sink.connector["failure"] = json::object{{"record", "dead_letter"}, {"dead_letter", json::object{{"max_ratio", 1}}}};
   request.sink.connector["batching"] = json::object{{"max_records", kBadRowsBatchRecords}};
