@@ -176,7 +176,7 @@ JobEnd object_sink_end(const CopyJob& job) {
   if (job.options.format != "jsonl") {
     settings["native_types"] = true;
     // With the sink's default, a copy at full speed needs almost 200 MiB.
-    settings["parquet"] = json::object{{"row_group_size", "16MiB"}};
+    settings["parquet"] = json::object{{"row_group_size", "8MiB"}};
   }
   settings["compression"] = nullptr;
   settings["path_template"] = config_literal(prefix + (job.source.is_database() ? "{table}" : job.table));
