@@ -132,14 +132,21 @@ ProcessGroup::ProcessGroup(const ProcessSpec& spec) {
 
   std::vector<std::string> arguments = spec.arguments;
   int number = kFirstFile;
-  for (const ProcessSpec::File& file : spec.files)
-    arguments.insert(arguments.end(), {file.flag, fmt::format("/proc/{}/fd/{}", members_.leader, number++)});
+  std::map<std::string, std::string> variables = spec.env;
+  for (const ProcessSpec::File& file : spec.files) {
+    const std::string path = fmt::format("/proc/{}/fd/{}", members_.leader, number++);
+    if (file.variable.empty()) {
+      arguments.insert(arguments.end(), {file.flag, path});
+    } else {
+      variables[file.variable] = path;
+    }
+  }
   Pipe output;
   Pipe errors;
   ::fcntl(output.read.get(), F_SETPIPE_SZ, kPipeBytes);  // lets the program work during an append; the default size works too
   ::fcntl(output.read.get(), F_SETFL, O_NONBLOCK);
   ::fcntl(errors.read.get(), F_SETFL, O_NONBLOCK);
-  members_.program = spawn_in_group(members_.leader, std::move(arguments), environment_of(spec.env),
+  members_.program = spawn_in_group(members_.leader, std::move(arguments), environment_of(std::move(variables)),
                                     spec.directory.empty() ? "/" : spec.directory, {-1, output.write.get(), errors.write.get()});
   output_ = std::move(output.read);
   errors_ = std::move(errors.read);

@@ -13,15 +13,16 @@
 namespace sluice {
 
 struct ProcessSpec {
-  // A file that exists only in memory. The flag and the file's path are appended to the arguments.
+  // A file that exists only in memory. The flag and the file's path are appended to the arguments, unless `variable` gets the path.
   struct File {
-    std::string flag;
-    std::string content;
+    std::string flag = {};
+    std::string content = {};
+    std::string variable = {};
   };
-  std::vector<std::string> arguments;
-  std::vector<File> files;
-  std::map<std::string, std::string> env;  // added to a few harmless variables of this process
-  std::string directory;
+  std::vector<std::string> arguments = {};
+  std::vector<File> files = {};
+  std::map<std::string, std::string> env = {};  // added to a few harmless variables of this process
+  std::string directory = {};
 };
 
 // A program and its descendants. They end with this object, and with this process even if it is killed: the group's leader is a shell that

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <fmt/format.h>
 #include <sluice/abi/actions.h>
+#include <boost/json.hpp>
 #include <sluice/base64.hpp>
 
 #include "runtime/base/text.hpp"
@@ -16,11 +17,32 @@ namespace {
 constexpr std::string_view kNeedsSourceState = R"({"needs":"source_state"})";
 
 // The caller's text is kept, so that its numbers stay exact.
+std::string with_argument(std::string_view arguments, std::string_view name, std::string_view json) {
+  const std::string_view members = arguments.substr(arguments.find('{') + 1);
+  return fmt::format(R"({{"{}":{}{}{})", name, json, members.find('"') == std::string_view::npos ? "" : ",", members);
+}
+
 std::string with_source_state(std::string_view arguments, const SourceStates& states) {
   const auto whole = states.newest.find("");
-  const std::string_view members = arguments.substr(arguments.find('{') + 1);
-  return fmt::format(R"({{"source_state":"{}"{}{})", whole == states.newest.end() ? "" : base64_encode(as_text(whole->second.bytes)),
-                     members.find('"') == std::string_view::npos ? "" : ",", members);
+  return with_argument(arguments, "source_state",
+                       fmt::format(R"("{}")", whole == states.newest.end() ? "" : base64_encode(as_text(whole->second.bytes))));
+}
+
+// Returns the key of the connector whose result an action needs, or an empty text. A connector can trust `sluice_relayed`, because no
+// caller may pass it.
+Result<std::string> take_relay(std::string& arguments) {
+  boost::system::error_code invalid;
+  boost::json::value parsed = boost::json::parse(arguments, invalid);
+  if (invalid || !parsed.is_object()) return fail(sluice::Errc::kInvalidArgument, "the arguments of an action must be a JSON object");
+  boost::json::object& members = parsed.get_object();
+  if (members.contains("sluice_relayed"))
+    return fail(sluice::Errc::kInvalidArgument, "only the daemon may pass the argument sluice_relayed");
+  const boost::json::value* const relay = members.if_contains("sluice_relay");
+  if (relay == nullptr || !relay->is_string()) return "";
+  std::string key(relay->get_string());
+  members.erase("sluice_relay");
+  arguments = boost::json::serialize(members);
+  return key;
 }
 
 // Inspection runs none of the plugin's code in this process.
@@ -70,6 +92,15 @@ Result<std::shared_ptr<plugin::LoadedPlugin>> Supervisor::Impl::action_plugin(co
 
 ActionResult Supervisor::act(const std::string& key, const plugin::ActionDescriptor& action, std::string arguments,
                              const ActionWait& wait) {
+  SLUICE_TRY(const std::string relay, take_relay(arguments));
+  if (!relay.empty()) {
+    SLUICE_TRY(const auto theirs, find_action(relay, action.name));
+    if (theirs.changes_data && !action.changes_data)
+      return fail(sluice::Errc::kInvalidArgument, "this action cannot relay one that changes data");
+    ActionResult relayed = act(relay, theirs, arguments, wait);
+    if (!relayed || !*relayed) return relayed;
+    arguments = with_argument(arguments, "sluice_relayed", **relayed);
+  }
   const plugin::ActionCall call{action.name, std::move(arguments)};
   if (!action.is_detached) {
     SLUICE_TRY(const auto crew, impl_->find(key));

@@ -47,6 +47,10 @@ std::string PostgresSink::act_detached(const Config& config, Context& context, c
   if (request.name == sql::kLoadTarget.name) return prepare_load(config, context, request.arguments);
   if (config.mode != Mode::kCdc) compare::reject_request("the sink is not a mirror; it needs `mode = \"cdc\"`");
   Connection sql(config, context);
+  if (request.name == pg_dump::kMove.name) {
+    const char* const obstacle = config.schema.empty() && config.table.empty() ? "" : "the sink's `schema` or `table` renames the tables";
+    return pg_dump::move_into(sql, context, request, {.obstacle = obstacle, .offsets_table = config.offsets_table});
+  }
   const auto target_of = [&](const std::string& schema, const std::string& name) {
     return cutover::TableName{config.schema.empty() ? schema : config.schema, config.table.empty() ? name : config.table};
   };

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "connectors/lib/cutover/actions.hpp"
+#include "connectors/lib/pg_dump/actions.hpp"
 #include "connectors/lib/sql/load_steps.hpp"
 #include "connectors/lib/sql/load_target.hpp"
 #include "connectors/lib/sql/sql_sink.hpp"
@@ -14,7 +15,8 @@ class PostgresSink final : public sql::SqlSink {
   using Config = SinkConfig;
   static constexpr Descriptor kDescriptor =
       describe("postgres_sink", "Inserts, upserts or applies change events in PostgreSQL, exactly once.");
-  static constexpr auto kActions = cutover::with_action(cutover::with_action(cutover::kSinkActions, sql::kLoadTarget), sql::kLoadCommit);
+  static constexpr auto kActions = cutover::with_action(
+      cutover::with_action(cutover::with_action(cutover::kSinkActions, sql::kLoadTarget), sql::kLoadCommit), pg_dump::kMove);
 
   PostgresSink(const Config& config, Context& context) : SqlSink(std::type_identity<SinkSession>(), kDialect, config, context) {}
   [[nodiscard]] bool takes_blocks() const override { return settings_allow_blocks(); }

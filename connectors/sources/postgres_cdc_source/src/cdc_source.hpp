@@ -11,6 +11,7 @@
 #include "connectors/lib/cdc/sample_rows.hpp"
 #include "connectors/lib/cutover/actions.hpp"
 #include "connectors/lib/debezium/heartbeat.hpp"
+#include "connectors/lib/pg_dump/actions.hpp"
 
 namespace sluice::postgres {
 
@@ -24,8 +25,8 @@ class CdcSource final : public Source {
                                           .bulk = true,
                                           .can_wait = true,
                                           .drains = true};
-  static constexpr auto kActions =
-      cutover::with_action(cutover::with_action(cutover::kSourceActions, debezium::kTopicSignals), cdc::kSampleRows);
+  static constexpr auto kActions = cutover::with_action(
+      cutover::with_action(cutover::with_action(cutover::kSourceActions, debezium::kTopicSignals), cdc::kSampleRows), pg_dump::kMove);
 
   CdcSource(Config config, Context& context);
 

@@ -75,6 +75,19 @@ void list_selected(Connection& sql, const CdcConfig& config, const TableSelectio
   }
 }
 
+pg_dump::SourceFacts facts_for_move(Connection& sql, const CdcConfig& config, const TableSelection& selection) {
+  pg_dump::SourceFacts facts{.slot = config.snapshot_only ? "" : config.slot, .publication = config.publication};
+  const CatalogListing listing(sql, config.publication);
+  bool omits_columns =
+      !config.exclude_columns.empty() || !config.debezium.column_include_list.empty() || !config.debezium.column_exclude_list.empty();
+  for (const auto& [oid, entry] : selection.select(sql, listing, CdcState()).tables) {
+    facts.tables.insert(oid);
+    omits_columns = omits_columns || !listing.tables.at(oid).column_list.empty();
+  }
+  if (omits_columns) facts.obstacle = "the source leaves out some columns";
+  return facts;
+}
+
 }  // namespace
 
 std::string CdcSource::act_detached(const Config& given, Context& context, const ActionRequest& request) {
@@ -89,6 +102,7 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
     if (document.parse(request.arguments)["tables"].as_bool().value_or(true)) list_selected(sql, config, selection, check);
     return check.json();
   }
+  if (request.name == pg_dump::kMove.name) return pg_dump::move_from(sql, context, request, facts_for_move(sql, config, selection));
   debezium::refuse_filtered_comparison(config.debezium, "postgres.action");
   const debezium::NameFilter lists(config.debezium);
   const auto open = [&](const std::string& schema, const std::string& name) {

@@ -1,0 +1,33 @@
+// SPDX-License-Identifier: Apache-2.0
+// The action `move`, which carries a schema between two PostgreSQL databases. docs/internals/mirror-cutover.md describes its arguments.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include <sluice/connector/action.hpp>
+
+#include "connectors/lib/postgres/connection.hpp"
+
+namespace sluice::pg_dump {
+
+inline constexpr Action kMove{"move", "Runs one stage of a move between PostgreSQL databases", ActionKind::kDetached, true};
+
+struct SourceFacts {
+  std::set<Oid> tables = {};  // the captured ones
+  std::string obstacle = {};  // why the target's tables cannot be like the source's
+  std::string slot = {};      // empty for a one-time read
+  std::string publication = {};
+};
+
+struct SinkFacts {
+  std::string obstacle = {};
+  std::string offsets_table = {};
+};
+
+[[nodiscard]] std::string move_from(postgres::Connection& sql, const Context& context, const ActionRequest& request,
+                                    const SourceFacts& source);
+// Runs only SQL that the daemon has relayed from a source.
+[[nodiscard]] std::string move_into(postgres::Connection& sql, const Context& context, const ActionRequest& request, const SinkFacts& sink);
+
+}  // namespace sluice::pg_dump

@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include <sluice/compare/arguments.hpp>
+#include "connectors/lib/pg_dump/actions.hpp"
+#include "connectors/lib/pg_dump/dump_program.hpp"
+#include "connectors/lib/pg_dump/large_objects.hpp"
+#include "connectors/lib/pg_dump/restore.hpp"
+
+namespace sluice::pg_dump {
+namespace {
+
+using postgres::Connection, postgres::Rows, postgres::SqlError;
+
+// pg_dump's own settings, and more memory for building indexes.
+constexpr const char* kRestoreSettings = R"(
+    SET check_function_bodies = false; SET xmloption = content; SET row_security = off; SET lock_timeout = '30s';
+    SELECT set_config(name, greatest(setting::int, 262144)::text, false) FROM pg_settings WHERE name = 'maintenance_work_mem')";
+
+// The tables that this sink has written. {} is the schema of its bookkeeping.
+constexpr const char* kMirroredTables = R"(
+    SELECT c.oid FROM {}.sluice_tables JOIN (pg_class c JOIN pg_namespace n ON n.oid = relnamespace) ON target = nspname || '.' || relname
+    WHERE connector = $1 AND relkind IN ('r', 'p'))";
+
+// One row for each integer column of those tables that takes its values from a sequence.
+constexpr const char* kColumnSequences = R"(
+    SELECT DISTINCT sequence::regclass, format(
+      'SELECT setval(%1$L, found) FROM (SELECT %2$s(%3$I)::bigint AS found FROM %4$s) t, %1$s '
+      'WHERE found BETWEEN %6$s AND %7$s AND (found %5$s last_value OR (found = last_value AND NOT is_called))',
+      sequence::regclass, CASE WHEN seqincrement > 0 THEN 'max' ELSE 'min' END, attname, attrelid::regclass,
+      CASE WHEN seqincrement > 0 THEN '>' ELSE '<' END, seqmin, seqmax)
+    FROM (SELECT adrelid AS owner, adnum AS number, refobjid AS sequence FROM pg_attrdef a JOIN pg_depend ON objid = a.oid
+          WHERE classid = 'pg_attrdef'::regclass AND refclassid = 'pg_class'::regclass
+            AND pg_get_expr(adbin, adrelid) = format('nextval(%L::regclass)', refobjid::regclass)
+          UNION SELECT refobjid, refobjsubid, objid FROM pg_depend
+          WHERE classid = 'pg_class'::regclass AND refclassid = 'pg_class'::regclass AND deptype = 'i') used
+      JOIN pg_sequence ON seqrelid = sequence JOIN pg_attribute ON attrelid = owner AND attnum = number JOIN pg_type y ON y.oid = atttypid
+    WHERE typcategory = 'N' AND owner IN ({}))";
+
+// Runs one stage of the action.
+class MoveTarget {
+ public:
+  MoveTarget(Connection& sql, const Context& context, const SinkFacts& sink, JsonValue arguments)
+      : sql_(sql), context_(context), sink_(sink), arguments_(arguments), source_(arguments["sluice_relayed"]), records_(sql) {}
+
+  std::string run() {
+    const std::string stage = compare::text_argument(arguments_["stage"], "stage");
+    // The lock is the cut-over's. It outlasts a cancelled action whose statement is still running.
+    if (flag("apply")) sql_.query("SELECT pg_advisory_lock(hashtext('sluice_cutover ' || $1))", {std::string(context_.connector_key())});
+    sql_.query(kRestoreSettings);
+    if (stage == "sequences") {
+      advance_column_sequences();
+    } else if (stage == "validate") {
+      validate_foreign_keys();
+    } else if (stage == "release") {
+      records_.drop();
+    } else {
+      run_with_source(stage);
+    }
+    return result_.json(source_["next"]);
+  }
+
+ private:
+  [[nodiscard]] bool flag(std::string_view name) const { return arguments_[name].as_bool().value_or(false); }
+
+  void run_with_source(const std::string& stage) {
+    if (!source_.exists()) compare::reject_request(fmt::format("the stage `{}` needs a source's key in `sluice_relay`", stage));
+    const std::string obstacle = sink_.obstacle.empty() ? std::string(source_["obstacle"].text()) : sink_.obstacle;
+    if (stage == "probe")
+      return obstacle.empty() ? static_cast<void>(find_program(sql_, context_)) : result_.add_name("obstacles", obstacle);
+    if (!obstacle.empty()) compare::reject_request(obstacle);
+    if (stage == "large_objects") return write_large_objects(sql_, records_, source_["pieces"]);
+    std::vector<std::string> excluded;
+    if (const Rows offsets =
+            sql_.query("SELECT relnamespace::regnamespace FROM pg_class WHERE oid = to_regclass($1)", {sql::quote(sink_.offsets_table)});
+        !offsets.empty())
+      excluded.push_back(offsets.text(0, 0) + '.' + sql::quote(sink_.offsets_table));
+    SchemaDiff diff(read_definitions(sql_, context_, excluded), records_.read("created"));
+    if (stage == "compare") return compare_schemas(diff);
+    if (stage == "tables") return restore(diff, Stage::kTables);
+    if (stage == "indexes") return restore(diff, Stage::kIndexes);
+    if (stage == "switch") return restore(diff, Stage::kSwitch);
+    compare::reject_request(fmt::format("`{}` is not a stage of a move", stage));
+  }
+
+  void restore(SchemaDiff& diff, Stage stage) {
+    Restore restore(sql_, records_, diff,
+                    {.stage = stage,
+                     .applies = flag("apply"),
+                     .rehearses = flag("rehearse"),
+                     .defers_validation = flag("defer_validation"),
+                     .is_partial = source_["is_partial"].as_bool().value_or(false) || flag("has_left_out")},
+                    result_);
+    bool must_analyze = flag("analyze") && flag("apply");
+    for (const JsonValue item : source_["definitions"]) {
+      const Definition definition = Definition::from_json(item);
+      // The query of a materialized view needs statistics.
+      if (definition.type == "MATERIALIZED VIEW DATA" && std::exchange(must_analyze, false)) analyze();
+      if (!restore.run(definition)) return;
+    }
+    if (must_analyze && source_["next"].is_null()) analyze();
+    if (stage == Stage::kSwitch) add_source_notes();
+  }
+
+  void add_source_notes() {
+    for (const JsonValue note : source_["notes"]) result_.add_note(std::string(note["reason"].text()), std::string(note["object"].text()));
+  }
+
+  // `unmatched` lists the target's objects that this page of the source's lacks.
+  void compare_schemas(const SchemaDiff& diff) {
+    std::set<std::string> keys;
+    for (const JsonValue item : source_["definitions"]) {
+      const Definition definition = Definition::from_json(item);
+      keys.insert(definition.key);
+      if (definition.type == "EXTENSION ROWS" || diff.is_equal(definition)) continue;
+      if (diff.find(definition.key) != nullptr) {
+        result_.add_note("The target's definition differs", fmt::format("{}: {}", definition.key, diff.difference(definition)));
+      } else if (definition.type != "OWNER") {
+        result_.add_note("The target lacks it", definition.key);
+      }
+    }
+    for (const auto& [key, definition] : diff.target()) {
+      if (!keys.contains(key) && definition.type != "OWNER") result_.add_name("unmatched", key);
+    }
+    if (arguments_["next"].as_int64().value_or(0) > 0) return;
+    JsonDocument document;
+    const std::vector<std::string> own = compare::texts_argument(document.parse(sql_.query(kDatabaseFacts).view(0, 0)), "facts");
+    for (const JsonValue fact : source_["database"]) {
+      // The value of a setting can be a secret.
+      if (std::ranges::count(own, fact.text()) == 0)
+        result_.add_note("The target database has another setting", std::string(fact.text().substr(0, fact.text().find('='))));
+    }
+  }
+
+  [[nodiscard]] Rows query_mirrored(std::string_view pattern) {
+    if (sql_.query("SELECT to_regclass($1)", {records_.schema() + ".sluice_tables"}).is_null(0, 0)) return sql_.query("SELECT WHERE false");
+    return sql_.query(fmt::format(fmt::runtime(pattern), fmt::format(kMirroredTables, records_.schema())),
+                      {std::string(context_.connector_key())});
+  }
+
+  void execute(std::string_view object, const std::string& statement, const std::string& record = "") {
+    try {
+      sql_.query(statement + record);
+      result_.add_statement(object, statement, "done");
+    } catch (const SqlError& error) {
+      result_.add_statement(object, statement, "failed", error.what());
+    }
+  }
+
+  void analyze() {
+    const Rows tables = query_mirrored("SELECT string_agg(oid::regclass::text, ', ') FROM ({}) t HAVING count(*) > 0");
+    if (!tables.empty()) execute("statistics", "ANALYZE " + tables.text(0, 0));
+  }
+
+  // Moves each sequence past its column's values, unless `except` says that it has the source's value.
+  void advance_column_sequences() {
+    const std::vector<std::string> known = compare::texts_argument(arguments_["except"], "except");
+    sql_.query("SELECT set_config('search_path', '', false)");
+    const Rows columns = query_mirrored(kColumnSequences);
+    for (int i = 0; i < columns.size(); ++i) {
+      if (std::ranges::count(known, columns.view(i, 0)) > 0) continue;
+      try {
+        if (const Rows set = sql_.query(columns.text(i, 1)); !set.empty())
+          result_.add_statement(columns.view(i, 0),
+                                fmt::format("SELECT setval({}, {})", sql::quote(columns.view(i, 0), '\''), set.view(0, 0)), "done");
+      } catch (const SqlError& error) {
+        result_.add_statement("SEQUENCE " + columns.text(i, 0), columns.view(i, 1), "failed", error.what());
+      }
+    }
+  }
+
+  void validate_foreign_keys() {
+    sql_.query("SELECT set_config('search_path', '', false)");
+    for (const auto& [key, statements] : records_.read("unvalidated")) {
+      flag("apply") ? execute(key, statements, records_.erase("unvalidated", key)) : result_.add_statement(key, statements, "planned");
+    }
+  }
+
+  Connection& sql_;
+  const Context& context_;
+  const SinkFacts& sink_;
+  const JsonValue arguments_;
+  const JsonValue source_;
+  MoveRecords records_;
+  StageResult result_;
+};
+
+}  // namespace
+
+std::string move_into(Connection& sql, const Context& context, const ActionRequest& request, const SinkFacts& sink) {
+  JsonDocument document;
+  return MoveTarget(sql, context, sink, document.parse(request.arguments)).run();
+}
+
+}  // namespace sluice::pg_dump
