@@ -23,6 +23,9 @@ namespace sluice::app {
 class Backend;
 struct BackendHooks;
 struct CommandLine;
+class Console;
+class DatabaseMove;
+struct MoveRequest;
 class Service;
 struct ServiceContext;
 
@@ -37,6 +40,8 @@ struct Module {
   // These return null if the module has no part in this daemon. `config` and `context` outlive the result.
   std::unique_ptr<Backend> (*make_backend)(const config::DaemonConfig& config, const BackendHooks& hooks) = nullptr;
   std::unique_ptr<Service> (*make_service)(const ServiceContext& context) = nullptr;
+  // The part of `sluice copy` that carries a database's schema. `console` outlives the result.
+  std::unique_ptr<DatabaseMove> (*make_move)(const Console& console, MoveRequest request) = nullptr;
   // The file in the data directory that gets the port which Service::start() returns.
   const char* port_file = nullptr;
 

@@ -174,6 +174,7 @@ class Daemon {
     forwarder_ = placer_->forward_api(router, *store_);
     SLUICE_CHECK(
         services_.start(*api_, router, *placer_, [this](const char* file, std::uint16_t port) { return publish_port(file, port); }));
+    if (options_.observer != nullptr) options_.observer->connect(router);
     http::add_whoami_route(router);
     http::add_openapi_route(router, std::string(version()));
     server_->replace_routes(std::move(router));

@@ -1,4 +1,4 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_module(mirror COMMANDS mirror
-  UNOPTIMISED module commands/ watch/ EXCEPT commands/remote_table
+  UNOPTIMISED module commands/ move/ watch/ EXCEPT commands/remote_table
   PRIVATE_DEPS sluice::runtime_mirror sluice::runtime_app CLI11::CLI11 Boost::json)

@@ -7,6 +7,7 @@
 #include "runtime/app/error_catalog.hpp"
 #include "runtime/modules/mirror/commands/mirror.hpp"
 #include "runtime/modules/mirror/compare/errc.hpp"
+#include "runtime/modules/mirror/move/copied_database.hpp"
 #include "runtime/modules/mirror/watch/table_watch.hpp"
 
 namespace sluice::app {
@@ -34,7 +35,9 @@ void add_mirror_commands(CLI::App& app, CommandLine& line) {
                          [&](const Console& c) { return mirror_cutover(c, line.server, mirror, plan); });
   cutover->add_option("SOURCE", mirror.source, "The source connector's key")->required();
   cutover->add_option("SINK", mirror.sink, "The sink connector's key")->required();
-  cutover->add_flag("--yes", plan.confirmed, "Run the SQL and stop the sink; without this flag the SQL is only printed");
+  CLI::Option* yes = cutover->add_flag("--yes", plan.confirmed, "Run the SQL and stop the sink; without this flag the SQL is only printed");
+  cutover->add_flag("--prepare", plan.prepares, "Build the indexes, compare the rows and rehearse the rest, while the application runs")
+      ->excludes(yes);
   cutover
       ->add_option("--type", plan.types,
                    "Convert columns: TABLE.COLUMN=TYPE, SOURCE_TYPE=TYPE or TABLE.COLUMN:SOURCE_TYPE=TYPE; repeatable")
@@ -56,7 +59,10 @@ std::unique_ptr<Service> make_mirror_service(const ServiceContext& context) {
 }  // namespace
 
 Module mirror_module() {
-  return {.add_codes = append_codes<mirror::Errc>, .add_commands = add_mirror_commands, .make_service = make_mirror_service};
+  return {.add_codes = append_codes<mirror::Errc>,
+          .add_commands = add_mirror_commands,
+          .make_service = make_mirror_service,
+          .make_move = make_copied_database};
 }
 
 }  // namespace sluice::app

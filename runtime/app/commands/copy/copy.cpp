@@ -16,6 +16,7 @@
 #include <boost/json.hpp>
 
 #include "core/base/clock.hpp"
+#include "runtime/app/commands/copy/copy_move.hpp"
 #include "runtime/app/commands/copy/copy_watch.hpp"
 #include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
@@ -95,7 +96,7 @@ Result<ExitCode> save_copy_job(const Console& console, const CopyJob& job) {
 class CopyRun {
  public:
   CopyRun(const Console& console, const CopyJob& job, const WorkDirectory& work)
-      : console_(console), job_(job), work_(work), endpoints_(job, work) {}
+      : console_(console), job_(job), work_(work), endpoints_(job, work), move_(console, job, work, endpoints_, attempt_) {}
 
   [[nodiscard]] CopyEndpoints& endpoints() { return endpoints_; }
 
@@ -113,18 +114,22 @@ class CopyRun {
     SLUICE_TRY(const std::string input, reads_files_once ? input_digest(job_.paths) : Result<std::string>(""));
     SLUICE_TRY(const std::optional<CopyAttempt> earlier, work_.attempt());
     const CopyAttempt fresh{.run = random_copy_name(job_.run_prefix()),
-                            .slot = earlier ? earlier->slot : random_copy_name("sluice_"),
+                            .slot = earlier ? earlier->slot : work_.slot_name(),
                             .began = format_rfc3339(system_clock().wall()),
                             .input = input,
                             .replaces = job_.options.replace,
                             .appends = job_.options.append};
     attempt_ = earlier.value_or(fresh);
+    move_.adopt_options();
     SLUICE_CHECK(endpoints_.configure(attempt_));
+    if (has_only_cleanup()) return {};
+    SLUICE_CHECK(move_.check());
     SLUICE_CHECK(endpoints_.check_source());
     SLUICE_CHECK(endpoints_.check_destination());
     SLUICE_TRY(const std::vector<CopiedTable> tables, destination_tables(/*exact=*/false));
     if (earlier) {
       SLUICE_TRY(resumes_, can_resume(input, tables));
+      if (resumes_ && attempt_.move != earlier->move) SLUICE_CHECK(work_.store(attempt_));
       if (resumes_) return check_repeats();
     }
     if ((job_.destination.is_declared() || job_.destination.kind == CopyAddress::Kind::kSqlite) && !job_.can_append())
@@ -133,13 +138,19 @@ class CopyRun {
     SLUICE_CHECK(earlier ? discard_attempt() : work_.discard_attempt());
     if (!may_begin) return {};
     attempt_ = fresh;
+    move_.adopt_options();
     if (earlier) SLUICE_CHECK(endpoints_.configure(attempt_));
+    SLUICE_CHECK(move_.begin(tables));
     if (job_.reads_files_once() && !job_.is_sql_load()) SLUICE_CHECK(plan());
     // A database's snapshot replaces the rows by itself.
     must_truncate_ = job_.options.replace && !job_.source.is_database() && std::ranges::any_of(tables, has_rows);
     if (loads_sql_table() && std::ranges::none_of(tables, has_rows)) SLUICE_CHECK(endpoints_.supersede_other_attempts());
     return must_truncate_ ? Result<void>() : work_.store(attempt_);
   }
+
+  // An earlier run has cut the destination over, but has not ended.
+  [[nodiscard]] bool has_only_cleanup() const { return move_.is_finished() && !job_.options.fresh; }
+  ExitCode clean_up() { return finish({.has_ended = true}); }
 
   [[noreturn]] void run(bool shows_log) {
     if (resumes_ && !console_.json()) {
@@ -150,6 +161,7 @@ class CopyRun {
     }
     CopyWatch watch(console_, job_, endpoints_.sink(), [this](CopyOutcome outcome) { return finish(std::move(outcome)); });
     if (must_truncate_) watch.hold_sink(attempt_.run, [this] { return truncate(); });
+    move_.accompany(watch);
     watch.expect_rows(number_or_zero(attempt_.plan, "rows"));
     watch.run(endpoints_, shows_log);
   }
@@ -253,11 +265,11 @@ class CopyRun {
   }
 
   // The destination's bookkeeping goes last: an attempt that has lost its offsets could write rows twice.
-  Result<void> discard_attempt() {
+  Result<void> discard_attempt(bool drops_tables = false) {
     SLUICE_CHECK(work_.discard_attempt());
     if (const auto discarded = act_on_staged_files("discard_files"); !discarded)
       warnings_.push_back("cannot delete this copy's staged files in _sluice: " + discarded.error().message());
-    const auto forgotten = job_.destination.is_sql() ? endpoints_.forget_attempt() : Result<void>();
+    const auto forgotten = job_.destination.is_sql() ? endpoints_.forget_attempt(drops_tables) : Result<void>();
     if (!forgotten) warnings_.push_back("cannot delete this copy's rows in sluice_offsets: " + forgotten.error().message());
     return {};
   }
@@ -268,7 +280,7 @@ class CopyRun {
       return fail(copy_failure("source", "", "the input has changed during the copy", "Copy it again with --replace."));
     const std::string& key_field = job_.sink.declaration.url.key_field;
     const bool may_merge_rows = !key_field.empty() && !job_.source.is_database() && !attempt_.appends;
-    if (!resumes_ && !may_merge_rows) return {};
+    if (!resumes_ && !may_merge_rows && !move_.has_schema()) return {};
     if (!job_.destination.is_database()) {
       SLUICE_TRY(const bool is_checked, endpoints_.check_files(outcome.rows));
       if (!is_checked) warnings_.emplace_back("the files were not checked, so any that were deleted during the copy are missing");
@@ -294,12 +306,23 @@ class CopyRun {
     return {};
   }
 
+  Result<void> end_attempt() {
+    move_.release(warnings_);
+    return discard_attempt(/*drops_tables=*/!attempt_.move.is_null());
+  }
+
   Result<void> settle(CopyOutcome& outcome) {
+    if (move_.is_finished()) return end_attempt();
+    if (job_.options.follow || outcome.failure) move_.restore_suspended(/*validates=*/outcome.is_caught_up, warnings_);
     if (job_.options.follow) return outcome.failure ? fail(*outcome.failure) : Result<void>();
     if (!outcome.failure) {
-      SLUICE_CHECK(check_complete(outcome));
+      if (const Result<void> counted = check_complete(outcome); !counted) {
+        move_.restore_suspended(/*validates=*/false, warnings_);
+        return counted;
+      }
+      SLUICE_CHECK(move_.complete(warnings_));
       SLUICE_CHECK(act_on_staged_files("publish_files"));
-      SLUICE_CHECK(discard_attempt());
+      SLUICE_CHECK(end_attempt());
       if (outcome.delivered > 0 || !job_.options.replace || job_.destination.is_database()) return {};
       return fail(copy_failure("source", "", "the input has no rows, so the destination's files were not replaced", ""));
     }
@@ -314,6 +337,8 @@ class CopyRun {
     }
     if (value_field(boost::json::parse(endpoints_.sink().plugin_config_json), "staged") == true)
       return fail(std::move(outcome.failure->with("note", "the destination still has its old files")));
+    if (job_.source.is_database() && has_cause(*outcome.failure, "mirror.held"))
+      outcome.failure->with("note", "after correcting a row at the source, add --replace, which reads the tables again");
     return fail(std::move(outcome.failure->with("copied", counted_noun(outcome.delivered, job_.source.is_database() ? "record" : "row"))));
   }
 
@@ -337,7 +362,7 @@ class CopyRun {
   ExitCode finish(CopyOutcome outcome) {
     const Result<void> settled = settle(outcome);
     work_.remove_if_unused();
-    if (job_.follows_database()) add_follow_warnings(settled && outcome.is_caught_up);
+    if (job_.follows_database() && !move_.is_finished()) add_follow_warnings(settled && outcome.is_caught_up);
     if (settled) warnings_.insert(warnings_.begin(), outcome.warnings.begin(), outcome.warnings.end());
     for (const std::string& warning : console_.json() ? std::vector<std::string>() : warnings_) console_.warn("warning: " + warning);
     if (!settled) return console_.report(settled.error());
@@ -352,7 +377,9 @@ class CopyRun {
     if (!job_.source.is_database()) tables[table] = outcome.rows;
     const std::string& destination = job_.destination.shown;
     std::string text = fmt::format("Copied {} to {} in {}.", counted_noun(outcome.rows, "row"), table, destination);
-    if (job_.options.follow) {
+    if (move_.is_finished()) {
+      text = fmt::format("Finished the copy to {}.", destination);
+    } else if (job_.options.follow) {
       text = fmt::format("Stopped after {}. Run the same command again to resume.", counted_noun(outcome.delivered, "record"));
       if (outcome.is_caught_up) text += " The destination has every change that was committed before you stopped the copy.";
     } else if (job_.source.is_database()) {
@@ -366,8 +393,9 @@ class CopyRun {
                                {"seconds", std::chrono::duration<double>(std::chrono::steady_clock::now() - began_).count()},
                                {"warnings", boost::json::value_from(warnings_)}};
     if (!attempt_.plan.is_null()) result["plan"] = attempt_.plan;
-    if (job_.follows_database()) result["caught_up"] = outcome.is_caught_up;
-    console_.print_result(result, printable(text) + "\n");
+    if (job_.follows_database()) result["caught_up"] = outcome.is_caught_up || move_.is_finished();
+    result.insert(move_.result().json.begin(), move_.result().json.end());
+    console_.print_result(result, printable(text) + "\n" + move_.result().text);
   }
 
   const Console& console_;
@@ -375,6 +403,7 @@ class CopyRun {
   const WorkDirectory& work_;
   CopyEndpoints endpoints_;
   CopyAttempt attempt_;
+  CopyMove move_;
   bool resumes_ = false;
   bool must_truncate_ = false;
   std::vector<std::string> warnings_;
@@ -386,7 +415,9 @@ class CopyRun {
 Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
   const config::Environment environment = config::process_environment();
   Result<CopyJob> job = make_copy_job(options, environment);
-  if (const Result<void> usable = job ? check_load_options(*job) : Result<void>(fail(job.error())); !usable) {
+  Result<void> usable = job ? check_move_options(*job) : Result<void>(fail(job.error()));
+  if (usable) usable = check_load_options(*job);
+  if (!usable) {
     console.report(usable.error());
     return ExitCode::kUsage;
   }
@@ -422,6 +453,7 @@ Result<ExitCode> run_copy(const Console& console, const CopyOptions& options) {
     (*work)->remove_if_unused();
     return prepared ? Result<ExitCode>(ExitCode::kOk) : fail(prepared.error());
   }
+  if (run.has_only_cleanup()) return run.clean_up();
   const bool shows_log = environment.contains("SLUICE__LOG__LEVEL");
   if (!job->file_format.empty()) one_file.run(shows_log);
   if (next == LoadRun::Next::kRun) load.run(shows_log);

@@ -20,6 +20,10 @@ struct CopyOptions {
   bool upsert = false;
   std::vector<std::string> key{};
   std::vector<std::string> types{};  // COLUMN=TYPE
+  bool with_schema = false;
+  std::vector<std::string> type_rules{};  // make_copy_job() moves `types` here for --with-schema
+  bool defer_foreign_keys = false;
+  bool finish = false;
   bool snake_case = false;
   bool dry_run = false;
   std::filesystem::path bad_rows{};

@@ -16,6 +16,7 @@
 #include "runtime/app/commands/copy/spooled_input.hpp"
 #include "runtime/app/commands/copy/sqlite_address.hpp"
 #include "runtime/app/commands/copy/table_name.hpp"
+#include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/url_secrets.hpp"
 
@@ -297,6 +298,7 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
     out.sink.plugin_config["keep_existing_rows"] = true;
   if (attempt.appends && !source.is_database() && !sink.declaration.url.key_field.empty())
     out.sink.connector["transforms"].emplace_array().emplace_back(key_field_guard(sink.declaration.url.key_field));
+  if (value_field(attempt.move, "with_schema") == true) out.source.plugin_config["full_schema"] = true;
   stage_files(*this, attempt, out);
   if (source.is_database() && options.follow) return out;
   if (source.is_database() && destination.is_sql() && attempt.replaces) out.source.plugin_config["snapshot_as_reload"] = true;
@@ -309,6 +311,8 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
 
 Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environment& environment) {
   CopyJob job{.options = options};
+  if (options.finish) job.options.follow = true;
+  if (options.with_schema) job.options.type_rules = std::exchange(job.options.types, {});
   SLUICE_CHECK(parse_copy_addresses(job, environment));
   if (job.destination.is_declared()) {
     auto found = find_url_sink(*job.make_catalog(), job.destination.scheme);

@@ -3,15 +3,18 @@
 
 #include <algorithm>
 #include <array>
+#include <condition_variable>
 #include <ranges>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "runtime/api/http/errc.hpp"
 #include "runtime/app/commands/copy/endpoints.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/daemon/daemon.hpp"
 #include "runtime/base/log_access.hpp"
+#include "runtime/base/printable.hpp"
 
 namespace sluice::app {
 namespace {
@@ -22,11 +25,14 @@ using pipeline::ConnectorStatus;
 constexpr std::chrono::seconds kCopyRetryLimit{10};
 // The rest of the shutdown deadline must suffice to cancel a blocked sink.
 constexpr std::chrono::seconds kCopyCatchUpLimit{5};
+constexpr std::chrono::seconds kCopyCompanionPause{2};
+// How often a followed copy prints its lag, if stderr is not a terminal.
+constexpr std::chrono::seconds kCopyLagInterval{60};
 constexpr std::size_t kCopyMessagesMax = 10;
 
 // Warnings that do not mean that data is missing or wrong. Every other warning fails a copy.
-constexpr auto kHarmlessCopyWarnings = std::to_array<std::string_view>(
-    {"file.polling", "mysql.collation", "mysql.durability", "mysql.replica", "mysql.triggers", "postgres.triggers"});
+constexpr auto kHarmlessCopyWarnings =
+    std::to_array<std::string_view>({"file.polling", "mysql.collation", "mysql.durability", "mysql.replica"});
 
 // The destination keeps the original of such a value, so the copy succeeds and names the column.
 bool is_misfit_condition(const plugin::Condition& condition) {
@@ -199,6 +205,37 @@ void CopyWatch::count(std::span<const ConnectorStatus> statuses) {
   latest_.assign(statuses.begin(), statuses.end());
 }
 
+// The job itself reports an outage or a held table. A --finish does not wait for them, because the application is stopped.
+Result<void> CopyWatch::run_companion(const std::stop_token& stop) {
+  while (true) {
+    Result<void> done = companion_(remote_in_process(router_, stop), stop);
+    if (done || (!done.error().is(http::Errc::kRemoteUnavailable) && done.error().code() != "mirror.not_ready")) return done;
+    if (job_.options.finish) return done;
+    std::mutex mutex;
+    std::unique_lock lock(mutex);
+    if (std::condition_variable_any().wait_for(lock, stop, kCopyCompanionPause, [&] { return stop.stop_requested(); })) return done;
+  }
+}
+
+bool CopyWatch::tend_companion(std::span<const ConnectorStatus> statuses) {
+  if (companion_result_.valid()) {
+    if (companion_result_.wait_for(std::chrono::seconds(0)) != std::future_status::ready) return true;
+    companion_ = nullptr;
+    if (const Result<void> done = companion_result_.get(); !done) outcome_.failure = done.error();
+    return !outcome_.failure && !job_.options.finish;
+  }
+  const auto is_ready = [](const ConnectorStatus& status) {
+    if (status.type == config::ConnectorType::kSink)
+      return status.state == pipeline::State::kRunning || status.state == pipeline::State::kPaused;
+    return !status.tables.empty() && std::ranges::all_of(status.tables, &plugin::TableStatus::is_streaming);
+  };
+  if (!companion_ || statuses.size() < 2 || !std::ranges::all_of(statuses, is_ready)) return true;
+  const std::lock_guard lock(mutex_);
+  line_.clear();
+  companion_result_ = std::async(std::launch::async, [this] { return run_companion(companion_stop_.get_token()); });
+  return true;
+}
+
 bool CopyWatch::observe(std::span<const ConnectorStatus> statuses) {
   const Steady::time_point now = Steady::now();
   count(statuses);
@@ -206,13 +243,15 @@ bool CopyWatch::observe(std::span<const ConnectorStatus> statuses) {
   if (fails_for_guessed_header()) return false;
   const auto source = std::ranges::find(statuses, config::ConnectorType::kSource, &ConnectorStatus::type);
   if (!held_sink_.empty() && source != statuses.end() && !release_sink_if_ready(*source)) return false;
-  if (job_.options.follow) {
+  if (!tend_companion(statuses)) return false;
+  if (job_.options.follow && !job_.options.finish) {
     show_new_problems(statuses);
     return true;
   }
   for (const ConnectorStatus& status : statuses) {
     const auto has_backlog = [](const pipeline::PartitionStatus& partition) { return partition.lag_records > 0; };
-    const bool is_blocked = !error_causes(status).empty() && std::ranges::any_of(status.partitions, has_backlog);
+    const bool is_blocked = job_.options.finish ? find_failure({&status, 1}).has_value()
+                                                : !error_causes(status).empty() && std::ranges::any_of(status.partitions, has_backlog);
     if (retried_problem(status) == nullptr && !is_blocked) {
       failing_since_.erase(status.key);
     } else if (now - failing_since_.try_emplace(status.key, now).first->second >= kCopyRetryLimit) {
@@ -223,7 +262,10 @@ bool CopyWatch::observe(std::span<const ConnectorStatus> statuses) {
 }
 
 void CopyWatch::show_progress(std::span<const ConnectorStatus> statuses, Steady::time_point now) {
-  if (!line_.is_due()) return;
+  const bool logs_lag = job_.follows_database() && !line_.is_terminal() && !console_.json() && now - lag_shown_at_ >= kCopyLagInterval;
+  // The companion shows its own progress.
+  if (!logs_lag && (!line_.is_due() || companion_result_.valid())) return;
+  std::int64_t lag_ms = 0;
   std::string line;
   std::uint64_t total = expected_rows_;
   std::uint64_t waiting = 0;
@@ -231,18 +273,22 @@ void CopyWatch::show_progress(std::span<const ConnectorStatus> statuses, Steady:
   for (const ConnectorStatus& status : statuses) {
     for (const pipeline::PartitionStatus& partition : status.partitions) waiting += partition.lag_records;
     if (const pipeline::Problem* const problem = retried_problem(status)) note = "; retrying: " + problem->text;
+    for (const plugin::TableStatus& table : status.tables) lag_ms = std::max(lag_ms, table.lag_ms);
     if (status.type != config::ConnectorType::kSource || status.tables.empty()) continue;
     const auto is_read = [](const plugin::TableStatus& table) { return table.is_streaming() || table.state == "done"; };
     for (const plugin::TableStatus& table : status.tables) total += is_read(table) ? table.rows_done : table.rows_total;
     line += fmt::format(", {} of {} read", std::ranges::count_if(status.tables, is_read), counted_noun(status.tables.size(), "table"));
   }
   if (job_.options.follow && waiting > 0) line += fmt::format(", {} waiting", counted_noun(waiting, "record"));
+  if (job_.follows_database()) line += fmt::format(", lag {:.1f}s", static_cast<double>(lag_ms) / 1000);
   if (waiting == 0 && note.empty() && job_.options.follow) note = "; following";
   const char* const unit = job_.follows_database() ? "record" : "row";
   if (note.empty() && (!job_.options.follow || outcome_.delivered < total))
     line.insert(0, meter_.sample(outcome_.delivered, total, unit, now));
   const std::lock_guard lock(mutex_);
-  line_.show(fmt::format("{} copied{}{}", counted_noun(outcome_.delivered, unit), line, note));
+  line = fmt::format("{} copied{}{}", counted_noun(outcome_.delivered, unit), line, note);
+  logs_lag ? console_.warn(printable(line)) : line_.show(line);
+  lag_shown_at_ = now;
 }
 
 std::optional<Error> CopyWatch::find_failure(std::span<const ConnectorStatus> statuses) const {
@@ -275,7 +321,9 @@ bool CopyWatch::conclude(const EndedJob& job) {
 }
 
 void CopyWatch::before_stop() {
-  if (!catch_up_ || outcome_.has_ended || latest_.empty() || find_failure(latest_)) return;
+  companion_stop_.request_stop();
+  if (companion_result_.valid()) companion_result_.wait();
+  if (!catch_up_ || job_.options.finish || outcome_.has_ended || latest_.empty() || find_failure(latest_)) return;
   outcome_.is_caught_up = catch_up_->wait(Steady::now() + kCopyCatchUpLimit);
   count(supervisor_->list());
 }
@@ -287,7 +335,7 @@ void CopyWatch::after_stop() {
 
 ExitCode CopyWatch::finish(ExitCode code) {
   const bool was_signalled = !outcome_.has_ended && !has_timed_out_;
-  if (was_signalled && job_.options.follow && !latest_.empty()) {
+  if (was_signalled && job_.options.follow && !job_.options.finish && !outcome_.failure && !latest_.empty()) {
     outcome_.failure = find_failure(latest_);
   } else if (!outcome_.failure && (was_signalled || code != ExitCode::kOk)) {
     outcome_.failure = Error(CopyErrc::kInterrupted, "the copy has stopped before its end");

@@ -4,10 +4,12 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <future>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <set>
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -15,6 +17,7 @@
 #include "runtime/app/commands/copy/copy_job.hpp"
 #include "runtime/app/commands/copy/progress.hpp"
 #include "runtime/app/daemon/job_observer.hpp"
+#include "runtime/app/daemon/local_api.hpp"
 #include "runtime/base/logging.hpp"
 
 namespace sluice::app {
@@ -37,6 +40,7 @@ class CopyWatch final : public JobObserver {
  public:
   using Finish = std::function<ExitCode(CopyOutcome)>;
   using Complete = std::function<Result<void>(pipeline::Supervisor&, const store::Store&, const CopyOutcome&)>;
+  using Companion = std::function<Result<void>(const Remote& job, const std::stop_token& stop)>;
 
   // The references outlive the watch.
   CopyWatch(const Console& console, const CopyJob& job, const config::ConnectorConfig& sink, Finish finish);
@@ -48,10 +52,14 @@ class CopyWatch final : public JobObserver {
   void expect_rows(std::uint64_t rows) { expected_rows_ = rows; }
   // Calls `complete` once everything has arrived, while the connectors still run. Its error fails the copy.
   void on_complete(Complete complete) { complete_ = std::move(complete); }
+  // Calls `companion` on a thread, once the source streams every table. It is repeated while the job is not ready for it. Its error ends
+  // the copy, and so does its success with --finish.
+  void run_beside(Companion companion) { companion_ = std::move(companion); }
   // Runs the daemon with the configured job.
   [[noreturn]] void run(const CopyEndpoints& endpoints, bool shows_log);
 
   Result<void> start(pipeline::Supervisor& supervisor, const store::Store& store) override;
+  void connect(const http::Router& router) override { router_ = router; }
   bool observe(std::span<const pipeline::ConnectorStatus> statuses) override;
   bool conclude(const EndedJob& job) override;
   void before_stop() override;
@@ -66,6 +74,9 @@ class CopyWatch final : public JobObserver {
   // Returns false if the copy has failed.
   [[nodiscard]] bool release_sink_if_ready(const pipeline::ConnectorStatus& source);
   [[nodiscard]] bool fails_for_guessed_header();
+  // Returns false if the companion has ended the copy.
+  [[nodiscard]] bool tend_companion(std::span<const pipeline::ConnectorStatus> statuses);
+  [[nodiscard]] Result<void> run_companion(const std::stop_token& stop);
   void show_new_problems(std::span<const pipeline::ConnectorStatus> statuses);
   void count(std::span<const pipeline::ConnectorStatus> statuses);
   void show_progress(std::span<const pipeline::ConnectorStatus> statuses, Steady::time_point now);
@@ -90,7 +101,12 @@ class CopyWatch final : public JobObserver {
   std::function<Result<void>()> prepare_sink_;
   bool source_was_ready_ = false;
   std::set<std::string> shown_problems_;
-  std::mutex mutex_;  // guards stderr and the members below
+  Steady::time_point lag_shown_at_ = Steady::now();
+  http::Router router_;
+  Companion companion_;
+  std::stop_source companion_stop_;
+  std::future<Result<void>> companion_result_;  // valid while it runs
+  std::mutex mutex_;                            // guards stderr and the members below
   std::vector<std::string> logged_;
   std::string guessed_header_;  // the CSV reader's warning, which only the log has
 };

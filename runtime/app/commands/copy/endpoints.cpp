@@ -135,7 +135,7 @@ Result<void> CopyEndpoints::check_source() {
       if (name.find_first_of("*?") == std::string::npos) tables_.emplace_back(json::object{{"schema", ""}, {"name", name}});
     }
   }
-  if (tables_.empty() && !job_.options.follow)
+  if (tables_.empty() && (!job_.options.follow || job_.options.finish))
     return fail(copy_failure("source", "", fmt::format("found no table to copy in {}", job_.source.shown), ""));
   return {};
 }
@@ -215,8 +215,10 @@ Result<void> CopyEndpoints::supersede_other_attempts() {
   return {};
 }
 
-Result<void> CopyEndpoints::forget_attempt() {
-  SLUICE_CHECK(act_on_destination("forget"));
+Result<void> CopyEndpoints::forget_attempt(bool drops_tables) {
+  json::object arguments = step_arguments("forget");
+  arguments["drop"] = drops_tables;
+  SLUICE_CHECK(act(sink_, "destination", "load_target", arguments));
   return {};
 }
 

@@ -47,6 +47,8 @@ class CopyEndpoints {
   // Checks that the source can be read, and lists its tables. Call it before the functions below.
   [[nodiscard]] Result<void> check_source();
   [[nodiscard]] std::vector<std::string> source_tables() const;
+  // Each has "schema" and "name".
+  [[nodiscard]] const boost::json::array& tables() const { return tables_; }
 
   // Opens a declared sink once, within a deadline.
   [[nodiscard]] Result<void> check_destination();
@@ -65,7 +67,8 @@ class CopyEndpoints {
   // Deletes the offsets of other copies into the same table, so that they cannot resume.
   [[nodiscard]] Result<void> supersede_other_attempts();
   // Deletes the offsets and table states that the configured attempt has stored at the destination.
-  [[nodiscard]] Result<void> forget_attempt();
+  // `drops_tables` also drops the bookkeeping tables that are then empty.
+  [[nodiscard]] Result<void> forget_attempt(bool drops_tables = false);
 
  private:
   [[nodiscard]] Result<void> try_to_open(const config::ConnectorConfig& connector, std::string_view side);
@@ -78,7 +81,7 @@ class CopyEndpoints {
   std::shared_ptr<plugin::PluginCatalog> plugins_;
   config::ConnectorConfig source_;
   config::ConnectorConfig sink_;
-  boost::json::array tables_;  // each with "schema" and "name"
+  boost::json::array tables_;
 };
 
 }  // namespace sluice::app

@@ -38,6 +38,7 @@ class ProgressLine {
   ProgressLine(const ProgressLine&) = delete;
   ProgressLine& operator=(const ProgressLine&) = delete;
 
+  [[nodiscard]] bool is_terminal() const { return is_terminal_; }
   [[nodiscard]] bool is_due() const;
   void show(std::string_view text);
   // Shows a number of bytes after `activity`, if the line is due.

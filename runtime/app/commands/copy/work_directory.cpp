@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/app/commands/copy/work_directory.hpp"
 
+#include <array>
 #include <cerrno>
 #include <chrono>
 #include <random>
@@ -15,6 +16,7 @@
 #include <fmt/format.h>
 #include <boost/json.hpp>
 
+#include "core/base/checksum.hpp"
 #include "runtime/app/commands/copy/errc.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/base/files.hpp"
@@ -74,6 +76,12 @@ WorkDirectory::~WorkDirectory() {
   close(lock_);
 }
 
+std::string WorkDirectory::slot_name() const {
+  std::array<char, 256> host{};
+  gethostname(host.data(), host.size() - 1);
+  return fmt::format("sluice_{:016x}", xxh3_64(as_bytes(host.data() + path_.string())));
+}
+
 Result<std::optional<CopyAttempt>> WorkDirectory::attempt() const {
   const fs::path file = path_ / kAttemptFile;
   std::error_code error;
@@ -92,13 +100,15 @@ Result<std::optional<CopyAttempt>> WorkDirectory::attempt() const {
                      .appends = value_field(stored, "appends") == true,
                      .options = options.is_string() ? std::string(options.get_string()) : "",
                      .plan = value_field(stored, "plan"),
-                     .load = value_field(stored, "load")};
+                     .load = value_field(stored, "load"),
+                     .move = value_field(stored, "move")};
 }
 
 Result<void> WorkDirectory::store(const CopyAttempt& attempt) const {
   const boost::json::object stored{{"run", attempt.run},         {"slot", attempt.slot},         {"began", attempt.began},
                                    {"input", attempt.input},     {"replaces", attempt.replaces}, {"appends", attempt.appends},
-                                   {"options", attempt.options}, {"plan", attempt.plan},         {"load", attempt.load}};
+                                   {"options", attempt.options}, {"plan", attempt.plan},         {"load", attempt.load},
+                                   {"move", attempt.move}};
   return files::write_atomically(path_ / kAttemptFile, boost::json::serialize(stored) + "\n", 0600);
 }
 

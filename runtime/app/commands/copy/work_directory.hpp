@@ -26,6 +26,7 @@ struct CopyAttempt {
   std::string options{};      // see plan_options()
   boost::json::value plan{};  // LoadPlan::shown, if the source follows a plan
   boost::json::value load{};  // the state of a LoadRun
+  boost::json::value move{};  // the state of a CopyMove
 };
 
 [[nodiscard]] std::string random_copy_name(std::string_view prefix);
@@ -41,6 +42,8 @@ class WorkDirectory {
   WorkDirectory& operator=(const WorkDirectory&) = delete;
 
   [[nodiscard]] const std::filesystem::path& path() const { return path_; }
+  // The same in each run of this copy, so that a standby's primary can be given a publication of that name.
+  [[nodiscard]] std::string slot_name() const;
   [[nodiscard]] Result<std::optional<CopyAttempt>> attempt() const;
   [[nodiscard]] Result<void> store(const CopyAttempt& attempt) const;
   // Deletes the attempt and then its log, so that a crash in between leaves nothing to resume.

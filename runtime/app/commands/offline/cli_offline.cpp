@@ -44,17 +44,27 @@ void add_copy_command(CLI::App& app, CommandLine& line) {
   CLI::Option* fresh = command->add_flag("--fresh", copy.fresh, "Discard an incomplete copy instead of resuming it");
   CLI::Option* save = command->add_option("--save", copy.save, "Write the job's configuration to this directory, and copy nothing")
                           ->excludes(replace, append, fresh);
+  CLI::Option* schema =
+      command->add_flag("--with-schema", copy.with_schema, "Copy a database's whole schema too, so that its application can move")
+          ->excludes(save);
+  command
+      ->add_flag("--defer-foreign-keys", copy.defer_foreign_keys, "With --with-schema, let PostgreSQL check MySQL's foreign keys at commit")
+      ->needs(schema);
+  CLI::Option* finish =
+      command->add_flag("--finish", copy.finish, "End a followed copy: catch up, verify, and clean up both servers")->excludes(save);
+  command->add_option("--type", copy.types, "The type of a new column, such as zip=text, or a rule for --with-schema; may be repeated")
+      ->allow_extra_args(false)
+      ->excludes(save);
   for (CLI::Option* once : {
            upsert,
            command->add_option("--key", copy.key, "A column of the key of --upsert or of a new table; may be repeated"),
-           command->add_option("--type", copy.types, "The type of a new column, such as zip=text; may be repeated"),
            command->add_flag("--snake-case", copy.snake_case, "Give a new table and new columns lower-case names with underscores"),
            command->add_flag("--dry-run", copy.dry_run, "Print the plan, and write nothing"),
            command->add_option("--bad-rows", copy.bad_rows, "Write malformed and rejected rows to this file, and load the others"),
            command->add_option("--query", copy.query, "Export the result of this SQL query"),
            command->add_flag("--spreadsheet", copy.spreadsheet, "In exported CSV, put an apostrophe before text that looks like a formula"),
        }) {
-    once->allow_extra_args(false)->excludes(follow, save);
+    once->allow_extra_args(false)->excludes(follow, save, schema, finish);
   }
   command->add_option("--source-option", copy.source_settings, "A setting of the source plugin; may be repeated")->allow_extra_args(false);
   command->add_option("--destination-option", copy.destination_settings, "A setting of the sink plugin; may be repeated")

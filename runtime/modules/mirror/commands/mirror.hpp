@@ -23,6 +23,7 @@ struct CutoverOptions {
   std::vector<std::string> types;  // the rules of --type
   bool defer_foreign_keys = false;
   bool skip_verify = false;
+  bool prepares = false;
   bool confirmed = false;
 };
 

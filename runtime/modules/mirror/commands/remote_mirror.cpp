@@ -208,28 +208,35 @@ Result<void> RemoteMirror::record_equal(json::array tables) const {
   return {};
 }
 
-RemoteMirror::Check RemoteMirror::check_table(Side side, const MirroredTable& table, Snapshots snapshots) const {
+RemoteMirror::Check RemoteMirror::check_tables(Side side, std::span<const MirroredTable> tables, Snapshots snapshots) const {
   SLUICE_TRY(const auto shown, status(side));
-  const json::value* own = nullptr;
+  std::map<std::string, const json::value*> by_name;
   std::uint64_t rows_done = 0;
   for (const json::value& row : array_field(shown, "tables")) {
-    if (raw_field(row, "name") == table.label()) own = &row;
+    by_name[raw_field(row, "name")] = &row;
     rows_done += number_or_zero(row, "rows_done");
   }
-  const std::string state = own == nullptr ? "" : raw_field(*own, "state");
   const std::string& key = key_of(side);
-  // A sink lists a table from its first event on.
-  if (state == "streaming" || (own == nullptr && side == Side::kTarget)) return std::nullopt;
-  if (state == "held") return fail_with_hint(mirror::Errc::kNotReady, raw_field(*own, "text"), raw_field(*own, "hint"));
-  if (own != nullptr && snapshots == Snapshots::kFail) {
-    return fail_with_hint(mirror::Errc::kNotReady, fmt::format("its snapshot has not finished in connector {}", key),
-                          fmt::format("Verify it again when `sluice connector status {}` shows it as streaming.", key));
+  for (const MirroredTable& table : tables) {
+    const json::value* const own = by_name[table.label()];
+    const std::string state = own == nullptr ? "" : raw_field(*own, "state");
+    // A sink lists a table from its first event on.
+    if (state == "streaming" || (own == nullptr && side == Side::kTarget)) continue;
+    if (state == "held") {
+      Error error = Error(mirror::Errc::kNotReady, raw_field(*own, "text")).with("hint", raw_field(*own, "hint"));
+      return fail(std::move(error.with("table", table.label())));
+    }
+    if (own != nullptr && snapshots == Snapshots::kFail) {
+      return fail_with_hint(mirror::Errc::kNotReady, fmt::format("its snapshot has not finished in connector {}", key),
+                            fmt::format("Verify it again when `sluice connector status {}` shows it as streaming.", key));
+    }
+    SLUICE_CHECK(require_active(shown));
+    return Pending{fmt::format("connector {} is not streaming {}", key, tables.size() == 1 ? "the table" : table.label()), key, rows_done};
   }
-  SLUICE_CHECK(require_active(shown));
-  return Pending{fmt::format("connector {} is not streaming the table", key), key, rows_done};
+  return std::nullopt;
 }
 
-Result<void> RemoteMirror::await_source() const {
+Result<void> RemoteMirror::await_source(bool with_migrations) const {
   std::optional<std::uint64_t> goal;
   std::uint64_t stored = 0;
   return await([&]() -> Check {
@@ -240,6 +247,8 @@ Result<void> RemoteMirror::await_source() const {
     if (position) {
       if (!goal) goal = number_or_zero(*position, "current");
       stored = number_or_zero(*position, "stored");
+      if (with_migrations && value_field(*position, "compared").is_number())
+        stored = std::min(stored, number_or_zero(*position, "compared"));
       if (stored >= *goal) return std::nullopt;
     } else if (!position.error().is(http::Errc::kRemoteUnavailable)) {
       return fail(position.error());
@@ -254,7 +263,7 @@ Result<void> RemoteMirror::await_source() const {
 
 // Asks the log, because the end offsets in a sink's status may be old. A transform may route the table's events to any topic of the
 // source's streams, so the result has all of those that the sink reads.
-Result<RemoteMirror::Offsets> RemoteMirror::log_end(const MirroredTable& table) const {
+Result<RemoteMirror::Offsets> RemoteMirror::log_end(std::span<const MirroredTable> tables) const {
   const auto stream_of = [](std::string_view topic) { return std::string(topic.substr(0, topic.find('/') + 1)); };
   SLUICE_TRY(const auto source, status(Side::kSource));
   SLUICE_TRY(const auto sink, status(Side::kTarget));
@@ -266,13 +275,15 @@ Result<RemoteMirror::Offsets> RemoteMirror::log_end(const MirroredTable& table) 
   }
   std::set<std::string> read;
   for (const json::value& partition : array_field(sink, "partitions")) read.insert(raw_field(partition, "topic"));
+  std::set<std::string> own;
+  for (const MirroredTable& table : tables) own.insert(table.topic);
   // A sink that is starting shows no topics yet.
-  if (table.topic.empty() && std::ranges::find_first_of(read, written) == read.end()) read.merge(written);
+  if (own.contains("") && std::ranges::find_first_of(read, written) == read.end()) read.merge(written);
   Offsets offsets;
   for (const json::value& topic : array_field(listed, "topics")) {
     const std::string name = raw_field(topic, "name");
     const std::string stream = stream_of(name);
-    if (!streams.contains(stream) || (!read.contains(name) && name != stream + table.topic)) continue;
+    if (!streams.contains(stream) || (!read.contains(name) && !own.contains(name.substr(stream.size())))) continue;
     for (const json::value& partition : array_field(topic, "partitions")) {
       offsets[{name, number_or_zero(partition, "partition")}] = number_or_zero(partition, "next_offset");
     }
@@ -317,14 +328,26 @@ Result<void> RemoteMirror::await_sink(const Offsets& goal) const {
   });
 }
 
+Result<void> RemoteMirror::await_log(std::span<const MirroredTable> tables, Snapshots snapshots) const {
+  SLUICE_TRY(const Offsets goal, log_end(tables));
+  SLUICE_CHECK(await_sink(goal));
+  SLUICE_CHECK(await([&] { return check_tables(Side::kTarget, tables, snapshots); }));
+  return await([&] { return check_tables(Side::kSource, tables, snapshots); });
+}
+
 Result<void> RemoteMirror::catch_up(const MirroredTable& table, Snapshots snapshots) const {
   // A snapshot's last rows are covered only by a position that is read after it has ended.
-  SLUICE_CHECK(await([&] { return check_table(Side::kSource, table, snapshots); }));
-  SLUICE_CHECK(await_source());
-  SLUICE_TRY(const Offsets goal, log_end(table));
-  SLUICE_CHECK(await_sink(goal));
-  SLUICE_CHECK(await([&] { return check_table(Side::kTarget, table, snapshots); }));
-  return await([&] { return check_table(Side::kSource, table, snapshots); });
+  SLUICE_CHECK(await([&] { return check_tables(Side::kSource, {&table, 1}, snapshots); }));
+  SLUICE_CHECK(await_source(/*with_migrations=*/false));
+  return await_log({&table, 1}, snapshots);
+}
+
+Result<void> RemoteMirror::catch_up(std::span<const MirroredTable> tables) const {
+  const auto check = [&] { return check_tables(Side::kSource, tables, Snapshots::kAwait); };
+  SLUICE_CHECK(await_source(/*with_migrations=*/true));
+  SLUICE_CHECK(await(check));
+  SLUICE_CHECK(await_source(/*with_migrations=*/false));
+  return await_log(tables, Snapshots::kAwait);
 }
 
 }  // namespace sluice::app

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <span>
 #include <stop_token>
 #include <string>
 #include <utility>
@@ -54,6 +55,7 @@ class RemoteMirror {
   // Once `stop` is requested, a wait fails with http.no_daemon.
   [[nodiscard]] static Result<RemoteMirror> open(Remote remote, const MirrorOptions& options, std::stop_token stop);
   [[nodiscard]] const MirrorOptions& options() const { return options_; }
+  [[nodiscard]] const Remote& remote() const { return remote_; }
   [[nodiscard]] Result<bool> has_action(mirror::Side side, std::string_view action) const;
 
   // The tables that the options select.
@@ -67,6 +69,8 @@ class RemoteMirror {
   // Returns once the sink has applied every change of the table that the source database had committed at the time of the call. Fails if
   // the table is held, or if the mirror makes no progress for the timeout.
   [[nodiscard]] Result<void> catch_up(const MirroredTable& table, Snapshots snapshots) const;
+  // The same for several tables. It awaits their snapshots, and a snapshot that a migration has made necessary.
+  [[nodiscard]] Result<void> catch_up(std::span<const MirroredTable> tables) const;
   [[nodiscard]] Result<void> pause_until(std::chrono::steady_clock::time_point time) const;
   // Tells the daemon which tables were equal. Each has `name` and `age_ms`.
   [[nodiscard]] Result<void> record_equal(boost::json::array tables) const;
@@ -88,9 +92,11 @@ class RemoteMirror {
   [[nodiscard]] Result<boost::json::value> status(mirror::Side side) const;
   [[nodiscard]] Result<boost::json::value> list_tables() const;
   [[nodiscard]] Result<void> await(const std::function<Check()>& check) const;
-  [[nodiscard]] Check check_table(mirror::Side side, const MirroredTable& table, Snapshots snapshots) const;
-  [[nodiscard]] Result<void> await_source() const;
-  [[nodiscard]] Result<Offsets> log_end(const MirroredTable& table) const;
+  [[nodiscard]] Check check_tables(mirror::Side side, std::span<const MirroredTable> tables, Snapshots snapshots) const;
+  // `with_migrations` also waits until the source has compared its catalog.
+  [[nodiscard]] Result<void> await_source(bool with_migrations) const;
+  [[nodiscard]] Result<Offsets> log_end(std::span<const MirroredTable> tables) const;
+  [[nodiscard]] Result<void> await_log(std::span<const MirroredTable> tables, Snapshots snapshots) const;
   [[nodiscard]] Check check_sink(const Offsets& goal) const;
   [[nodiscard]] Result<void> await_sink(const Offsets& goal) const;
 

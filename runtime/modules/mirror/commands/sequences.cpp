@@ -6,7 +6,7 @@
 #include "runtime/api/http/errc.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/table.hpp"
-#include "runtime/modules/mirror/commands/remote_schema.hpp"
+#include "runtime/modules/mirror/move/table_schema.hpp"
 
 namespace sluice::app {
 
@@ -20,8 +20,12 @@ bool has_failed(const json::value& change) {
 
 // Gives a sequence to each column of the target that lacks one and has no other default.
 Result<void> create_sequences(const RemoteMirror& mirror, const MirroredTable& table) {
-  SLUICE_TRY(const TableSchema schema, describe_table(mirror, table, false));
-  SLUICE_TRY(const auto created, mirror.act(mirror::Side::kTarget, "cutover", schema.arguments("sequences", true)));
+  json::object arguments = table.arguments();
+  SLUICE_TRY(const json::value description, mirror.act(mirror::Side::kSource, "schema", arguments));
+  arguments["table"] = description;
+  arguments["stage"] = "sequences";
+  arguments["apply"] = true;
+  SLUICE_TRY(const auto created, mirror.act(mirror::Side::kTarget, "cutover", arguments));
   const json::array& statements = array_field(created, "statements");
   const auto* const failed = std::ranges::find_if(statements, has_failed);
   if (failed == statements.end()) return {};

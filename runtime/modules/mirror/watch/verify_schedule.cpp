@@ -8,6 +8,7 @@
 #include <pthread.h>
 
 #include "runtime/api/http/errc.hpp"
+#include "runtime/app/daemon/local_api.hpp"
 #include "runtime/app/shell_word.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/base/text.hpp"
@@ -24,23 +25,6 @@ constexpr unsigned kSweepRetryDoublingsMax = 6;
 constexpr std::chrono::seconds kLedgerSyncInterval{30};
 constexpr std::size_t kVerifyNotesMax = 10;
 constexpr std::size_t kVerifyNoteBytesMax = 1024;
-
-Remote remote_in_process(const http::Router& router, const std::stop_token& stop) {
-  return Remote::over([&router, stop](const http::Call& call) -> Result<http::Response> {
-    http::Request request;
-    request.method = call.method;
-    request.body = call.body;
-    request.stop = stop;
-    request.role = http::Role::kAdmin;
-    SLUICE_CHECK(http::parse_target(call.target, request));
-    const http::Head head{.method = call.method, .host = "localhost", .content_type = call.content_type, .has_request_header = true};
-    SLUICE_TRY(const http::Route* const route, router.admit(head, request));
-    http::Response response = stop.stop_requested() ? http::Response() : route->handler(request);
-    // A cancelled action must not count as a failure of its table.
-    if (stop.stop_requested()) return fail(http::Errc::kNoDaemon, "the comparison was stopped");
-    return response;
-  });
-}
 
 // What keeps a table from being equal although none of its rows is known to differ. `mismatch`: only a difference of the definitions.
 std::optional<MirrorProblem> obstacle_of(const TableReport& report, bool mismatch) {

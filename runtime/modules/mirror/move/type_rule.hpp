@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "runtime/modules/mirror/commands/remote_schema.hpp"
+#include "runtime/modules/mirror/move/table_schema.hpp"
 
 namespace sluice::app {
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/modules/mirror/commands/remote_schema.hpp"
+#include "runtime/modules/mirror/move/table_schema.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -84,10 +84,8 @@ std::vector<json::object*> TableSchema::items(std::string_view name) {
   return objects;
 }
 
-json::object TableSchema::arguments(std::string_view stage, bool apply) const {
+json::object TableSchema::arguments() const {
   json::object out = table.arguments();
-  out["stage"] = stage;
-  out["apply"] = apply;
   out["decided"] = decided;
   out["table"] = description;
   return out;
@@ -105,21 +103,23 @@ Result<bool> carries_schema(const RemoteMirror& mirror) {
   return describes ? mirror.has_action(mirror::Side::kTarget, "cutover") : false;
 }
 
-Result<TableSchema> describe_table(const RemoteMirror& mirror, const MirroredTable& table, bool with_database) {
-  json::object arguments = table.arguments();
-  arguments["with_database"] = with_database;
-  auto described = mirror.act(mirror::Side::kSource, "schema", arguments);
-  if (!described) return fail(std::move(described).error().with("table", table.label()));
-  if (!value_field(*described, "columns").is_array()) return fail(http::Errc::kProtocol, "the response to action schema has no columns");
-  return TableSchema{.table = table, .description = *std::move(described)};
-}
-
-Result<std::vector<TableSchema>> describe_tables(const RemoteMirror& mirror, const std::vector<MirroredTable>& tables) {
+Result<std::vector<TableSchema>> describe_tables(const MoveEnds& ends, const std::vector<MirroredTable>& tables, bool surveys) {
+  constexpr std::size_t kTablesPerRequest = 200;  // a result may have 8 MiB
   std::vector<TableSchema> schemas;
   std::set<std::string> databases;
-  for (const MirroredTable& table : tables) {
-    SLUICE_TRY(TableSchema schema, describe_table(mirror, table, databases.insert(table.schema).second));
-    schemas.push_back(std::move(schema));
+  while (schemas.size() < tables.size()) {
+    json::array names;
+    for (std::size_t i = schemas.size(); i < std::min(tables.size(), schemas.size() + kTablesPerRequest); ++i)
+      names.emplace_back(tables[i].arguments()).get_object()["with_database"] = databases.insert(tables[i].schema).second;
+    json::object arguments{{"survey", surveys}};
+    arguments["tables"] = names;
+    SLUICE_TRY(const json::value described, ends.act(mirror::Side::kSource, "schema", arguments));
+    const json::array& descriptions = array_field(described, "tables");
+    const auto has_columns = [](const json::value& description) { return value_field(description, "columns").is_array(); };
+    if (descriptions.size() != names.size() || !std::ranges::all_of(descriptions, has_columns))
+      return fail(http::Errc::kProtocol, "the response to action schema is incomplete; upgrade the source");
+    for (const json::value& description : descriptions)
+      schemas.push_back({.table = tables[schemas.size()], .description = json::value(description, json::storage_ptr())});
   }
   for (TableSchema& schema : schemas) link_foreign_keys(schema, schemas);
   mark_shared_names(schemas);

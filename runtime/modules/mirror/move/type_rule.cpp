@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "runtime/modules/mirror/commands/type_rule.hpp"
+#include "runtime/modules/mirror/move/type_rule.hpp"
 
 #include <fnmatch.h>
 

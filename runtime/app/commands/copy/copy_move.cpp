@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/app/commands/copy/copy_move.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "core/base/clock.hpp"
+#include "runtime/app/commands/copy/errc.hpp"
+#include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/app/module.hpp"
+#include "runtime/base/time_format.hpp"
+
+namespace sluice::app {
+namespace json = boost::json;
+namespace {
+
+constexpr std::size_t kMoveProblemsShownMax = 10;
+
+const Module* find_move_module() {
+  const auto found = std::ranges::find_if(modules(), [](const Module& each) { return each.make_move != nullptr; });
+  return found == modules().end() ? nullptr : &*found;
+}
+
+bool is_sql_server(const CopyAddress& address) {
+  return address.kind == CopyAddress::Kind::kPostgres || address.kind == CopyAddress::Kind::kMysql;
+}
+
+Error move_failure(const json::array& problems) {
+  Error error(CopyErrc::kFailed, text_field(problems.front(), "text"));
+  if (value_field(problems.front(), "hint") != "") error.with("hint", text_field(problems.front(), "hint"));
+  for (std::size_t i = 1; i < std::min(problems.size(), kMoveProblemsShownMax); ++i)
+    error.with(fmt::format("error {} of {}", i + 1, problems.size()), text_field(problems[i], "text"));
+  return error;
+}
+
+}  // namespace
+
+Result<void> check_move_options(const CopyJob& job) {
+  const CopyOptions& options = job.options;
+  if (!options.with_schema && !options.finish) return {};
+  if (options.with_schema && (!job.source.is_database() || !is_sql_server(job.destination)))
+    return fail(Errc::kInvalidArgument, "--with-schema needs PostgreSQL or MySQL as both the source and the destination");
+  if (!job.source.is_database() || !job.destination.is_database() || job.logs_changes())
+    return fail(Errc::kInvalidArgument, "--finish needs databases as both the source and the destination; stop another copy with Ctrl-C");
+  const bool is_dumped = job.source.kind == CopyAddress::Kind::kPostgres && job.destination.kind == job.source.kind;
+  if (is_dumped && (!options.type_rules.empty() || options.defer_foreign_keys))
+    return fail(Errc::kInvalidArgument, "between PostgreSQL servers the schema stays the same; leave out --type and --defer-foreign-keys");
+  if (find_move_module() == nullptr)
+    return fail(Errc::kInvalidArgument, "--with-schema and --finish need the module `mirror`; build with -DSLUICE_MODULES=all");
+  return {};
+}
+
+void CopyMove::adopt_options() {
+  const CopyOptions& options = job_.options;
+  if (!options.with_schema && !options.finish) return;
+  json::object& state = attempt_.move.is_object() ? attempt_.move.get_object() : attempt_.move.emplace_object();
+  if (options.with_schema) state["with_schema"] = true;
+  if (options.defer_foreign_keys) state["defer_foreign_keys"] = true;
+  if (!options.type_rules.empty()) state["types"] = json::value_from(options.type_rules);
+}
+
+bool CopyMove::has_schema() const {
+  return value_field(attempt_.move, "with_schema") == true;
+}
+
+bool CopyMove::is_finished() const {
+  return value_field(attempt_.move, "finished") == true;
+}
+
+std::unique_ptr<DatabaseMove> CopyMove::open() const {
+  const Module* const module = find_move_module();
+  if (module == nullptr) return nullptr;
+  MoveRequest request{.sink = attempt_.run,
+                      .from_postgres = job_.source.kind == CopyAddress::Kind::kPostgres,
+                      .into_postgres = job_.destination.kind == CopyAddress::Kind::kPostgres,
+                      .with_schema = has_schema(),
+                      .defer_foreign_keys = value_field(attempt_.move, "defer_foreign_keys") == true};
+  for (const json::value& rule : array_field(attempt_.move, "types")) request.types.emplace_back(rule.as_string());
+  request.act = [this](bool on_sink, const std::string& action, const json::object& arguments) {
+    return endpoints_.act(on_sink ? endpoints_.sink() : endpoints_.source(), on_sink ? "destination" : "source", action.c_str(), arguments);
+  };
+  return module->make_move(console_, std::move(request));
+}
+
+Result<void> CopyMove::note(const char* member, json::value value) {
+  attempt_.move.as_object()[member] = std::move(value);
+  return work_.store(attempt_);
+}
+
+Result<void> CopyMove::keep(MoveResult result) {
+  result_ = std::move(result);
+  if (result_.problems.empty()) return {};
+  if (!console_.json() && !result_.text.empty()) console_.print(result_.text + '\n');
+  std::ignore = flush_output();
+  return fail(move_failure(result_.problems));
+}
+
+Result<void> CopyMove::check() {
+  if (attempt_.move.is_null()) return {};
+  const std::unique_ptr<DatabaseMove> move = open();
+  return move ? move->check() : fail(Errc::kInvalidArgument, "this copy needs the module `mirror`; build with -DSLUICE_MODULES=all");
+}
+
+Result<void> CopyMove::begin(const std::vector<CopiedTable>& tables) {
+  if (!job_.source.is_database() || !is_sql_server(job_.destination)) return {};
+  for (std::size_t i = 0; i < tables.size(); ++i) {
+    if (!tables[i].exists) new_tables_.push_back(endpoints_.tables()[i]);
+  }
+  if (!has_schema()) return {};
+  SLUICE_TRY(MoveResult created, open()->create_tables(endpoints_.tables()));
+  // The later stages name again what this one has left out.
+  return created.problems.empty() ? Result<void>() : keep(std::move(created));
+}
+
+void CopyMove::accompany(CopyWatch& watch) {
+  if (attempt_.move.is_null() || !job_.options.follow) return;
+  watch.run_beside([this](const Remote& job, const std::stop_token& stop) {
+    return job_.options.finish ? cut_over(job, stop) : prepare_cutover(job, stop);
+  });
+}
+
+// A problem does not end the copy, because the source keeps its WAL for a stopped one.
+Result<void> CopyMove::prepare_cutover(const Remote& job, const std::stop_token& stop) {
+  SLUICE_CHECK(note("compared", nullptr));
+  SLUICE_TRY(MoveResult prepared, open()->prepare(job, stop));
+  if (!has_schema()) return {};
+  if (const Result<void> kept = keep(std::move(prepared)); !kept) {
+    console_.report(kept.error());
+    console_.warn("The copy still follows the source, but is not ready. Fix the problems, then stop it and run the same command again.");
+    return {};
+  }
+  SLUICE_CHECK(note("compared", json::string(format_rfc3339(system_clock().wall()))));
+  if (!console_.json()) console_.print(std::exchange(result_.text, {}));
+  std::ignore = flush_output();
+  console_.warn("Ready to finish. Stop the application's writes and this copy, then run the same command with --finish.");
+  return {};
+}
+
+Result<void> CopyMove::cut_over(const Remote& job, const std::stop_token& stop) {
+  const bool is_compared = value_field(attempt_.move, "compared").is_string();
+  if (is_compared && !console_.json())
+    console_.print(fmt::format("The rows were found equal at {}Z.\n", text_field(attempt_.move, "compared").substr(0, 19)));
+  SLUICE_TRY(MoveResult finished, open()->finish(job, stop, is_compared));
+  SLUICE_CHECK(keep(std::move(finished)));
+  return note("finished", true);
+}
+
+void CopyMove::restore_suspended(bool validates, std::vector<std::string>& warnings) {
+  if (!job_.source.is_database() || job_.destination.kind != CopyAddress::Kind::kPostgres) return;
+  for (const char* step : {"restore", "validate"}) {
+    const Result<json::value> done = endpoints_.act(endpoints_.sink(), "destination", "load_target", {{"step", step}});
+    if (!done)
+      return warnings.push_back("any triggers and foreign keys that the copy has suspended are not restored: " + done.error().message());
+    for (const json::value& problem : array_field(*done, "problems"))
+      warnings.push_back(fmt::format("{}. {}", text_field(problem, "text"), text_field(problem, "hint")));
+    if (!validates) return;
+  }
+}
+
+Result<void> CopyMove::complete(std::vector<std::string>& warnings) {
+  if (!job_.source.is_database() || !is_sql_server(job_.destination)) return {};
+  const std::unique_ptr<DatabaseMove> move = open();
+  if (!move) {
+    restore_suspended(/*validates=*/true, warnings);
+    return {};
+  }
+  SLUICE_TRY(MoveResult completed, move->complete(endpoints_.tables()));
+  SLUICE_CHECK(keep(std::move(completed)));
+  if (has_schema() || new_tables_.empty()) return {};
+  // The copy is complete, whether or not the source can describe its tables.
+  const Result<std::vector<std::string>> kinds = move->list_left_out(new_tables_);
+  if (kinds && kinds->empty()) return {};
+  const std::vector<std::string> named = kinds.value_or(std::vector<std::string>{"any indexes, constraints, defaults and other objects"});
+  result_.json["left_out"] = json::value_from(named);
+  result_.text = fmt::format("Left out: {}. --with-schema copies the whole schema.\n", fmt::join(named, ", "));
+  return {};
+}
+
+void CopyMove::release(std::vector<std::string>& warnings) {
+  if (attempt_.move.is_null()) return;
+  const json::object stage{{"stage", "release"}};
+  if (job_.options.follow && job_.source.kind == CopyAddress::Kind::kPostgres) {
+    if (const auto dropped = endpoints_.act(endpoints_.source(), "source", "move", stage); !dropped) {
+      warnings.push_back(fmt::format("{0}. Run there, if they still exist: SELECT pg_drop_replication_slot('{1}'); DROP PUBLICATION {1};",
+                                     dropped.error().message(), attempt_.slot));
+    }
+  }
+  if (job_.destination.kind != CopyAddress::Kind::kPostgres) return;
+  if (const auto dropped = endpoints_.act(endpoints_.sink(), "destination", "move", stage); !dropped)
+    warnings.push_back("cannot drop the table sluice_move: " + dropped.error().message());
+}
+
+}  // namespace sluice::app

@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "runtime/app/commands/copy/copy_watch.hpp"
+#include "runtime/app/commands/copy/database_move.hpp"
+#include "runtime/app/commands/copy/endpoints.hpp"
+
+namespace sluice::app {
+
+// Errors are usage errors.
+[[nodiscard]] Result<void> check_move_options(const CopyJob& job);
+
+// What a copy of a database does before, beside and after its rows: --with-schema, --finish, and restoring what the sink has suspended.
+// Its state is CopyAttempt::move, with the members `with_schema`, `types`, `defer_foreign_keys`, `compared` and `finished`.
+class CopyMove {
+ public:
+  // The references outlive this object.
+  CopyMove(const Console& console, const CopyJob& job, const WorkDirectory& work, CopyEndpoints& endpoints, CopyAttempt& attempt)
+      : console_(console), job_(job), work_(work), endpoints_(endpoints), attempt_(attempt) {}
+
+  // Adds the command's options to the attempt. Call it before the endpoints are configured.
+  void adopt_options();
+  [[nodiscard]] Result<void> check();
+  // Begins a new attempt, whose destination has these tables so far.
+  [[nodiscard]] Result<void> begin(const std::vector<CopiedTable>& tables);
+  // Gives a followed copy its work beside the job, if it has any.
+  void accompany(CopyWatch& watch);
+  [[nodiscard]] bool is_finished() const;
+  [[nodiscard]] bool has_schema() const;
+
+  // These follow the job. The first is for a copy that may be resumed.
+  void restore_suspended(bool validates, std::vector<std::string>& warnings);
+  [[nodiscard]] Result<void> complete(std::vector<std::string>& warnings);
+  // Removes what a completed move has left on both servers, but for the sink's own rows.
+  void release(std::vector<std::string>& warnings);
+  [[nodiscard]] const MoveResult& result() const { return result_; }
+
+ private:
+  // Null without the module `mirror`.
+  [[nodiscard]] std::unique_ptr<DatabaseMove> open() const;
+  [[nodiscard]] Result<void> note(const char* member, boost::json::value value);
+  [[nodiscard]] Result<void> keep(MoveResult result);
+  [[nodiscard]] Result<void> prepare_cutover(const Remote& job, const std::stop_token& stop);
+  [[nodiscard]] Result<void> cut_over(const Remote& job, const std::stop_token& stop);
+
+  const Console& console_;
+  const CopyJob& job_;
+  const WorkDirectory& work_;
+  CopyEndpoints& endpoints_;
+  CopyAttempt& attempt_;
+  boost::json::array new_tables_;  // of the source, if this run has begun the attempt
+  MoveResult result_;
+};
+
+}  // namespace sluice::app

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/modules/mirror/move/copied_database.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/modules/mirror/commands/verify.hpp"
+#include "runtime/modules/mirror/move/cutover.hpp"
+
+namespace sluice::app {
+
+namespace json = boost::json;
+
+namespace {
+
+// A sink that builds the primary key of a large table shows no progress meanwhile. The copy itself reports a connector that fails.
+constexpr std::uint32_t kCopyMirrorTimeoutSeconds = 86'400;
+
+std::vector<MirroredTable> copied_tables(const json::array& names) {
+  std::vector<MirroredTable> tables;
+  for (const json::value& name : names) tables.push_back({.schema = raw_field(name, "schema"), .name = raw_field(name, "name")});
+  return tables;
+}
+
+class CopiedDatabase final : public DatabaseMove {
+ public:
+  CopiedDatabase(const Console& console, MoveRequest request)
+      : console_(console),
+        request_(std::move(request)),
+        options_{.with_schema = request_.with_schema,
+                 .types = request_.types,
+                 .defer_foreign_keys = request_.defer_foreign_keys,
+                 .requires_dump = true},
+        ends_{.from_postgres = request_.from_postgres, .into_postgres = request_.into_postgres} {
+    ends_.act = [this](mirror::Side side, const std::string& action, const json::object& arguments) {
+      return request_.act(side == mirror::Side::kTarget, action, arguments);
+    };
+    ends_.relay = [this](json::object arguments) -> Result<json::value> {
+      SLUICE_TRY(json::value relayed, request_.act(/*on_sink=*/false, "move", arguments));
+      arguments["sluice_relayed"] = std::move(relayed);
+      return request_.act(/*on_sink=*/true, "move", arguments);
+    };
+  }
+
+  Result<void> check() override {
+    SLUICE_CHECK(Move::open(ends_, {}, options_));
+    return {};
+  }
+
+  Result<MoveResult> create_tables(const json::array& tables) override {
+    SLUICE_TRY(Move move, Move::open(ends_, copied_tables(tables), options_));
+    SLUICE_CHECK(move.create_tables());
+    return result_of(move.report(), /*is_compared=*/false);
+  }
+
+  Result<MoveResult> complete(const json::array& tables) override {
+    SLUICE_TRY(Move move, Move::open(ends_, copied_tables(tables), options_));
+    SLUICE_CHECK(move.switch_over(/*is_downtime=*/false));
+    SLUICE_CHECK(move.validate());
+    SLUICE_CHECK(move.compare());
+    return result_of(move.report(), move.is_dumped());
+  }
+
+  Result<std::vector<std::string>> list_left_out(const json::array& tables) override {
+    SLUICE_TRY(const std::vector<TableSchema> schemas, describe_tables(ends_, copied_tables(tables), /*surveys=*/false));
+    std::vector<std::string> kinds;
+    const auto add = [&](const char* one, const char* several, std::initializer_list<std::string_view> lists, const auto& counts) {
+      std::ptrdiff_t count = 0;
+      for (const TableSchema& schema : schemas) {
+        for (const std::string_view list : lists) count += std::ranges::count_if(array_field(schema.description, list), counts);
+      }
+      if (count > 0) kinds.push_back(fmt::format("{} {}", count, count == 1 ? one : several));
+    };
+    const auto any = [](const json::value&) { return true; };
+    add("index", "indexes", {"indexes"}, [](const json::value& index) { return value_field(index, "primary") != true; });
+    add("constraint", "constraints", {"checks", "foreign_keys"}, any);
+    add("default", "defaults", {"columns"}, [](const json::value& column) { return !raw_field(column, "default").empty(); });
+    add("sequence", "sequences", {"columns"}, [](const json::value& column) { return value_field(column, "sequence").is_object(); });
+    add("view, trigger or other object", "views, triggers or other objects", {"notes", "database_notes"}, any);
+    return kinds;
+  }
+
+  Result<MoveResult> prepare(const Remote& job, const std::stop_token& stop) override {
+    SLUICE_TRY(const RemoteMirror mirror, open_mirror(job, stop));
+    SLUICE_TRY(const bool is_sql, carries_schema(mirror));
+    if (!is_sql) return MoveResult();
+    Cutover cutover(console_, mirror, {.move = options_, .is_copy = true});
+    SLUICE_CHECK(cutover.prepare());
+    return result_of(cutover.report(), /*is_compared=*/false);
+  }
+
+  Result<MoveResult> finish(const Remote& job, const std::stop_token& stop, bool is_compared) override {
+    SLUICE_TRY(const RemoteMirror mirror, open_mirror(job, stop));
+    SLUICE_TRY(const bool is_sql, carries_schema(mirror));
+    if (!is_sql) return verify(mirror);
+    Cutover cutover(console_, mirror, {.move = options_, .skip_verify = is_compared, .is_copy = true});
+    SLUICE_CHECK(cutover.switch_over());
+    MoveResult result = result_of(cutover.report(), cutover.is_dumped());
+    result.json["verification"] = cutover.verification();
+    return result;
+  }
+
+ private:
+  [[nodiscard]] Result<RemoteMirror> open_mirror(const Remote& job, const std::stop_token& stop) const {
+    return RemoteMirror::open(job, {.source = "source", .sink = request_.sink, .tables = {}, .timeout_seconds = kCopyMirrorTimeoutSeconds},
+                              stop);
+  }
+
+  // Ends a copy whose destination has no cut-over.
+  [[nodiscard]] Result<MoveResult> verify(const RemoteMirror& mirror) const {
+    SLUICE_TRY(const std::vector<MirroredTable> tables, mirror.tables());
+    SLUICE_CHECK(mirror.catch_up(tables));
+    SLUICE_TRY(const Verification verification, verify_mirror(console_, mirror, mirror.options()));
+    MoveResult result{.json = {{"verification", verification.json}}, .text = verification.summary};
+    if (!verification.equal) {
+      result.problems.push_back(json::object{{"text", "the destination is not known to equal the source"},
+                                             {"hint", "If a table differs, copy the rows again with --fresh --replace."}});
+    }
+    return result;
+  }
+
+  [[nodiscard]] MoveResult result_of(const MoveReport& report, bool is_compared) const {
+    MoveResult result{.text = report.notes_text(), .problems = report.problems()};
+    if (!options_.with_schema) return result;
+    result.json = {{"statements", report.statements()}, {"not_carried_over", report.notes()}};
+    if (is_compared && report.notes().empty() && report.problems().empty()) result.text = "The schemas are equal.\n";
+    return result;
+  }
+
+  const Console& console_;
+  const MoveRequest request_;
+  const MoveOptions options_;
+  MoveEnds ends_;
+};
+
+}  // namespace
+
+std::unique_ptr<DatabaseMove> make_copied_database(const Console& console, MoveRequest request) {
+  return std::make_unique<CopiedDatabase>(console, std::move(request));
+}
+
+}  // namespace sluice::app

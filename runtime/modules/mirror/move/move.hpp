@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "runtime/modules/mirror/move/schema_carrier.hpp"
+
+namespace sluice::app {
+
+struct MoveOptions {
+  bool with_schema = true;              // if false, only restores what the sink has suspended, and advances sequences
+  std::vector<std::string> types = {};  // the rules of --type
+  bool defer_foreign_keys = false;
+  bool requires_dump = false;  // PostgreSQL databases fail instead of being translated if pg_dump cannot run
+};
+
+// The order of a move's steps, for `sluice copy` and `sluice mirror cutover`. It knows nothing of the rows. A step can be repeated, and
+// puts a failed statement into the report instead of failing.
+class Move {
+ public:
+  // `ends` outlives the move.
+  [[nodiscard]] static Result<Move> open(const MoveEnds& ends, std::vector<MirroredTable> tables, const MoveOptions& options);
+
+  [[nodiscard]] Result<void> create_tables();
+  [[nodiscard]] Result<void> build_indexes();
+  // What switch_over() would do. Changes nothing. `rehearses` also looks for what would fail, which can read all rows.
+  [[nodiscard]] Result<MoveReport> plan(bool rehearses);
+  // Afterwards the application can start. If `is_downtime`, the work that reads rows but allows writes is left to validate().
+  [[nodiscard]] Result<void> switch_over(bool is_downtime);
+  [[nodiscard]] Result<void> validate();
+  [[nodiscard]] Result<void> compare();
+
+  [[nodiscard]] MoveReport& report() { return report_; }
+  [[nodiscard]] bool is_dumped() const { return is_dumped_; }
+
+ private:
+  explicit Move(const MoveEnds& ends) : ends_(&ends) {}
+  [[nodiscard]] Result<void> apply(const MoveStep& step);
+  [[nodiscard]] Result<void> call_load_target(const char* step);
+
+  const MoveEnds* ends_;
+  std::unique_ptr<SchemaCarrier> schema_;  // null without `with_schema`
+  bool is_dumped_ = false;
+  MoveReport report_;
+};
+
+}  // namespace sluice::app

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "runtime/modules/mirror/move/move_ends.hpp"
+#include "runtime/modules/mirror/move/move_report.hpp"
+#include "runtime/modules/mirror/move/type_rule.hpp"
+
+namespace sluice::app {
+
+// One stage of a move. Each skips what the target already has.
+struct MoveStep {
+  enum class Stage : std::uint8_t {
+    kTables,    // before the rows
+    kIndexes,   // while the mirror runs
+    kSwitch,    // after the last row: everything that is still missing
+    kValidate,  // the foreign keys that kSwitch has added without reading rows
+    kCompare,   // names the differences that no earlier note explains
+  };
+
+  Stage stage;
+  bool applies = true;
+  bool rehearses = false;  // without `applies`, also looks for what would fail
+  bool analyzes = false;
+  bool defers_validation = false;
+};
+
+// Gives the target the source's schema.
+class SchemaCarrier {
+ public:
+  virtual ~SchemaCarrier() = default;
+
+  // After an error, the report has what was done before it.
+  [[nodiscard]] virtual Result<void> run(const MoveStep& step, MoveReport& report) = 0;
+};
+
+// `ends` outlives the results.
+[[nodiscard]] std::unique_ptr<SchemaCarrier> make_dumped_schema(const MoveEnds& ends);
+[[nodiscard]] std::unique_ptr<SchemaCarrier> make_translated_schema(const MoveEnds& ends, std::vector<MirroredTable> tables,
+                                                                    std::vector<TypeRule> rules, bool defers_foreign_keys);
+
+}  // namespace sluice::app
