@@ -32,9 +32,10 @@ def program(name: str, version: int = VERSION) -> str:
 
 
 class Postgres:
-    """Use in a `with` statement. Keyword arguments are server settings."""
+    """Use in a `with` statement. Keyword arguments other than `version` are server settings."""
 
-    def __init__(self, **settings: str) -> None:
+    def __init__(self, *, version: int = VERSION, **settings: str) -> None:
+        self.version = version
         self.directory = Path(tempfile.mkdtemp(prefix="sluice-postgres-"))
         port = str(reserve_port())
         self.settings = {"port": port, "listen_addresses": "127.0.0.1", "unix_socket_directories": "", "wal_level": "logical",
@@ -59,7 +60,7 @@ class Postgres:
         password.write_text(self.env["PGPASSWORD"])
         if os.geteuid() == 0:
             shutil.chown(password, "postgres")
-        self.run_as_owner(program("initdb"), "-D", "data", "-U", "postgres", "-A", "scram-sha-256", "--pwfile=password", "-E", "UTF8",
+        self.run_as_owner(program("initdb", self.version), "-D", "data", "-U", "postgres", "-A", "scram-sha-256", "--pwfile=password", "-E", "UTF8",
                           "--no-locale", "--no-sync")
 
     def run_as_owner(self, *command: str) -> None:
@@ -81,7 +82,7 @@ class Postgres:
         return (self.directory / "log").read_text(errors="replace")
 
     def start(self) -> None:
-        process = self.process = self.spawn(program("postgres"), "-D", "data", *(f"--{k}={v}" for k, v in self.settings.items()))
+        process = self.process = self.spawn(program("postgres", self.version), "-D", "data", *(f"--{k}={v}" for k, v in self.settings.items()))
 
         def ready() -> bool:
             if process.poll() is not None:

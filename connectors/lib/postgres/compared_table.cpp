@@ -111,8 +111,7 @@ bool is_value_error(const SqlError& error) {
 }  // namespace
 
 ComparedTable::ComparedTable(Connection& sql, Options options) : sql_(sql), options_(std::move(options)) {
-  // A row security policy must fail the read instead of hiding rows.
-  sql_.query("SET row_security = off; SET lock_timeout = '10s'; SET jit = off");
+  sql_.set_up(Workload::kAction);
   if (options_.schema.empty()) options_.schema = sql_.query("SELECT coalesce(current_schema(), 'public')").text(0, 0);
   if (options_.is_target) {
     options_.schema.resize(stored_name(options_.schema).size());
@@ -241,10 +240,7 @@ void ComparedTable::select(const std::vector<compare::Column>& columns, const co
     append_item(outer_key_, fmt::format("r.c{}", std::ranges::find(columns, name, &compare::Column::name) - columns.begin()));
     key_parts_.push_back({static_cast<std::size_t>(std::ranges::find(key, name) - key.begin()), attribute(name)->parameter_type});
   }
-  // With stale statistics, the planner could otherwise read the whole table for each chunk.
-  sql_.query(
-      "SET enable_seqscan = off; SET enable_sort = off; SET enable_hashjoin = off; SET enable_mergejoin = off;"
-      "SET max_parallel_workers_per_gather = 0");
+  sql_.set_up(Workload::kOrderedReads);
 }
 
 std::string ComparedTable::bind_key(const compare::Key& key, Connection::Parameters& parameters) const {

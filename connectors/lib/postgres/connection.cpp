@@ -15,10 +15,6 @@ namespace {
 
 constexpr std::uint64_t kNsPerMs = 1'000'000;
 constexpr std::uint64_t kCancelCheckMs = 50;
-constexpr int kOldestServer = 130000;
-constexpr const char* kSessionSettings =
-    "SET DateStyle = ISO; SET IntervalStyle = postgres; SET TimeZone = UTC; SET extra_float_digits = 3; SET bytea_output = hex;"
-    "SET standard_conforming_strings = on; SET default_transaction_isolation = 'read committed'";
 // Process ids can repeat between the servers behind one proxy.
 constexpr const char* kSessionIdentity = "SELECT pg_backend_pid() || ' ' || extract(epoch FROM pg_postmaster_start_time())";
 // An idle pool is detected in the first round. In a busy pool, another client can take the session between two queries.
@@ -125,7 +121,8 @@ Connection::Connection(const ConnectionConfig& config, const Context& context, K
     if (!skip_host(options)) throw_connection_error(fmt::format("timeout connecting to {}:{}", PQhost(get()), PQport(get())));
   }
   require(PQsetnonblocking(get(), 1) == 0);
-  if (PQserverVersion(get()) < kOldestServer) throw ConfigError("/connection", "the server is older than PostgreSQL 13");
+  if (PQserverVersion(get()) < config.oldest_server * 10000)
+    throw ConfigError("/connection", fmt::format("the server is older than PostgreSQL {}", config.oldest_server));
   watch_ = std::make_unique<sql::SessionWatch>(context, socket_, "postgres.connection");
   if (kind == Kind::kProbe) return;
   if (kind == Kind::kSql && shares_session(config)) {
@@ -135,7 +132,7 @@ Connection::Connection(const ConnectionConfig& config, const Context& context, K
                                   PQhost(get()), PQport(get())),
                       "Connect directly to PostgreSQL, or use a pool in session mode (PgBouncer: pool_mode = session).");
   }
-  query(kSessionSettings);
+  set_up(Workload::kCommon);
   start_watch(config);
 }
 
@@ -263,6 +260,22 @@ void Connection::send(const std::string& sql, const Parameters& parameters) {
 Rows Connection::query(const std::string& sql, const Parameters& parameters) {
   send(sql, parameters);
   return finish();
+}
+
+void Connection::query_without_timeout(const std::string& sql) {
+  send(sql, {});
+  flush();
+  Rows last;
+  while (PQstatus(get()) != CONNECTION_BAD) {
+    while (PQisBusy(get()) != 0) {
+      context_.wake();  // shows that the call is alive
+      if (wait(POLLIN)) require(PQconsumeInput(get()) == 1);
+    }
+    Rows result = next_result();
+    if (!result) break;
+    last = std::move(result);
+  }
+  last.check();
 }
 
 void Connection::stream(const std::string& sql, const Parameters& parameters) {

@@ -15,6 +15,7 @@
 #include <sluice/secret.hpp>
 #include <sluice/tls_settings.hpp>
 
+#include "connectors/lib/postgres/session_setup.hpp"
 #include "connectors/lib/sql/text.hpp"
 #include "connectors/lib/sql/watch/session_watch.hpp"
 
@@ -35,6 +36,7 @@ struct ConnectionConfig {
   std::string username{};
   Duration timeout{0};
   TlsConfig tls{};
+  int oldest_server = 13;  // the major version; no setting
 
   template <typename C>
   static void bind_connection(Binding<C>& b) {
@@ -99,8 +101,8 @@ class Rows {
   std::unique_ptr<PGresult, void (*)(PGresult*)> result_;
 };
 
-// A non-blocking libpq connection whose waits end when the connector is cancelled. The session's text formats are fixed, so that a value
-// written by one server is read back exactly by another. One thread at a time.
+// A non-blocking libpq connection whose waits end when the connector is cancelled. The session starts with Workload::kCommon.
+// One thread at a time.
 class Connection {
  public:
   // A kSql connection refuses a pooler that shares server sessions between clients. A kProbe connection sets no session state.
@@ -117,11 +119,15 @@ class Connection {
   // Options that lead another connection to the same one of several hosts.
   [[nodiscard]] Options same_server() const;
 
+  void set_up(Workload workload) { query(session_setup(workload, PQserverVersion(get()))); }
+
   // After the deadline, every wait throws an error with this hint.
   void limit_waits(std::uint64_t deadline_ns, std::string hint) { limit_ = {deadline_ns, std::move(hint)}; }
 
   // Returns the last result. Without parameters, `sql` may hold several statements or a replication command.
   Rows query(const std::string& sql, const Parameters& parameters = {});
+  // Like query, but ignores the configured timeout. The connection's watch still detects a lost server.
+  void query_without_timeout(const std::string& sql);
   // Starts a query whose rows next_row returns one by one. next_row returns no result after the last row.
   void stream(const std::string& sql, const Parameters& parameters = {});
   [[nodiscard]] Rows next_row();

@@ -18,6 +18,38 @@ void forget_connector_rows(const LoadTarget& target) {
   }
 }
 
+// Another connector's sink expects all of its tables, also the empty ones. It has a row in one of them.
+void drop_empty_bookkeeping(const LoadTarget& target) {
+  const auto has_rows = [&](std::string_view name) {
+    const std::string table = quote(name, target.name_quote);
+    return target.exists(table) && !target.query(fmt::format("SELECT 1 FROM {} LIMIT 1", table)).empty();
+  };
+  const bool is_shared = has_rows(target.offsets_table) || has_rows(kTablesTable);
+  for (const std::string_view name : {std::string_view(target.offsets_table), kTablesTable, kHeldTable, kSuspendedTable}) {
+    if (is_shared || !name.starts_with("sluice_") || has_rows(name)) continue;
+    target.query("DROP TABLE IF EXISTS " + quote(name, target.name_quote));
+  }
+}
+
+std::string problems_response(const LoadTarget::Step& step) {
+  std::string problems;
+  for (const auto& [text, hint] : step ? step() : std::vector<LoadTarget::Problem>()) {
+    append_json_string(text, problems += problems.empty() ? R"({"text":)" : R"(,{"text":)");
+    append_json_string(hint, problems += R"(,"hint":)");
+    problems += '}';
+  }
+  return fmt::format(R"({{"problems":[{}]}})", problems);
+}
+
+void truncate_existing(const LoadTarget& target, const std::vector<LoadTarget::Name>& names) {
+  std::vector<std::string> tables;
+  for (const LoadTarget::Name& name : names) {
+    if (target.exists(name.sql)) tables.push_back(name.sql);
+  }
+  if (target.truncate && !tables.empty()) return target.truncate(tables);
+  for (const std::string& table : tables) target.query("TRUNCATE TABLE " + target.own_rows(table));
+}
+
 // The keys of two copies into one table differ only in their last word.
 void supersede_other_copies(const LoadTarget& target) {
   const std::string table = quote(target.offsets_table, target.name_quote);
@@ -47,23 +79,28 @@ std::string act_on_load_target(const LoadTarget& target, std::string_view argume
   }
   if (step == "forget") {
     forget_connector_rows(target);
+    if (request["drop"].as_bool().value_or(false)) drop_empty_bookkeeping(target);
     return "{}";
   }
+  if (step == "restore" || step == "validate") return problems_response(step == "restore" ? target.restore : target.validate);
   if (step == "offset") return fmt::format(R"({{"offset":{}}})", stored_offset_sum(target));
   if (step == "supersede") {
     supersede_other_copies(target);
     return "{}";
   }
   if (step != "inspect" && step != "count" && step != "truncate")
-    compare::reject_request("`step` must be identify, inspect, count, offset, truncate, supersede or forget");
+    compare::reject_request("`step` must be identify, inspect, count, offset, truncate, supersede, restore, validate or forget");
+  std::vector<LoadTarget::Name> names;
+  for (const JsonValue table : request["tables"])
+    names.push_back(target.target_of(std::string(table["schema"].text()), compare::text_argument(table["name"], "name")));
+  if (step == "truncate") truncate_existing(target, names);
   std::string tables;
-  for (const JsonValue table : request["tables"]) {
-    const LoadTarget::Name name = target.target_of(std::string(table["schema"].text()), compare::text_argument(table["name"], "name"));
+  for (const LoadTarget::Name& name : names) {
     std::string rows = "null";
     if (target.exists(name.sql)) {
-      const std::string own_rows = target.own_rows(name.sql);
-      if (step == "truncate") target.query("TRUNCATE TABLE " + own_rows);
-      rows = target.query(fmt::format("SELECT count(*) FROM (SELECT 1 AS one FROM {}{}) t", own_rows, step == "count" ? "" : " LIMIT 1"));
+      const std::string count =
+          fmt::format("SELECT count(*) FROM (SELECT 1 AS one FROM {}{}) t", target.own_rows(name.sql), step == "count" ? "" : " LIMIT 1");
+      rows = target.read ? target.read(name.sql, count) : target.query(count);
     }
     tables += tables.empty() ? R"({"name":)" : R"(,{"name":)";
     append_json_string(name.shown, tables);

@@ -6,6 +6,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <sluice/compare/actions.hpp>
 
@@ -19,6 +20,11 @@ struct LoadTarget {
     std::string sql;
     std::string shown;
   };
+  struct Problem {
+    std::string text;
+    std::string hint;
+  };
+  using Step = std::function<std::vector<Problem>()>;
 
   // Returns the first value of the result, or an empty string.
   std::function<std::string(const std::string& statement)> query;
@@ -33,6 +39,15 @@ struct LoadTarget {
   char name_quote = '"';
   std::string offsets_table;  // unquoted
   std::string connector;      // the key
+
+  // The remaining operations are optional.
+  // Empties existing tables, which may refer to each other.
+  std::function<void(const std::vector<std::string>& tables)> truncate = {};
+  // Like `query`, for a statement that must see all rows of the table.
+  std::function<std::string(const std::string& table, const std::string& statement)> read = {};
+  // The steps of these names.
+  Step restore = {};
+  Step validate = {};
 };
 
 // Throws RecordError for invalid arguments.

@@ -21,11 +21,10 @@ ROWS = 12_000  # more than one batch
 # Blocks the last row of the table `numbers`, which the copy creates.
 GATE = f"""
 CREATE SCHEMA gate;
-CREATE FUNCTION gate.block() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(600); RETURN NEW; END $$;
+CREATE FUNCTION gate.block() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(600); RETURN true; END $$;
 CREATE FUNCTION gate.attach() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
     IF EXISTS (SELECT FROM pg_event_trigger_ddl_commands() WHERE object_identity = 'public.numbers') THEN
-        CREATE TRIGGER gate BEFORE INSERT ON public.numbers FOR EACH ROW WHEN (NEW.id = {ROWS}) EXECUTE FUNCTION gate.block();
-        ALTER TABLE public.numbers ENABLE ALWAYS TRIGGER gate;
+        ALTER TABLE public.numbers ADD CHECK (id <> {ROWS} OR gate.block());
     END IF;
 END $$;
 CREATE EVENT TRIGGER gate ON ddl_command_end WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION gate.attach();

@@ -11,8 +11,8 @@ from tests.support.waiting import wait_for
 
 ORDERS = "CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1)"
 # The sink retries this error.
-OUTAGE = """CREATE FUNCTION fail() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END';
-    CREATE TRIGGER fail BEFORE INSERT ON orders FOR EACH ROW EXECUTE FUNCTION fail(); ALTER TABLE orders ENABLE ALWAYS TRIGGER fail"""
+OUTAGE = """CREATE FUNCTION fail() RETURNS boolean LANGUAGE plpgsql AS 'BEGIN RAISE disk_full; END';
+    ALTER TABLE orders ADD CONSTRAINT fail CHECK (fail()) NOT VALID"""
 
 
 class StoppedFollow(CopyCase):
@@ -38,7 +38,7 @@ class StoppedFollow(CopyCase):
         self.assertIn(self.sql("SELECT slot_name FROM pg_replication_slots"), err)
         self.assertNotRegex(out + err, "pg_drop_replication_slot|every change")
 
-        self.sql("DROP TRIGGER fail ON orders", "warehouse")
+        self.sql("ALTER TABLE orders DROP CONSTRAINT fail", "warehouse")
         process = self.follow(SHOP, rows=2)
         self.sql("INSERT INTO orders SELECT generate_series(3, 2000); CREATE TABLE late (id int PRIMARY KEY); INSERT INTO late VALUES (1)")
         out, err = self.stop(process)

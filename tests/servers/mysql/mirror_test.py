@@ -197,6 +197,12 @@ class Targets(MysqlCase):
         job = self.job(THREE_ITEMS, target=ITEMS + "CREATE TRIGGER stamp BEFORE INSERT ON items FOR EACH ROW SET NEW.v = 'x'").start()
         job.complains("`items` has the trigger `stamp`")
 
+    def test_a_trigger_that_writes_a_mirrored_table_is_reported(self):
+        job = self.job(THREE_ITEMS, target=ITEMS + """CREATE TABLE audit (id INT);
+            CREATE TRIGGER harmless AFTER INSERT ON items FOR EACH ROW INSERT INTO audit SELECT id FROM other;
+            CREATE TRIGGER spreads AFTER DELETE ON items FOR EACH ROW DELETE FROM `other` WHERE id = OLD.id""").start()
+        job.complains("`items` has the trigger `spreads`.*`other`")
+
     def refuses_one(self, job, first, second):
         job.start()
         complaint = job.complains("mirror.same_target")

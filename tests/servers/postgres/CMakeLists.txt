@@ -18,7 +18,7 @@ sluice_python_test(Postgres.missing_tables missing_tables_test.py)
 sluice_python_test(Postgres.one_off one_off_test.py)
 sluice_python_test(Postgres.mirror ../../support/postgres_mirror.py ARGS ${CMAKE_BINARY_DIR} --accounts 10000 --rate 100)
 
-# sluice_mirror_test(NAME FILE SERVER...): registers PostgresSERVER.NAME for `Debian` and for the versions 13 and 18 from conda-forge.
+# sluice_mirror_test(NAME FILE SERVER...): registers PostgresSERVER.NAME for `Debian` and for the versions 12, 13 and 18 from conda-forge.
 # `default` is Debian's server under the name Postgres.NAME. Only Debian's interpreter finds psycopg2.
 function(sluice_mirror_test name file)
   cmake_parse_arguments(PARSE_ARGV 2 arg "" "" "ARGS")
@@ -45,8 +45,10 @@ sluice_mirror_test(dumped_schema dumped_schema_test.py default 13 18)
 sluice_mirror_test(edge_cases edge_cases_test.py Debian)
 sluice_mirror_test(health health_test.py Debian)
 sluice_mirror_test(large_events large_events_test.py Debian)
+sluice_mirror_test(managed_server managed_server_test.py default 12 18)
 sluice_mirror_test(owner owner_test.py Debian 13 18)
 sluice_mirror_test(polling polling_test.py default)
+sluice_mirror_test(prepared_schema prepared_schema_test.py default 13 18)
 sluice_mirror_test(publication publication_test.py Debian 18)
 sluice_mirror_test(random_migrations random_migrations.py default 13 18 ARGS --seeds 4 --jobs 2)
 sluice_mirror_test(reported_situations reported_situations_test.py Debian)

@@ -45,9 +45,10 @@ class DumpedSchema(MirrorCase):
     def library(self, ordinary_user=False):
         job = self.job(Path(__file__).with_name("library.sql").read_text(), job_class=InitializedJob)
         user = job.role() if ordinary_user else "postgres"
-        job.target(f"ALTER DATABASE {job.target.name} OWNER TO {user}")
         server = job.source.server
-        server.sql(job.target.uri(user), server.run("pg_dump", "--schema-only", "--no-owner", job.source.name))
+        server.sql(job.target.name, server.run("pg_dump", "--schema-only", "--no-owner", job.source.name))
+        if ordinary_user:
+            job.target(f"GRANT ALL ON SCHEMA public, billing TO {user}; GRANT ALL ON ALL TABLES IN SCHEMA public, billing TO {user}")
         job.sink["connection"] = job.target.uri(user)
         return job.start(), user
 
@@ -73,7 +74,7 @@ class DumpedSchema(MirrorCase):
         self.assertEqual(job.complaints(), [])
         self.assertEqual(definitions(job.target), before)
 
-    def test_ordinary_user_is_warned_until_it_may_act_as_a_replica(self):
+    def test_user_who_is_not_the_owner_is_warned_until_it_may_act_as_a_replica(self):
         job, user = self.library(ordinary_user=True)
         job.complains("books.*trigger|trigger.*books", "session_replication_role")
         job.complains("foreign key", "session_replication_role")

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs PostgreSQL 13 and 18 from conda-forge into the cache. Safe to run again.
+# Installs PostgreSQL 12, 13 and 18 from conda-forge into the cache. Safe to run again.
 set -euo pipefail
 
 # Also named in tests/support/postgres_server.py. Root runs the server as the user postgres, which cannot read root's home directory.
@@ -8,7 +8,7 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}
 if [[ $EUID = 0 ]]; then cache=/var/cache; fi
 umask 022
 
-for version in 13 18; do
+for version in 12 13 18; do
   target=$cache/sluice/postgresql-$version
   if [[ ! -x $target/bin/postgres ]]; then
     if ! conda=$(command -v micromamba || command -v mamba || command -v conda); then

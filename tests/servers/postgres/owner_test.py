@@ -22,7 +22,6 @@ ATTACHED = """
     ALTER DEFAULT PRIVILEGES GRANT DELETE ON TABLES TO {reader}"""
 PRIVILEGES = "SELECT table_name::text, grantee::text, privilege_type::text, is_grantable::text FROM information_schema.table_privileges " \
              "WHERE table_schema = 'public' AND table_name !~ '^sluice_' ORDER BY 1, 2, 3"
-VALIDATED = "SELECT convalidated, obj_description(oid, 'pg_constraint') FROM pg_constraint WHERE contype = 'f'"
 
 
 def definitions(job):
@@ -119,16 +118,8 @@ class Owner(MirrorCase):
         held = job.complains("items.*not-null", "DROP NOT NULL")
         job.source("INSERT INTO children VALUES (1, 1)")
         job.arrives("children")
-        self.assertFalse(job.target.value(VALIDATED))
         job.follow(held)
-        job.arrives("items")
-        job.wait(lambda: job.target(VALIDATED) == [(True, "mine")], "the key to be validated")
-
-    def test_table_that_references_itself_is_loaded(self):
-        job = self.prepared("CREATE TABLE items (id int PRIMARY KEY, boss int REFERENCES items);",
-                            "INSERT INTO items SELECT n, 3000 FROM generate_series(1, 3000) n", ordinary_user=True)
-        job.arrives("items")
-        job.wait(lambda: job.target(VALIDATED) == [(True, None)], "the key to be validated")
+        job.converges("items", "children")
 
 
 class WithoutAKey(MirrorCase):

@@ -251,13 +251,13 @@ class SameResult(MirrorCase):
 
     def test_a_trigger_that_is_created_later_sees_every_change(self):
         table = f"CREATE TABLE items ({KEYED});"
-        job = self.two_sinks(["items"], table + "INSERT INTO items VALUES (1, 0)", table)
+        job = self.two_sinks(["items"], table + "INSERT INTO items VALUES (1, 0)", table, fire_triggers=True)
         many_updates = "DO $$ BEGIN FOR n IN 1..500 LOOP UPDATE items SET v = v + 1; END LOOP; END $$"
         job.source(many_updates)
         job.converges("items")
         job.target("""CREATE TABLE audit (v int);
             CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO audit VALUES (NEW.v); RETURN NULL; END $$;
-            CREATE TRIGGER audit AFTER UPDATE ON items FOR EACH ROW EXECUTE FUNCTION audit(); ALTER TABLE items ENABLE REPLICA TRIGGER audit""")
+            CREATE TRIGGER audit AFTER UPDATE ON items FOR EACH ROW EXECUTE FUNCTION audit()""")
         job.source(many_updates)
         job.converges("items")
         self.assertEqual(job.target.value("SELECT count(DISTINCT v) FROM audit"), 500)

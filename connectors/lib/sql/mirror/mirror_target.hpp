@@ -17,6 +17,7 @@ using mirror::CommitFirst, mirror::kValuesLost, mirror::SchemaChange, mirror::st
 
 inline constexpr std::string_view kTablesTable = "sluice_tables";
 inline constexpr std::string_view kHeldTable = "sluice_held";
+inline constexpr std::string_view kSuspendedTable = "sluice_suspended";  // only in PostgreSQL
 
 // The engine's Target for a SQL database. Every function runs in the session's transaction, after the buffered rows have been written.
 class MirrorTarget : public mirror::Target {

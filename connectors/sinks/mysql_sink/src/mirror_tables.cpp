@@ -18,6 +18,25 @@ namespace {
 constexpr int kLockWaitSeconds = 10;
 constexpr int kRetryLockWaitSeconds = 1;
 
+// Whether the body of a trigger has a statement that writes the table. It does not look into procedures.
+bool trigger_writes(const std::string& body, std::string_view database, std::string_view table) {
+  constexpr auto kVerbs = std::to_array<std::string_view>({"insert", "replace", "into", "update", "ignore", "low_priority"});
+  constexpr std::string_view kSeparators = " \t\r\n(),;.=`";
+  std::vector<std::string> words;
+  for (std::size_t start = 0; (start = body.find_first_not_of(kSeparators, start)) != std::string::npos;) {
+    const bool is_quoted = start > 0 && body[start - 1] == '`';
+    const std::size_t end = std::min(body.find_first_of(is_quoted ? "`" : kSeparators, start), body.size());
+    words.push_back(sql::lower_case(std::string_view(body).substr(start, end - start)));
+    start = end;
+  }
+  const auto names_table = [&](std::size_t i) { return i < words.size() && words[i] == sql::lower_case(table); };
+  for (std::size_t i = 1; i < words.size(); ++i) {
+    const bool follows_verb = std::ranges::count(kVerbs, words[i - 1]) > 0 || (i > 1 && words[i - 2] == "delete" && words[i - 1] == "from");
+    if (follows_verb && (names_table(i) || (words[i] == sql::lower_case(database) && names_table(i + 1)))) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 MirrorTables::MirrorTables(sql::Session& session, Connection& sql, const Settings& settings, const Context& context, ChangeWriter& writer)
@@ -141,15 +160,19 @@ sql::TargetState MirrorTables::inspect(const TargetName& target) {
 }
 
 void MirrorTables::warn_about_triggers(const std::string& table) {
-  const auto triggers = sql_.query(
-      "SELECT trigger_name FROM information_schema.triggers WHERE action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' "
-      "AND event_object_schema = DATABASE() AND event_object_table = " +
-      sql_.literal(table));
-  if (triggers.empty()) return context_.clear_condition("mysql.triggers", table);
+  const auto triggers = sql_.query(fmt::format(
+      "SELECT trigger_name, event_object_table, action_statement, "
+      "  event_object_table = {} AND action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' "
+      "FROM information_schema.triggers WHERE event_object_schema = DATABASE()",
+      sql_.literal(table)));
+  const auto found = std::ranges::find_if(
+      triggers, [&](const auto& row) { return row.at(3) == "1" || trigger_writes(row.at(2), settings_.database, table); });
+  if (found == triggers.end()) return context_.clear_condition("mysql.triggers", table);
   context_.set_condition(
       {.code = "mysql.triggers",
        .subject = table,
-       .text = fmt::format("table {} has the trigger {}, which can change mirrored rows", quote_name(table), quote_name(triggers[0].at(0))),
+       .text = fmt::format("table {} has the trigger {}, which can change the mirrored rows of {}", quote_name(found->at(1)),
+                           quote_name(found->at(0)), quote_name(table)),
        .hint = "Drop the trigger, restart the connector, and run `sluice mirror verify --repair`."});
 }
 

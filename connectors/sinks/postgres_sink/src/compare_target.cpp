@@ -3,6 +3,7 @@
 #include "connectors/lib/postgres/compared_table.hpp"
 #include "connectors/lib/postgres/cutover.hpp"
 #include "postgres_sink.hpp"
+#include "suspended_objects.hpp"
 #include "table_load.hpp"
 
 namespace sluice::postgres {
@@ -14,8 +15,7 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
     TableLoad load(connection, config, context.connector_key());
     if (auto response = sql::act_on_load(load, arguments)) return std::move(*response);
   }
-  // A waiting TRUNCATE blocks all readers.
-  connection.query("SET lock_timeout = '10s'");
+  connection.set_up(Workload::kAction);
   const auto query = [&](const std::string& statement) {
     const Rows rows = connection.query(statement);
     return rows.empty() ? std::string() : rows.text(0, 0);
@@ -29,6 +29,19 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
   const auto own_rows = [&](const std::string& table) {
     return connection.query("SELECT relkind = 'r' FROM pg_class WHERE oid = $1::regclass", {table}).flag(0, 0) ? "ONLY " + table : table;
   };
+  const auto truncate = [&](const std::vector<std::string>& tables) {
+    std::string list;
+    for (const std::string& table : tables) append_item(list, own_rows(table));
+    connection.query("TRUNCATE TABLE " + list);
+  };
+  // An owner can lift forced row security for one transaction.
+  const auto read = [&](const std::string& table, const std::string& statement) {
+    const char* const kIsForced = "SELECT row_security_active(oid) AND pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = $1::regclass";
+    if (!connection.query(kIsForced, {table}).flag(0, 0)) return query(statement);
+    std::string value = query(fmt::format("BEGIN; ALTER TABLE {} NO FORCE ROW LEVEL SECURITY; {}", table, statement));
+    connection.query("ROLLBACK");
+    return value;
+  };
   return sql::act_on_load_target(
       {.query = query,
        .target_of = target_of,
@@ -37,7 +50,11 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
        .identity = [&] { return query("SELECT extract(epoch FROM pg_postmaster_start_time()) || ' ' || current_database()"); },
        .literal = string_literal,
        .offsets_table = config.offsets_table,
-       .connector = std::string(context.connector_key())},
+       .connector = std::string(context.connector_key()),
+       .truncate = truncate,
+       .read = read,
+       .restore = [&] { return SuspendedObjects(connection, context).restore(); },
+       .validate = [&] { return SuspendedObjects(connection, context).validate(); }},
       arguments);
 }
 

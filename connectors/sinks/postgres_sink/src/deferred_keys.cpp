@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "deferred_keys.hpp"
 
-#include <poll.h>
-
 #include <fmt/format.h>
 
 #include "connectors/lib/postgres/stored_text.hpp"
@@ -16,28 +14,27 @@ namespace {
 constexpr std::uint64_t kFailedBuildPause = 10;
 
 // A publication's readers need the key, and a build needs temporary files. The other conditions find a key that the table's owner has
-// customized.
+// customized, or a partition's own key that the table has adopted.
 constexpr const char* kDroppableKey = R"(
     SELECT conname FROM pg_constraint k JOIN pg_index ON indexrelid = conindid JOIN pg_class x ON x.oid = conindid
       JOIN pg_class c ON c.oid = conrelid JOIN pg_namespace n ON n.oid = c.relnamespace
     WHERE conrelid = $1::regclass AND contype = 'p' AND NOT c.relhastriggers AND current_setting('temp_file_limit') = '-1'
       AND NOT EXISTS (SELECT FROM pg_publication_tables WHERE schemaname = nspname AND tablename = c.relname)
       AND conname = c.relname || '_pkey' AND NOT indisreplident AND NOT indisclustered AND x.reloptions IS NULL
+      AND NOT EXISTS (SELECT FROM pg_partition_tree(conindid) JOIN pg_index p ON p.indexrelid = relid WHERE level > 0 AND p.xmin <> x.xmin)
       AND x.reltablespace = c.reltablespace AND NOT EXISTS (SELECT FROM pg_description WHERE objoid IN (k.oid, x.oid)))";
 
-// The server abandons the build of a killed sink, whose locks would block its successor. Not every server has these settings.
-constexpr const char* kKeyBuildSettings = R"(
-    SELECT set_config(name, value, true) FROM pg_settings
-      JOIN (VALUES ('transaction_timeout', '0'), ('client_connection_check_interval', '1s')) wanted (name, value) USING (name)
-    WHERE value = '0' OR version() LIKE '%linux%')";
+// The server abandons the build of a killed sink, whose locks would block its successor. Not every server has this setting.
+constexpr const char* kKeyBuildSettings =
+    "SELECT set_config(name, '1s', true) FROM pg_settings WHERE name = 'client_connection_check_interval' AND version() LIKE '%linux%'";
 
 // Rows are compared as text, because some types have no equality.
 constexpr const char* kDeleteRepeatedRows = R"(
-    DELETE FROM ONLY {0} WHERE ctid = ANY (ARRAY(
-      SELECT place FROM (
-        SELECT ctid AS place, row_number() OVER (PARTITION BY ROW(t.*)::text COLLATE "C") AS number FROM ONLY {0} t
-        WHERE ({1}) IN (SELECT {1} FROM ONLY {0} GROUP BY {1} HAVING count(*) > 1)) copies
-      WHERE number > 1)))";
+    DELETE FROM {0} WHERE (tableoid, ctid) IN (
+      SELECT part, place FROM (
+        SELECT tableoid AS part, ctid AS place, row_number() OVER (PARTITION BY ROW(t.*)::text COLLATE "C") AS number FROM {0} t
+        WHERE ({1}) IN (SELECT {1} FROM {0} GROUP BY {1} HAVING count(*) > 1)) copies
+      WHERE number > 1))";
 
 }  // namespace
 
@@ -56,10 +53,11 @@ bool DeferredKeys::drop(const std::string& table) {
 
 void DeferredKeys::build(const std::string& table, const sql::TrackedTable& tracked, bool discards_rows) {
   const Rows lacking = sql_.query(
-      "SELECT oid FROM pg_class c WHERE oid = to_regclass($1) AND relkind = 'r' "
+      "SELECT oid, relkind = 'r' FROM pg_class c WHERE oid = to_regclass($1) AND relkind IN ('r', 'p') "
       "  AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary)",
       {table});
   if (lacking.empty()) return;
+  const std::string own_rows = (lacking.flag(0, 1) ? "ONLY " : "") + table;
   if (const auto last = failures_.find(table); last != failures_.end() && !discards_rows && context_.monotonic_ns() < last->second.retry_ns)
     throw ConnectorError("postgres.setup", last->second.text, {.hint = last->second.hint});
   failures_.erase(table);
@@ -67,15 +65,15 @@ void DeferredKeys::build(const std::string& table, const sql::TrackedTable& trac
   sql_.query(kKeyBuildSettings);
   // A mirror holds a locked table and retries. A one-off job would fail instead.
   if (context_.is_one_off()) {
-    run_unlimited(fmt::format("SET LOCAL lock_timeout = 0; LOCK TABLE {}; SET LOCAL lock_timeout = '{}'", table, kMirrorLockTimeout));
+    sql_.query_without_timeout(fmt::format("SET LOCAL lock_timeout = 0; LOCK TABLE {}; SET LOCAL lock_timeout = '{}'", own_rows, kMirrorLockTimeout));
   } else {
-    run_ddl(sql_, "LOCK TABLE " + table);
+    run_ddl(sql_, "LOCK TABLE " + own_rows);
   }
-  if (discards_rows && lacking.view(0, 0) == tracked.identity) sql_.query("TRUNCATE ONLY " + table);
+  if (discards_rows && lacking.view(0, 0) == tracked.identity) sql_.query("TRUNCATE " + own_rows);
   const std::string key = key_list(table, tracked);
   const std::uint64_t start = context_.monotonic_ns();
   try {
-    add_key(table, key);
+    add_key(table, own_rows, key);
   } catch (const SqlError& error) {
     // A duplicate, or a key that is too large for an index or for the disk.
     if (!error.sqlstate().starts_with("23") && !error.sqlstate().starts_with("53") && !error.sqlstate().starts_with("54")) throw;
@@ -102,30 +100,14 @@ std::string DeferredKeys::key_list(const std::string& table, const sql::TrackedT
   return list;
 }
 
-void DeferredKeys::add_key(const std::string& table, const std::string& key) {
+void DeferredKeys::add_key(const std::string& table, const std::string& own_rows, const std::string& key) {
   const std::string add = fmt::format("ALTER TABLE {} ADD PRIMARY KEY ({}); RELEASE sluice_key", table, key);
   try {
-    run_unlimited("SAVEPOINT sluice_key; " + add);
+    sql_.query_without_timeout("SAVEPOINT sluice_key; " + add);
   } catch (const SqlError& error) {
     if (error.sqlstate() != "23505") throw;
-    run_unlimited(fmt::format("ROLLBACK TO sluice_key; {}; {}", fmt::format(kDeleteRepeatedRows, table, key), add));
+    sql_.query_without_timeout(fmt::format("ROLLBACK TO sluice_key; {}; {}", fmt::format(kDeleteRepeatedRows, own_rows, key), add));
   }
-}
-
-void DeferredKeys::run_unlimited(const std::string& statement) {
-  sql_.require(PQsendQuery(sql_.get(), statement.c_str()) == 1);
-  sql_.flush();
-  Rows last;
-  while (PQstatus(sql_.get()) != CONNECTION_BAD) {
-    while (PQisBusy(sql_.get()) != 0) {
-      context_.wake();  // shows that the call is alive
-      if (sql_.wait(POLLIN)) sql_.require(PQconsumeInput(sql_.get()) == 1);
-    }
-    Rows result = sql_.next_result();
-    if (!result) break;
-    last = std::move(result);
-  }
-  last.check();
 }
 
 }  // namespace sluice::postgres

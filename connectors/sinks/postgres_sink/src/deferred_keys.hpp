@@ -26,9 +26,7 @@ class DeferredKeys {
   };
 
   [[nodiscard]] std::string key_list(const std::string& table, const sql::TrackedTable& tracked);
-  void add_key(const std::string& table, const std::string& key);
-  // Ignores the configured timeouts. The connection's watch still detects a lost server.
-  void run_unlimited(const std::string& statement);
+  void add_key(const std::string& table, const std::string& own_rows, const std::string& key);
 
   Connection& sql_;
   const Context& context_;

@@ -48,8 +48,8 @@ void EnumTypes::refresh_catalog() {
 Connection& EnumTypes::second() {
   if (second_) return *second_;
   Connection& opened = second_.emplace(config_, context_, Connection::Kind::kSql, sql_.same_server());
-  // The server would not notice a deadlock with the first connection.
-  opened.query("SET lock_timeout = '30s'; SELECT pg_advisory_lock(hashtext('sluice_enums'))");
+  opened.set_up(Workload::kEnumTypes);
+  opened.query("SELECT pg_advisory_lock(hashtext('sluice_enums'))");
   return opened;
 }
 

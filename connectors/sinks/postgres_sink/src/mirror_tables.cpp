@@ -15,6 +15,7 @@
 #include "enum_types.hpp"
 #include "schema_follower.hpp"
 #include "sink_session.hpp"
+#include "suspended_objects.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -34,13 +35,11 @@ void use_stored_names(RowChange& change) {
 }  // namespace
 
 MirrorTables::MirrorTables(sql::Session& session, Connection& sql, const SinkConfig& config, const Context& context, ChangeWriter& writer)
-    : MirrorTarget(session, kDialect, config), sql_(sql), config_(config), context_(context), writer_(writer), foreign_keys_(sql, context) {
+    : MirrorTarget(session, kDialect, config), sql_(sql), config_(config), context_(context), writer_(writer) {
   if (config.mode != Mode::kCdc) return;
-  // With row_security off, a policy causes an error instead of hiding rows. A table that stays locked is held.
-  const Rows facts = query(
-      fmt::format("SET row_security = off; SET lock_timeout = '{}'; SET statement_timeout = 0;"
-                  "SELECT coalesce(current_schema(), 'public'), system_identifier || '/' || current_database() FROM pg_control_system()",
-                  kMirrorLockTimeout));
+  sql_.set_up(Workload::kMirror);
+  const Rows facts =
+      query("SELECT coalesce(current_schema(), 'public'), system_identifier || '/' || current_database() FROM pg_control_system()");
   current_schema_ = facts.text(0, 0);
   origin_ = facts.text(0, 1);
   try {
@@ -49,7 +48,6 @@ MirrorTables::MirrorTables(sql::Session& session, Connection& sql, const SinkCon
     if (error.sqlstate() != "42501") throw;
   }
   is_replica_ = query("SHOW session_replication_role").view(0, 0) == "replica";
-  lifts_foreign_keys_ = !is_replica_ && !config.fire_triggers && config.create_tables;
 }
 
 Rows MirrorTables::query(const std::string& statement, const Connection::Parameters& parameters) {
@@ -59,8 +57,8 @@ Rows MirrorTables::query(const std::string& statement, const Connection::Paramet
 
 // The source checks a deferrable constraint after each statement at the earliest, and the sink applies one row at a time.
 void MirrorTables::start_transaction() {
-  if (config_.mode == Mode::kCdc && !is_replica_) query("SET CONSTRAINTS ALL DEFERRED");
-  foreign_keys_.start_transaction();
+  if (config_.mode == Mode::kCdc && (!is_replica_ || suspender_.has_suspended()))
+    query(SuspendedObjects::guard_sql(context_) + (is_replica_ ? "" : "; SET CONSTRAINTS ALL DEFERRED"));
   // The repeated attempt only has to find out which table is locked.
   is_impatient_ = false;
   if (std::exchange(lock_timed_out_, false)) shorten_lock_waits();
@@ -71,29 +69,28 @@ void MirrorTables::shorten_lock_waits() {
   is_impatient_ = true;
 }
 
-void MirrorTables::before_commit() {
-  restore_foreign_keys();
-}
-
-void MirrorTables::restore_foreign_keys() {
-  foreign_keys_.restore([this] { before_ddl(); });
-}
-
-void MirrorTables::committed() {
-  foreign_keys_.committed();
-  tidy();
-}
-
 void MirrorTables::tidy() {
   writer_.drop_unused_locators();
-  if (has_tracked_ && config_.create_tables) foreign_keys_.validate();
+  if (config_.mode == Mode::kCdc) suspender_.show();
 }
 
 void MirrorTables::before_write(const TargetName& target) {
   if (written_ != target) written_ = target;
-  if (!foreign_keys_.has_violations() || !foreign_keys_.concerns(qualified(target))) return;
-  writer_.finish();
-  foreign_keys_.lift(qualified(target), [this] { before_ddl(); });
+  if (suspender_.is_due(target)) suspend(target, /*empties=*/false);
+}
+
+void MirrorTables::suspend(const TargetName& target, bool empties) {
+  before_ddl();
+  suspender_.suspend(target, qualified(target), empties);
+  writer_.forget();
+}
+
+void MirrorTables::resume_triggers() {
+  SuspendedObjects objects(sql_, context_);
+  if (objects.summary().empty()) return;
+  if (const auto problems = objects.restore(); !problems.empty())
+    throw ConnectorError("postgres.setup", problems.front().text, {.hint = problems.front().hint});
+  for (const auto& [text, hint] : objects.validate()) context_.log(LogLevel::kWarn, text + ". " + hint);
 }
 
 TargetTable& MirrorTables::table(const TargetName& target) {
@@ -113,6 +110,8 @@ bool MirrorTables::prepare_tracking() {
       "FROM unnest(ARRAY[$1, $2]) t, unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) p",
       {std::string(sql::kTablesTable), std::string(sql::kHeldTable)});
   if (!facts.flag(0, 1)) return false;
+  if (config_.fire_triggers) resume_triggers();
+  suspender_.show();
   if (facts.flag(0, 0)) return true;
   query(fmt::format(R"(
       SELECT pg_advisory_xact_lock(hashtext('sluice_offsets'));
@@ -139,7 +138,6 @@ bool MirrorTables::is_table_fault(const OutcomeError& error) const {
     return outcome.scope == OutcomeScope::kRecord || outcome.code == "postgres.setup" || outcome.code == "mirror.renamed";
   }
   lock_timed_out_ = response->sqlstate() == "55P03" && !is_impatient_;
-  if (response->sqlstate() == "23503" && lifts_foreign_keys_) foreign_keys_.note_violation(*response);
   // Connection, transaction state and rollback, resources, operator intervention and system errors concern every table. A configured limit
   // such as temp_file_limit does not.
   if (response->sqlstate() == "53400") return true;
@@ -170,20 +168,17 @@ bool MirrorTables::is_tracked_in_full(const TargetName& target) {
 }
 
 sql::TargetState MirrorTables::inspect(const TargetName& target) {
-  static constexpr const char* kState = R"(
+  static const std::string kState = R"(
       SELECT c.oid,
         hashtextextended(concat(
           (SELECT string_agg(concat_ws(' ', attnum, attname, atttypid, atttypmod, attgenerated, attidentity), ',' ORDER BY attnum)
            FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0),
           (SELECT string_agg(indexrelid::text, ',' ORDER BY indexrelid) FROM pg_index WHERE indrelid = c.oid AND indisunique)), 0),
-        (SELECT min(CASE WHEN tgisinternal THEN 'a foreign key' ELSE format('trigger %I', tgname) END)
-         FROM pg_trigger WHERE tgrelid = c.oid AND tgenabled = 'O' AND (NOT tgisinternal OR tgconstrrelid <> 0))
-      FROM pg_class c WHERE oid = to_regclass($1))";
-  has_tracked_ = true;
-  const Rows rows = writer_.query_prepared(kState, qualified(target));
+      )" + Suspender::fingerprint_sql() + " FROM pg_class c WHERE oid = to_regclass($1)";
+  const Rows rows = writer_.query_prepared(kState.c_str(), qualified(target));
   sql::TargetState state;
   if (!rows.empty()) state = {.identity = rows.text(0, 0), .revision = rows.text(0, 1)};
-  if (!is_replica_ && !config_.fire_triggers) warn_about_triggers(target, rows.empty() ? "" : rows.view(0, 2));
+  if (!config_.fire_triggers) suspender_.examine(target, qualified(target), rows.empty() ? "" : rows.view(0, 2));
   const std::string revision = state.identity + '/' + state.revision;
   if (const auto [known, added] = revisions_.emplace(target, revision); !added && std::exchange(known->second, revision) != revision) {
     writer_.forget();
@@ -198,17 +193,6 @@ std::vector<std::string> MirrorTables::missing_generated(const TargetName& targe
     return present != nullptr && present->generated;
   });
   return names;
-}
-
-void MirrorTables::warn_about_triggers(const TargetName& target, std::string_view trigger) {
-  if (trigger.empty()) return context_.clear_condition("postgres.triggers", target.label());
-  context_.set_condition(
-      {.code = "postgres.triggers",
-       .subject = target.label(),
-       .text = fmt::format("table {} has {}, which can change mirrored rows, and the user may not turn it off", target.label(), trigger),
-       .hint = fmt::format("Run GRANT SET ON PARAMETER session_replication_role TO {} (PostgreSQL 15 and later) or remove it, restart the "
-                           "connector, and run `sluice mirror verify --repair`. `fire_triggers = true` accepts its effects.",
-                           quote(PQuser(sql_.get())))});
 }
 
 bool MirrorTables::is_empty(const TargetName& target) {
@@ -230,17 +214,18 @@ void MirrorTables::check_is_not_source(const TargetName& target, const cdc::Tabl
 
 std::string MirrorTables::follow(const sql::SchemaChange& change) {
   static_cast<void>(table(change.target));  // rejects reserved names
-  written_ = change.target;
-  restore_foreign_keys();
+  before_write(change.target);
   before_ddl();
+  if (change.refills && !config_.fire_triggers) suspender_.adopt(qualified(change.target));
   if (config_.fits_values()) EnumTypes(sql_, config_, context_).follow(change);
+  const bool had_key = !table(change.target).primary_key().empty();
   std::string lost = SchemaFollower(sql_, config_, change).run();
   writer_.forget();
+  has_new_key_ = change.refills && !had_key && !table(change.target).primary_key().empty() && is_empty(change.target);
   return lost;
 }
 
 void MirrorTables::rename(const TargetName& from, const TargetName& to) {
-  restore_foreign_keys();
   before_ddl();
   TargetName now = from;
   if (from.schema != to.schema) {
@@ -331,7 +316,12 @@ void MirrorTables::drop_staging(const TargetName& target) {
 
 void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptions options) {
   before_write(target);
-  if (change.operation == ChangeOperation::kTruncate && !options.atomic) before_ddl();
+  if (change.operation == ChangeOperation::kTruncate) {
+    const bool may_suspend = !options.staging && !is_replica_ && !config_.fire_triggers && config_.apply_truncates;
+    if (may_suspend && suspender_.has_active_objects(target) && table(target).exists() && !is_empty(target))
+      suspend(target, /*empties=*/true);
+    if (!options.atomic) before_ddl();
+  }
   use_stored_names(change);
   const std::string staging = options.staging ? sql::staging_table(target) : "";
   writer_.write(
@@ -347,7 +337,6 @@ bool MirrorTables::write_block(const TargetName& target, RowChange& first, const
 }
 
 bool MirrorTables::defer_key(const sql::TrackedTable& tracked) {
-  restore_foreign_keys();
   before_ddl();
   if (!keys_.drop(qualified(tracked.target))) return false;
   writer_.forget();

@@ -9,7 +9,7 @@
 #include "connectors/lib/sql/mirror/bulk_sql.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "deferred_keys.hpp"
-#include "foreign_keys.hpp"
+#include "suspender.hpp"
 
 namespace sluice::postgres {
 
@@ -23,8 +23,7 @@ class MirrorTables final : public sql::MirrorTarget {
   void start_transaction();
   // Runs after each transaction, and therefore also in an idle mirror, which checks its tables regularly.
   void tidy();
-  void before_commit() override;
-  void committed() override;
+  void committed() override { tidy(); }
 
   [[nodiscard]] bool prepare_tracking() override;
   [[nodiscard]] std::string bytes_literal(std::string_view bytes) const override;
@@ -50,7 +49,7 @@ class MirrorTables final : public sql::MirrorTarget {
   void drop_staging(const TargetName& target) override;
   void write(const TargetName& target, RowChange& change, WriteOptions options) override;
   [[nodiscard]] bool write_block(const TargetName& target, RowChange& first, const BlockRows& rows, WriteOptions options) override;
-  [[nodiscard]] bool can_defer_keys() const override { return true; }
+  [[nodiscard]] bool can_defer_keys() const override { return has_new_key_; }
   [[nodiscard]] bool defer_key(const sql::TrackedTable& table) override;
   void restore_key(const sql::TrackedTable& table, bool discards_rows) override;
   [[nodiscard]] bool write_bulk(const sql::BulkOperation& operation, WriteOptions options) override;
@@ -61,28 +60,27 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] std::string staging_name(const TargetName& target) const;
   void before_ddl();
   void before_write(const TargetName& target);
-  void restore_foreign_keys();
+  void suspend(const TargetName& target, bool empties);
+  void resume_triggers();
   [[nodiscard]] bool is_tracked_in_full(const TargetName& target);
-  void warn_about_triggers(const TargetName& target, std::string_view trigger);
 
   Connection& sql_;
   const SinkConfig& config_;
   const Context& context_;
   ChangeWriter& writer_;
   DeferredKeys keys_{sql_, context_};
+  Suspender suspender_{sql_, context_};
   bool is_replica_ = false;  // triggers and foreign keys are off
   std::string current_schema_;
   std::string origin_;  // as a source in this database would write it
   std::map<TargetName, std::string> revisions_;
   std::map<TargetName, bool> long_names_;  // see is_tracked_in_full
   TargetName written_;                     // the last table that was written or altered
-  bool lifts_foreign_keys_ = false;
-  bool has_tracked_ = false;   // the tables of the mirror's state exist
+  bool has_new_key_ = false;   // the last call of follow has given an empty table its primary key
   bool is_impatient_ = false;  // the transaction has short lock waits
 
   // is_table_fault notes what the next attempt must do differently.
   mutable bool lock_timed_out_ = false;
-  mutable ForeignKeys foreign_keys_;
 };
 
 }  // namespace sluice::postgres

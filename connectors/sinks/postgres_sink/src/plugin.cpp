@@ -12,6 +12,8 @@ constexpr sluice::Code kPostgresSinkCodes[] = {
      "offset and restart the connector."},
     {"postgres.record", sluice::CodeKind::kInvalidInput,
      "The record does not fit the target table. The message names the value or constraint."},
+    {"postgres.suspended", sluice::CodeKind::kRetry,
+     "A mirror has disabled triggers or dropped foreign keys at the target, so that its rows stay exact. The cut-over restores them."},
     {"postgres.triggers", sluice::CodeKind::kRetry,
      "A trigger or foreign key of the target can change mirrored rows, and the user cannot turn it off."},
 };

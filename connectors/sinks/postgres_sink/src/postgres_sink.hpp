@@ -16,9 +16,17 @@ class PostgresSink final : public sql::SqlSink {
       describe("postgres_sink", "Inserts, upserts or applies change events in PostgreSQL, exactly once.");
   static constexpr auto kActions = cutover::with_action(cutover::with_action(cutover::kSinkActions, sql::kLoadTarget), sql::kLoadCommit);
 
-  PostgresSink(const Config& config, Context& context) : SqlSink(std::type_identity<SinkSession>(), kDialect, config, context) {}
+  PostgresSink(const Config& config, Context& context) : SqlSink(std::type_identity<SinkSession>(), kDialect, config, context), config_(config), host_(context) {}
+  void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
+  // A one-off job restores what it has suspended.
+  void close() override;
   [[nodiscard]] bool takes_blocks() const override { return settings_allow_blocks(); }
   static std::string act_detached(const Config& config, Context& context, const ActionRequest& request);
+
+ private:
+  const Config config_;
+  const Context& host_;
+  bool was_assigned_ = false;
 };
 
 }  // namespace sluice::postgres

@@ -42,10 +42,8 @@ SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::
       decoder_(kDialect, config, context),
       writer_(sql_, config, context),
       mirror_(*this, sql_, config, context, writer_) {
-  // The timeout frees the locks of a frozen instance. A commit must be durable before its records are reported as delivered.
-  sql_.query(
-      "SET idle_in_transaction_session_timeout = '30s'; SET tcp_keepalives_idle = 30; SET tcp_keepalives_interval = 5;"
-      "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'");
+  sql_.set_up(Workload::kSink);
+  if (config.mode != Mode::kCdc && !config.load.is_set && !context.is_one_off()) sql_.set_up(Workload::kServerLimits);
   // A load's offsets are beside its staging table.
   if (config.load.is_staged() && !config.schema.empty())
     sql_.query("SELECT set_config('search_path', concat_ws(', ', nullif(current_setting('search_path'), ''), $1::text), false)",

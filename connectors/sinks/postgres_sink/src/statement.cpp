@@ -101,11 +101,11 @@ bool may_change_identity(const TargetTable& table, const RowChange& change, cons
   return column != nullptr && column->identity_always && !is_fixed_key;
 }
 
-// UPDATE cannot assign a GENERATED ALWAYS identity column, and ON CONFLICT cannot use a deferrable key.
+// UPDATE cannot assign a GENERATED ALWAYS identity column, and ON CONFLICT cannot use a deferrable key or a table with a rule for updates.
 bool needs_merge(const TargetTable& table, const RowChange& change) {
   const bool upsert = change.operation == ChangeOperation::kUpsert;
   if (!upsert && change.operation != ChangeOperation::kUpdate) return false;
-  return (upsert && table.has_deferrable_key()) ||
+  return (upsert && table.refuses_on_conflict()) ||
          std::ranges::any_of(change.values, [&](const Field& field) { return may_change_identity(table, change, field); });
 }
 

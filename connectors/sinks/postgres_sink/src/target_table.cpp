@@ -114,23 +114,29 @@ TargetTable::TargetTable(Connection& sql, const SinkConfig& config, std::string_
       name_(name),
       sql_name_(checked_name(schema_) + '.' + checked_name(name)) {
   if (schema_.starts_with("pg_") || schema_ == "information_schema" || name == config.offsets_table || name == sql::kTablesTable ||
-      name == sql::kHeldTable) {
+      name == sql::kHeldTable || name == sql::kSuspendedTable) {
     reject_record(fmt::format("records may not change the reserved table {}", sql_name_));
   }
   load();
 }
 
 void TargetTable::load() {
-  const Rows table = sql_.query(
-      "SELECT oid, relkind IN ('r', 'p') AND NOT relrowsecurity AND NOT relhasrules, relkind = 'r', "
-      "  EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indimmediate) FROM pg_class c WHERE oid = to_regclass($1)",
-      {sql_name_});
+  // Even a disabled rule for updates prevents ON CONFLICT.
+  const Rows table = sql_.query(fmt::format(R"(
+      SELECT oid, relkind IN ('r', 'p') AND NOT row_security_active(oid) AND rules.are_off, relkind = 'r',
+        EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND NOT indimmediate) OR rules.are_off AND rules.concern_updates
+      FROM pg_class c, LATERAL (
+        SELECT count(*) FILTER (WHERE ev_enabled::text IN {}) = 0 AS are_off, bool_or(ev_type = '2') AS concern_updates
+        FROM pg_rewrite WHERE ev_class = c.oid) rules
+      WHERE oid = to_regclass($1))",
+                                            kActiveStates),
+                                {sql_name_});
   exists_ = !table.empty();
   primary_key_.clear();
   if (!exists_) return;
   own_rows_ = (table.flag(0, 2) ? "ONLY " : "") + sql_name_;
   supports_copy_ = table.flag(0, 1);
-  has_deferrable_key_ = table.flag(0, 3);
+  refuses_on_conflict_ = table.flag(0, 3);
   primary_key_ = key_columns(sql_, static_cast<Oid>(table.number(0, 0)));
   const Rows rows = sql_.query(R"(
       SELECT attname, format_type(atttypid, atttypmod), typoutput::text, attgenerated <> '', attidentity = 'a',
@@ -373,13 +379,26 @@ void TargetTable::truncate(const RowChange& change, std::string_view source_slot
   if (config_.create_tables && primary_key_.empty() && !change.source_columns.empty()) add_source_key(change);
 }
 
+bool TargetTable::has_unique_index(const std::string& name_literals) {
+  const Rows found = sql_.query(fmt::format(R"(
+      SELECT FROM pg_index, LATERAL (SELECT array_agg(attname::text) AS names FROM pg_attribute
+                                     WHERE attrelid = indrelid AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])) parts
+      WHERE indrelid = $1::regclass AND indisunique AND indisvalid AND indpred IS NULL AND indexprs IS NULL
+        AND names @> ARRAY[{0}] AND names <@ ARRAY[{0}])",
+                                            name_literals),
+                                {sql_name_});
+  return !found.empty();
+}
+
 // A source table that gains a key is sent again, starting with a truncate.
 void TargetTable::add_source_key(const RowChange& change) {
   const auto source_columns = describe_columns(change.source_columns);
   std::string actions;
   std::string key;
+  std::string literals;
   for (const ColumnDescription& source : sql::ordered_key(source_columns)) {
     const Column* const present = column_in_any_case(stored_name(source.name));
+    append_item(literals, string_literal(present != nullptr ? present->name : source.name));
     if (present != nullptr && std::ranges::count(source_columns, present->name, &ColumnDescription::name) == 0) {
       append_item(key, present->quoted);
       continue;
@@ -387,7 +406,7 @@ void TargetTable::add_source_key(const RowChange& change) {
     append_item(actions, "ADD COLUMN IF NOT EXISTS " + define({.name = source.name}, source_columns));
     append_item(key, quote(source.name));
   }
-  if (key.empty()) return;
+  if (key.empty() || has_unique_index(literals)) return;
   append_item(actions, fmt::format("ADD PRIMARY KEY ({})", key));
   sql_.query(fmt::format("ALTER TABLE {} {}", sql_name_, actions));
   load();

@@ -29,7 +29,10 @@ using sql::Column, sql::Field, sql::RowChange;
 [[noreturn]] void refuse_source_table(std::string_view sql_name);
 [[nodiscard]] TypeKind kind_of(std::string_view output_function);
 
-inline constexpr std::string_view kMirrorLockTimeout = "10s";
+// The states of the triggers and rules that act in this session, as a list for IN.
+inline constexpr const char* kActiveStates =
+    "('A', CASE current_setting('session_replication_role') WHEN 'replica' THEN 'R' ELSE 'O' END)";
+
 // Runs a statement that needs a strong lock. A mirror waits only briefly, because the table's readers and all other tables wait meanwhile.
 void run_ddl(Connection& sql, const std::string& statement);
 
@@ -72,7 +75,7 @@ class TargetTable {
   [[nodiscard]] const std::map<std::string, Column, std::less<>>& columns() const { return columns_; }
   // Whether = can find different texts in the column equal.
   [[nodiscard]] bool compares_loosely(const Column& column) const { return loose_columns_.contains(column.name); }
-  [[nodiscard]] bool has_deferrable_key() const { return has_deferrable_key_; }
+  [[nodiscard]] bool refuses_on_conflict() const { return refuses_on_conflict_; }
   [[nodiscard]] bool supports_copy() const { return supports_copy_; }
   // Whether a sql::RowFitter could change a row.
   [[nodiscard]] bool needs_fitting() const { return needs_fitting_; }
@@ -82,6 +85,7 @@ class TargetTable {
   [[nodiscard]] bool is_native(std::string_view name, const Type& type) const;
   [[nodiscard]] mirror::FoundTable found() const;
   void load();
+  [[nodiscard]] bool has_unique_index(const std::string& name_literals);
   void add_source_key(const RowChange& change);
   void create(const RowChange& change, const std::vector<ColumnDescription>& source_columns, const TableSchema* described,
               bool may_lack_key);
@@ -100,7 +104,7 @@ class TargetTable {
   bool exists_ = false;
   bool needs_fitting_ = false;
   bool supports_copy_ = false;
-  bool has_deferrable_key_ = false;
+  bool refuses_on_conflict_ = false;
   std::map<std::string, Column, std::less<>> columns_;
   std::vector<std::string> primary_key_;
   std::string comments_;  // statements that follow the next DDL

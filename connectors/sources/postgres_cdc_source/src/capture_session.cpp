@@ -43,13 +43,13 @@ CaptureSession::CaptureSession(const CdcConfig& config, const Context& context, 
                .tracker = tracker_,
                .snapshots = snapshots_,
                .events = events_}) {
-  prepare_for_reading(sql_);
+  sql_.set_up(Workload::kLongRead);
   const std::uint64_t fork = slot_.check(state_);
   // Before the slot: pgoutput fails on changes that are older than the publication.
   if (!state_.capture || !progress.undecodable.empty()) static_cast<void>(catalog_.publish(state_));
   const std::uint64_t start = state_.capture ? 0 : slot_.ensure();
   slot_.enable_failover();
-  sql_.query("SET lock_timeout = '1s'");  // the stream waits for every query on this connection
+  sql_.set_up(Workload::kCatalog);
   backlog_end_ = slot_.wal_end();
   // Its markers must follow the whole backlog.
   Observation first = catalog_.publish(state_);

@@ -23,6 +23,9 @@ void CdcConfig::bind(Binding<CdcConfig>& b) {
   b.optional("snapshot_readers", &CdcConfig::snapshot_readers, 2, {1, 16}, "Connections that read snapshots in parallel.");
   bind_capture(b);
   bind_query(b);
+  b.normalize([](CdcConfig& config) {
+    if (config.snapshot_only) config.oldest_server = 12;
+  });
 }
 
 void CdcConfig::validate() const {

@@ -32,7 +32,7 @@ Rows published_columns(Connection& sql, const std::string& publication, const st
       {publication, schema, name});
 }
 
-// The same for a source that has yet to create its publication.
+// The same for a source that needs no publication, or has yet to create it.
 Rows columns_before_publication(Connection& sql, const std::string& publication, const std::string& schema, const std::string& name) {
   return sql.query(R"(
       SELECT c.oid, attname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace JOIN pg_attribute ON attrelid = c.oid
@@ -94,8 +94,11 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
   const auto open = [&](const std::string& schema, const std::string& name) {
     if (!lists.selects_table(schema, name)) compare::reject_request(fmt::format("table {}.{} is not captured", schema, name));
     Rows rows = published_columns(sql, config.publication, schema, name);
-    if (rows.empty() && request.name == cdc::kSampleRows.name && selection.selects_name({.schema = schema, .name = name}))
+    const bool may_lack_publication =
+        config.snapshot_only || (request.name == cdc::kSampleRows.name && selection.selects_name({.schema = schema, .name = name}));
+    if (rows.empty() && may_lack_publication)
       rows = columns_before_publication(sql, config.publication, schema, name);
+    if (rows.empty() && config.publication.empty()) compare::reject_request(fmt::format("the source has no table {}.{}", schema, name));
     if (rows.empty()) compare::reject_request(fmt::format("table {}.{} is not in publication {}", schema, name, config.publication));
     const TableName table{.oid = static_cast<Oid>(rows.number(0, 0)), .schema = schema, .name = name};
     std::set<std::string> captured;

@@ -16,7 +16,7 @@ bool PollingSource::is_faulty_statement(const ConnectorError& error) const {
 
 sql::Poller::Readers PollingSource::connect() {
   const auto sql = std::make_shared<Connection>(config_, context_);
-  sql->query("SET default_transaction_read_only = on");
+  sql->set_up(Workload::kPolling);
   Readers readers(config_.relations().size());
   for (std::size_t i = 0; i < readers.size(); ++i) readers[i] = std::make_unique<PageReader>(config_, context_, i, sql);
   return readers;

@@ -138,9 +138,9 @@ class Target {
     write(target, first, options);
     return false;
   }
-  // True needs a target whose DDL and rows commit together with the Store.
+  // Whether the last call of follow gave an empty table its key. True needs a target whose DDL and rows commit together with the Store.
   [[nodiscard]] virtual bool can_defer_keys() const { return false; }
-  // Drops the key of a table that follow has created, before its first block. Returns false if the key stays. Until restore_key, the table
+  // Drops the key that follow has created, before the table's first block. Returns false if the key stays. Until restore_key, the table
   // gets only inserts.
   [[nodiscard]] virtual bool defer_key(const TrackedTable& /*table*/) { return false; }
   // Builds the key. A source can repeat rows after a crash, so it keeps one of several identical rows, and throws for other duplicates.

@@ -317,7 +317,6 @@ void TableMirror::follow_columns(TrackedTable& table, const EventSource& source,
   if (!state.identity.empty()) target_.check_is_not_source(table.target, source.info);
   if (!replaced && same_columns && state.revision == table.revision && !refills) return;
   require_key(table);
-  table.may_defer_key = refills && state.identity.empty() && target_.can_defer_keys();
 
   std::vector<TrackedColumn> before = table.columns;
   if (replaced) {
@@ -335,6 +334,7 @@ void TableMirror::follow_columns(TrackedTable& table, const EventSource& source,
                                            .merges = !replaces(source.info) && merges(table),
                                            .has_column_ids = source.info.has_column_ids,
                                            .initial_values = initial_values});
+  table.may_defer_key = refills && target_.can_defer_keys();
   target_.check_is_not_source(table.target, source.info);
   if (!lost.empty() && !refills) table.note_loss(lost);
   if (replaced && !refills && !table.identity.empty() && target_.is_empty(table.target)) {

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "catalog/table_details.hpp"
 
@@ -11,8 +12,18 @@ namespace sluice::postgres {
 namespace {
 
 constexpr int kRowFiltersVersion = 150000;
+constexpr std::size_t kHintTableListBytesMax = 1500;  // the daemon cuts a hint at 2048 bytes
 // The comment on a publication that a connector has created. The names of the slots follow, each after a space.
 constexpr std::string_view kManagedComment = "Managed by Sluice for the slots:";
+
+// Publishes the tables of the schemas {1} whose updates PostgreSQL would still accept.
+constexpr const char* kPublishSchemas =
+    "DO $sluice$ BEGIN EXECUTE (SELECT {0} || string_agg('ONLY ' || oid::regclass, ', ') || {2} FROM pg_class c "
+    "WHERE relnamespace IN (SELECT oid FROM pg_namespace WHERE nspname IN ({1})) AND relkind IN ('r', 'p') AND NOT relispartition "
+    "AND relpersistence = 'p' AND pg_has_role(relowner, 'USAGE') AND NOT EXISTS (SELECT FROM pg_class t WHERE relkind = 'r' "
+    "AND t.oid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_tree(c.oid))) AND relreplident <> 'f' AND NOT EXISTS ("
+    "SELECT FROM pg_index WHERE indrelid = t.oid AND indimmediate AND (indisreplident OR indisprimary AND t.relreplident = 'd')))); "
+    "END $sluice$";
 
 [[noreturn]] void throw_setup(std::string text, std::string hint) {
   throw ConnectorError("postgres.setup", std::move(text), {.hint = std::move(hint)});
@@ -57,11 +68,27 @@ void Catalog::plan_publication(Publication& publication) const {
   publication.via_root = config_.debezium.publish_via_partition_root;
 }
 
-void Catalog::create_publication() {
+std::string Catalog::publication_options() const {
   const bool generated = PQserverVersion(sql_.get()) >= kGeneratedColumnsVersion;
-  std::string statement = fmt::format("CREATE PUBLICATION {}{} WITH (publish_via_partition_root = {}{})", quote(config_.publication),
-                                      publication_.all_tables ? " FOR ALL TABLES" : "", publication_.via_root,
-                                      generated ? ", publish_generated_columns = stored" : "");
+  return fmt::format("{} WITH (publish_via_partition_root = {}{})", publication_.all_tables ? " FOR ALL TABLES" : "", publication_.via_root,
+                     generated ? ", publish_generated_columns = stored" : "");
+}
+
+std::string Catalog::publication_statement(const Observation& observation) const {
+  const std::string create = "CREATE PUBLICATION " + quote(config_.publication);
+  std::string tables;
+  std::set<std::string> schemas;
+  for (const auto& [oid, table] : observation.tables) {
+    if (table->blocked || publication_.all_tables) continue;
+    append_item(tables, "ONLY " + table->name.sql());
+    schemas.insert(string_literal(table->name.schema));
+  }
+  if (tables.size() <= kHintTableListBytesMax) return create + (tables.empty() ? "" : " FOR TABLE " + tables) + publication_options();
+  return fmt::format(kPublishSchemas, string_literal(create + " FOR TABLE "), fmt::join(schemas, ", "), string_literal(publication_options()));
+}
+
+void Catalog::create_publication() {
+  std::string statement = "CREATE PUBLICATION " + quote(config_.publication) + publication_options();
   if (config_.debezium.publication_mode == cdc::PublicationMode::kFiltered)
     statement += fmt::format("; COMMENT ON PUBLICATION {} IS '{} {}'", quote(config_.publication), kManagedComment, config_.slot);
   sql_.query(statement);
@@ -139,10 +166,13 @@ void Catalog::find_unwanted(const TableDescriber& describer, const TableSelectio
 }
 
 void Catalog::require_usable(const Observation& observation) {
-  if (!publication_.exists &&
-      !sql_.query("SELECT has_database_privilege(current_database(), 'CREATE') AND NOT pg_is_in_recovery()").flag(0, 0)) {
+  if (!publication_.exists && is_standby()) {
+    throw_setup(fmt::format("publication {} does not exist, and the server is a standby", config_.publication),
+                fmt::format("As the tables' owner, run {} on the primary.", publication_statement(observation)));
+  }
+  if (!publication_.exists && !sql_.query("SELECT has_database_privilege(current_database(), 'CREATE')").flag(0, 0)) {
     throw_setup(fmt::format("the user may not create publication {}", config_.publication),
-                "Grant CREATE on the database, or create the publication as an administrator. On a standby, create it on the primary.");
+                fmt::format("Grant CREATE on the database, or run {} as an administrator.", publication_statement(observation)));
   }
   const Problem* first = nullptr;
   for (const auto& [oid, table] : observation.tables) {
@@ -159,6 +189,10 @@ void Catalog::require_usable(const Observation& observation) {
   if (first != nullptr) throw_setup(first->text, first->hint);
 }
 
+bool Catalog::is_standby() {
+  return sql_.query("SELECT pg_is_in_recovery()").flag(0, 0);
+}
+
 // The stream waits meanwhile, so a locked table is left for the next time.
 void Catalog::run_briefly(const std::string& statement) {
   sql_.query("SET LOCAL lock_timeout = '200ms'; " + statement);
@@ -169,7 +203,7 @@ void Catalog::join_publication() {
   if (!publication_.owned || !comment.starts_with(kManagedComment) ||
       (comment + ' ').find(' ' + config_.slot + ' ', kManagedComment.size()) != std::string::npos)
     return;
-  if (sql_.query("SELECT pg_is_in_recovery()").flag(0, 0)) return;
+  if (is_standby()) return;
   sql_.query(fmt::format("COMMENT ON PUBLICATION {} IS {}", quote(config_.publication), string_literal(comment + ' ' + config_.slot)));
 }
 
@@ -221,7 +255,7 @@ Observation Catalog::publish(const CdcState& state) {
     failed->blocked = {"postgres.table",
                        fmt::format("table {} is not in publication {} yet{}{}", table->name.sql(), config_.publication,
                                    failures.contains(oid) ? ": " : "", failures[oid]),
-                       may_alter ? "The connector retries. If it may not change the publication, add the table as an administrator."
+                       may_alter ? fmt::format("The connector retries. If it may not change the publication, run ALTER PUBLICATION {} ADD TABLE ONLY {} on the primary, as an administrator.", quote(config_.publication), table->name.sql())
                                  : "Add the table to the publication, or set `publication_autocreate_mode` to `filtered`."};
     table = std::move(failed);
   }
@@ -261,12 +295,6 @@ std::string row_filter(Connection& sql, const std::string& publication, Oid tabl
         AND NOT EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = relnamespace))",
                               {publication, std::to_string(table)});
   return rows.empty() ? "true" : rows.text(0, 0);
-}
-
-void prepare_for_reading(Connection& sql) {
-  sql.query(
-      "SET row_security = off; SET jit = off; SELECT set_config(name, '0', false) FROM pg_settings "
-      "WHERE name IN ('statement_timeout', 'idle_in_transaction_session_timeout', 'transaction_timeout', 'idle_session_timeout')");
 }
 
 bool holds_unchecked_text(const Connection& sql) {

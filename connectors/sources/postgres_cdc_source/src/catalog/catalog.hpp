@@ -46,7 +46,11 @@ class Catalog {
  private:
   // Gives a missing publication the options that it will be created with. Throws if the connector may not create it.
   void plan_publication(Publication& publication) const;
+  [[nodiscard]] std::string publication_options() const;
+  // For a hint. It creates the publication with the observed tables.
+  [[nodiscard]] std::string publication_statement(const Observation& observation) const;
   void create_publication();
+  [[nodiscard]] bool is_standby();
   void run_briefly(const std::string& statement);
   void find_unwanted(const TableDescriber& describer, const TableSelection::Result& selected, Observation& seen) const;
   // Adds the slot to the publication's comment, if the connector of another slot has created it.
@@ -64,8 +68,6 @@ class Catalog {
 
 // The SQL condition that the publication puts on the table's rows.
 [[nodiscard]] std::string row_filter(Connection& sql, const std::string& publication, Oid table);
-// Clears the timeouts that would end a long read, and makes a row security policy an error.
-void prepare_for_reading(Connection& sql);
 // A SQL_ASCII database can hold invalid text. Its sessions pass the bytes on, so that one row cannot fail the whole stream.
 [[nodiscard]] bool holds_unchecked_text(const Connection& sql);
 

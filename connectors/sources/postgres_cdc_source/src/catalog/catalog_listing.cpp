@@ -26,7 +26,8 @@ constexpr std::string_view kListTables = R"(
       array_to_string((k.indkey::int2[])[0:k.indnkeyatts - 1], ' '),
       (SELECT string_agg(quote_ident(attname), ', ' ORDER BY attname) FROM pg_attribute
        WHERE attrelid = c.oid AND attnum = ANY ((k.indkey::int2[])[0:k.indnkeyatts - 1])),
-      k.indkey, (SELECT min(oid::bigint) FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p'), k.indisreplident, {row_filter}
+      k.indkey, (SELECT min(oid::bigint) FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p'), k.indisreplident, {row_filter},
+      EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND objsubid = 0 AND deptype = 'e')
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
       LEFT JOIN pg_publication_rel r ON prrelid = c.oid AND prpubid = $1
       LEFT JOIN LATERAL (SELECT * FROM pg_index WHERE indrelid = c.oid AND indimmediate AND (indisprimary OR indisreplident)
@@ -48,9 +49,9 @@ std::string oid_array(const std::vector<Oid>& oids) {
 
 CatalogListing::CatalogListing(Connection& sql, const std::string& publication_name) {
   const Rows found = sql.query(
-      "SELECT oid, puballtables, pubviaroot, pubinsert AND pubupdate AND pubdelete AND pubtruncate, to_jsonb(p) ->> 'pubgencols' = 's', "
-      "  oid || '/' || xmin, obj_description(oid, 'pg_publication'), pg_has_role(pubowner, 'USAGE') FROM pg_publication p WHERE pubname = "
-      "$1",
+      "SELECT oid, puballtables, to_jsonb(p) -> 'pubviaroot' = 'true', pubinsert AND pubupdate AND pubdelete AND pubtruncate, "
+      "  to_jsonb(p) ->> 'pubgencols' = 's', oid || '/' || xmin, obj_description(oid, 'pg_publication'), pg_has_role(pubowner, 'USAGE') "
+      "FROM pg_publication p WHERE pubname = $1",
       {publication_name});
   if (!found.empty()) {
     publication = {.exists = true,
@@ -95,7 +96,8 @@ CatalogListing::CatalogListing(Connection& sql, const std::string& publication_n
                    .key_names = rows.text(i, 22),
                    .key_text = rows.text(i, 23),
                    .key_constraint = rows.text(i, 24),
-                   .key_is_identity_index = rows.flag(i, 25)};
+                   .key_is_identity_index = rows.flag(i, 25),
+                   .in_extension = rows.flag(i, 27)};
   }
   for (int i = 0; i < rows.size(); ++i) {
     for (const std::int64_t oid : split_numbers(rows.view(i, 14))) {

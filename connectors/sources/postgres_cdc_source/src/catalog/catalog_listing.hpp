@@ -59,6 +59,7 @@ struct ListedTable {
   std::string key_text;   // indkey
   std::string key_constraint;
   bool key_is_identity_index = false;
+  bool in_extension = false;  // CREATE EXTENSION makes and fills it
 };
 
 // Reads PostgreSQL's catalog in the caller's transaction. It locks no table, so a migration never blocks it.

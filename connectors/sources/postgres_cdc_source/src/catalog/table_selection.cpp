@@ -14,7 +14,7 @@ constexpr std::string_view kOnlyKeyword = "only ";
 
 // A mirror's own bookkeeping must not be mirrored further.
 bool is_sink_table(const TableName& table) {
-  return table.name == "sluice_offsets" || table.name == "sluice_tables" || table.name == "sluice_held" ||
+  return table.name == "sluice_offsets" || table.name == "sluice_tables" || table.name == "sluice_held" || table.name == "sluice_suspended" ||
          table.name.starts_with("sluice_reload_") || table.name.starts_with("sluice_load_");
 }
 
@@ -148,6 +148,7 @@ void TableSelection::select_entry(Connection& sql, const CatalogListing& listing
     bool any = false;
     for (const auto& [oid, table] : listing.tables) {
       if (!is_table(table) || is_sink_table(table.name) || !matches_table(*pattern, table.name) || !is_unit(listing, table)) continue;
+      if (table.in_extension && !state.table(oid)) continue;
       result.tables.try_emplace(oid);
       any = true;
     }

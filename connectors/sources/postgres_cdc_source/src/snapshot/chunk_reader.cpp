@@ -151,9 +151,8 @@ void ChunkReaders::serve(const std::stop_token& stop) {
     if (const std::scoped_lock chunk_lock(chunk->mutex); chunk->abandoned) continue;
     try {
       if (!sql) {
-        prepare_for_reading(sql.emplace(config_, context_, Connection::Kind::kSql, server_, stop));
-        // A table that a migration has locked gives its turn to the others.
-        sql->query(holds_unchecked_text(*sql) ? "SET lock_timeout = '2s'; SET client_encoding = SQL_ASCII" : "SET lock_timeout = '2s'");
+        sql.emplace(config_, context_, Connection::Kind::kSql, server_, stop).set_up(Workload::kSnapshotChunks);
+        if (holds_unchecked_text(*sql)) sql->query("SET client_encoding = SQL_ASCII");
       }
       if (!ChunkQuery(config_, context_, *sql, *chunk, stop).run()) sql.reset();
     } catch (const std::exception& error) {

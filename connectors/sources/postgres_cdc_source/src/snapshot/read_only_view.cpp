@@ -30,7 +30,7 @@ bool needs_new_snapshot(const SqlError& error) {
 }  // namespace
 
 ReadOnlyView::ReadOnlyView(const CdcConfig& config, const Context& context) : config_(config), sql_(config, context) {
-  prepare_for_reading(sql_);
+  sql_.set_up(Workload::kLongRead);
   const Rows facts = sql_.query(R"(
       SELECT system_identifier || '/' || current_database(),
         current_setting('max_locks_per_transaction')::bigint * current_setting('max_connections')::bigint / 2

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "postgres_sink.hpp"
+
+#include "suspended_objects.hpp"
+
+namespace sluice::postgres {
+namespace {
+
+constexpr Duration kClosingValidationTime{15'000};  // half of the default shutdown deadline
+
+}  // namespace
+
+void PostgresSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) {
+  SqlSink::assign(parts, resume_next);
+  was_assigned_ = true;
+}
+
+// Each worker restores everything. One that still writes suspends its tables again, and restores them when it closes.
+void PostgresSink::close() {
+  SqlSink::close();
+  if (!std::exchange(was_assigned_, false) || config_.mode != Mode::kCdc || !host_.is_one_off()) return;
+  Connection sql(config_, host_);
+  sql.set_up(Workload::kAction);
+  SuspendedObjects objects(sql, host_);
+  SuspendedObjects::Problems problems = objects.restore();
+  // `sluice copy` validates through the action, which has no deadline.
+  if (problems.empty() && !host_.connector_key().starts_with("copy_"))
+    problems = objects.validate(deadline_after(host_, kClosingValidationTime));
+  for (const auto& [text, hint] : problems) host_.log(LogLevel::kWarn, text + ". " + hint);
+}
+
+}  // namespace sluice::postgres
