@@ -6,7 +6,6 @@ from pathlib import Path
 from tests.servers.postgres.dumped_schema_test import CHANGES, TABLES
 from tests.servers.postgres.mirror_case import ITEMS, MirrorCase, both_ways
 from tests.support.command_line import main
-from tests.support.postgres_server import VERSION
 
 LIBRARY = Path(__file__).with_name("library.sql").read_text() + """
     COMMENT ON CONSTRAINT loans_isbn_number_fkey ON loans IS 'it''s partitioned'; COMMENT ON CONSTRAINT staff_boss_fkey ON staff IS 'boss';
@@ -71,10 +70,6 @@ class PreparedCase(MirrorCase):
 
 @both_ways
 class Library(PreparedCase):
-    def library(self, **options):
-        # Before version 15, only a superuser may disable the trigger that a partition has inherited.
-        return self.prepared(LIBRARY if VERSION >= 15 else LIBRARY.partition("CREATE TRIGGER cloned")[0], **options)
-
     def mirrors_exactly(self, job):
         before = definitions(job.target)
         job.start().converges(*ALL_TABLES)
@@ -97,13 +92,13 @@ class Library(PreparedCase):
         self.assertEqual(job.target("SELECT tablename FROM pg_tables WHERE tablename ~ '^sluice_'"), [])
 
     def test_owner(self):
-        self.mirrors_exactly(self.library())
+        self.mirrors_exactly(self.prepared(LIBRARY))
 
     def test_replica_role(self):
-        self.mirrors_exactly(self.library(superuser=True))
+        self.mirrors_exactly(self.prepared(LIBRARY, superuser=True))
 
     def test_one_off_job_restores_what_it_and_a_killed_run_have_suspended(self):
-        job = self.library()
+        job = self.prepared(LIBRARY)
         before = definitions(job.target)
         job.start().converges(*ALL_TABLES)
         job.daemon.kill()

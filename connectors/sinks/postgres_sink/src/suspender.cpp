@@ -42,7 +42,7 @@ constexpr const char* kSuspensionPlan = R"(
     objects (relation, kind, name, off, action, is_allowed, comment, validates, parent, parts) AS (
       SELECT tgrelid, 'trigger', tgname::text, format('DISABLE TRIGGER %I', tgname),
         format('ENABLE %sTRIGGER %I', CASE tgenabled WHEN 'A' THEN 'ALWAYS ' WHEN 'R' THEN 'REPLICA ' END, tgname),
-        NOT tgisinternal OR current_setting('is_superuser')::bool, NULL, false, NULL::oid, NULL::jsonb
+        true, NULL, false, NULL::oid, NULL::jsonb
       FROM triggers WHERE coalesce(contype, 't') = 't'
       UNION ALL
       SELECT ev_class, 'rule', rulename, format('DISABLE RULE %I', rulename),
