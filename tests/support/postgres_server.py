@@ -32,7 +32,7 @@ def program(name: str, version: int = VERSION) -> str:
 
 
 class Postgres:
-    """Use in a `with` statement. Keyword arguments are server settings."""
+    """Use in a `with` statement. Keyword arguments other than `version` are server settings."""
 
     def __init__(self, *, version: int = VERSION, **settings: str) -> None:
         self.version = version
