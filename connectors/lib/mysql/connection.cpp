@@ -14,6 +14,11 @@ namespace {
 
 constexpr int kCancelCheckMs = 50;
 constexpr std::size_t kPacketOverhead = 16;
+// A server runs such a comment from the version on that it names.
+constexpr const char* kMysqlLimitsOff = "/*!50708 , max_execution_time = 0 */";
+constexpr const char* kMariadbLimitsOff =
+    "/*M!100101 , max_statement_time = 0 */ "
+    "/*M!100302 , idle_transaction_timeout = 0, idle_readonly_transaction_timeout = 0, idle_write_transaction_timeout = 0 */";
 
 // The library's wait callback has no argument for user data.
 thread_local const Context* waiting_context = nullptr;
@@ -48,8 +53,9 @@ std::string login_hint(const ConnectionConfig& settings, unsigned code) {
   constexpr unsigned kSecureTransportRequired = 3159;
   constexpr const char* kGenerated =
       "For the certificate that MySQL generates, set `tls.ca_file` to the ca.pem of its data directory, and `tls.verify_hostname = false`.";
-  if (code == kSecureTransportRequired) return std::string("Set `tls.enabled = true`. ") + kGenerated;
-  if (code != CR_SSL_CONNECTION_ERROR) return "";
+  if (code == kSecureTransportRequired && settings.tls.mode == TlsMode::kDisabled) return "Remove `tls.mode`, or `ssl-mode` from the URL.";
+  if (code == kSecureTransportRequired) return "The TLS handshake has failed. `tls.mode = \"required\"` shows its error.";
+  if (code != CR_SSL_CONNECTION_ERROR || !settings.tls.enabled) return "";
   if (!settings.tls.verify_hostname) return "Check that `tls.ca_file` has signed the server's certificate.";
   return std::string("The server's certificate must be signed by `tls.ca_file`, and name `host`. ") + kGenerated;
 }
@@ -70,9 +76,7 @@ std::string first_cell(Connection& connection, const std::string& statement) {
 }  // namespace
 
 Connection::Connection(const ConnectionConfig& settings, const Context& context, ErrorFilter is_record_fault, LoginOnly /*tag*/)
-    : context_(context), is_record_fault_(is_record_fault), handle_(mysql_init(nullptr)) {
-  if (!handle_) throw std::bad_alloc();
-  set_options(settings);
+    : context_(context), is_record_fault_(is_record_fault) {
   log_in(settings);
   watch_ = std::make_unique<sql::SessionWatch>(context, mysql_get_socket(handle_.get()), "mysql.connection");
   interrupt_.emplace(context.stop(), [this] { interrupt(); });
@@ -81,10 +85,12 @@ Connection::Connection(const ConnectionConfig& settings, const Context& context,
 Connection::Connection(const ConnectionConfig& settings, const Context& context, ErrorFilter is_record_fault)
     : Connection(settings, context, is_record_fault, LoginOnly{}) {
   // A server can ignore the character set of the handshake.
-  query(
+  query(fmt::format(
       "SET NAMES utf8mb4, sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00', "
-      "autocommit = 1, completion_type = 0, sql_safe_updates = 0, sql_select_limit = 18446744073709551615, wait_timeout = " +
-      std::to_string(kIdleSeconds));
+      "autocommit = 1, completion_type = 0, sql_safe_updates = 0, sql_select_limit = 18446744073709551615, sql_big_selects = 1, "
+      "sql_buffer_result = 0, sql_auto_is_null = 0, sql_quote_show_create = 1, wait_timeout = {0}, net_read_timeout = {0}, "
+      "net_write_timeout = {0} {1}",
+      kIdleSeconds, is_mariadb() ? kMariadbLimitsOff : kMysqlLimitsOff));
   max_statement_bytes_ = std::stoull(query("SELECT @@max_allowed_packet").at(0).at(0)) - kPacketOverhead;
   start_watch(settings);
 }
@@ -119,22 +125,33 @@ Connection::~Connection() {
   if (cursor_) interrupt();
 }
 
-void Connection::log_in(const ConnectionConfig& settings) {
+bool Connection::try_login(const ConnectionConfig& settings, bool asks_for_tls) {
+  handle_.reset(mysql_init(nullptr));
+  if (!handle_) throw std::bad_alloc();
+  set_options(settings, asks_for_tls);
   const CancellableCall call(context_, watch_.get());
-  const bool succeeded =
-      mysql_real_connect(handle_.get(), settings.host.c_str(), settings.user.c_str(), std::string(settings.password.reveal()).c_str(),
-                         settings.database.c_str(), settings.port, nullptr, CLIENT_FOUND_ROWS) != nullptr;
+  return mysql_real_connect(handle_.get(), settings.host.c_str(), settings.user.c_str(), std::string(settings.password.reveal()).c_str(),
+                            settings.database.c_str(), settings.port, nullptr, CLIENT_FOUND_ROWS) != nullptr;
+}
+
+void Connection::log_in(const ConnectionConfig& settings) {
+  const bool needs_tls = settings.tls.enabled || settings.tls.mode == TlsMode::kRequired;
+  const bool prefers_tls = !needs_tls && settings.tls.mode == TlsMode::kPreferred;
+  bool succeeded = try_login(settings, needs_tls || prefers_tls);
+  // An old server may offer only versions of TLS that the library refuses.
+  if (!succeeded && prefers_tls && mysql_errno(handle_.get()) == CR_SSL_CONNECTION_ERROR)
+    succeeded = try_login(settings, /*asks_for_tls=*/false);
   // Unless it verifies the host name, the library goes on without TLS if the server offers none.
   const auto offered = handle_->server_capabilities;
   const bool is_plain = succeeded ? mysql_get_ssl_cipher(handle_.get()) == nullptr : offered != 0 && (offered & CLIENT_SSL) == 0;
-  if (settings.tls.enabled && is_plain) {
+  if (needs_tls && is_plain) {
     throw ConnectorError("mysql.connection", "the server does not offer TLS",
                          {.hint = "Give the server a certificate, or remove the `tls` settings."});
   }
   if (!succeeded) throw_error(login_hint(settings, mysql_errno(handle_.get())));
 }
 
-void Connection::set_options(const ConnectionConfig& settings) {
+void Connection::set_options(const ConnectionConfig& settings, bool asks_for_tls) {
   const auto set = [this](mysql_option option, auto* value) {
     if (mysql_optionsv(handle_.get(), option, value) != 0) throw_error();
   };
@@ -152,7 +169,7 @@ void Connection::set_options(const ConnectionConfig& settings) {
   for (const auto option : {MYSQL_OPT_READ_TIMEOUT, MYSQL_OPT_WRITE_TIMEOUT}) {
     set_number(option, std::chrono::ceil<std::chrono::seconds>(settings.timeout).count());
   }
-  const my_bool tls = settings.tls.enabled ? 1 : 0;
+  const my_bool tls = asks_for_tls ? 1 : 0;
   set(MYSQL_OPT_SSL_ENFORCE, &tls);
   // The library verifies the chain whenever it has a CA.
   const my_bool verifies_name = settings.tls.enabled && settings.tls.verify_hostname ? 1 : 0;

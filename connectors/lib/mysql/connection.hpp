@@ -3,6 +3,7 @@
 
 #include <mysql.h>
 
+#include <array>
 #include <functional>
 #include <map>
 #include <memory>
@@ -21,17 +22,28 @@
 
 namespace sluice::mysql {
 
+enum class TlsMode : std::uint8_t { kPreferred, kRequired, kDisabled };
+constexpr auto enum_names(TlsMode /*tag*/) {
+  return std::to_array<EnumName<TlsMode>>(
+      {{"preferred", TlsMode::kPreferred}, {"required", TlsMode::kRequired}, {"disabled", TlsMode::kDisabled}});
+}
+
 struct TlsConfig : TlsSettings {
   bool verify_hostname = true;
+  TlsMode mode = TlsMode::kPreferred;  // without `enabled`
 
   static void bind(Binding<TlsConfig>& b) {
     bind_tls(b, PrivateKey::kPlainFile);
     b.optional("verify_hostname", &TlsConfig::verify_hostname, true,
                "With `false`, accept any certificate that `ca_file` has signed. MySQL's generated certificate needs that.");
+    b.optional("mode", &TlsConfig::mode, TlsMode::kPreferred,
+               "Without `enabled`: use TLS if the server offers it, always, or never. The certificate is not verified.");
   }
   // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): the binding calls it on this type
   void validate() const {
     TlsSettings::validate();
+    if (enabled && mode == TlsMode::kDisabled)
+      throw ConfigError("/mode", "`mode = \"disabled\"` contradicts the other TLS settings", "Remove one of them.");
     if (!verify_hostname && ca_file.empty())
       throw ConfigError("/verify_hostname", "`verify_hostname = false` needs `ca_file`", "Use the ca.pem of the server's data directory.");
   }
@@ -89,7 +101,8 @@ class ServerError : public ConnectorError {
   std::string sqlstate_;
 };
 
-// A session in utf8mb4, UTC and strict mode. Cancellation interrupts every wait except a DNS lookup and a login over TLS.
+// A session in utf8mb4, UTC and strict mode, without the server's limits on statements. Cancellation interrupts every wait except a DNS
+// lookup and a login over TLS.
 class Connection {
  public:
   using Rows = std::vector<std::vector<std::string>>;  // NULL reads as ""
@@ -148,7 +161,8 @@ class Connection {
 
   Connection(const ConnectionConfig& settings, const Context& context, ErrorFilter is_record_fault, LoginOnly /*tag*/);
   void start_watch(const ConnectionConfig& settings);
-  void set_options(const ConnectionConfig& settings);
+  void set_options(const ConnectionConfig& settings, bool asks_for_tls);
+  [[nodiscard]] bool try_login(const ConnectionConfig& settings, bool asks_for_tls);
   void log_in(const ConnectionConfig& settings);
   Rows query(std::string_view sql, std::vector<std::string>* names);
   [[noreturn]] void throw_error(std::string hint = {}) const;

@@ -269,7 +269,9 @@ class Setup(StockCase):
         server = job.source.server
         self.addCleanup(job.source, "SET GLOBAL require_secure_transport = OFF")
         job.source("SET GLOBAL require_secure_transport = ON")
-        self.assertIn("tls.enabled = true", self.doctor(job))
+        job.capture["tls.mode"] = "disabled"
+        self.assertIn("Remove `tls.mode`", self.doctor(job))
+        del job.capture["tls.mode"]
         job.capture["tls.ca_file"] = str(server.directory / "data/ca.pem")
         self.assertIn("tls.verify_hostname = false", self.doctor(job))
         job.capture |= {"tls.ca_file": server.tls.other_ca, "tls.verify_hostname": False}

@@ -63,9 +63,45 @@ Result<ServerUrl> split_database_url(std::string_view rest) {
   return url;
 }
 
+// The parameters of MySQL's client. Without a mode, a CA means VERIFY_CA.
+Result<boost::json::object> mysql_tls_settings(const ServerUrl& url) {
+  boost::json::object tls;
+  std::string mode;
+  for (const std::string& parameter : url.parameters) {
+    const std::string name = parameter.substr(0, parameter.find('='));
+    const std::string value = percent_decoded(parameter.substr(std::min(parameter.size(), name.size() + 1)));
+    if ((name != "ssl-mode" && name != "ssl-ca" && name != "ssl-cert" && name != "ssl-key") || value.empty()) {
+      return fail(
+          Errc::kInvalidArgument,
+          "a mysql:// URL takes only values for ssl-mode, ssl-ca, ssl-cert and ssl-key; use --source-option or --destination-option");
+    }
+    if (name == "ssl-mode") {
+      mode = value;
+      for (char& c : mode) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+      continue;
+    }
+    std::error_code error;
+    tls[name.substr(name.find('-') + 1) + "_file"] = config_literal(std::filesystem::absolute(value, error).string());
+    if (error) return fail(errno_error(error.value(), "cannot find the current directory"));
+  }
+  if (mode == "verify_identity") {
+    tls["enabled"] = true;
+  } else if (!mode.empty() && mode != "verify_ca" && mode != "required" && mode != "preferred" && mode != "disabled") {
+    return fail(Errc::kInvalidArgument, "ssl-mode must be DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY");
+  } else if (tls.contains("ca_file") && mode != "disabled") {
+    tls["verify_hostname"] = false;
+  } else if (!tls.empty() && mode == "disabled") {
+    return fail(Errc::kInvalidArgument, "ssl-mode=DISABLED contradicts the URL's other parameters");
+  } else if (mode == "verify_ca" || !tls.empty()) {
+    return fail(Errc::kInvalidArgument, "ssl-mode=VERIFY_CA and a client certificate need ssl-ca=FILE, such as the server's ca.pem");
+  } else if (!mode.empty()) {
+    tls["mode"] = mode;
+  }
+  return tls;
+}
+
 Result<boost::json::object> mysql_url_settings(const ServerUrl& url, const config::Environment& environment) {
-  if (!url.parameters.empty())
-    return fail(Errc::kInvalidArgument, "a mysql:// URL takes no parameters; use --source-option or --destination-option");
+  SLUICE_TRY(boost::json::object tls, mysql_tls_settings(url));
   if (url.path.size() < 2) return fail(Errc::kInvalidArgument, "the URL names no database; write mysql://USER@HOST/DATABASE");
   std::string server = url.hosts.empty() ? "localhost" : url.hosts;
   const std::string port = first_variable(environment, {"MYSQL_TCP_PORT"});
@@ -78,6 +114,7 @@ Result<boost::json::object> mysql_url_settings(const ServerUrl& url, const confi
                                {"port", parts->port.value_or(3306)},
                                {"database", config_literal(percent_decoded(url.path.substr(1)))},
                                {"username", config_literal(account != nullptr ? account->pw_name : percent_decoded(url.user))}};
+  if (!tls.empty()) settings["tls"] = std::move(tls);
   if (environment.contains("MYSQL_PWD")) settings["password"] = "${env:MYSQL_PWD}";
   return settings;
 }
@@ -119,6 +156,7 @@ Result<CopyAddress> parse_database_address(std::string_view scheme, std::string_
     SLUICE_TRY(address.settings, mysql_url_settings(url, environment));
     boost::json::object server = address.settings;
     server.erase("password");
+    server.erase("tls");
     address.identity = boost::json::serialize(server);
   } else {
     SLUICE_CHECK(check_declared_url(url));

@@ -61,10 +61,8 @@ std::unique_ptr<Connection> Server::connect(std::optional<Duration> timeout) con
   if (!may_use_database_) config.database.clear();
   auto sql = std::make_unique<Connection>(config, context_);
   sql->query(
-      fmt::format("SET wait_timeout = 86400, net_write_timeout = 86400, lock_wait_timeout = 1, sql_big_selects = 1, sql_buffer_result = 0, "
-                  "sql_quote_show_create = 1, sql_mode = 'ALLOW_INVALID_DATES', {}",
-                  sql->is_mariadb() ? "max_statement_time = 0"
-                                    : "max_execution_time = 0 /*!80030 , show_gipk_in_create_table_and_information_schema = ON */"));
+      "SET wait_timeout = 86400, net_write_timeout = 86400, lock_wait_timeout = 1, sql_mode = 'ALLOW_INVALID_DATES' "
+      "/*!80030 , show_gipk_in_create_table_and_information_schema = ON */");
   if (identities_.empty() || sql->server_identity() == identities_.front()) return sql;
   throw ConnectorError("mysql.connection", fmt::format("two connections to {} reached different servers", settings_.host),
                        {.hint = "The connector retries. `host` must lead to one server at a time."});
@@ -92,9 +90,10 @@ void Server::check_settings() {
            "'binlog_expire_logs_seconds', 'binlog_expire_logs_auto_purge')")) {
     variables_[row.at(0)] = row.at(1);
   }
-  if (!variables_.contains("binlog_row_metadata")) {
-    throw ConnectorError("mysql.setup", fmt::format("server version {} is not supported", variable("version")),
-                         {.hint = "Use MySQL 8.0.22 or MariaDB 10.5, or a later version."});
+  if (reads_log() && !variables_.contains("binlog_row_metadata")) {
+    throw ConnectorError("mysql.setup", fmt::format("the changes of server version {} cannot be captured", variable("version")),
+                         {.hint = "Use MySQL 8.0.22 or MariaDB 10.5, or a later version. Or read the tables once, with `sluice copy` "
+                                  "without `--follow`, or with `snapshot_only`."});
   }
   if (!reads_log() && may_use_database_) return;
   if (!reads_log()) {
