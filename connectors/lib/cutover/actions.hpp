@@ -27,6 +27,7 @@ inline constexpr auto kSinkActions = with_action(compare::kSinkActions, kCutOver
 struct TableName {
   std::string schema = {};
   std::string name = {};
+  bool may_fold_case = false;  // the sink would also find the table under its name in lower case
 };
 
 // What the cut-over needs to know of a sink.

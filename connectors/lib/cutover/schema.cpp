@@ -38,7 +38,8 @@ void members(Is<Sequence> auto& s, const auto& visit) {
 
 void members(Is<Column> auto& c, const auto& visit) {
   visit("name", c.name, "type", c.type, "collation", c.collation, "labels", c.labels, "not_null", c.not_null, "default", c.default_value,
-        "generated", c.generated, "updates_to_now", c.updates_to_now, "sequence", c.sequence, "wanted_type", c.wanted_type);
+        "generated", c.generated, "updates_to_now", c.updates_to_now, "sequence", c.sequence, "wanted_type", c.wanted_type, "comment",
+        c.comment, "fits_usual_type", c.fits_usual_type);
 }
 
 void members(Is<IndexPart> auto& p, const auto& visit) {
@@ -73,7 +74,7 @@ void members(Is<Note> auto& n, const auto& visit) {
 
 void members(Is<Table> auto& t, const auto& visit) {
   visit("dialect", t.dialect, "columns", t.columns, "indexes", t.indexes, "checks", t.checks, "foreign_keys", t.foreign_keys, "notes",
-        t.notes, "database_notes", t.database_notes);
+        t.notes, "database_notes", t.database_notes, "comment", t.comment, "has_namesake", t.has_namesake);
 }
 
 template <typename T>
@@ -177,6 +178,13 @@ const Column* Table::column(std::string_view name) const {
   return sql::find_ignoring_case(columns, name, [](const Column& other) -> std::string_view { return other.name; });
 }
 
+bool Table::is_identifier(const Column& column) const {
+  const auto is_own_key = [&](const Index& index) { return index.unique && index.whole_columns() == std::vector{column.name}; };
+  const auto refers = [&](const ForeignKey& key) { return std::ranges::count(key.columns, column.name) > 0; };
+  return column.sequence.kind != Sequence::Kind::kNone || std::ranges::any_of(indexes, is_own_key) ||
+         std::ranges::any_of(foreign_keys, refers);
+}
+
 void Table::keep_columns(const std::set<std::string>& names) {
   const auto is_hidden = [&](const std::string& name) {
     const Column* const found = column(name);
@@ -231,6 +239,13 @@ bool is_text_type(std::string_view type) {
   static const std::set<std::string, std::less<>> kNames = {
       "char", "varchar", "character", "character varying", "bpchar", "text", "tinytext", "mediumtext", "longtext", "enum", "set"};
   return kNames.contains(base_type(type));
+}
+
+std::string_view narrow_type(std::string_view mysql_type) {
+  if (mysql_type == "tinyint(1)") return "boolean";
+  const std::string base = base_type(mysql_type);
+  if (base.starts_with("bigint unsigned")) return "bigint";
+  return base == "time" ? "time without time zone" : "";
 }
 
 std::string json_of(std::string_view text) {

@@ -45,6 +45,8 @@ struct Column {
   bool updates_to_now = false;  // ON UPDATE CURRENT_TIMESTAMP
   Sequence sequence = {};
   std::string wanted_type = {};  // from --type
+  std::string comment = {};
+  bool fits_usual_type = false;  // a survey has found only values that the type of narrow_type holds
   std::string attributes = {};   // the rest of a MySQL definition, which is not sent
 };
 
@@ -113,6 +115,8 @@ struct Table {
   std::vector<ForeignKey> foreign_keys = {};
   std::vector<Note> notes = {};
   std::vector<Note> database_notes = {};  // on the objects beside the table
+  std::string comment = {};
+  bool has_namesake = false;  // a survey has found another table whose name differs only by case
 
   // Throws RecordError if a member has the wrong type.
   [[nodiscard]] static Table from_json(JsonValue value);
@@ -120,6 +124,8 @@ struct Table {
 
   // Falls back to the only column whose name differs in case, or was cut short. Returns null if there is none.
   [[nodiscard]] const Column* column(std::string_view name) const;
+  // Whether the column identifies a row by itself, or refers to one.
+  [[nodiscard]] bool is_identifier(const Column& column) const;
   // Removes the other columns, and every definition that mentions one.
   void keep_columns(const std::set<std::string>& names);
 };
@@ -130,6 +136,8 @@ struct Table {
 [[nodiscard]] std::int64_t type_length(std::string_view type);
 [[nodiscard]] bool is_number_type(std::string_view type);
 [[nodiscard]] bool is_text_type(std::string_view type);
+// The usual PostgreSQL type for a MySQL type, if it holds only some of that type's values. Otherwise empty.
+[[nodiscard]] std::string_view narrow_type(std::string_view mysql_type);
 
 [[nodiscard]] std::string json_of(std::string_view text);
 [[nodiscard]] std::string json_of(const std::vector<Note>& notes);

@@ -230,7 +230,8 @@ Translator::Sql Translator::column(const std::string& name) const {
   const Column* const source = from_.column(name);
   const Column* const target = to_.column(name);
   if (source == nullptr || target == nullptr) return std::nullopt;
-  return quoted_name(target->name, to_.dialect) + (target->type == "boolean" && is_number_type(source->type) ? "::integer" : "");
+  const bool was_number = is_number_type(source->type) || (from_.dialect == Dialect::kMysql && source->type == "bit(1)");
+  return quoted_name(target->name, to_.dialect) + (target->type == "boolean" && was_number ? "::integer" : "");
 }
 
 Translator::Sql Translator::cast(const Expression& expression, const std::string& operand) const {

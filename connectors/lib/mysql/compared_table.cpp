@@ -18,6 +18,7 @@
 #include <sluice/values/scalars.hpp>
 #include <sluice/values/widening.hpp>
 
+#include "connectors/lib/sql/compared_uuids.hpp"
 #include "connectors/lib/sql/row_fitter.hpp"
 
 namespace sluice::mysql {
@@ -173,6 +174,10 @@ std::string ComparedTable::value_of(const compare::Column& column) const {
   }
   std::string text = target.column.kind == TypeKind::kBinary ? name : fmt::format("CONVERT({} USING utf8mb4)", name);
   if (target.type.base == "bit") text = fmt::format("LPAD(BIN({}), {}, '0')", name, target.type.length);
+  // A key can change its case only if the server still finds and sorts it alike.
+  if ((column.type == sql::kHyphenatedUuid || column.type == sql::kPlainUuid) && (!column.key || target.collation.ends_with("_ci"))) {
+    text = fmt::format("LOWER({})", column.key || column.type != sql::kPlainUuid ? text : fmt::format("REPLACE({}, '-', '')", text));
+  }
   if (column.replaces_nul) text = fmt::format("REPLACE({}, _utf8mb4 X'00', _utf8mb4 X'E29080')", text);
   if (column.form == Form::kPadded) text = fmt::format("RTRIM({})", text);
   return shortened(text, text);

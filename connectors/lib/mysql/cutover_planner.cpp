@@ -127,9 +127,11 @@ class MysqlPlanner final : public cutover::Planner {
     return fields;
   }
 
-  std::string execute(const std::string& statement) override {
+  using Planner::execute;
+  std::string execute(const std::string& statement, Names* rows) override {
     try {
-      sql_.query(statement);
+      Names found = query(statement);
+      if (rows != nullptr) *rows = std::move(found);
       return "";
     } catch (const ServerError& error) {
       return error.what();
@@ -167,10 +169,19 @@ class MysqlPlanner final : public cutover::Planner {
   void plan_sequence(const cutover::Column& source, const cutover::Column& target, bool advance) override;
   std::string adapt(Index& index) override;
   std::string adapt(cutover::ForeignKey& key) override;
-  std::string refusal_of(const cutover::Check& check, const Expression& expression) override;
-  std::string create_index(const Index& index) override;
+  std::string refusal_of(const cutover::Check& check, const Expression& expression, const std::string& condition) override;
+  cutover::Statement create_index(const Index& index) override;
   std::string drop_index(const Index& index) override { return fmt::format("DROP INDEX {} ON {}", name(index.name), name(target_name())); }
   std::string drop_primary_key(const Index& /*key*/) override { return "DROP PRIMARY KEY"; }
+  cutover::Statement without_validation(const std::string& statement) override {
+    return {.steps = {"SET foreign_key_checks = 0", statement, "SET foreign_key_checks = 1"}, .undo = "SET foreign_key_checks = 1"};
+  }
+  [[nodiscard]] std::string planned_value(const std::string& reference, const cutover::Column& present,
+                                          const cutover::Column& planned) const override;
+  [[nodiscard]] std::string shown_value(const std::string& value, std::string_view type) const override {
+    const char* const function = is_binary(type) ? "HEX" : cutover::is_number_type(type) ? "" : "QUOTE";
+    return fmt::format("LEFT(CONVERT({}({}) USING utf8mb4), 100)", function, value);
+  }
 
   [[nodiscard]] bool from_mysql() const { return source().dialect == cutover::Dialect::kMysql; }
   [[nodiscard]] std::string definition(const cutover::Column& column) const;
@@ -195,6 +206,14 @@ std::string MysqlPlanner::definition(const cutover::Column& column) const {
   return text + column.attributes;
 }
 
+// Only a new collation changes which values are equal.
+std::string MysqlPlanner::planned_value(const std::string& reference, const cutover::Column& present,
+                                        const cutover::Column& planned) const {
+  if (planned.collation == present.collation || planned.collation.empty() || !cutover::is_text_type(planned.type)) return reference;
+  return fmt::format("CONVERT({} USING {}) COLLATE {}", reference, name(planned.collation.substr(0, planned.collation.find('_'))),
+                     name(planned.collation));
+}
+
 // Strict mode refuses to cut a value, but it rounds numbers and times.
 void MysqlPlanner::override_type(const cutover::Column& source, cutover::Column& target) {
   const std::string type = sql::lower_case(source.wanted_type);
@@ -207,10 +226,14 @@ void MysqlPlanner::override_type(const cutover::Column& source, cutover::Column&
   if (parsed.base == "date" || parsed.base == "time") changed = fmt::format("<> CAST({} AS {})", name(target.name), type);
   if (parsed.base == "float") changed = fmt::format("<> CAST({} AS FLOAT)", name(target.name));
   if (parsed.base.ends_with("char")) changed = fmt::format("<> LEFT({}, {})", name(target.name), std::max<std::int64_t>(parsed.length, 1));
-  if (!is_decided() && !changed.empty() &&
+  // The sink would round later values, or undo the conversion. Rows may have arrived between the decision and its postponed statement.
+  const bool can_round = !is_string(type) && (parsed.integer_bits() == 0 || ColumnType::parse(target.type).integer_bits() == 0);
+  const bool tests = !is_decided() || (applies() && can_round && !is_live());
+  if (tests && !changed.empty() &&
       !query(fmt::format("SELECT 1 FROM {} WHERE {} {} LIMIT 1", name(target_name()), name(target.name), changed)).empty()) {
-    compare::reject_request(fmt::format("column {} cannot become {}: a value would be rounded or cut", source.name, type));
+    return refuse_conversion(source, type, "a value would be rounded or cut");
   }
+  if (can_round && is_live()) return;
   target.type = type;
   target.labels.clear();
 }
@@ -328,7 +351,12 @@ void MysqlPlanner::plan_columns() {
     }
     // An insert leaves out a generated column.
     existing->not_null = existing->not_null || (column.not_null && column.generated.empty());
-    existing->updates_to_now = (existing->updates_to_now || column.updates_to_now) && is_date_time(existing->type);
+    // The sink applies a cascade as an update, which must not set the time.
+    existing->updates_to_now = (existing->updates_to_now || (column.updates_to_now && !is_live())) && is_date_time(existing->type);
+    if (existing->type == "enum" && existing->labels != before.labels) {
+      find_rows("labels of column " + existing->name, "Correct these rows at the source.",
+                fmt::format("{} NOT IN ({})", name(existing->name), literal_list(existing->labels)), {existing->name});
+    }
     if (definition(*existing) != definition(before)) sql::append_item(clauses, "\n  MODIFY " + definition(*existing), ",");
     plan_properties(column, *existing);
   }
@@ -390,7 +418,7 @@ std::string MysqlPlanner::adapt(cutover::ForeignKey& key) {
   return "";
 }
 
-std::string MysqlPlanner::refusal_of(const cutover::Check& check, const Expression& expression) {
+std::string MysqlPlanner::refusal_of(const cutover::Check& check, const Expression& expression, const std::string& /*condition*/) {
   if (!check.validated) return "MySQL has no NOT VALID constraints";
   Names changed_by_server;
   for (const cutover::Column& column : target().columns) {
@@ -405,14 +433,15 @@ std::string MysqlPlanner::refusal_of(const cutover::Check& check, const Expressi
   return is_refused ? "MySQL cannot check a column that AUTO_INCREMENT or a foreign key's action changes" : "";
 }
 
-std::string MysqlPlanner::create_index(const Index& index) {
+cutover::Statement MysqlPlanner::create_index(const Index& index) {
   std::string parts;
   for (const IndexPart& part : index.parts) {
     sql::append_item(parts, fmt::format("{}{}{}", part.column.empty() ? '(' + part.expression + ')' : name(part.column),
                                         part.prefix == 0 ? "" : fmt::format("({})", part.prefix), part.descending ? " DESC" : ""));
   }
   const char* const kind = index.method == "fulltext" ? "FULLTEXT " : index.method == "spatial" ? "SPATIAL " : "";
-  return fmt::format("CREATE {}INDEX {} ON {} ({})", index.unique ? "UNIQUE " : kind, name(index.name), name(target_name()), parts);
+  return {.steps = {
+              fmt::format("CREATE {}INDEX {} ON {} ({})", index.unique ? "UNIQUE " : kind, name(index.name), name(target_name()), parts)}};
 }
 
 }  // namespace

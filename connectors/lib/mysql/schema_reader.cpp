@@ -12,9 +12,11 @@
 
 #include <sluice/compare/arguments.hpp>
 #include <sluice/utf8.hpp>
+#include "connectors/lib/cutover/batch.hpp"
 #include "connectors/lib/cutover/tokens.hpp"
 #include "connectors/lib/cutover/translator.hpp"
 #include "connectors/lib/mysql/cutover.hpp"
+#include "connectors/lib/mysql/value_survey.hpp"
 
 namespace sluice::mysql {
 namespace {
@@ -27,6 +29,11 @@ std::int64_t number_of(const Token& token) {
   std::int64_t number = std::numeric_limits<std::int64_t>::max();
   std::from_chars(token.text.data(), token.text.data() + token.text.size(), number);
   return number;
+}
+
+// A description cannot have a NUL character.
+std::string comment_of(const Token& token) {
+  return token.text.substr(0, token.text.find('\0'));
 }
 
 std::vector<std::string> texts_of(Tokens list) {
@@ -77,6 +84,8 @@ class TableReader {
         next_value_ = number_of(in.take());
       } else if (in.accept("charset =")) {
         collation_ = default_collation(in.take().text);
+      } else if (in.accept("comment =")) {
+        table_.comment = comment_of(in.take());
       } else if (in.accept("collate =")) {
         collation_ = in.take().text;
       } else if (const Token& token = in.take(); token.kind != Token::Kind::kString && token.text.find("PARTITION") != std::string::npos) {
@@ -138,6 +147,9 @@ class TableReader {
         column.sequence = {.kind = cutover::Sequence::Kind::kIdentity, .last_value = next_value_};
       } else if (in.accept("generated always as")) {
         column.generated = take_value(in);
+      } else if (in.accept("comment")) {
+        column.comment = comment_of(in.take());
+        column.attributes.append(" ").append(start.spelling_until(in));
       } else if (in.accept("check")) {
         table_.checks.push_back({{.name = column.name + "_check", .name_is_shared = true}, std::string(in.take_group().spelling())});
         if (table_.checks.back().expression == fmt::format("json_valid({})", quote_name(column.name))) column.type = "json";
@@ -235,8 +247,11 @@ void read_database(Connection& sql, std::vector<cutover::Note>& notes) {
 
 }  // namespace
 
+cutover::Table parse_create_table(Connection& sql, const std::string& name, std::string_view statement) {
+  return TableReader(sql, name).run(statement);
+}
+
 cutover::Table read_schema(Connection& sql, const std::string& name, bool with_database) {
-  sql.query("SET sql_quote_show_create = 1");
   std::string create;
   try {
     create = sql.query("SHOW CREATE TABLE " + quote_name(name)).at(0).at(1);
@@ -246,7 +261,7 @@ cutover::Table read_schema(Connection& sql, const std::string& name, bool with_d
     throw RecordError("mirror.compare", error.what(),
                       {.hint = fmt::format("Run GRANT REFERENCES ON {} TO the connector's user. It reveals no rows.", quote_name(name))});
   }
-  cutover::Table table = TableReader(sql, name).run(create);
+  cutover::Table table = parse_create_table(sql, name, create);
   for (const auto& row :
        sql.query("SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = DATABASE() AND event_object_table = " +
                  sql.literal(name) + " ORDER BY 1")) {
@@ -256,21 +271,25 @@ cutover::Table read_schema(Connection& sql, const std::string& name, bool with_d
   return table;
 }
 
-std::string describe_schema(Connection& sql, const ActionRequest& request, const compare::OpenTable& open,
+std::string describe_schema(Connection& sql, const Context& context, const ActionRequest& request, const compare::OpenTable& open,
                             const std::string& main_database) {
   JsonDocument document;
   const JsonValue arguments = document.parse(request.arguments);
-  const std::string schema = compare::text_argument(arguments["schema"], "schema");
-  const auto compared = open(schema, compare::text_argument(arguments["name"], "name"));
-  std::set<std::string> captured;
-  for (const compare::Column& column : compared->columns()) captured.insert(column.name);
-  cutover::Table table = read_schema(sql, compared->name(), arguments["with_database"].as_bool().value_or(false));
-  table.keep_columns(captured);
-  for (cutover::ForeignKey& key : table.foreign_keys) {
-    if (key.parent_schema.empty()) key.parent_schema = schema;
-    if (key.parent_schema == main_database) key.parent_schema.clear();
-  }
-  return table.to_json();
+  ValueSurvey survey(sql, context);
+  return cutover::respond_to_tables(arguments, [&](JsonValue item) {
+    const std::string schema = compare::text_argument(item["schema"], "schema");
+    const auto compared = open(schema, compare::text_argument(item["name"], "name"));
+    std::set<std::string> captured;
+    for (const compare::Column& column : compared->columns()) captured.insert(column.name);
+    cutover::Table table = read_schema(sql, compared->name(), item["with_database"].as_bool().value_or(false));
+    table.keep_columns(captured);
+    if (arguments["survey"].as_bool().value_or(false) || item["survey"].as_bool().value_or(false)) survey.add_to(table, compared->name());
+    for (cutover::ForeignKey& key : table.foreign_keys) {
+      if (key.parent_schema.empty()) key.parent_schema = schema;
+      if (key.parent_schema == main_database) key.parent_schema.clear();
+    }
+    return table.to_json();
+  });
 }
 
 }  // namespace sluice::mysql

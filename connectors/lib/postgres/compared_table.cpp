@@ -6,9 +6,11 @@
 
 #include <fmt/format.h>
 
+#include <sluice/change/table_info.hpp>
 #include <sluice/compare/arguments.hpp>
 #include <sluice/values/addresses.hpp>
 #include "connectors/lib/postgres/stored_text.hpp"
+#include "connectors/lib/sql/compared_uuids.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::postgres {
@@ -175,6 +177,12 @@ std::optional<compare::Column> ComparedTable::column_for(const compare::Column& 
   compare::Column column = found->column;
   // `select` finds the spelling by this type.
   if (found->base_type == "inet" && source.type == kMariadbAddress) column.type = source.type;
+  if (found->base_type == "uuid" && source.type.starts_with(cdc::kMysqlTypePrefix)) {
+    if (source.form == Form::kBytes) column.form = Form::kBytes;
+    // The source must find a row by its key, which therefore keeps the spelling that suits its length.
+    const bool has_hyphens = source.key && !source.type.ends_with("(32)");
+    column.type = source.form == Form::kBytes || has_hyphens ? sql::kHyphenatedUuid : sql::kPlainUuid;
+  }
   const bool is_text = (column.form == Form::kText || column.form == Form::kPadded) && source.form != Form::kJson;
   column.replaces_nul = options_.replaces_nul && (is_text || found->base_type == "jsonb");
   return column;
@@ -209,6 +217,8 @@ std::string ComparedTable::value_of(const compare::Column& column, const std::st
                        value, bytes);
   };
   if (column.form == Form::kBytes && type == "bytea") return shortened(reference + "::text", reference, reference);
+  if (column.form == Form::kBytes && type == "uuid") return fmt::format("uuid_send({})::text", reference);
+  if (column.type == sql::kPlainUuid && type == "uuid") return fmt::format("replace({}::text, '-', '')", reference);
   if (column.form == Form::kJson && type == "array") return fmt::format("to_json({})", reference);
   // A sink stores the text of each item.
   if (column.form == Form::kJson && type == "object array") return fmt::format("to_json({}::text[])", reference);
@@ -250,7 +260,8 @@ void ComparedTable::select(const std::vector<compare::Column>& columns, const co
 std::string ComparedTable::bind_key(const compare::Key& key, Connection::Parameters& parameters) const {
   std::string values;
   for (const KeyPart& part : key_parts_) {
-    parameters.push_back(key.at(part.position));
+    const std::string& value = key.at(part.position);
+    parameters.push_back(part.type == "uuid" && value.starts_with("\\x") ? value.substr(2) : value);
     append_item(values, fmt::format("${}::{}", parameters.size(), part.type));
   }
   return '(' + values + ')';

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
+#include "connectors/lib/cutover/batch.hpp"
 #include "connectors/lib/postgres/cutover.hpp"
 
 namespace sluice::postgres {
@@ -206,15 +207,16 @@ cutover::Table read_schema(Connection& sql, const cutover::TableName& name, bool
 
 std::string describe_schema(Connection& sql, const ActionRequest& request, const compare::OpenTable& open) {
   JsonDocument document;
-  const JsonValue arguments = document.parse(request.arguments);
-  const cutover::TableName name{compare::text_argument(arguments["schema"], "schema"), compare::text_argument(arguments["name"], "name")};
-  std::set<std::string> captured;
-  for (const compare::Column& column : open(name.schema, name.name)->columns()) captured.insert(column.name);
-  // The server then qualifies every function and type that is not its own.
-  sql.query("SET search_path = pg_catalog");
-  cutover::Table table = read_schema(sql, name, arguments["with_database"].as_bool().value_or(false));
-  table.keep_columns(captured);
-  return table.to_json();
+  return cutover::respond_to_tables(document.parse(request.arguments), [&](JsonValue item) {
+    const cutover::TableName name{compare::text_argument(item["schema"], "schema"), compare::text_argument(item["name"], "name")};
+    std::set<std::string> captured;
+    for (const compare::Column& column : open(name.schema, name.name)->columns()) captured.insert(column.name);
+    // The server then qualifies every function and type that is not its own.
+    sql.query("SET search_path = pg_catalog");
+    cutover::Table table = read_schema(sql, name, item["with_database"].as_bool().value_or(false));
+    table.keep_columns(captured);
+    return table.to_json();
+  });
 }
 
 }  // namespace sluice::postgres

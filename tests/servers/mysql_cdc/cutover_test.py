@@ -157,7 +157,7 @@ class Cutover(unittest.TestCase):
 
         report = self.report("--yes", *options)
         self.assertEqual([row["sql"] for row in report["statements"] if row["sql"] not in printed or row["result"] != "done"], [])
-        self.assert_left_out(report, "by_secret", "not_public", "rental_staff", "cheap", "stamp", "restock", "words", "changed", "lucky", "twice",
+        self.assert_left_out(report, "by_secret", "not_public", "rental_staff", "cheap", "stamp", "restock", "words", "lucky", "twice",
                              "stars", "rating", "code", "title", "story", "motto")
         types = job.target.columns("film") | job.target.columns("shop")
         self.assertEqual([types[name] for name in ("active", "stars", "token", "opened")], ["boolean", "smallint", "uuid", "timestamp with time zone"])

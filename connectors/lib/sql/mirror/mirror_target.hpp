@@ -39,7 +39,7 @@ class MirrorTarget : public mirror::Target {
   virtual void before_commit() {}
 
   void start_attempt() final { debezium_writers_.reset(); }
-  [[nodiscard]] TargetName name_of(const mirror::SourceName& source) final {
+  [[nodiscard]] TargetName name_of(const mirror::SourceName& source) override {
     return target_of(source.schema, sink_settings_.table_or(source.table));
   }
   // The sink no longer writes the table if `schema` has changed. MissedStarts reports that, unless the operator has moved the table too.

@@ -85,6 +85,7 @@ bool append_binary_time(std::string_view text, std::string& out) {
 }
 
 bool append_binary_uuid(std::string_view text, std::string& out) {
+  if (text.size() == 32) return values::decode_hex(text, out);
   if (text.size() != 36 || text[8] != '-' || text[13] != '-' || text[18] != '-' || text[23] != '-') return false;
   const auto part = [&](std::size_t at, std::size_t size) { return values::decode_hex(text.substr(at, size), out); };
   return part(0, 8) && part(9, 4) && part(14, 4) && part(19, 4) && part(24, 12);
@@ -102,8 +103,8 @@ bool append_binary_scalar(std::uint32_t type, std::string_view text, std::string
       out += text;
       return true;
     case oid::kBool:
-      out += text.starts_with('t') ? '\1' : '\0';
-      return text == "true" || text == "false" || text == "t" || text == "f";
+      out += text.starts_with('t') || text == "1" ? '\1' : '\0';
+      return text == "true" || text == "false" || text == "t" || text == "f" || text == "1" || text == "0";
     case oid::kInt2:
       return append_binary_number<std::int16_t>(text, out);
     case oid::kInt4:

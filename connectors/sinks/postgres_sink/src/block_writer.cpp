@@ -5,6 +5,8 @@
 
 #include <sluice/blocks/typed.hpp>
 
+#include "mysql_values.hpp"
+
 namespace sluice::postgres {
 
 BlockWriter::BlockWriter(ChangeWriter& changes, const SinkConfig& config, const Options& options)
@@ -23,6 +25,7 @@ inline bool BlockWriter::passes(std::size_t column) {
     if (rules_[column].passes_typed(cursors_[column].encoding(), cells_[column].text)) return true;
     print_if_typed(column);
   }
+  if (rules_[column].takes_uuid_bytes) cells_[column].text = uuid_text(cells_[column].text);
   return rules_[column].passes(cells_[column], encoded_[column]);
 }
 
@@ -84,6 +87,7 @@ void BlockWriter::plan(const blocks::Block& block) {
     rule.is_sent = true;
     rule.kind = parameter.kind;
     rule.quotes_strings = parameter.kind == TypeKind::kJson && !statement.fields_are_text();
+    rule.takes_uuid_bytes = parameter.is_uuid && statement.fields_are_text();
     rule.may_have_nul = CellRule::has_nul(text);
     const Column& column = *changes_.current_->table->column(parameter.column);
     const bool is_database_bytes = column.storage.kind == TypeKind::kBinary && statement.fields_are_text();

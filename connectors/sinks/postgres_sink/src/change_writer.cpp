@@ -9,6 +9,7 @@
 #include <sluice/values/numbers.hpp>
 
 #include "debezium_fit.hpp"
+#include "mysql_values.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -110,6 +111,7 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     check_scales(*target, chosen, change);
   }
   if (config_.load.direct && !options.optimistic) check_lengths(*target, change);
+  if (!options.optimistic && !change.is_debezium && is_from_mysql(change)) check_mysql_values(*target, change);
   if (change.needs_value_check) fit_debezium_values(table(change.schema, change.table), config_.allow_rounding, change, fitted_);
   chosen.bind(change, row_, scratch_);
   if (!change.has_postgres_text && change.source_columns.empty()) {

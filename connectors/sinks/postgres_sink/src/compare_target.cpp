@@ -2,11 +2,21 @@
 #include <sluice/compare/arguments.hpp>
 #include "connectors/lib/postgres/compared_table.hpp"
 #include "connectors/lib/postgres/cutover.hpp"
+#include "connectors/lib/postgres/table_case.hpp"
 #include "postgres_sink.hpp"
 #include "table_load.hpp"
 
 namespace sluice::postgres {
 namespace {
+
+// The table that the sink writes for a source's table. Its schema is empty for the current one.
+cutover::TableName find_target(Connection& sql, const SinkConfig& config, const std::string& schema, const std::string& name) {
+  cutover::TableName target{.schema = config.schema.empty() ? schema : config.schema,
+                            .name = config.table.empty() ? name : config.table,
+                            .may_fold_case = config.folds_table_case(schema)};
+  if (target.may_fold_case) target.name = match_table_case(sql, target.schema, name);
+  return target;
+}
 
 std::string prepare_load(const SinkConfig& config, const Context& context, std::string_view arguments) {
   Connection connection(config, context);
@@ -22,8 +32,9 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
   };
   const std::string current_schema = query("SELECT current_schema()");
   const auto target_of = [&](const std::string& schema, const std::string& table) {
-    const std::string& chosen = !config.schema.empty() ? config.schema : schema.empty() ? current_schema : schema;
-    const std::string& name = config.table.empty() ? table : config.table;
+    const cutover::TableName found = find_target(connection, config, schema, table);
+    const std::string& chosen = found.schema.empty() ? current_schema : found.schema;
+    const std::string& name = found.name;
     return sql::LoadTarget::Name{quote(chosen) + "." + quote(name), chosen == current_schema ? name : chosen + "." + name};
   };
   const auto own_rows = [&](const std::string& table) {
@@ -47,15 +58,12 @@ std::string PostgresSink::act_detached(const Config& config, Context& context, c
   if (request.name == sql::kLoadTarget.name) return prepare_load(config, context, request.arguments);
   if (config.mode != Mode::kCdc) compare::reject_request("the sink is not a mirror; it needs `mode = \"cdc\"`");
   Connection sql(config, context);
-  const auto target_of = [&](const std::string& schema, const std::string& name) {
-    return cutover::TableName{config.schema.empty() ? schema : config.schema, config.table.empty() ? name : config.table};
-  };
+  const auto target_of = [&](const std::string& schema, const std::string& name) { return find_target(sql, config, schema, name); };
   if (request.name == cutover::kCutOver.name) return cut_over(sql, context, request, {config.offsets_table, target_of});
   const auto open = [&](const std::string& schema, const std::string& name) {
-    return std::make_unique<ComparedTable>(sql, ComparedTable::Options{.schema = config.schema.empty() ? schema : config.schema,
-                                                                       .name = config.table.empty() ? name : config.table,
-                                                                       .is_target = true,
-                                                                       .replaces_nul = config.replace_nul});
+    const cutover::TableName target = target_of(schema, name);
+    return std::make_unique<ComparedTable>(
+        sql, ComparedTable::Options{.schema = target.schema, .name = target.name, .is_target = true, .replaces_nul = config.replace_nul});
   };
   return compare::act_on_target(context, request, open, /*shared=*/!config.apply_truncates);
 }

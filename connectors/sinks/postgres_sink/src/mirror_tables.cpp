@@ -11,6 +11,7 @@
 #include "block_writer.hpp"
 #include "bulk_writer.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
+#include "connectors/lib/postgres/table_case.hpp"
 #include "cures.hpp"
 #include "enum_types.hpp"
 #include "schema_follower.hpp"
@@ -158,6 +159,22 @@ TargetName MirrorTables::target_of(std::string_view schema, std::string_view tab
   TargetName whole{.schema = std::string(chosen), .table = std::string(table)};
   TargetName stored{.schema = std::string(stored_name(chosen)), .table = std::string(stored_name(table))};
   return stored == whole || is_tracked_in_full(whole) ? whole : stored;
+}
+
+// A source table with the name in lower case may have been created in this transaction, and is then not yet in the mirror's state.
+TargetName MirrorTables::name_of(const mirror::SourceName& source) {
+  TargetName target = MirrorTarget::name_of(source);
+  if (!config_.folds_table_case(source.schema)) return target;
+  auto known = matched_names_.find(source.table);
+  if (known == matched_names_.end()) {
+    const std::string name(source.table);
+    const std::string lower = sql::lower_case(name);
+    const bool may_match = lower != name && !matched_names_.contains(lower);
+    if (may_match) writer_.finish();
+    known = matched_names_.emplace(name, may_match ? match_table_case(sql_, target.schema, name) : name).first;
+  }
+  if (known->second != source.table) target.table = known->second;
+  return target;
 }
 
 // Earlier releases held a table with a long name. It keeps that name in the mirror's state, so that new events follow the queued ones.

@@ -35,6 +35,7 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] std::string cure(const OutcomeError& error) const override;
 
   [[nodiscard]] TargetName target_of(std::string_view schema, std::string_view table) override;
+  [[nodiscard]] TargetName name_of(const mirror::SourceName& source) override;
   [[nodiscard]] sql::TargetState inspect(const TargetName& target) override;
   [[nodiscard]] bool is_empty(const TargetName& target) override;
   // Whether the source reads this database, or a physical copy of it.
@@ -74,8 +75,9 @@ class MirrorTables final : public sql::MirrorTarget {
   std::string current_schema_;
   std::string origin_;  // as a source in this database would write it
   std::map<TargetName, std::string> revisions_;
-  std::map<TargetName, bool> long_names_;  // see is_tracked_in_full
-  TargetName written_;                     // the last table that was written or altered
+  std::map<TargetName, bool> long_names_;                          // see is_tracked_in_full
+  std::map<std::string, std::string, std::less<>> matched_names_;  // see name_of
+  TargetName written_;                                             // the last table that was written or altered
   bool lifts_foreign_keys_ = false;
   bool has_tracked_ = false;   // the tables of the mirror's state exist
   bool is_impatient_ = false;  // the transaction has short lock waits

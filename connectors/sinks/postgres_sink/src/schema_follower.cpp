@@ -8,6 +8,7 @@
 
 #include <sluice/values/addresses.hpp>
 
+#include "connectors/lib/postgres/column_conversions.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/key_order.hpp"
 #include "dependent_views.hpp"
@@ -27,18 +28,20 @@ std::string key_list(const std::vector<sql::TrackedColumn>& columns) {
 constexpr std::size_t kScriptBytesMax = 1700;  // the daemon cuts a hint at 2048 bytes, and escapes control characters
 
 // The actions that give column $2 of table $1 back what a change to type $3 resets or rejects. PostgreSQL converts a default only by an
-// assignment cast.
+// assignment cast. The last field says that a boolean becomes a number, to which only an integer has a cast.
 constexpr const char* kKeptAttributes = R"(
     SELECT CASE WHEN recasts THEN format('ALTER %I DROP DEFAULT, ', attname) END,
       concat(
-        CASE WHEN recasts THEN format(', ALTER %I SET DEFAULT (%s)::%s', attname, pg_get_expr(adbin, adrelid), $3::text) END,
+        CASE WHEN recasts THEN format(', ALTER %I SET DEFAULT (%s)%s::%s', attname, pg_get_expr(adbin, adrelid),
+          CASE WHEN counts THEN '::integer' END, $3::text) END,
         CASE WHEN attstorage <> old.typstorage AND new.typstorage <> 'p' THEN format(', ALTER %I SET STORAGE %s', attname,
           CASE attstorage WHEN 'p' THEN 'PLAIN' WHEN 'e' THEN 'EXTERNAL' WHEN 'm' THEN 'MAIN' ELSE 'EXTENDED' END) END,
         CASE WHEN compression IN ('l', 'p') AND new.typstorage <> 'p' THEN format(', ALTER %I SET COMPRESSION %s', attname,
-          CASE compression WHEN 'l' THEN 'lz4' ELSE 'pglz' END) END)
+          CASE compression WHEN 'l' THEN 'lz4' ELSE 'pglz' END) END),
+      counts
     FROM pg_attribute a JOIN pg_type old ON old.oid = atttypid JOIN pg_type new ON new.oid = to_regtype($3)
       LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum,
-      LATERAL (SELECT to_jsonb(a)->>'attcompression' AS compression,
+      LATERAL (SELECT to_jsonb(a)->>'attcompression' AS compression, old.typname = 'bool' AND new.typcategory IN ('N', 'V') AS counts,
         adbin IS NOT NULL AND old.oid <> new.oid AND new.typcategory <> 'S'
           AND NOT EXISTS (SELECT FROM pg_cast WHERE castsource = old.oid AND casttarget = new.oid AND castcontext <> 'e') AS recasts) facts
     WHERE attrelid = $1::regclass AND attname = $2)";
@@ -107,6 +110,11 @@ bool SchemaFollower::rounds(const Tracked& column, const Attribute& target) {
                          {.type = target.base_type, .modifier = target.modifier});
 }
 
+bool SchemaFollower::outgrows_usual_type(const Step& step) const {
+  return step.before != nullptr && wanted_by(step).type.starts_with(cdc::kMysqlTypePrefix) && step.wanted->native != step.before->native &&
+         step.wanted->native != step.found->native && is_usual_narrowing(step.before->native, step.found->native);
+}
+
 std::vector<mirror::PlanColumn> SchemaFollower::describe(const std::vector<Tracked>& columns) {
   std::vector<mirror::PlanColumn> described;
   described.reserve(columns.size());
@@ -120,7 +128,9 @@ mirror::ColumnPlan SchemaFollower::plan() {
   for (const auto& [name, at] : attributes_)
     found_.columns.push_back({.name = name, .not_null = !at.identity, .is_fixed = at.generated, .number = at.number, .native = at.type});
   // A type that the target's owner chose is kept as long as it stores the values exactly.
-  const auto retypes = [&](const Step& step, bool follows) { return (follows && !change_.shared) || rounded_.contains(step.wanted->id); };
+  const auto retypes = [&](const Step& step, bool follows) {
+    return ((follows || (config_.create_tables && outgrows_usual_type(step))) && !change_.shared) || rounded_.contains(step.wanted->id);
+  };
   const bool owns = config_.create_tables && !change_.shared;
   return mirror::plan(known_, wanted_, found_,
                       {.may_add = config_.create_tables,
@@ -320,7 +330,7 @@ void SchemaFollower::retype_column(const Step& step) {
   const Tracked& column = wanted_by(step);
   const Attribute target = attributes_[column.target_name()];
   const std::string& wanted = step.wanted->native;
-  const bool followed = !step.loses_values && !change_.shared;
+  const bool followed = (!step.loses_values || outgrows_usual_type(step)) && !change_.shared;
   const bool collates =
       !target.collation.empty() && sql_.query("SELECT typcollation <> 0 FROM pg_type WHERE oid = to_regtype($1)", {wanted}).flag(0, 0);
   const std::string collate = collates ? " COLLATE " + target.collation : "";
@@ -341,8 +351,8 @@ void SchemaFollower::change_type(const std::string& name, const std::string& typ
   };
   // No cast leads from one enum to another, which a renamed type needs.
   const auto is_enum = [&](const Tracked& column) { return column.target_name() == name && !column.details.name.empty(); };
-  const std::string actions =
-      converting(fmt::format("{}::{}{}", quote(name), std::ranges::any_of(change_.after, is_enum) ? "text::" : "", type));
+  const char* const through = std::ranges::any_of(change_.after, is_enum) ? "text::" : kept.flag(0, 2) ? "integer::" : "";
+  const std::string actions = converting(fmt::format("{}::{}{}", quote(name), through, type));
   std::string script = fmt::format("BEGIN; {}ALTER TABLE {} {}; {}COMMIT;", views.drop, table_, actions, views.create);
   if (script.size() > kScriptBytesMax || script.find_first_of("\n\r\t") != std::string::npos) {
     script =

@@ -38,6 +38,8 @@ class SchemaFollower {
   void shorten_names();
   [[nodiscard]] const std::string& type_of(const Tracked& column);
   [[nodiscard]] bool rounds(const Tracked& column, const Attribute& target);
+  // Whether the source has changed a MySQL type for which the target has the usual, narrower one.
+  [[nodiscard]] bool outgrows_usual_type(const Step& step) const;
   [[nodiscard]] std::vector<mirror::PlanColumn> describe(const std::vector<Tracked>& columns);
   void load_keys();
   // The result is valid until the next call.

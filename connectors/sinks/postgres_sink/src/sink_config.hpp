@@ -18,6 +18,10 @@ struct SinkConfig : ConnectionConfig, sql::SinkSettings {
 
   static void bind(Binding<SinkConfig>& b);
   void validate() const;
+  // Whether a table of this source schema may have its name in lower case at the target. Only MySQL's and similar tables have no schema.
+  [[nodiscard]] bool folds_table_case(std::string_view source_schema) const {
+    return mode == Mode::kCdc && table.empty() && source_schema.empty();
+  }
 };
 
 }  // namespace sluice::postgres

@@ -9,6 +9,7 @@
 
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/binary_values.hpp"
+#include "mysql_values.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -64,8 +65,7 @@ std::string_view field_as_text(const Field& field, TypeKind target, bool is_text
 
 // From another source, a zero date is bad input, which the server rejects.
 bool is_mysql_zero_date(const RowChange& change, const Field& field) {
-  return sql::is_zero_date(field.value.text()) &&
-         (change.is_from_mysql || change.source_columns.find(fmt::format("[\"{}", cdc::kMysqlTypePrefix)) != std::string_view::npos);
+  return sql::is_zero_date(field.value.text()) && is_from_mysql(change);
 }
 
 // Replaces or rejects NUL characters. `text` may point into `scratch`.
@@ -117,6 +117,7 @@ std::string value_literal(std::string_view json, const Column& column, const Sin
   if (field.value.is_null()) return "NULL";
   // Only MySQL has zero dates.
   if (column.kind == TypeKind::kTimestamp && sql::is_zero_date(field.value.text())) return "'-infinity'";
+  if (column.base_type == "uuid") return string_literal(uuid_text(field.value.text()));
   std::string scratch;
   const std::string_view text = field_as_text(field, column.kind, /*is_text=*/true, scratch);
   return string_literal(without_nul(text, column.name, column.base_type == "jsonb", config.replace_nul, scratch));
@@ -158,8 +159,12 @@ Statement::Statement(const TargetTable& table, const RowChange& change, bool fie
 }
 
 std::string Statement::parameter(bool from_match, std::size_t field, const Column& column) {
-  parameters_.push_back(
-      {.from_match = from_match, .field = field, .kind = column.kind, .is_jsonb = column.base_type == "jsonb", .column = column.name});
+  parameters_.push_back({.from_match = from_match,
+                         .field = field,
+                         .kind = column.kind,
+                         .is_jsonb = column.base_type == "jsonb",
+                         .is_uuid = column.base_type == "uuid",
+                         .column = column.name});
   if (!from_match && (column.base_type == "date" || column.base_type == "date[]")) date_values_.push_back(field);
   const std::string& type = column.base_type;
   const bool may_have_scale = type.starts_with("numeric(") || type.starts_with("timestamp(") || type.starts_with("time(");
@@ -312,6 +317,7 @@ void Statement::bind(const RowChange& change, Tuple& row, std::vector<std::strin
     }
     std::string_view text = field_as_text(field, source.kind, fields_are_text_, scratch[i]);
     if (source.kind == TypeKind::kTimestamp && is_mysql_zero_date(change, field)) text = "-infinity";
+    if (source.is_uuid && fields_are_text_) text = uuid_text(text);
     row[i].kind = Cell::Kind::kText;
     row[i].text = without_nul(text, field.name, source.is_jsonb, replace_nul_, scratch[i]);
   }

@@ -22,6 +22,7 @@ class Statement {
     std::size_t field;
     TypeKind kind;
     bool is_jsonb;
+    bool is_uuid;
     std::string column;
   };
 

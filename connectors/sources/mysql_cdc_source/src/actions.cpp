@@ -109,8 +109,9 @@ std::string run_comparison(const Settings& settings, const Context& context, con
   const JsonValue arguments = document.parse(request.arguments);
   const JsonValue stored = arguments["source_state"];
   const bool is_catalog = request.name == compare::kCatalog.name;
-  if (!is_catalog && !(settings.exclude_columns.empty() && settings.exclude_tables.empty()) && !stored.exists())
-    return R"({"needs":"source_state"})";
+  // A one-time read knows no earlier names, so it excludes by the present ones.
+  const bool traces_exclusions = !settings.snapshot_only && !(settings.exclude_columns.empty() && settings.exclude_tables.empty());
+  if (!is_catalog && traces_exclusions && !stored.exists()) return R"({"needs":"source_state"})";
   if (!is_catalog) debezium::refuse_filtered_comparison(settings.debezium, kActionDialect.code);
   Server server(settings, context);
   const Selection selection(settings, server);
@@ -118,7 +119,7 @@ std::string run_comparison(const Settings& settings, const Context& context, con
   const auto open = [&](const std::string& schema, const std::string& table) {
     const TableName name = server.fold(TableName{schema.empty() ? selection.database() : schema, table});
     if (!selection.selects(name)) compare::reject_request(fmt::format("table {} is not captured", name.sql()));
-    if (const std::string state = base64_decode(stored.text()).value_or(""); !state.empty()) {
+    if (const std::string state = base64_decode(stored.text()).value_or(""); traces_exclusions && !state.empty()) {
       const auto known = State::decode(state).table(name);
       if (known && selection.withholds(*known))
         compare::reject_request(fmt::format("table {} was renamed from an excluded table", name.sql()));
@@ -126,9 +127,9 @@ std::string run_comparison(const Settings& settings, const Context& context, con
     server.sql().query("USE " + quote_name(name.database));
     mysql::ComparedTable::ColumnFilter hides;
     if (!settings.exclude_columns.empty()) {
-      hides = [columns = captured_columns(server, selection, name, stored.text())](const std::string& column) {
-        return find_column(columns, column) == nullptr;
-      };
+      Columns captured = traces_exclusions ? captured_columns(server, selection, name, stored.text())
+                                           : Layout::of({.name = name}, describe(server, name).columns, selection).columns;
+      hides = [columns = std::move(captured)](const std::string& column) { return find_column(columns, column) == nullptr; };
     }
     auto opened = std::make_unique<mysql::ComparedTable>(server.sql(), name.table, std::move(hides));
     // The catalog hides the columns that lack a grant, but this statement fails.
@@ -139,7 +140,7 @@ std::string run_comparison(const Settings& settings, const Context& context, con
     return opened;
   };
   if (request.name == cdc::kSampleRows.name) return cdc::sample_rows(request, open);
-  if (request.name == cutover::kSchema.name) return mysql::describe_schema(server.sql(), request, open, selection.database());
+  if (request.name == cutover::kSchema.name) return mysql::describe_schema(server.sql(), context, request, open, selection.database());
   return compare::act_on_source(context, request, open);
 }
 

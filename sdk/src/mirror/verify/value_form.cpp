@@ -132,6 +132,8 @@ CommonForm common_form(const Column& source, const Column& target) {
     if (source.form == Form::kBool || source.form == Form::kTime) return {source.form, false};
     return {source.form == Form::kPadded && !source.key ? Form::kPadded : Form::kText, true};
   }
+  if (is_textual(source.form) && target.form == Form::kJson && (target.type == "json" || target.type == "jsonb"))
+    return {Form::kJson, false};
   if (source.form == Form::kBool && target.form == Form::kNumber) return {Form::kBool, true};
   if (source.form == Form::kNumber && target.form == Form::kBool) return {Form::kBool, true};
   if (is_numeric(source.form) && is_numeric(target.form)) return {source.form, false};

@@ -1,0 +1,30 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/cutover/batch.hpp"
+
+#include <fmt/format.h>
+
+#include <sluice/compare/arguments.hpp>
+#include <sluice/outcome.hpp>
+#include "connectors/lib/sql/text.hpp"
+
+namespace sluice::cutover {
+
+std::string respond_to_tables(JsonValue request, const std::function<std::string(JsonValue item)>& respond) {
+  const JsonValue tables = request["tables"];
+  if (!tables.exists()) return respond(request);
+  if (tables.kind() != JsonKind::kArray) compare::reject_request("`tables` needs an array");
+  std::string responses;
+  for (const JsonValue item : tables) {
+    try {
+      sql::append_item(responses, respond(item), ",");
+    } catch (const RecordError& error) {
+      const std::string_view schema = item["schema"].text();
+      throw RecordError(error.outcome().code,
+                        fmt::format("table {}{}{}: {}", schema, schema.empty() ? "" : ".", item["name"].text(), error.what()),
+                        {.hint = error.outcome().hint});
+    }
+  }
+  return fmt::format(R"({{"tables":[{}]}})", responses);
+}
+
+}  // namespace sluice::cutover

@@ -1,0 +1,15 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include <sluice/json_document.hpp>
+
+namespace sluice::cutover {
+
+// Calls `respond` with each item of the request's `tables`, and returns the responses as `{"tables":[...]}`. A request without `tables`
+// is its own only item, and gets that item's response.
+[[nodiscard]] std::string respond_to_tables(JsonValue request, const std::function<std::string(JsonValue item)>& respond);
+
+}  // namespace sluice::cutover

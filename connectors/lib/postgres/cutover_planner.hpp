@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "connectors/lib/cutover/planner.hpp"
+#include "connectors/lib/postgres/connection.hpp"
+
+namespace sluice::postgres {
+
+// The SQL of a cut-over into PostgreSQL.
+class CutoverPlanner final : public cutover::Planner {
+ public:
+  CutoverPlanner(Connection& sql, const Context& context, const cutover::SinkFacts& sink);
+
+ private:
+  using Planner::execute;
+
+  // cutover_planner.cpp
+  Names query(const std::string& statement) override;
+  std::string execute(const std::string& statement, Names* rows) override;
+  bool try_lock() override;
+  [[nodiscard]] std::string_view session_settings() const override { return "SET TimeZone = UTC"; }
+  void complete(cutover::TableName& table);
+  cutover::Table read(cutover::TableName& table, bool with_database) override;
+  Names names_in_use(NameSpace space) override;
+  void plan_sequence(const cutover::Column& source, const cutover::Column& target, bool advance) override;
+  std::string create_sequence(const cutover::Sequence& sequence, const cutover::Column& target);
+  std::string adapt(cutover::Index& index) override;
+  std::string adapt(cutover::ForeignKey& key) override;
+  std::string refusal_of(const cutover::Check& check, const cutover::Expression& expression, const std::string& condition) override;
+  cutover::Statement create_index(const cutover::Index& index) override;
+  void complete_index(const cutover::Index& existing, const cutover::Index& wanted) override;
+  std::string drop_index(const cutover::Index& index) override { return "DROP INDEX " + name({target_name().schema, index.name}); }
+  std::string drop_primary_key(const cutover::Index& key) override { return "DROP CONSTRAINT " + name(key.name); }
+  cutover::Statement without_validation(const std::string& statement) override;
+  [[nodiscard]] std::string shown_value(const std::string& value, std::string_view type) const override;
+  [[nodiscard]] std::string target_oid() const { return literal(name(target_name())) + "::regclass"; }
+  [[nodiscard]] bool is_partitioned();
+
+  // cutover_columns.cpp
+  void plan_table(cutover::TableName table) override;
+  void plan_columns() override;
+  [[nodiscard]] std::string planned_value(const std::string& reference, const cutover::Column& present,
+                                          const cutover::Column& planned) const override;
+  [[nodiscard]] bool from_mysql() const { return source().dialect == cutover::Dialect::kMysql; }
+  std::string canonical_type(const std::string& type);
+  std::string first_type(const cutover::Column& source);
+  std::string test_conversion(const cutover::Column& column, const std::string& type);
+  bool looks_boolean(const cutover::Column& source, const cutover::Column& target);
+  std::string new_type(const cutover::Column& source, const cutover::Column& target);
+  std::string new_default(const cutover::Column& source, const cutover::Column& target);
+  void note_differences(const cutover::Column& source, const cutover::Column& target);
+  void plan_properties(const cutover::Column& source, const cutover::Column& target);
+  void plan_update_time(const cutover::Column& source, const cutover::Column& target);
+
+  Connection& sql_;
+  const std::uint64_t tests_deadline_;
+  std::string current_schema_;
+};
+
+}  // namespace sluice::postgres
