@@ -18,16 +18,7 @@ install(CODE "set(CMAKE_INSTALL_BINDIR \"${CMAKE_INSTALL_BINDIR}\")
 configure_file(\"${CMAKE_CURRENT_SOURCE_DIR}/sluice.service.in\"
   \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/systemd/system/sluice.service\" @ONLY)" COMPONENT daemon)
 install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION share/doc/sluice COMPONENT daemon)
-install(FILES ${CMAKE_SOURCE_DIR}/CHANGELOG.md DESTINATION share/doc/sluice COMPONENT daemon)
-install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs/ DESTINATION share/doc/sluice/manual COMPONENT daemon
-  PATTERN adr EXCLUDE PATTERN internals EXCLUDE PATTERN ARCHITECTURE.md EXCLUDE)
-# The manual links to these as ../connectors.
-file(GLOB_RECURSE connector_pages RELATIVE ${CMAKE_SOURCE_DIR} CONFIGURE_DEPENDS
-  ${CMAKE_SOURCE_DIR}/connectors/README.md ${CMAKE_SOURCE_DIR}/connectors/config.example.toml)
-foreach(page IN LISTS connector_pages)
-  cmake_path(GET page PARENT_PATH folder)
-  install(FILES ${CMAKE_SOURCE_DIR}/${page} DESTINATION share/doc/sluice/${folder} COMPONENT daemon)
-endforeach()
+include(manual.cmake)
 install(FILES sluice.toml.example DESTINATION share/sluice COMPONENT daemon)
 install(FILES sluice.bash-completion DESTINATION share/bash-completion/completions RENAME sluice COMPONENT daemon)
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/deploy DESTINATION share/sluice COMPONENT daemon PATTERN README.md EXCLUDE)

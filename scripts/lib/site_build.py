@@ -33,17 +33,11 @@ def nav_setting(entries: list[Entry]) -> list[object]:
 
 
 def copy_pages(listed: list[Path], directory: Path) -> None:
-    pending, copied = list(listed), set()
-    while pending:
-        file = pending.pop()
-        if file in copied:
-            continue
-        copied.add(file)
+    for file in site_pages.with_linked_files(listed):
         target = directory / file.relative_to(ROOT)
         target.parent.mkdir(parents=True, exist_ok=True)
         if file.suffix == ".md":
             target.write_text(("" if file in listed else NOT_SEARCHED) + site_pages.for_mkdocs(file), encoding="utf-8")
-            pending += site_pages.links(file, file.read_text(encoding="utf-8"))
         elif site_pages.is_source(file):
             Path(f"{target}.md").write_text(LISTING + site_pages.listing(file), encoding="utf-8")
         else:

@@ -7,8 +7,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 INDEX = ROOT / "docs/README.md"
 HOME = ROOT / "README.md"
-# The site is for users. It names these pages by their paths, and does not contain them.
-FOR_CONTRIBUTORS = [ROOT / name for name in ("CONTRIBUTING.md", "docs/ARCHITECTURE.md", "docs/adr", "docs/internals")]
+# The site and the installed manual are for users. They name these pages by their paths, and do not contain them.
+FOR_CONTRIBUTORS = [ROOT / name for name in ("CONTRIBUTING.md", "docs/ARCHITECTURE.md", "docs/adr", "docs/internals", "tests")]
 MEDIA = {".gif", ".jpg", ".png", ".svg", ".webp"}
 LANGUAGES = {".h": "c", ".hpp": "cpp", ".py": "python", ".txt": "text", "": "text"}
 
@@ -40,6 +40,27 @@ def links(page: Path, text: str) -> list[Path]:
     """Returns the users' files that `text` links to, in order. MkDocs reports the other relative links."""
     targets = [(page.parent / link["path"]).resolve() for link in LINK.finditer(FENCE.sub("", text)) if link["path"]]
     return [target for target in targets if target.is_file() and target.is_relative_to(ROOT) and not is_for_contributors(target)]
+
+
+def with_linked_files(pages: list[Path]) -> list[Path]:
+    """Returns the pages and every users' file that links lead to from them, directly or through other pages."""
+    pending, found = list(pages), set()
+    while pending:
+        file = pending.pop()
+        if file not in found:
+            found.add(file)
+            pending += links(file, file.read_text(encoding="utf-8")) if file.suffix == ".md" else []
+    return sorted(found)
+
+
+def name_omitted_files(page: Path, prose: str) -> str:
+    """Replaces each link to a contributors' page or to a directory with its text and its path in the source tree."""
+    def to_path(link: re.Match[str]) -> str:
+        target = (page.parent / (link["path"] or "")).resolve()
+        is_omitted = link["path"] and (is_for_contributors(target) or target.is_dir())
+        return f"{link['text']} (`{target.relative_to(ROOT)}` in the source tree)" if is_omitted else link[0]
+
+    return WHOLE_LINK.sub(to_path, prose)
 
 
 def is_source(file: Path) -> bool:
@@ -98,12 +119,8 @@ def for_mkdocs(page: Path) -> str:
         target = page.parent / (link["path"] or "")
         return link[0] + ".md" if link["path"] and target.is_file() and is_source(target) else link[0]
 
-    def to_path(link: re.Match[str]) -> str:
-        target = (page.parent / (link["path"] or "")).resolve()
-        return f"{link['text']} (`{target.relative_to(ROOT)}` in the source tree)" if link["path"] and is_for_contributors(target) else link[0]
-
     def convert(prose: str) -> str:
-        prose = WHOLE_LINK.sub(to_path, prose)
+        prose = name_omitted_files(page, prose)
         prose = TABLE_ROW.sub(lambda row: CODE.sub(lambda code: code[0].replace("\\|", "|"), row[0]), prose)
         # Unlike GitHub, Python-Markdown needs a blank line before a list or table, and an attribute to read Markdown inside HTML.
         return BLOCK_AFTER_TEXT.sub(r"\1\n", LINK.sub(to_listing, prose)).replace("<details>", "<details markdown>")

@@ -12,3 +12,4 @@ target_link_options(docs_orders_source PRIVATE -Wl,--version-script=${CMAKE_SOUR
 sluice_only_in(test_helpers docs_orders_source)
 
 sluice_python_test(Docs.examples examples_test.py)
+sluice_python_test(Docs.installed_manual installed_manual_test.py)
