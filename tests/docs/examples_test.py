@@ -45,6 +45,13 @@ def page(name):
     return (SOURCE / name).read_text(encoding="utf-8")
 
 
+def save_files(markdown, directory):
+    files = dict(re.findall(r"^<!-- file: (\S+) -->\n```\w+\n(.*?)^```", markdown, re.DOTALL | re.MULTILINE))
+    for name, text in files.items():
+        (directory / name).write_text(text)
+    return list(files)
+
+
 class Manual(unittest.TestCase):
     def setUp(self):
         self.job = Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -57,10 +64,7 @@ class Manual(unittest.TestCase):
         return done.stdout
 
     def save_files(self, markdown):
-        files = dict(re.findall(r"^<!-- file: (\S+) -->\n```\w+\n(.*?)^```", markdown, re.DOTALL | re.MULTILINE))
-        for name, text in files.items():
-            (self.job / name).write_text(text)
-        return list(files)
+        return save_files(markdown, self.job)
 
     def test_the_job_files_of_the_guides_expand_as_described(self):
         for guide, settings in {"mirror": ['slot = "sluice_shop"', "whole_transactions = true", 'interval = "1d"'],
@@ -77,8 +81,8 @@ class Manual(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout)
         return done.stdout
 
-    def test_the_first_example_of_the_readme_needs_no_server(self):
-        self.shell(re.search(r"^```sh\n(.*?)^```", page("README.md"), re.DOTALL | re.MULTILINE)[1])
+    def test_the_copy_example_of_the_readme_needs_no_server(self):
+        self.shell(re.search(r"^```sh\n([^`]*^sluice copy orders.csv shop.db\n)```", page("README.md"), re.MULTILINE)[1])
         database = sqlite3.connect(self.job / "shop.db")
         self.addCleanup(database.close)
         self.assertEqual(database.execute("SELECT max(total), max(day) FROM orders").fetchall(), [(19.9, "2026-04-01")])
@@ -135,6 +139,43 @@ class Manual(unittest.TestCase):
         codes = set(re.findall(r"`([a-z]+\.[a-z_]+)`", symptoms))
         self.assertIn("storage.locked", codes)
         self.assertEqual(codes - known, set())
+
+
+class Sessions(unittest.TestCase):
+    """Runs each console block that follows `<!-- checked -->`, or `<!-- checked: with a daemon -->`, in the guides and the reference.
+
+    The blocks of a page share one directory, which has a sluice.toml and the page's files. `…` in the output stands for any text.
+    """
+
+    BLOCK = re.compile(r"^<!-- checked(: with a daemon)? -->\n```console\n(.*?)^```", re.DOTALL | re.MULTILINE)
+    STEP = re.compile(r"^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
+
+    def test_each_command_gives_the_output_shown(self):
+        pages = [path for folder in ("guides", "reference") for path in sorted(SOURCE.glob(f"docs/{folder}/*.md")) if "<!-- checked" in page(path)]
+        self.assertGreater(len(pages), 10)
+        for path in pages:
+            with self.subTest(path.name), Daemon(BUILD) as daemon:
+                self.play(page(path), daemon)
+
+    def play(self, markdown, daemon):
+        save_files(markdown, daemon.root)
+        blocks = self.BLOCK.findall(markdown)
+        self.assertEqual(len(blocks), markdown.count("<!-- checked"))
+        for needs_daemon, block in blocks:
+            if needs_daemon and not daemon.running():
+                daemon.start()
+            for command, shown in self.STEP.findall(block):
+                output = self.output_of(command, daemon.root)
+                pattern = ".*".join(re.escape(part) for part in re.split(r"(?m)^…\n|…", shown))
+                self.assertTrue(re.fullmatch(pattern, output, re.DOTALL), f"`{command}` printed:\n{output}but the page shows:\n{shown}")
+
+    def output_of(self, command, directory):
+        environment = os.environ | {"PATH": f"{BUILD / 'bin'}:{os.environ['PATH']}", "SLUICE__RUNTIME_DIR": str(directory / "run"),
+                                    "SLUICE__HTTP__ADDRESS": "127.0.0.1:0"}
+        done = subprocess.run(["sh", "-ec", command], cwd=directory, env=environment, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, timeout=120)
+        self.assertEqual(done.returncode, 0, f"{command}\n{done.stdout}")
+        return "".join(line.rstrip() + "\n" for line in done.stdout.splitlines())
 
 
 class OrdersSource(unittest.TestCase):
