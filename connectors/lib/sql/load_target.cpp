@@ -5,6 +5,7 @@
 
 #include <sluice/compare/arguments.hpp>
 
+#include "connectors/lib/cutover/actions.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "connectors/lib/sql/text.hpp"
 
@@ -14,7 +15,9 @@ namespace {
 void forget_connector_rows(const LoadTarget& target) {
   for (const std::string_view name : {std::string_view(target.offsets_table), kTablesTable, kHeldTable}) {
     const std::string table = quote(name, target.name_quote);
-    if (target.exists(table)) target.query(fmt::format("DELETE FROM {} WHERE connector = {}", table, target.literal(target.connector)));
+    if (!target.exists(table)) continue;
+    target.query(fmt::format("DELETE FROM {} WHERE connector IN ({}, {})", table, target.literal(target.connector),
+                             target.literal(cutover::retired_name(target.connector))));
   }
 }
 
