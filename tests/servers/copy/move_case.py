@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Two PostgreSQL databases of the user `app`, who is no superuser, and a schema with every kind of object that such a user can create."""
+import difflib
 import json
 import re
 import signal
@@ -82,7 +83,7 @@ class MoveCase(CopyCase):
 
     def assert_moved(self, application=""):
         """Both databases have the same schema and rows, and nothing of Sluice's."""
-        self.assertEqual(self.dump("warehouse"), self.dump("shop"))
+        self.assertEqual(list(difflib.unified_diff(self.dump("shop"), self.dump("warehouse"), n=1)), [])
         self.assertEqual(self.sql(ROWS, "warehouse"), self.sql(ROWS))
         self.assertEqual(self.new(application), self.old(application))
         self.assertEqual((self.sql("TABLE pg_replication_slots"), self.work_directories()), ("", []))

@@ -346,7 +346,9 @@ class CopyRun {
     if (!is_caught_up)
       warnings_.emplace_back("the copy has not caught up with the source, so rows at the destination may be missing or outdated");
     if (job_.source.kind != CopyAddress::Kind::kPostgres) return;
-    if (is_caught_up) {
+    if (move_.has_schema()) {
+      warnings_.push_back(fmt::format("the replication slot {} keeps the source's WAL until you resume or pass --finish", attempt_.slot));
+    } else if (is_caught_up) {
       warnings_.push_back(
           fmt::format("the replication slot keeps the source's WAL until you resume. To stop for good, run there: "
                       "SELECT pg_drop_replication_slot('{0}'); DROP PUBLICATION {0};",

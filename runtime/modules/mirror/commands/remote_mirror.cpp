@@ -11,6 +11,7 @@
 
 #include "runtime/api/http/errc.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
+#include "runtime/base/printable.hpp"
 #include "runtime/config/suggest.hpp"
 
 namespace sluice::app {
@@ -218,7 +219,7 @@ RemoteMirror::Check RemoteMirror::check_tables(Side side, std::span<const Mirror
   }
   const std::string& key = key_of(side);
   for (const MirroredTable& table : tables) {
-    const json::value* const own = by_name[table.label()];
+    const json::value* const own = by_name[printable(table.label())];  // a status has no control characters
     const std::string state = own == nullptr ? "" : raw_field(*own, "state");
     // A sink lists a table from its first event on.
     if (state == "streaming" || (own == nullptr && side == Side::kTarget)) continue;

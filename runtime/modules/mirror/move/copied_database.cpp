@@ -77,7 +77,9 @@ class CopiedDatabase final : public DatabaseMove {
     add("index", "indexes", {"indexes"}, [](const json::value& index) { return value_field(index, "primary") != true; });
     add("constraint", "constraints", {"checks", "foreign_keys"}, any);
     add("default", "defaults", {"columns"}, [](const json::value& column) { return !raw_field(column, "default").empty(); });
-    add("sequence", "sequences", {"columns"}, [](const json::value& column) { return value_field(column, "sequence").is_object(); });
+    add("sequence", "sequences", {"columns"}, [](const json::value& column) {
+      return !std::set<std::string>{"", "none"}.contains(raw_field(value_field(column, "sequence"), "kind"));
+    });
     add("view, trigger or other object", "views, triggers or other objects", {"notes", "database_notes"}, any);
     return kinds;
   }
