@@ -11,20 +11,23 @@
 namespace sluice::sql {
 namespace {
 
+// A mirror also stores notes under its key followed by a slash, which no key has.
 void forget_connector_rows(const LoadTarget& target) {
   for (const std::string_view name : {std::string_view(target.offsets_table), kTablesTable, kHeldTable}) {
     const std::string table = quote(name, target.name_quote);
-    if (target.exists(table)) target.query(fmt::format("DELETE FROM {} WHERE connector = {}", table, target.literal(target.connector)));
+    if (!target.exists(table)) continue;
+    target.query(fmt::format("DELETE FROM {} WHERE connector = {} OR left(connector, {}) = {}", table, target.literal(target.connector),
+                             target.connector.size() + 1, target.literal(target.connector + '/')));
   }
 }
 
 // Another connector's sink expects all of its tables, also the empty ones. It has a row in one of them.
 void drop_empty_bookkeeping(const LoadTarget& target) {
-  const auto has_rows = [&](std::string_view name) {
+  const auto has_rows = [&](std::string_view name, std::string_view condition = "") {
     const std::string table = quote(name, target.name_quote);
-    return target.exists(table) && !target.query(fmt::format("SELECT 1 FROM {} LIMIT 1", table)).empty();
+    return target.exists(table) && !target.query(fmt::format("SELECT 1 FROM {} {} LIMIT 1", table, condition)).empty();
   };
-  const bool is_shared = has_rows(target.offsets_table) || has_rows(kTablesTable);
+  const bool is_shared = has_rows(target.offsets_table, "WHERE connector NOT LIKE '% (cut over)'") || has_rows(kTablesTable);
   for (const std::string_view name : {std::string_view(target.offsets_table), kTablesTable, kHeldTable, kSuspendedTable}) {
     if (is_shared || !name.starts_with("sluice_") || has_rows(name)) continue;
     target.query("DROP TABLE IF EXISTS " + quote(name, target.name_quote));

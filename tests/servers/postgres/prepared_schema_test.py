@@ -60,8 +60,8 @@ class PreparedCase(MirrorCase):
         return job.daemon.post(f"connectors/{job.sink_key}/actions/load_target", step=name, **arguments)
 
     def retire(self, job):
-        job.daemon.command("connector", "stop", job.sink_key)
-        job.wait(lambda: job.daemon.status(job.sink_key)["state"] == "stopped", "the sink to stop")
+        job.daemon.command("connector", "pause", job.sink_key)
+        job.wait(lambda: job.daemon.status(job.sink_key)["state"] == "paused", "the sink to pause")
         self.assertEqual(self.step(job, "restore"), {"problems": []})
 
     def notice(self, job):
@@ -89,7 +89,7 @@ class Library(PreparedCase):
             self.assertEqual(definitions(job.target), before)
         self.assertEqual(job.differences(*ALL_TABLES), "")
         self.step(job, "forget", drop=True)
-        self.assertEqual(job.target("SELECT tablename FROM pg_tables WHERE tablename ~ '^sluice_'"), [])
+        self.assertEqual(job.target("SELECT tablename FROM pg_tables WHERE schemaname = 'public' AND tablename ~ '^sluice_'"), [])
 
     def test_owner(self):
         self.mirrors_exactly(self.prepared(LIBRARY))

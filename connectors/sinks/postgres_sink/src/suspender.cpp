@@ -172,7 +172,7 @@ void Suspender::show() {
        .severity = Severity::kInfo,
        .text = fmt::format("the sink has suspended {} at the target, so that mirrored rows stay exact; table {} lists them", counts,
                            sql::kSuspendedTable),
-       .hint = fmt::format(R"(`sluice mirror cutover` restores them. Without a cut-over, stop the connector, and POST {{"step":"restore"}} )"
+       .hint = fmt::format(R"(`sluice mirror cutover` restores them. Without a cut-over, pause the connector, and POST {{"step":"restore"}} )"
                            R"(and then {{"step":"validate"}} to /api/v1/connectors/{}/actions/load_target. To mirror with them, set )"
                            "`fire_triggers = true`.",
                            key)});
