@@ -27,6 +27,8 @@ struct TlsConfig : TlsSettings {
   static void bind(Binding<TlsConfig>& b) { bind_tls(b, PrivateKey::kEncryptedFile); }
 };
 
+inline constexpr int kOldestReadServer = 12;  // for a one-time read
+
 // The settings that all PostgreSQL connectors share.
 struct ConnectionConfig {
   Secret connection;

@@ -15,7 +15,8 @@ for version in 12 13 18; do
       echo "These tests need PostgreSQL $version. Install micromamba and run this script again, or install PostgreSQL in $target." >&2
       exit 1
     fi
-    "$conda" create --yes --quiet --prefix "$target" --override-channels --channel conda-forge "postgresql=$version"
+    # The package of version 12 does not require its time zones.
+    "$conda" create --yes --quiet --prefix "$target" --override-channels --channel conda-forge "postgresql=$version" tzdata
   fi
   echo "PostgreSQL $version is in $target"
 done

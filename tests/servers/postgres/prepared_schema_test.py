@@ -135,6 +135,13 @@ class ForeignKeys(PreparedCase):
         self.assertEqual(self.step(job, "validate"), {"problems": []})
         self.assertEqual(job.target("TABLE sluice_suspended"), [])
 
+    def test_key_that_the_owner_drops_after_the_restore_stays_away(self):
+        job = self.family()
+        self.retire(job)
+        job.target("ALTER TABLE children DROP CONSTRAINT parent")
+        self.assertEqual([self.step(job, name)["problems"] for name in ("restore", "validate")], [[], []])
+        self.assertEqual((job.target(KEYS), job.target("TABLE sluice_suspended")), ([], []))
+
     def test_running_sink_suspends_a_restored_key_again(self):
         job = self.family()
         self.step(job, "restore")

@@ -10,7 +10,11 @@ namespace sluice::postgres {
 namespace {
 
 std::string prepare_load(const SinkConfig& config, const Context& context, std::string_view arguments) {
-  Connection connection(config, context);
+  // `sluice copy` also identifies its source with this action.
+  ConnectionConfig server = config;
+  JsonDocument document;
+  if (document.parse(arguments)["step"].text() == "identify") server.oldest_server = kOldestReadServer;
+  Connection connection(server, context);
   if (config.load.is_set) {
     TableLoad load(connection, config, context.connector_key());
     if (auto response = sql::act_on_load(load, arguments)) return std::move(*response);

@@ -18,19 +18,20 @@ constexpr const char* kListSuspended = R"(
         ELSE action END,
       CASE WHEN comment IS NOT NULL THEN format('; COMMENT ON CONSTRAINT %I ON %s IS %L', name, relation, comment) END, validates,
       c.relkind = 'p',
-      c.oid IS NULL OR CASE kind
+      c.oid IS NULL OR restored AND NOT has_key OR CASE kind
         WHEN 'trigger' THEN NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = relation AND tgname = name)
         WHEN 'rule' THEN NOT EXISTS (SELECT FROM pg_rewrite WHERE ev_class = relation AND rulename = name)
         WHEN 'foreign key' THEN NOT EXISTS (SELECT FROM pg_class WHERE oid = parent) OR has_numbers AND EXISTS (
           SELECT FROM pg_attribute WHERE attisdropped AND (attrelid = relation AND attnum = ANY ((parts->>'columns')::int2[])
             OR attrelid = parent AND attnum = ANY ((parts->>'parent_columns')::int2[]))) END,
-      kind = 'foreign key' AND EXISTS (SELECT FROM pg_constraint WHERE conrelid = relation AND conname = name AND contype = 'f'),
-      format('DELETE FROM {suspended} WHERE (relation::oid, kind, name) = (%L, %L, %L)', relation::oid, kind, name),
+      has_key, format('(relation::oid, kind, name) = (%L, %L, %L)', relation::oid, kind, name),
       (SELECT inhparent::regclass FROM pg_inherits WHERE inhrelid = relation AND c.relispartition), parent::text,
       (SELECT string_agg(format('ALTER TABLE %s NO FORCE ROW LEVEL SECURITY; ', oid::regclass), '') FROM forced WHERE oid IN (relation, parent)),
       (SELECT string_agg(format('; ALTER TABLE %s FORCE ROW LEVEL SECURITY', oid::regclass), '') FROM forced WHERE oid IN (relation, parent))
     FROM {suspended} s LEFT JOIN pg_class c ON c.oid = relation,
-      coalesce(parts->>'tables' = relation::oid || ' ' || parent::oid, false) has_numbers
+      coalesce(parts->>'tables' = relation::oid || ' ' || parent::oid, false) has_numbers,
+      LATERAL (SELECT kind = 'foreign key' AND EXISTS (
+        SELECT FROM pg_constraint WHERE conrelid = relation AND conname = name AND contype = 'f') AS has_key) k
     WHERE {selection} ORDER BY (SELECT count(*) FROM pg_partition_ancestors(c.oid)) DESC, kind DESC, 1, name)";
 
 // The validation of a key would see only the rows that the policies show to the owner.
@@ -53,12 +54,13 @@ struct SuspendedObjects::Object {
   bool is_partitioned = false;
   bool is_obsolete = false;  // it, its table or one of its columns was dropped
   bool has_key = false;      // the table has a foreign key of this name
-  std::string forget;        // deletes the record
+  std::string record;        // the condition that selects it
   std::string partition_of;
   std::string parent;  // of a foreign key
   std::string show_rows;
   std::string hide_rows;
 
+  [[nodiscard]] std::string forget() const { return fmt::format("DELETE FROM {} WHERE {}", sql::kSuspendedTable, record); }
   [[nodiscard]] bool is_key() const { return kind == "foreign key"; }
   [[nodiscard]] std::string label() const { return fmt::format("{}{} of table {}", kind, name.empty() ? "" : ' ' + quote(name), table); }
   [[nodiscard]] std::string statement(bool is_valid) const {
@@ -107,7 +109,7 @@ std::vector<SuspendedObjects::Object> SuspendedObjects::list() {
                        .is_partitioned = rows.flag(i, 6),
                        .is_obsolete = rows.flag(i, 7),
                        .has_key = rows.flag(i, 8),
-                       .forget = rows.text(i, 9),
+                       .record = rows.text(i, 9),
                        .partition_of = rows.text(i, 10),
                        .parent = rows.text(i, 11),
                        .show_rows = rows.text(i, 12),
@@ -134,7 +136,11 @@ SuspendedObjects::Problems SuspendedObjects::restore() {
     const bool is_left = object.is_key() && !object.is_obsolete && (object.validates || object.is_partitioned);
     const bool is_missing = !object.is_obsolete && !object.has_key && !(object.is_key() && object.is_partitioned);
     std::string statements = is_missing ? object.statement(/*is_valid=*/false) : "";
-    if (!is_left) append_item(statements, object.forget, "; ");
+    if (!is_left) {
+      append_item(statements, object.forget(), "; ");
+    } else if (is_missing) {
+      statements += fmt::format("; UPDATE {} SET restored = true WHERE {}", sql::kSuspendedTable, object.record);
+    }
     if (statements.empty()) continue;
     if (const std::string error = attempt(statements); !error.empty()) {
       problems.push_back({.text = fmt::format("cannot restore {}: {}", object.label(), error),
@@ -150,21 +156,21 @@ SuspendedObjects::Problems SuspendedObjects::validate(std::uint64_t deadline_ns)
   Problems problems;
   std::set<std::pair<std::string, std::string>> unready;  // partitioned tables, each with the parent of a key that a partition lacks
   for (const Object& object : has_suspended_table(sql_) ? list() : std::vector<Object>()) {
-    if (!object.is_key() || object.is_obsolete) continue;
+    if (!object.is_key()) continue;
     const std::string statement = object.has_key ? fmt::format("ALTER TABLE {} VALIDATE CONSTRAINT {}", object.table, quote(object.name))
                                                  : object.statement(object.validates);
     std::string limit;
     if (deadline_ns != SLUICE_NO_DEADLINE)
       limit = fmt::format("SET LOCAL statement_timeout = {}; ", 1 + ((deadline_ns - std::min(deadline_ns, context_.monotonic_ns())) / 1'000'000));
     std::string error;
-    if (unready.contains({object.table, object.parent})) {
+    if (object.is_obsolete || (object.has_key && !object.validates)) {
+      error = attempt(object.forget());
+    } else if (unready.contains({object.table, object.parent})) {
       error = "the key of a partition is not valid";
     } else if (!object.has_key && !object.is_partitioned) {
       error = "it is not restored";
-    } else if (object.has_key && !object.validates) {
-      error = attempt(object.forget);
     } else {
-      error = attempt(fmt::format("{}{}{}{}; {}", limit, object.show_rows, statement, object.hide_rows, object.forget));
+      error = attempt(fmt::format("{}{}{}{}; {}", limit, object.show_rows, statement, object.hide_rows, object.forget()));
     }
     if (error.empty()) continue;
     unready.emplace(object.partition_of, object.parent);
@@ -181,7 +187,7 @@ std::string SuspendedObjects::summary() {
       .query(fmt::format(R"(
           SELECT string_agg(CASE WHEN kind = 'row security' THEN format('the forced row security of %s table', n)
             ELSE n || ' ' || kind END || CASE WHEN n > 1 THEN 's' ELSE '' END, ', ' ORDER BY kind)
-          FROM (SELECT kind, count(*) AS n FROM {} s WHERE {} AND NOT EXISTS (
+          FROM (SELECT kind, count(*) AS n FROM {} s WHERE {} AND NOT restored AND NOT EXISTS (
             SELECT FROM pg_constraint WHERE conrelid = relation AND conname = name AND contype = 'f') GROUP BY kind) counts)",
                          sql::kSuspendedTable, selection()))
       .text(0, 0);

@@ -72,12 +72,13 @@ constexpr const char* kSuspensionPlan = R"(
 constexpr const char* kRecordSuspensions = R"(
     INSERT INTO {0} AS old (connector, relation, kind, name, action, comment, validates, parent, parts) VALUES {1}
     ON CONFLICT (relation, kind, name) DO UPDATE SET connector = excluded.connector, action = excluded.action, comment = excluded.comment,
-      validates = old.validates OR excluded.validates, parent = excluded.parent, parts = excluded.parts;)";
+      validates = old.validates OR excluded.validates, parent = excluded.parent, parts = excluded.parts, restored = false;)";
 
 // regclass follows a renamed table, and survives a dump.
 constexpr const char* kCreateSuspendedTable = R"(
     CREATE TABLE {} (connector text NOT NULL, relation regclass, kind text, name text, action text NOT NULL, comment text,
-      validates boolean NOT NULL, parent regclass, parts jsonb, PRIMARY KEY (relation, kind, name)))";
+      validates boolean NOT NULL, parent regclass, parts jsonb, restored boolean NOT NULL DEFAULT false,
+      PRIMARY KEY (relation, kind, name)))";
 
 }  // namespace
 

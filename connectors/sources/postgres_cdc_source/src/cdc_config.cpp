@@ -24,7 +24,7 @@ void CdcConfig::bind(Binding<CdcConfig>& b) {
   bind_capture(b);
   bind_query(b);
   b.normalize([](CdcConfig& config) {
-    if (config.snapshot_only) config.oldest_server = 12;
+    if (config.snapshot_only) config.oldest_server = kOldestReadServer;
   });
 }
 
