@@ -60,8 +60,8 @@ class PreparedCase(MirrorCase):
         return job.daemon.post(f"connectors/{job.sink_key}/actions/load_target", step=name, **arguments)
 
     def retire(self, job):
-        job.daemon.command("connector", "stop", job.sink_key)
-        job.wait(lambda: job.daemon.status(job.sink_key)["state"] == "stopped", "the sink to stop")
+        job.daemon.command("connector", "pause", job.sink_key)
+        job.wait(lambda: job.daemon.status(job.sink_key)["state"] == "paused", "the sink to pause")
         self.assertEqual(self.step(job, "restore"), {"problems": []})
 
     def notice(self, job):
@@ -89,7 +89,7 @@ class Library(PreparedCase):
             self.assertEqual(definitions(job.target), before)
         self.assertEqual(job.differences(*ALL_TABLES), "")
         self.step(job, "forget", drop=True)
-        self.assertEqual(job.target("SELECT tablename FROM pg_tables WHERE tablename ~ '^sluice_'"), [])
+        self.assertEqual(job.target("SELECT tablename FROM pg_tables WHERE schemaname = 'public' AND tablename ~ '^sluice_'"), [])
 
     def test_owner(self):
         self.mirrors_exactly(self.prepared(LIBRARY))
@@ -134,6 +134,13 @@ class ForeignKeys(PreparedCase):
         self.assertEqual(job.target(KEYS), job.source(KEYS))
         self.assertEqual(self.step(job, "validate"), {"problems": []})
         self.assertEqual(job.target("TABLE sluice_suspended"), [])
+
+    def test_key_that_the_owner_drops_after_the_restore_stays_away(self):
+        job = self.family()
+        self.retire(job)
+        job.target("ALTER TABLE children DROP CONSTRAINT parent")
+        self.assertEqual([self.step(job, name)["problems"] for name in ("restore", "validate")], [[], []])
+        self.assertEqual((job.target(KEYS), job.target("TABLE sluice_suspended")), ([], []))
 
     def test_running_sink_suspends_a_restored_key_again(self):
         job = self.family()
