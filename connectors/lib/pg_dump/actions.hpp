@@ -27,6 +27,8 @@ struct SinkFacts {
 
 [[nodiscard]] std::string move_from(postgres::Connection& sql, const Context& context, const ActionRequest& request,
                                     const SourceFacts& source);
+// Keeps the target's event triggers from recording Sluice's own statements, if the user may.
+void silence_event_triggers(postgres::Connection& sql);
 // Runs only SQL that the daemon has relayed from a source.
 [[nodiscard]] std::string move_into(postgres::Connection& sql, const Context& context, const ActionRequest& request, const SinkFacts& sink);
 

@@ -59,7 +59,8 @@ constexpr const char* kDumpedConstraints = R"(
                       string_agg(format('p.%I OPERATOR(%s.%s) c.%I', parent.attname, oprnamespace::regnamespace, oprname, own.attname), ' AND '))
         FROM unnest(conkey, confkey, conpfeqop) u(child_column, parent_column, operator) JOIN pg_operator o ON o.oid = operator
           JOIN pg_attribute own ON own.attrelid = conrelid AND own.attnum = child_column
-          JOIN pg_attribute parent ON parent.attrelid = confrelid AND parent.attnum = parent_column) END
+          JOIN pg_attribute parent ON parent.attrelid = confrelid AND parent.attnum = parent_column) END,
+      EXISTS (SELECT FROM pg_class WHERE oid IN (conrelid, confrelid) AND relrowsecurity AND relforcerowsecurity)
     FROM pg_constraint k JOIN pg_class c ON c.oid = conrelid JOIN pg_namespace n ON n.oid = c.relnamespace
     WHERE contype IN ('p', 'u', 'f') AND c.oid >= 16384)";
 
@@ -113,6 +114,7 @@ void add_catalog_facts(Connection& sql, std::vector<Definition>& definitions) {
     constraint.is_partitioned = rows.flag(i, 3);
     constraint.root = key_in(rows, i, 4);
     constraint.query = rows.text(i, 5);
+    constraint.has_forced_policy = rows.flag(i, 6);
   });
   for_dumped_rows(sql.query(kEarlyIndexes), by_key, [](Definition& index, const Rows&, int) { index.stage = Stage::kTables; });
 }
@@ -144,6 +146,7 @@ Definition Definition::from_json(JsonValue value) {
                         .constraint = text(value, "constraint"),
                         .root = text(value, "root"),
                         .is_partitioned = value["partitioned"].exists(),
+                        .has_forced_policy = value["forced"].exists(),
                         .query = text(value, "query")};
   for (const JsonValue part : value["parts"]) {
     definition.parts.push_back({.kind = text(part, "kind"),
@@ -174,7 +177,7 @@ std::string Definition::to_json() const {
   }
   return fmt::format(R"({{"stage":{}{}{}{}{}{}{}{}{},"parts":[{}]}})", static_cast<int>(stage), member("type", type), member("key", key),
                      member("sql", sql), member("object", object), member("constraint", constraint), member("root", root),
-                     flag("partitioned", is_partitioned), member("query", query), list);
+                     flag("partitioned", is_partitioned) + flag("forced", has_forced_policy), member("query", query), list);
 }
 
 const Part* Definition::part(std::string_view kind, std::string_view name) const {
@@ -189,7 +192,7 @@ std::vector<Definition> read_definitions(Connection& sql, const Context& context
       "SELECT nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND {}", kIsSinksTable));
   for (int i = 0; i < own.size(); ++i) excluded.push_back(sql::quote(own.view(i, 0)) + '.' + sql::quote(own.view(i, 1)));
   std::vector<Definition> definitions;
-  std::vector<Definition> owners;
+
   std::map<std::string, int> uses;
   Stage stage = Stage::kTables;
   for (const Entry& entry : parse_dump(dump_schema(sql, context, excluded))) {
@@ -200,10 +203,9 @@ std::vector<Definition> read_definitions(Connection& sql, const Context& context
     stage = stage_of(entry, stage);
     if (!entry.sql.empty()) definitions.push_back({.type = entry.type, .key = key, .sql = entry.sql, .stage = stage});
     if (!entry.owner_sql.empty())
-      owners.push_back({.type = "OWNER", .key = "OWNER of " + key, .sql = entry.owner_sql, .stage = Stage::kSwitch});
+      definitions.push_back({.type = "OWNER", .key = "OWNER of " + key, .sql = entry.owner_sql, .stage = Stage::kSwitch});
   }
-  // A new owner may take the right to create the other objects.
-  definitions.insert(definitions.end(), owners.begin(), owners.end());
+
   add_catalog_facts(sql, definitions);
   return definitions;
 }

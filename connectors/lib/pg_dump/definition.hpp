@@ -40,6 +40,7 @@ struct Definition {
   std::string constraint = {};  // quoted
   std::string root = {};        // of a partition: the key of its partitioned table
   bool is_partitioned = false;
+  bool has_forced_policy = false;  // a foreign key has a table whose owner cannot see all rows
   std::vector<Part> parts = {};
   // For a foreign key, it lists the values without a parent. For a sequence or an extension's rows, it has a row if `sql` is needed.
   std::string query = {};

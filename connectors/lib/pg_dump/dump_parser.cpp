@@ -72,6 +72,12 @@ std::optional<Entry> parse_entry_header(std::string_view line) {
 
 }  // namespace
 
+std::vector<std::string> split_lines(std::string_view sql) {
+  std::vector<std::string> lines;
+  while (!sql.empty()) lines.emplace_back(take_dump_line(sql).text);
+  return lines;
+}
+
 std::vector<Entry> parse_dump(std::string_view dump) {
   std::vector<Entry> entries;
   std::string access_method;  // a statement, unless the method is the default

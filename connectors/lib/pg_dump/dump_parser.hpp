@@ -21,4 +21,7 @@ struct Entry {
 // The settings at the start and psql's commands are dropped.
 [[nodiscard]] std::vector<Entry> parse_dump(std::string_view dump);
 
+// Splits an entry's SQL at the line breaks outside quotes.
+[[nodiscard]] std::vector<std::string> split_lines(std::string_view sql);
+
 }  // namespace sluice::pg_dump

@@ -53,12 +53,10 @@ void StageResult::add_name(const std::string& list, std::string_view name) {
   sql::append_item(lists_[list], json_of(name), ",");
 }
 
-std::string StageResult::json(JsonValue next) const {
+std::string StageResult::json(std::string_view next) const {
   std::string text = fmt::format(R"({{"database_notes":{})", json_of(notes_));
   for (const auto& [name, list] : lists_) text += fmt::format(R"(,"{}":[{}])", name, list);
-  text += R"(,"next":)";
-  next.append_json(text);
-  return text + '}';
+  return text + fmt::format(R"(,"next":{}}})", next);
 }
 
 Restore::Restore(postgres::Connection& sql, MoveRecords& records, SchemaDiff& diff, const Options& options, StageResult& result)
@@ -99,6 +97,9 @@ std::vector<std::string> Restore::plan(const Definition& source) {
 std::string Restore::unvalidated(const Definition& key, std::string& validation) {
   const std::size_t start = key.sql.find("ADD CONSTRAINT " + key.constraint);
   if (key.type != "FK CONSTRAINT" || key.sql.ends_with(" NOT VALID;") || start == std::string::npos) return key.sql;
+  // Such a key can be validated only before row security is enabled.
+  if (key.has_forced_policy && sql_.query("SELECT FROM pg_roles WHERE rolname = current_user AND (rolsuper OR rolbypassrls)").empty())
+    return key.sql;
   const Rows tables = sql_.query(
       "SELECT oid::regclass FROM pg_class WHERE relkind = 'r' "
       "AND (oid = to_regclass($1) OR oid IN (SELECT relid FROM pg_partition_tree(to_regclass($1)))) ORDER BY 1",
@@ -114,13 +115,20 @@ std::string Restore::unvalidated(const Definition& key, std::string& validation)
   return statement;
 }
 
-void Restore::rehearse(const Definition& source, const std::string& statement) {
+// The limit keeps the action within its own.
+void Restore::find_orphans(const Definition& key) {
   try {
-    if (source.type == "FK CONSTRAINT" && !source.query.empty()) {
-      if (const Rows orphans = sql_.query(source.query); !orphans.empty())
-        result_.add_violation(source.key, "Delete or correct the source's rows that refer to these missing values.", orphans);
-    }
-    if (can_try(source, diff_.find(source.key) != nullptr))
+    if (const Rows orphans = sql_.query("SET LOCAL statement_timeout = '200s';" + key.query); !orphans.empty())
+      result_.add_violation(key.key, "Delete or correct the source's rows that refer to these missing values.", orphans);
+  } catch (const SqlError& error) {
+    if (error.sqlstate() == "57014") result_.add_note("The tables are too large to look for orphans before the key is validated", key.key);
+  }
+}
+
+void Restore::rehearse(const Definition& source, const std::string& statement) {
+  if (source.type == "FK CONSTRAINT" && !source.query.empty()) find_orphans(source);
+  try {
+    if (can_try(source, diff_.find(source.key) != nullptr) && !source.has_forced_policy)
       sql_.query("BEGIN; SET LOCAL lock_timeout = '200ms';" + statement + " ROLLBACK");
   } catch (const SqlError& error) {
     if (PQtransactionStatus(sql_.get()) != PQTRANS_IDLE) sql_.query("ROLLBACK");
@@ -137,8 +145,7 @@ bool Restore::report_failure(const Definition& source, const std::string& statem
   const bool is_forbidden = error.sqlstate() == "42501" || (source.type == "EXTENSION" && is_one_of(error.sqlstate(), {"58P01", "0A000"}));
   const bool names_role = is_one_of(source.type, {"OWNER", "ACL", "DEFAULT ACL"});
   const bool lacks_dependency = is_undefined_object(error) && (names_role || (has_left_out_ && source.type != "POLICY"));
-  if ((is_forbidden && !guards_rows(source)) || (lacks_dependency && source.type != "TABLE")) {
-    // The comparison at the end names a comment or a privilege that is missing.
+  if ((is_forbidden && !guards_rows(source) && !statement.starts_with("REVOKE ")) || (lacks_dependency && source.type != "TABLE")) {
     has_left_out_ = has_left_out_ || (!names_role && source.type != "COMMENT");
     result_.add_note(error.what(), source.key);
     return true;
@@ -148,9 +155,16 @@ bool Restore::report_failure(const Definition& source, const std::string& statem
 }
 
 bool Restore::run(const Definition& source) {
+  // The comment of a key follows it directly.
+  const bool waits_for_key = std::exchange(follows_pending_key_, source.is_partitioned && unvalidated_.contains(source.key));
   for (std::string statement : plan(source)) {
+    if (waits_for_key && source.type == "COMMENT" && source.sql.starts_with("COMMENT ON CONSTRAINT ") && options_.applies) {
+      sql_.query(records_.set("unvalidated", source.key, statement));
+      continue;
+    }
     std::string validation;
     if (options_.defers_validation && source.type == "FK CONSTRAINT") statement = unvalidated(source, validation);
+    follows_pending_key_ = source.is_partitioned && !validation.empty();
     if (!options_.applies) {
       options_.rehearses ? rehearse(source, statement) : result_.add_statement(source.key, statement, "planned");
       continue;
@@ -161,7 +175,8 @@ bool Restore::run(const Definition& source) {
                  (validation.empty() ? "" : records_.set("unvalidated", source.key, validation)));
     } catch (const SqlError& error) {
       // No row may be loaded without its table.
-      return report_failure(source, statement, error) || options_.stage != Stage::kTables;
+      if (!report_failure(source, statement, error) && options_.stage == Stage::kTables) return false;
+      continue;
     }
     result_.add_statement(source.key, statement, "done");
     if (is_recorded) {

@@ -20,8 +20,9 @@ class StageResult {
   void add_violation(std::string_view object, std::string_view hint, const postgres::Rows& values);
   // Adds a text to the array of that name.
   void add_name(const std::string& list, std::string_view name);
-  [[nodiscard]] bool has_notes() const { return !notes_.empty(); }
-  [[nodiscard]] std::string json(JsonValue next) const;
+
+  // `next` is JSON.
+  [[nodiscard]] std::string json(std::string_view next) const;
 
  private:
   std::vector<cutover::Note> notes_;
@@ -49,6 +50,7 @@ class Restore {
   [[nodiscard]] std::vector<std::string> plan(const Definition& source);
   // Returns the statement that adds the key without reading rows, and sets `validation`.
   [[nodiscard]] std::string unvalidated(const Definition& key, std::string& validation);
+  void find_orphans(const Definition& key);
   void rehearse(const Definition& source, const std::string& statement);
   // Returns false if the failure is a problem, and not only a reason to leave the object out.
   bool report_failure(const Definition& source, const std::string& statement, const postgres::SqlError& error);
@@ -59,7 +61,8 @@ class Restore {
   const Options options_;
   StageResult& result_;
   const std::map<std::string, std::string> unvalidated_;
-  bool has_left_out_;  // other objects may depend on one that is missing
+  bool follows_pending_key_ = false;  // the last foreign key exists only on partitions so far
+  bool has_left_out_;                 // other objects may depend on one that is missing
 };
 
 }  // namespace sluice::pg_dump

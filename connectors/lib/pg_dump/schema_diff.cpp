@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/pg_dump/dump_parser.hpp"
+
 namespace sluice::pg_dump {
 namespace {
 
@@ -34,6 +36,17 @@ std::string first_line_not_in(const std::string& sql, const std::string& other) 
     if (!known.contains(comparable_sql(line))) return line;
   }
   return "";
+}
+
+// One missing role must not undo the other grants, or a REVOKE. A grant by another user stays with the statements around it.
+std::vector<std::string> privilege_statements(const std::string& sql) {
+  std::vector<std::string> statements;
+  bool is_in_group = false;
+  for (const std::string& line : split_lines(sql)) {
+    sql::append_item(is_in_group ? statements.back() : statements.emplace_back(), line, "\n");
+    is_in_group = line.starts_with("SET SESSION ") || (is_in_group && !line.starts_with("RESET SESSION "));
+  }
+  return statements;
 }
 
 std::string type_clause(const Part& column) {
@@ -106,7 +119,7 @@ bool SchemaDiff::is_equal(const Definition& source) const {
 }
 
 bool SchemaDiff::becomes_equal(const Definition& source) const {
-  return find(source.key) == nullptr || (source.object.empty() && source.type != "ACL");
+  return !source.type.ends_with("ACL") && (find(source.key) == nullptr || source.object.empty());
 }
 
 std::vector<std::string> SchemaDiff::table_changes(const Definition& source, const Definition& existing) const {
@@ -158,7 +171,8 @@ std::vector<std::string> SchemaDiff::statements(const Definition& source) const 
     const std::string object = source.key.substr(kOwnerKeyPrefix.size());
     return created_.contains(object) || find(object) == nullptr ? std::vector{source.sql} : std::vector<std::string>();
   }
-  if (existing == nullptr || source.type == "ACL") return {source.sql};
+  if (source.type.ends_with("ACL")) return privilege_statements(source.sql);
+  if (existing == nullptr) return {source.sql};
   if (source.type == "TABLE") return table_changes(source, *existing);
   std::vector<std::string> statements;
   for (const Part& label : source.parts) {

@@ -14,6 +14,8 @@ namespace {
 
 using postgres::Connection, postgres::Rows, postgres::SqlError;
 
+constexpr Duration kRehearsalPageTime{60'000};
+
 // pg_dump's own settings, and more memory for building indexes.
 constexpr const char* kRestoreSettings = R"(
     SET check_function_bodies = false; SET xmloption = content; SET row_security = off; SET lock_timeout = '30s';
@@ -43,13 +45,16 @@ constexpr const char* kColumnSequences = R"(
 class MoveTarget {
  public:
   MoveTarget(Connection& sql, const Context& context, const SinkFacts& sink, JsonValue arguments)
-      : sql_(sql), context_(context), sink_(sink), arguments_(arguments), source_(arguments["sluice_relayed"]), records_(sql) {}
+      : sql_(sql), context_(context), sink_(sink), arguments_(arguments), source_(arguments["sluice_relayed"]), records_(sql) {
+    source_["next"].append_json(next_);
+  }
 
   std::string run() {
     const std::string stage = compare::text_argument(arguments_["stage"], "stage");
     // The lock is the cut-over's. It outlasts a cancelled action whose statement is still running.
     if (flag("apply")) sql_.query("SELECT pg_advisory_lock(hashtext('sluice_cutover ' || $1))", {std::string(context_.connector_key())});
     sql_.query(kRestoreSettings);
+    silence_event_triggers(sql_);
     if (stage == "sequences") {
       advance_column_sequences();
     } else if (stage == "validate") {
@@ -59,7 +64,7 @@ class MoveTarget {
     } else {
       run_with_source(stage);
     }
-    return result_.json(source_["next"]);
+    return result_.json(next_);
   }
 
  private:
@@ -71,7 +76,7 @@ class MoveTarget {
     if (stage == "probe")
       return obstacle.empty() ? static_cast<void>(find_program(sql_, context_)) : result_.add_name("obstacles", obstacle);
     if (!obstacle.empty()) compare::reject_request(obstacle);
-    if (stage == "large_objects") return write_large_objects(sql_, records_, source_["pieces"]);
+    if (stage == "large_objects") return copy_large_objects();
     std::vector<std::string> excluded;
     if (const Rows offsets =
             sql_.query("SELECT relnamespace::regnamespace FROM pg_class WHERE oid = to_regclass($1)", {sql::quote(sink_.offsets_table)});
@@ -85,6 +90,18 @@ class MoveTarget {
     compare::reject_request(fmt::format("`{}` is not a stage of a move", stage));
   }
 
+  // The application may have changed the objects since an earlier run of the same cut-over.
+  void copy_large_objects() {
+    const bool was_done = !records_.read("done").empty();
+    if (was_done && flag("repeats")) {
+      next_ = "null";
+      return;
+    }
+    if (was_done) sql_.query(records_.erase("done", "large_objects"));
+    write_large_objects(sql_, records_, source_["pieces"]);
+    if (source_["next"].is_null()) sql_.query(records_.set("done", "large_objects", ""));
+  }
+
   void restore(SchemaDiff& diff, Stage stage) {
     Restore restore(sql_, records_, diff,
                     {.stage = stage,
@@ -94,14 +111,21 @@ class MoveTarget {
                      .is_partial = source_["is_partial"].as_bool().value_or(false) || flag("has_left_out")},
                     result_);
     bool must_analyze = flag("analyze") && flag("apply");
+    std::int64_t position = arguments_["next"].as_int64().value_or(0);
+    const std::uint64_t deadline = postgres::deadline_after(context_, kRehearsalPageTime);
+    if (stage == Stage::kSwitch) add_source_notes();
     for (const JsonValue item : source_["definitions"]) {
+      if (flag("rehearse") && context_.monotonic_ns() >= deadline) {
+        next_ = std::to_string(position);
+        return;
+      }
+      ++position;
       const Definition definition = Definition::from_json(item);
       // The query of a materialized view needs statistics.
       if (definition.type == "MATERIALIZED VIEW DATA" && std::exchange(must_analyze, false)) analyze();
       if (!restore.run(definition)) return;
     }
     if (must_analyze && source_["next"].is_null()) analyze();
-    if (stage == Stage::kSwitch) add_source_notes();
   }
 
   void add_source_notes() {
@@ -166,14 +190,18 @@ class MoveTarget {
           result_.add_statement(columns.view(i, 0),
                                 fmt::format("SELECT setval({}, {})", sql::quote(columns.view(i, 0), '\''), set.view(0, 0)), "done");
       } catch (const SqlError& error) {
-        result_.add_statement("SEQUENCE " + columns.text(i, 0), columns.view(i, 1), "failed", error.what());
+        if (error.sqlstate() != "42501") throw;
+        result_.add_note("The user may not set the sequence; its owner must advance it with setval", columns.text(i, 0));
       }
     }
   }
 
   void validate_foreign_keys() {
     sql_.query("SELECT set_config('search_path', '', false)");
-    for (const auto& [key, statements] : records_.read("unvalidated")) {
+    // In this order, a comment follows its key.
+    const std::map<std::string, std::string> pending = records_.read("unvalidated");
+    for (auto it = pending.rbegin(); it != pending.rend(); ++it) {
+      const auto& [key, statements] = *it;
       flag("apply") ? execute(key, statements, records_.erase("unvalidated", key)) : result_.add_statement(key, statements, "planned");
     }
   }
@@ -185,9 +213,18 @@ class MoveTarget {
   const JsonValue source_;
   MoveRecords records_;
   StageResult result_;
+  std::string next_;  // JSON: where the following call continues
 };
 
 }  // namespace
+
+void silence_event_triggers(Connection& sql) {
+  try {
+    sql.query("SELECT set_config('session_replication_role', 'replica', false) FROM pg_event_trigger LIMIT 1");
+  } catch (const SqlError& error) {
+    if (error.sqlstate() != "42501") throw;
+  }
+}
 
 std::string move_into(Connection& sql, const Context& context, const ActionRequest& request, const SinkFacts& sink) {
   JsonDocument document;

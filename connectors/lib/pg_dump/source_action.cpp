@@ -1,4 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <algorithm>
+#include <map>
+#include <utility>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -93,6 +97,14 @@ void add_extension_rows(Connection& sql, const std::string& captured, std::vecto
   }
 }
 
+// A new owner may take the right to create objects. pg_dump's grants assume that owner, and an event trigger would fire on all of these.
+int late_rank(const Definition& definition) {
+  for (const char* prefix : {"EVENT TRIGGER ", "COMMENT EVENT TRIGGER ", "OWNER of EVENT TRIGGER "}) {
+    if (definition.key.starts_with(prefix)) return 3;
+  }
+  return definition.type.ends_with("ACL") ? 2 : definition.type == "OWNER" ? 1 : 0;
+}
+
 std::string definitions_page(Connection& sql, const Context& context, const SourceFacts& source, std::string_view stage, std::size_t skip) {
   std::vector<Note> notes;
   std::vector<std::string> excluded;
@@ -110,6 +122,12 @@ std::string definitions_page(Connection& sql, const Context& context, const Sour
   });
   add_extension_rows(sql, captured, definitions);
   if (stage == "switch") add_sequence_values(sql, definitions, notes);
+  std::multimap<int, Definition> ranked;
+  for (Definition& definition : std::exchange(definitions, {})) {
+    const int rank = late_rank(definition);
+    ranked.emplace(rank, std::move(definition));
+  }
+  for (auto& [rank, definition] : ranked) definitions.push_back(std::move(definition));
   const Rows undumped = sql.query(kUndumpedObjects);
   for (int i = 0; i < undumped.size(); ++i) notes.push_back({undumped.text(i, 0), undumped.text(i, 1)});
   const std::string facts = fmt::format(R"("is_partial":{},"database":{},"notes":{})", !excluded.empty(),

@@ -23,7 +23,7 @@ SCHEMA = r'''
     CREATE TABLE payments (id int, day date, user_id int REFERENCES users, PRIMARY KEY (day, id)) PARTITION BY RANGE (day);
     CREATE TABLE payments_old PARTITION OF payments FOR VALUES FROM (MINVALUE) TO ('2026-01-01');
     CREATE TABLE payments_new PARTITION OF payments DEFAULT;
-    CREATE INDEX ON payments (user_id);
+    CREATE INDEX ON payments (user_id); COMMENT ON CONSTRAINT payments_user_id_fkey ON payments IS 'payer';
     CREATE TABLE notes (a int, b int, v text, PRIMARY KEY (b, a)); CREATE TABLE old_notes (PRIMARY KEY (a), extra int) INHERITS (notes);
     CREATE TABLE "Odd schema"."a""b;
 -- Name: x" (v text); ALTER TABLE "Odd schema"."a""b;

@@ -6,6 +6,7 @@ import random
 import subprocess
 import threading
 
+from tests.integration.copy.copy_case import SHOP, WAREHOUSE
 from tests.servers.copy.move_case import APPLICATION, NEW, OLD, SCHEMA, MoveCase
 from tests.support.command_line import main
 from tests.support.postgres_server import Postgres, program
@@ -45,6 +46,25 @@ class OneOff(MoveCase):
         for name in ("not selected:\n    public.audit", "VIEW public.audited", "child_id_fkey", "EXTENSION pg_buffercache", "work_mem"):
             self.assertIn(name, out.partition("Not carried over:")[2])
         self.assertEqual(self.new(INSERT), self.old(INSERT))
+
+    def test_privileges_follow_the_owner_and_event_triggers_record_nothing(self):
+        self.old(f"""{PARENTS}; GRANT SELECT ON parent TO reader; REVOKE UPDATE, DELETE ON parent FROM app;
+            CREATE TABLE audit (id serial PRIMARY KEY); INSERT INTO audit VALUES (DEFAULT);
+            CREATE FUNCTION audit() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.audit VALUES (DEFAULT); END'""")
+        self.sql("CREATE EVENT TRIGGER audit ON ddl_command_end EXECUTE FUNCTION audit()")
+        self.assertEqual(self.copy(SHOP, WAREHOUSE, "--with-schema")["not_carried_over"], [])
+        self.assert_moved(INSERT)
+
+    def test_a_grant_that_fails_leaves_the_other_privileges(self):
+        self.old(f"{PARENTS}; CREATE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT 1'; REVOKE ALL ON FUNCTION f FROM PUBLIC; GRANT ALL ON FUNCTION f TO reader WITH GRANT OPTION")
+        self.sql("SET ROLE reader; GRANT ALL ON FUNCTION f TO pg_monitor")
+        self.assertEqual([note["object"] for note in self.copy(OLD, NEW, "--with-schema")["not_carried_over"]], ["ACL public.FUNCTION f()"])
+        self.assertEqual(self.new("SELECT proacl FROM pg_proc WHERE proname = 'f'"), "{app=X/app,reader=X*/app}")
+
+    def test_a_sequence_that_the_user_may_not_set_is_named(self):
+        self.old("CREATE TABLE t (id serial PRIMARY KEY); INSERT INTO t VALUES (DEFAULT)")
+        self.sql("CREATE TABLE t (id serial PRIMARY KEY); GRANT ALL ON t TO app; GRANT USAGE ON t_id_seq TO app", "warehouse")
+        self.assertEqual([note["object"] for note in self.copy(OLD, NEW)["not_carried_over"]], ["public.t_id_seq"])
 
     def test_a_table_that_cannot_be_created_stops_the_copy_until_it_can(self):
         self.sql("CREATE EXTENSION earthdistance CASCADE")
@@ -137,6 +157,16 @@ class Followed(MoveCase):
         self.assertTrue(self.finish_copy()["verification"]["equal"])
         self.assert_moved(INSERT)
 
+    def test_a_repeated_finish_keeps_the_application_s_writes(self):
+        self.old(f"""{PARENTS}; SELECT lo_from_bytea(5000, 'old'); CREATE TABLE secret (id int PRIMARY KEY REFERENCES parent);
+            ALTER TABLE secret ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY own ON secret USING (id > 0)""")
+        self.stop(self.follow(SHOP, "--with-schema"))
+        self.new("INSERT INTO child VALUES (9, 99)")
+        self.assertRegex(self.finish(self.start(SHOP, NEW, "--finish"), code=1)[1], "(?s)The application can start.*child_parent_fkey")
+        self.new("DELETE FROM child WHERE id = 9; SELECT lo_put(5000, 0, 'new')")
+        self.finish_copy(SHOP)
+        self.assertEqual(self.new("SELECT encode(lo_get(5000), 'escape'); SELECT count(*) FROM pg_constraint WHERE NOT convalidated"), "new\n0")
+
     def test_finishing_a_plain_copy_compares_it_and_cleans_up(self):
         self.old(PARENTS)
         process = self.start(OLD, NEW, "--follow")
@@ -144,7 +174,11 @@ class Followed(MoveCase):
         self.stop(process)
         self.new("UPDATE parent SET v = 'damaged'")
         self.assertIn("--fresh --replace", self.finish(self.start(OLD, NEW, "--finish"), code=1)[1])
-        self.finish(self.start(OLD, NEW, "--finish", "--fresh", "--replace"))
+        process = self.start(OLD, NEW, "--follow", "--fresh", "--replace")
+        wait_for(lambda: self.new("SELECT DISTINCT v FROM parent") == "a", "the rows")
+        self.stop(process)
+        self.finish_copy()
+        self.assertIn("no unfinished copy", self.refusal(OLD, NEW, "--finish", "--fresh", "--replace"))
         self.assertEqual(self.new("SELECT v FROM parent; SELECT count(*) FROM pg_tables WHERE tablename LIKE 'sluice%'"), "a\na\n0")
         self.assertEqual((self.sql("TABLE pg_replication_slots; TABLE pg_publication"), self.work_directories()), ("", []))
 

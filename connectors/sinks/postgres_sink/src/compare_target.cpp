@@ -30,6 +30,7 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
     if (auto response = sql::act_on_load(load, arguments)) return std::move(*response);
   }
   connection.set_up(Workload::kAction);
+  if (config.mode == Mode::kCdc) pg_dump::silence_event_triggers(connection);
   const auto query = [&](const std::string& statement) {
     const Rows rows = connection.query(statement);
     return rows.empty() ? std::string() : rows.text(0, 0);

@@ -113,6 +113,10 @@ class CopyRun {
     const bool reads_files_once = !job_.paths.empty() && !job_.options.follow;
     SLUICE_TRY(const std::string input, reads_files_once ? input_digest(job_.paths) : Result<std::string>(""));
     SLUICE_TRY(const std::optional<CopyAttempt> earlier, work_.attempt());
+    if (job_.options.finish && !earlier) {
+      return fail(Error(CopyErrc::kFailed, "there is no unfinished copy with these addresses and options")
+                      .with("hint", "It may be finished already. To begin one, pass --follow instead of --finish."));
+    }
     const CopyAttempt fresh{.run = random_copy_name(job_.run_prefix()),
                             .slot = earlier ? earlier->slot : work_.slot_name(),
                             .began = format_rfc3339(system_clock().wall()),
@@ -153,7 +157,7 @@ class CopyRun {
   ExitCode clean_up() { return finish({.has_ended = true}); }
 
   [[noreturn]] void run(bool shows_log) {
-    if (resumes_ && !console_.json()) {
+    if (resumes_ && !console_.json() && !job_.options.finish) {
       console_.warn(fmt::format("Resuming the copy that began at {}Z.{}", attempt_.began.substr(0, 19),
                                 job_.destination.is_database() || !job_.options.follow
                                     ? ""
@@ -221,6 +225,7 @@ class CopyRun {
   }
 
   Result<bool> can_resume(const std::string& input, const std::vector<CopiedTable>& tables) {
+    if (job_.options.finish) return true;
     if (job_.options.fresh || (job_.options.replace && !attempt_.replaces)) return false;
     const std::filesystem::path directory = job_.destination.path;
     const bool is_local = job_.destination.kind == CopyAddress::Kind::kLocal;
@@ -343,11 +348,11 @@ class CopyRun {
   }
 
   void add_follow_warnings(bool is_caught_up) {
-    if (!is_caught_up)
+    if (!is_caught_up && !job_.options.finish)
       warnings_.emplace_back("the copy has not caught up with the source, so rows at the destination may be missing or outdated");
     if (job_.source.kind != CopyAddress::Kind::kPostgres) return;
-    if (move_.has_schema()) {
-      warnings_.push_back(fmt::format("the replication slot {} keeps the source's WAL until you resume or pass --finish", attempt_.slot));
+    if (move_.has_schema() || job_.options.finish) {
+      warnings_.push_back(fmt::format("the replication slot {} keeps the source's WAL until --finish has succeeded", attempt_.slot));
     } else if (is_caught_up) {
       warnings_.push_back(
           fmt::format("the replication slot keeps the source's WAL until you resume. To stop for good, run there: "

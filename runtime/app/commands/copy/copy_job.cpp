@@ -311,7 +311,9 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
 
 Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environment& environment) {
   CopyJob job{.options = options};
-  if (options.finish) job.options.follow = true;
+  // The application may already use the target, so --finish never starts over.
+  job.options.follow = options.follow || options.finish;
+  job.options.fresh = options.fresh && !options.finish;
   if (options.with_schema) job.options.type_rules = std::exchange(job.options.types, {});
   SLUICE_CHECK(parse_copy_addresses(job, environment));
   if (job.destination.is_declared()) {

@@ -138,10 +138,11 @@ Result<void> CopyMove::prepare_cutover(const Remote& job, const std::stop_token&
 
 Result<void> CopyMove::cut_over(const Remote& job, const std::stop_token& stop) {
   const bool is_compared = value_field(attempt_.move, "compared").is_string();
-  if (is_compared && !console_.json())
-    console_.print(fmt::format("The rows were found equal at {}Z.\n", text_field(attempt_.move, "compared").substr(0, 19)));
+
   SLUICE_TRY(MoveResult finished, open()->finish(job, stop, is_compared));
   SLUICE_CHECK(keep(std::move(finished)));
+  if (is_compared)
+    result_.text.insert(0, fmt::format("The rows were found equal at {}Z.\n", text_field(attempt_.move, "compared").substr(0, 19)));
   return note("finished", true);
 }
 
@@ -172,7 +173,7 @@ Result<void> CopyMove::complete(std::vector<std::string>& warnings) {
   if (kinds && kinds->empty()) return {};
   const std::vector<std::string> named = kinds.value_or(std::vector<std::string>{"any indexes, constraints, defaults and other objects"});
   result_.json["left_out"] = json::value_from(named);
-  result_.text = fmt::format("Left out: {}. --with-schema copies the whole schema.\n", fmt::join(named, ", "));
+  result_.text += fmt::format("Left out: {}. --with-schema copies the whole schema.\n", fmt::join(named, ", "));
   return {};
 }
 

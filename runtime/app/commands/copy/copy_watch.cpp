@@ -66,6 +66,8 @@ bool fails_copy(const plugin::Condition& condition, bool follows) {
   if (condition.code == pipeline::kSinkBehindCode) return false;
   if (condition.severity == plugin::Severity::kError) return true;
   if (follows || is_misfit_condition(condition)) return false;
+  // A foreign key fails the copy by itself if it rejects a row. The sink names a trigger first.
+  if (condition.code == "postgres.triggers" && condition.text.contains(" has foreign key ")) return false;
   if (std::ranges::count(kFatalCopyNotices, condition.code) > 0) return true;
   return condition.severity == plugin::Severity::kWarning && std::ranges::count(kHarmlessCopyWarnings, condition.code) == 0;
 }
@@ -88,6 +90,9 @@ std::string copy_hint(const CopyProblem& problem, const CopyJob& job) {
   if (problem.code.ends_with(".unreadable"))
     return fmt::format("Correct the file, or describe it with {}--source-option KEY=VALUE.", takes_format ? "--format or " : "");
   if (problem.code == "s3.object_changed") return "Copy it again with --replace.";
+  if (problem.code == "postgres.triggers")
+    return "Copy it again with --replace as the table's owner, or accept the effects with --destination-option fire_triggers=true.";
+  if (problem.code == "mysql.triggers") return "Drop the trigger, copy it again with --replace, and then create the trigger.";
   if (problem.code.ends_with(".column_retyped")) return "Copy it again with --replace --source-option csv.infer_types=false.";
   if (problem.code == "clickhouse.missing_column") return "For a table of your own, pass --destination-option id_column= with no value.";
   if (problem.code == "record.invalid_json")
@@ -207,10 +212,12 @@ void CopyWatch::count(std::span<const ConnectorStatus> statuses) {
 
 // The job itself reports an outage or a held table. A --finish does not wait for them, because the application is stopped.
 Result<void> CopyWatch::run_companion(const std::stop_token& stop) {
-  while (true) {
+  for (std::string shown;;) {
     Result<void> done = companion_(remote_in_process(router_, stop), stop);
     if (done || (!done.error().is(http::Errc::kRemoteUnavailable) && done.error().code() != "mirror.not_ready")) return done;
     if (job_.options.finish) return done;
+    if (done.error().is(http::Errc::kRemoteUnavailable) && std::exchange(shown, done.error().message()) != done.error().message())
+      console_.warn("warning: cannot prepare the end of the copy yet: " + printable(shown));
     std::mutex mutex;
     std::unique_lock lock(mutex);
     if (std::condition_variable_any().wait_for(lock, stop, kCopyCompanionPause, [&] { return stop.stop_requested(); })) return done;

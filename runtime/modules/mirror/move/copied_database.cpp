@@ -57,7 +57,7 @@ class CopiedDatabase final : public DatabaseMove {
 
   Result<MoveResult> complete(const json::array& tables) override {
     SLUICE_TRY(Move move, Move::open(ends_, copied_tables(tables), options_));
-    SLUICE_CHECK(move.switch_over(/*is_downtime=*/false));
+    SLUICE_CHECK(move.switch_over(Move::Switch::kWhole));
     SLUICE_CHECK(move.validate());
     SLUICE_CHECK(move.compare());
     return result_of(move.report(), move.is_dumped());
@@ -117,15 +117,14 @@ class CopiedDatabase final : public DatabaseMove {
     SLUICE_TRY(const Verification verification, verify_mirror(console_, mirror, mirror.options()));
     MoveResult result{.json = {{"verification", verification.json}}, .text = verification.summary};
     if (!verification.equal) {
-      result.problems.push_back(json::object{{"text", "the destination is not known to equal the source"},
-                                             {"hint", "If a table differs, copy the rows again with --fresh --replace."}});
+      result.problems.push_back(json::object{{"text", "the destination is not known to equal the source"}, {"hint", kCopyAgainHint}});
     }
     return result;
   }
 
   [[nodiscard]] MoveResult result_of(const MoveReport& report, bool is_compared) const {
     MoveResult result{.text = report.notes_text(), .problems = report.problems()};
-    if (!options_.with_schema) return result;
+    if (!options_.with_schema && report.notes().empty()) return result;
     result.json = {{"statements", report.statements()}, {"not_carried_over", report.notes()}};
     if (is_compared && report.notes().empty() && report.problems().empty()) result.text = "The schemas are equal.\n";
     return result;

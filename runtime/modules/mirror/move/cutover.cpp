@@ -124,8 +124,7 @@ Result<void> Cutover::verify() {
   verification_ = std::move(verification.json);
   if (verification.equal) return {};
   move_->report().add_problem("the target is not known to equal the source",
-                              options_.is_copy ? "If a table differs, copy the rows again with --fresh --replace."
-                                               : "Run `sluice mirror verify` with `--repair`, or pass `--skip-verify`.");
+                              options_.is_copy ? kCopyAgainHint : "Run `sluice mirror verify` with `--repair`, or pass `--skip-verify`.");
   return {};
 }
 
@@ -171,10 +170,10 @@ Result<void> Cutover::find_late_changes() {
   if (!caught_up && !caught_up.error().is(mirror::Errc::kNotReady)) return caught_up;
   SLUICE_TRY(const SinkPosition now, sink_position());
   if (now.unapplied > 0) {
-    move_->report().add_problem(fmt::format("the source was written after the cut-over: the target lacks {} events", now.unapplied),
-                                options_.is_copy
-                                    ? "Find the writer. If the application has not used the target yet, copy again with --fresh --replace."
-                                    : "Find the writer, and apply its changes to the target by hand. `sluice consume` shows them.");
+    move_->report().add_problem(
+        fmt::format("the source was written after the cut-over: the target lacks {} events", now.unapplied),
+        options_.is_copy ? "Find the writer. If nothing has written to the target yet, start over with --follow --fresh --replace."
+                         : "Find the writer, and apply its changes to the target by hand. `sluice consume` shows them.");
   } else if (start_ && now.end > start_->end) {
     move_->report().add_problem("the source was written during the cut-over: the target has the changes, but its sequences may be behind",
                                 "Find the writer, and run the command again.");
@@ -227,7 +226,7 @@ Result<void> Cutover::switch_over() {
   report.adopt(planned, /*with_statements=*/!has_applied_);
   if (has_applied_) {
     SLUICE_CHECK(retire_sink());
-    SLUICE_CHECK(move_->switch_over(/*is_downtime=*/true));
+    SLUICE_CHECK(move_->switch_over(start_ ? Move::Switch::kDowntime : Move::Switch::kRepeated));
   }
   print_new_statements();
   if (is_retired_) SLUICE_CHECK(find_late_changes());

@@ -10,6 +10,8 @@
 
 namespace sluice::app {
 
+inline constexpr const char* kCopyAgainHint = "If a table differs, copy the rows again with --follow --fresh --replace, without --finish.";
+
 // Moves a running mirror: it waits for the rows and compares them, and takes the steps of a Move around that.
 class Cutover {
  public:

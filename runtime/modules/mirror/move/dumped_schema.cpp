@@ -34,7 +34,7 @@ class DumpedSchema final : public SchemaCarrier {
       return step.stage != kTables || report.problems().empty();
     }));
     if (step.stage != kSwitch || !step.applies) return {};
-    json::object large_objects{{"stage", "large_objects"}, {"apply", true}};
+    json::object large_objects{{"stage", "large_objects"}, {"apply", true}, {"repeats", step.repeats}};
     SLUICE_CHECK(for_each_page(large_objects, [](const json::value&) { return true; }));
     return call_sink({{"stage", "sequences"}, {"apply", true}, {"except", sequences}}, report);
   }

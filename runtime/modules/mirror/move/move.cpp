@@ -75,9 +75,13 @@ Result<MoveReport> Move::plan(bool rehearses) {
   return planned;
 }
 
-Result<void> Move::switch_over(bool is_downtime) {
+Result<void> Move::switch_over(Switch kind) {
   SLUICE_CHECK(call_load_target("restore"));
-  if (schema_) return apply({.stage = MoveStep::Stage::kSwitch, .analyzes = !is_downtime, .defers_validation = is_downtime});
+  if (schema_)
+    return apply({.stage = MoveStep::Stage::kSwitch,
+                  .analyzes = kind == Switch::kWhole,
+                  .defers_validation = kind != Switch::kWhole,
+                  .repeats = kind == Switch::kRepeated});
   // MySQL moves a table's counter past the rows that it gets.
   if (!ends_->into_postgres) return {};
   SLUICE_TRY(const json::value advanced, ends_->act(mirror::Side::kTarget, "move", {{"stage", "sequences"}, {"apply", true}}));

@@ -20,6 +20,12 @@ struct MoveOptions {
 // puts a failed statement into the report instead of failing.
 class Move {
  public:
+  enum class Switch : std::uint8_t {
+    kWhole,     // does all the work
+    kDowntime,  // leaves to validate() what reads rows but allows writes
+    kRepeated,  // the same after an earlier switch
+  };
+
   // `ends` outlives the move.
   [[nodiscard]] static Result<Move> open(const MoveEnds& ends, std::vector<MirroredTable> tables, const MoveOptions& options);
 
@@ -27,8 +33,8 @@ class Move {
   [[nodiscard]] Result<void> build_indexes();
   // What switch_over() would do. Changes nothing. `rehearses` also looks for what would fail, which can read all rows.
   [[nodiscard]] Result<MoveReport> plan(bool rehearses);
-  // Afterwards the application can start. If `is_downtime`, the work that reads rows but allows writes is left to validate().
-  [[nodiscard]] Result<void> switch_over(bool is_downtime);
+  // Afterwards the application can start.
+  [[nodiscard]] Result<void> switch_over(Switch kind);
   [[nodiscard]] Result<void> validate();
   [[nodiscard]] Result<void> compare();
 

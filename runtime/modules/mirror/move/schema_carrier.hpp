@@ -25,6 +25,7 @@ struct MoveStep {
   bool rehearses = false;  // without `applies`, also looks for what would fail
   bool analyzes = false;
   bool defers_validation = false;
+  bool repeats = false;  // the application may already be writing to the target
 };
 
 // Gives the target the source's schema.
