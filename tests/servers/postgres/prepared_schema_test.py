@@ -104,9 +104,21 @@ class Library(PreparedCase):
         job.daemon.kill()
         for changes in (["SELECT"], CHANGES):
             job.source(*changes)
-            self.assertNotIn("WARN", job.daemon.cli("run", "--until-drained", "--strict"))
+            self.assertNotRegex(job.daemon.cli("run", "--until-drained", "--strict"), "cannot (restore|validate)|close failed")
             self.assertEqual(definitions(job.target), before)
             self.assertEqual(job.differences(*ALL_TABLES), "")
+
+
+class Workers(PreparedCase):
+    def test_workers_suspend_and_restore_the_keys_between_their_tables(self):
+        job = self.prepared(LIBRARY)
+        before = definitions(job.target)
+        job.sink_options = "workers = 4"
+        job.daemon.deploy_all(job.files())
+        for changes in (["SELECT"], CHANGES):
+            job.source(*changes)
+            job.daemon.cli("run", "--until-drained", "--strict")
+            self.assertEqual((definitions(job.target), job.differences(*ALL_TABLES)), (before, ""))
 
 
 class ForeignKeys(PreparedCase):

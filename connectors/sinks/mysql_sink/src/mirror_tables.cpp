@@ -160,20 +160,19 @@ sql::TargetState MirrorTables::inspect(const TargetName& target) {
 }
 
 void MirrorTables::warn_about_triggers(const std::string& table) {
-  const auto triggers = sql_.query(fmt::format(
-      "SELECT trigger_name, event_object_table, action_statement, "
-      "  event_object_table = {} AND action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' "
-      "FROM information_schema.triggers WHERE event_object_schema = DATABASE()",
-      sql_.literal(table)));
+  const auto triggers =
+      sql_.query(fmt::format("SELECT trigger_name, event_object_table, action_statement, "
+                             "  event_object_table = {} AND action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' "
+                             "FROM information_schema.triggers WHERE event_object_schema = DATABASE()",
+                             sql_.literal(table)));
   const auto found = std::ranges::find_if(
       triggers, [&](const auto& row) { return row.at(3) == "1" || trigger_writes(row.at(2), settings_.database, table); });
   if (found == triggers.end()) return context_.clear_condition("mysql.triggers", table);
-  context_.set_condition(
-      {.code = "mysql.triggers",
-       .subject = table,
-       .text = fmt::format("table {} has the trigger {}, which can change the mirrored rows of {}", quote_name(found->at(1)),
-                           quote_name(found->at(0)), quote_name(table)),
-       .hint = "Drop the trigger, restart the connector, and run `sluice mirror verify --repair`."});
+  context_.set_condition({.code = "mysql.triggers",
+                          .subject = table,
+                          .text = fmt::format("table {} has the trigger {}, which can change the mirrored rows of {}",
+                                              quote_name(found->at(1)), quote_name(found->at(0)), quote_name(table)),
+                          .hint = "Drop the trigger, restart the connector, and run `sluice mirror verify --repair`."});
 }
 
 bool MirrorTables::is_empty(const TargetName& target) {

@@ -40,7 +40,8 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
   };
   // An owner can lift forced row security for one transaction.
   const auto read = [&](const std::string& table, const std::string& statement) {
-    const char* const kIsForced = "SELECT row_security_active(oid) AND pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = $1::regclass";
+    const char* const kIsForced =
+        "SELECT row_security_active(oid) AND pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = $1::regclass";
     if (!connection.query(kIsForced, {table}).flag(0, 0)) return query(statement);
     std::string value = query(fmt::format("BEGIN; ALTER TABLE {} NO FORCE ROW LEVEL SECURITY; {}", table, statement));
     connection.query("ROLLBACK");

@@ -31,7 +31,8 @@ std::string constraint_cure(const SqlError& error, const std::string& table, con
   const std::string drop = fmt::format("ALTER TABLE {} DROP CONSTRAINT {}", named_table, constraint);
   if (state == "23503") {
     return fmt::format(
-        "The other table of the foreign key may be behind or held, or not be mirrored. To turn foreign keys off for the sink, run GRANT SET "
+        "The other table of the foreign key may be behind or held, or not be mirrored. To turn foreign keys off for the sink, run GRANT "
+        "SET "
         "ON PARAMETER session_replication_role TO {} on the target and restart the connector. {}",
         user, if_relaxed(drop));
   }

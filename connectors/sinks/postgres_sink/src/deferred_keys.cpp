@@ -65,7 +65,8 @@ void DeferredKeys::build(const std::string& table, const sql::TrackedTable& trac
   sql_.query(kKeyBuildSettings);
   // A mirror holds a locked table and retries. A one-off job would fail instead.
   if (context_.is_one_off()) {
-    sql_.query_without_timeout(fmt::format("SET LOCAL lock_timeout = 0; LOCK TABLE {}; SET LOCAL lock_timeout = '{}'", own_rows, kMirrorLockTimeout));
+    sql_.query_without_timeout(
+        fmt::format("SET LOCAL lock_timeout = 0; LOCK TABLE {}; SET LOCAL lock_timeout = '{}'", own_rows, kMirrorLockTimeout));
   } else {
     run_ddl(sql_, "LOCK TABLE " + own_rows);
   }

@@ -174,7 +174,8 @@ sql::TargetState MirrorTables::inspect(const TargetName& target) {
           (SELECT string_agg(concat_ws(' ', attnum, attname, atttypid, atttypmod, attgenerated, attidentity), ',' ORDER BY attnum)
            FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0),
           (SELECT string_agg(indexrelid::text, ',' ORDER BY indexrelid) FROM pg_index WHERE indrelid = c.oid AND indisunique)), 0),
-      )" + Suspender::fingerprint_sql() + " FROM pg_class c WHERE oid = to_regclass($1)";
+      )" + Suspender::fingerprint_sql() +
+                                    " FROM pg_class c WHERE oid = to_regclass($1)";
   const Rows rows = writer_.query_prepared(kState.c_str(), qualified(target));
   sql::TargetState state;
   if (!rows.empty()) state = {.identity = rows.text(0, 0), .revision = rows.text(0, 1)};

@@ -76,8 +76,8 @@ class MirrorTables final : public sql::MirrorTarget {
   std::map<TargetName, std::string> revisions_;
   std::map<TargetName, bool> long_names_;  // see is_tracked_in_full
   TargetName written_;                     // the last table that was written or altered
-  bool has_new_key_ = false;   // the last call of follow has given an empty table its primary key
-  bool is_impatient_ = false;  // the transaction has short lock waits
+  bool has_new_key_ = false;               // the last call of follow has given an empty table its primary key
+  bool is_impatient_ = false;              // the transaction has short lock waits
 
   // is_table_fault notes what the next attempt must do differently.
   mutable bool lock_timed_out_ = false;

@@ -16,7 +16,8 @@ class PostgresSink final : public sql::SqlSink {
       describe("postgres_sink", "Inserts, upserts or applies change events in PostgreSQL, exactly once.");
   static constexpr auto kActions = cutover::with_action(cutover::with_action(cutover::kSinkActions, sql::kLoadTarget), sql::kLoadCommit);
 
-  PostgresSink(const Config& config, Context& context) : SqlSink(std::type_identity<SinkSession>(), kDialect, config, context), config_(config), host_(context) {}
+  PostgresSink(const Config& config, Context& context)
+      : SqlSink(std::type_identity<SinkSession>(), kDialect, config, context), config_(config), host_(context) {}
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
   // A one-off job restores what it has suspended.
   void close() override;

@@ -95,8 +95,9 @@ std::string SuspendedObjects::selection() {
 
 std::vector<SuspendedObjects::Object> SuspendedObjects::list() {
   const std::string head = foreign_key_head_sql("relation", "(parts->>'columns')::int2[]", "parent", "(parts->>'parent_columns')::int2[]");
-  const Rows rows = sql_.query(kForcedTables + fmt::format(fmt::runtime(kListSuspended), fmt::arg("head", head),
-                                                           fmt::arg("suspended", sql::kSuspendedTable), fmt::arg("selection", selection())));
+  const Rows rows =
+      sql_.query(kForcedTables + fmt::format(fmt::runtime(kListSuspended), fmt::arg("head", head),
+                                             fmt::arg("suspended", sql::kSuspendedTable), fmt::arg("selection", selection())));
   std::vector<Object> objects;
   objects.reserve(static_cast<std::size_t>(rows.size()));
   for (int i = 0; i < rows.size(); ++i) {
@@ -161,7 +162,8 @@ SuspendedObjects::Problems SuspendedObjects::validate(std::uint64_t deadline_ns)
                                                  : object.statement(object.validates);
     std::string limit;
     if (deadline_ns != SLUICE_NO_DEADLINE)
-      limit = fmt::format("SET LOCAL statement_timeout = {}; ", 1 + ((deadline_ns - std::min(deadline_ns, context_.monotonic_ns())) / 1'000'000));
+      limit = fmt::format("SET LOCAL statement_timeout = {}; ",
+                          1 + ((deadline_ns - std::min(deadline_ns, context_.monotonic_ns())) / 1'000'000));
     std::string error;
     if (object.is_obsolete || (object.has_key && !object.validates)) {
       error = attempt(object.forget());

@@ -118,8 +118,8 @@ void Suspender::examine(const sql::TargetName& target, const std::string& table,
 void Suspender::warn(const sql::TargetName& target, std::string_view object) {
   if (object.empty()) return context_.clear_condition("postgres.triggers", target.label());
   const bool is_replica = sql_.query("SHOW session_replication_role").view(0, 0) == "replica";
-  const std::string grant = fmt::format("run GRANT SET ON PARAMETER session_replication_role TO {} (PostgreSQL 15 and later), or ",
-                                        quote(PQuser(sql_.get())));
+  const std::string grant =
+      fmt::format("run GRANT SET ON PARAMETER session_replication_role TO {} (PostgreSQL 15 and later), or ", quote(PQuser(sql_.get())));
   context_.set_condition(
       {.code = "postgres.triggers",
        .subject = target.label(),
@@ -173,10 +173,11 @@ void Suspender::show() {
        .severity = Severity::kInfo,
        .text = fmt::format("the sink has suspended {} at the target, so that mirrored rows stay exact; table {} lists them", counts,
                            sql::kSuspendedTable),
-       .hint = fmt::format(R"(`sluice mirror cutover` restores them. Without a cut-over, pause the connector, and POST {{"step":"restore"}} )"
-                           R"(and then {{"step":"validate"}} to /api/v1/connectors/{}/actions/load_target. To mirror with them, set )"
-                           "`fire_triggers = true`.",
-                           key)});
+       .hint =
+           fmt::format(R"(`sluice mirror cutover` restores them. Without a cut-over, pause the connector, and POST {{"step":"restore"}} )"
+                       R"(and then {{"step":"validate"}} to /api/v1/connectors/{}/actions/load_target. To mirror with them, set )"
+                       "`fire_triggers = true`.",
+                       key)});
 }
 
 }  // namespace sluice::postgres

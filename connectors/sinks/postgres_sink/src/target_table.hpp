@@ -30,8 +30,7 @@ using sql::Column, sql::Field, sql::RowChange;
 [[nodiscard]] TypeKind kind_of(std::string_view output_function);
 
 // The states of the triggers and rules that act in this session, as a list for IN.
-inline constexpr const char* kActiveStates =
-    "('A', CASE current_setting('session_replication_role') WHEN 'replica' THEN 'R' ELSE 'O' END)";
+inline constexpr const char* kActiveStates = "('A', CASE current_setting('session_replication_role') WHEN 'replica' THEN 'R' ELSE 'O' END)";
 
 // Runs a statement that needs a strong lock. A mirror waits only briefly, because the table's readers and all other tables wait meanwhile.
 void run_ddl(Connection& sql, const std::string& statement);

@@ -96,8 +96,7 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
     Rows rows = published_columns(sql, config.publication, schema, name);
     const bool may_lack_publication =
         config.snapshot_only || (request.name == cdc::kSampleRows.name && selection.selects_name({.schema = schema, .name = name}));
-    if (rows.empty() && may_lack_publication)
-      rows = columns_before_publication(sql, config.publication, schema, name);
+    if (rows.empty() && may_lack_publication) rows = columns_before_publication(sql, config.publication, schema, name);
     if (rows.empty() && config.publication.empty()) compare::reject_request(fmt::format("the source has no table {}.{}", schema, name));
     if (rows.empty()) compare::reject_request(fmt::format("table {}.{} is not in publication {}", schema, name, config.publication));
     const TableName table{.oid = static_cast<Oid>(rows.number(0, 0)), .schema = schema, .name = name};

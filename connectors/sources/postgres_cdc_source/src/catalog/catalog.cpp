@@ -84,7 +84,8 @@ std::string Catalog::publication_statement(const Observation& observation) const
     schemas.insert(string_literal(table->name.schema));
   }
   if (tables.size() <= kHintTableListBytesMax) return create + (tables.empty() ? "" : " FOR TABLE " + tables) + publication_options();
-  return fmt::format(kPublishSchemas, string_literal(create + " FOR TABLE "), fmt::join(schemas, ", "), string_literal(publication_options()));
+  return fmt::format(kPublishSchemas, string_literal(create + " FOR TABLE "), fmt::join(schemas, ", "),
+                     string_literal(publication_options()));
 }
 
 void Catalog::create_publication() {
@@ -255,7 +256,9 @@ Observation Catalog::publish(const CdcState& state) {
     failed->blocked = {"postgres.table",
                        fmt::format("table {} is not in publication {} yet{}{}", table->name.sql(), config_.publication,
                                    failures.contains(oid) ? ": " : "", failures[oid]),
-                       may_alter ? fmt::format("The connector retries. If it may not change the publication, run ALTER PUBLICATION {} ADD TABLE ONLY {} on the primary, as an administrator.", quote(config_.publication), table->name.sql())
+                       may_alter ? fmt::format("The connector retries. If it may not change the publication, run ALTER PUBLICATION {} ADD "
+                                               "TABLE ONLY {} on the primary, as an administrator.",
+                                               quote(config_.publication), table->name.sql())
                                  : "Add the table to the publication, or set `publication_autocreate_mode` to `filtered`."};
     table = std::move(failed);
   }

@@ -14,8 +14,8 @@ constexpr std::string_view kOnlyKeyword = "only ";
 
 // A mirror's own bookkeeping must not be mirrored further.
 bool is_sink_table(const TableName& table) {
-  return table.name == "sluice_offsets" || table.name == "sluice_tables" || table.name == "sluice_held" || table.name == "sluice_suspended" ||
-         table.name.starts_with("sluice_reload_") || table.name.starts_with("sluice_load_");
+  return table.name == "sluice_offsets" || table.name == "sluice_tables" || table.name == "sluice_held" ||
+         table.name == "sluice_suspended" || table.name.starts_with("sluice_reload_") || table.name.starts_with("sluice_load_");
 }
 
 bool is_table(const ListedTable& table) {
