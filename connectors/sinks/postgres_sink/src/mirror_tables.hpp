@@ -34,6 +34,7 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] std::string cure(const OutcomeError& error) const override;
 
   [[nodiscard]] TargetName target_of(std::string_view schema, std::string_view table) override;
+  [[nodiscard]] TargetName name_of(const mirror::SourceName& source) override;
   [[nodiscard]] sql::TargetState inspect(const TargetName& target) override;
   [[nodiscard]] bool is_empty(const TargetName& target) override;
   // Whether the source reads this database, or a physical copy of it.
@@ -74,10 +75,11 @@ class MirrorTables final : public sql::MirrorTarget {
   std::string current_schema_;
   std::string origin_;  // as a source in this database would write it
   std::map<TargetName, std::string> revisions_;
-  std::map<TargetName, bool> long_names_;  // see is_tracked_in_full
-  TargetName written_;                     // the last table that was written or altered
-  bool has_new_key_ = false;               // the last call of follow has given an empty table its primary key
-  bool is_impatient_ = false;              // the transaction has short lock waits
+  std::map<TargetName, bool> long_names_;                          // see is_tracked_in_full
+  std::map<std::string, std::string, std::less<>> matched_names_;  // see name_of
+  TargetName written_;                                             // the last table that was written or altered
+  bool has_new_key_ = false;                                       // the last call of follow has given an empty table its primary key
+  bool is_impatient_ = false;                                      // the transaction has short lock waits
 
   // is_table_fault notes what the next attempt must do differently.
   mutable bool lock_timed_out_ = false;
