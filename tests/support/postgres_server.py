@@ -32,10 +32,11 @@ def program(name: str, version: int = VERSION) -> str:
 
 
 class Postgres:
-    """Use in a `with` statement. Keyword arguments other than `version` are server settings."""
+    """Use in a `with` statement. Keyword arguments are server settings."""
 
-    def __init__(self, *, version: int = VERSION, **settings: str) -> None:
-        self.version = version
+    version = VERSION
+
+    def __init__(self, **settings: str) -> None:
         self.directory = Path(tempfile.mkdtemp(prefix="sluice-postgres-"))
         port = str(reserve_port())
         self.settings = {"port": port, "listen_addresses": "127.0.0.1", "unix_socket_directories": "", "wal_level": "logical",

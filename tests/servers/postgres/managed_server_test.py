@@ -24,6 +24,10 @@ LIMITS |= {"idle_session_timeout": "'1s'"} if VERSION >= 14 else {}
 LIMITS |= {"transaction_timeout": "'1s'"} if VERSION >= 17 else {}
 
 
+class DebianPostgres(Postgres):
+    version = DEBIAN
+
+
 def as_owner(uri):
     return uri.replace("//postgres:", "//app:")
 
@@ -136,7 +140,7 @@ class OneTimeRead(ManagedCase):
         self.assertEqual(server.sql("shop", "SELECT count(*) FROM pg_publication"), "0")
 
     def test_copy_between_versions(self):
-        source, target = self.server(), self.enterContext(Postgres(version=DEBIAN))
+        source, target = self.server(), self.enterContext(DebianPostgres())
         target.sql("postgres", "CREATE DATABASE warehouse")
         self.copy(as_owner(source.uri("shop")), target.uri("warehouse"))
         self.assertTrue(self.is_equal(source, target))

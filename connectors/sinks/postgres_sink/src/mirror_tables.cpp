@@ -91,7 +91,7 @@ void MirrorTables::resume_triggers() {
   if (objects.summary().empty()) return;
   if (const auto problems = objects.restore(); !problems.empty())
     throw ConnectorError("postgres.setup", problems.front().text, {.hint = problems.front().hint});
-  for (const auto& [text, hint] : objects.validate()) context_.log(LogLevel::kWarn, text + ". " + hint);
+  for (const auto& [text, hint] : objects.validate()) context_.log(LogLevel::kWarn, fmt::format("{}. {}", text, hint));
 }
 
 TargetTable& MirrorTables::table(const TargetName& target) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "postgres_sink.hpp"
 
+#include <fmt/format.h>
+
 #include "suspended_objects.hpp"
 
 namespace sluice::postgres {
@@ -26,7 +28,7 @@ void PostgresSink::close() {
   // `sluice copy` validates through the action, which has no deadline.
   if (problems.empty() && !host_.connector_key().starts_with("copy_"))
     problems = objects.validate(deadline_after(host_, kClosingValidationTime));
-  for (const auto& [text, hint] : problems) host_.log(LogLevel::kWarn, text + ". " + hint);
+  for (const auto& [text, hint] : problems) host_.log(LogLevel::kWarn, fmt::format("{}. {}", text, hint));
 }
 
 }  // namespace sluice::postgres

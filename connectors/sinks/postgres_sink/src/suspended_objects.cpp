@@ -26,8 +26,10 @@ constexpr const char* kListSuspended = R"(
             OR attrelid = parent AND attnum = ANY ((parts->>'parent_columns')::int2[]))) END,
       has_key, format('(relation::oid, kind, name) = (%L, %L, %L)', relation::oid, kind, name),
       (SELECT inhparent::regclass FROM pg_inherits WHERE inhrelid = relation AND c.relispartition), parent::text,
-      (SELECT string_agg(format('ALTER TABLE %s NO FORCE ROW LEVEL SECURITY; ', oid::regclass), '') FROM forced WHERE oid IN (relation, parent)),
-      (SELECT string_agg(format('; ALTER TABLE %s FORCE ROW LEVEL SECURITY', oid::regclass), '') FROM forced WHERE oid IN (relation, parent))
+      (SELECT string_agg(format('ALTER TABLE %s NO FORCE ROW LEVEL SECURITY; ', oid::regclass), '')
+       FROM forced WHERE oid IN (relation, parent)),
+      (SELECT string_agg(format('; ALTER TABLE %s FORCE ROW LEVEL SECURITY', oid::regclass), '')
+       FROM forced WHERE oid IN (relation, parent))
     FROM {suspended} s LEFT JOIN pg_class c ON c.oid = relation,
       coalesce(parts->>'tables' = relation::oid || ' ' || parent::oid, false) has_numbers,
       LATERAL (SELECT kind = 'foreign key' AND EXISTS (

@@ -46,7 +46,8 @@ constexpr const char* kSuspensionPlan = R"(
       FROM triggers WHERE coalesce(contype, 't') = 't'
       UNION ALL
       SELECT ev_class, 'rule', rulename, format('DISABLE RULE %I', rulename),
-        format('ENABLE %sRULE %I', CASE ev_enabled WHEN 'A' THEN 'ALWAYS ' WHEN 'R' THEN 'REPLICA ' END, rulename), true, NULL, false, NULL, NULL
+        format('ENABLE %sRULE %I', CASE ev_enabled WHEN 'A' THEN 'ALWAYS ' WHEN 'R' THEN 'REPLICA ' END, rulename),
+        true, NULL, false, NULL, NULL
       FROM target JOIN pg_rewrite ON ev_class = target.oid WHERE ev_type <> '1' AND ev_enabled::text IN {active}
       UNION ALL
       SELECT oid, 'row security', '', 'NO FORCE ROW LEVEL SECURITY', 'FORCE ROW LEVEL SECURITY', true, NULL, false, NULL, NULL
