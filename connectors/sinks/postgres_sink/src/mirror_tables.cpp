@@ -91,7 +91,7 @@ void MirrorTables::resume_triggers() {
   if (objects.summary().empty()) return;
   if (const auto problems = objects.restore(); !problems.empty())
     throw ConnectorError("postgres.setup", problems.front().text, {.hint = problems.front().hint});
-  for (const auto& [text, hint] : objects.validate()) context_.log(LogLevel::kWarn, text + ". " + hint);
+  for (const auto& [text, hint] : objects.validate()) context_.log(LogLevel::kWarn, fmt::format("{}. {}", text, hint));
 }
 
 TargetTable& MirrorTables::table(const TargetName& target) {
@@ -191,7 +191,8 @@ sql::TargetState MirrorTables::inspect(const TargetName& target) {
           (SELECT string_agg(concat_ws(' ', attnum, attname, atttypid, atttypmod, attgenerated, attidentity), ',' ORDER BY attnum)
            FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0),
           (SELECT string_agg(indexrelid::text, ',' ORDER BY indexrelid) FROM pg_index WHERE indrelid = c.oid AND indisunique)), 0),
-      )" + Suspender::fingerprint_sql() + " FROM pg_class c WHERE oid = to_regclass($1)";
+      )" + Suspender::fingerprint_sql() +
+                                    " FROM pg_class c WHERE oid = to_regclass($1)";
   const Rows rows = writer_.query_prepared(kState.c_str(), qualified(target));
   sql::TargetState state;
   if (!rows.empty()) state = {.identity = rows.text(0, 0), .revision = rows.text(0, 1)};

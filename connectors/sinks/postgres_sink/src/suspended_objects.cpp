@@ -26,8 +26,10 @@ constexpr const char* kListSuspended = R"(
             OR attrelid = parent AND attnum = ANY ((parts->>'parent_columns')::int2[]))) END,
       has_key, format('(relation::oid, kind, name) = (%L, %L, %L)', relation::oid, kind, name),
       (SELECT inhparent::regclass FROM pg_inherits WHERE inhrelid = relation AND c.relispartition), parent::text,
-      (SELECT string_agg(format('ALTER TABLE %s NO FORCE ROW LEVEL SECURITY; ', oid::regclass), '') FROM forced WHERE oid IN (relation, parent)),
-      (SELECT string_agg(format('; ALTER TABLE %s FORCE ROW LEVEL SECURITY', oid::regclass), '') FROM forced WHERE oid IN (relation, parent))
+      (SELECT string_agg(format('ALTER TABLE %s NO FORCE ROW LEVEL SECURITY; ', oid::regclass), '')
+       FROM forced WHERE oid IN (relation, parent)),
+      (SELECT string_agg(format('; ALTER TABLE %s FORCE ROW LEVEL SECURITY', oid::regclass), '')
+       FROM forced WHERE oid IN (relation, parent))
     FROM {suspended} s LEFT JOIN pg_class c ON c.oid = relation,
       coalesce(parts->>'tables' = relation::oid || ' ' || parent::oid, false) has_numbers,
       LATERAL (SELECT kind = 'foreign key' AND EXISTS (
@@ -95,8 +97,9 @@ std::string SuspendedObjects::selection() {
 
 std::vector<SuspendedObjects::Object> SuspendedObjects::list() {
   const std::string head = foreign_key_head_sql("relation", "(parts->>'columns')::int2[]", "parent", "(parts->>'parent_columns')::int2[]");
-  const Rows rows = sql_.query(kForcedTables + fmt::format(fmt::runtime(kListSuspended), fmt::arg("head", head),
-                                                           fmt::arg("suspended", sql::kSuspendedTable), fmt::arg("selection", selection())));
+  const Rows rows =
+      sql_.query(kForcedTables + fmt::format(fmt::runtime(kListSuspended), fmt::arg("head", head),
+                                             fmt::arg("suspended", sql::kSuspendedTable), fmt::arg("selection", selection())));
   std::vector<Object> objects;
   objects.reserve(static_cast<std::size_t>(rows.size()));
   for (int i = 0; i < rows.size(); ++i) {
@@ -161,7 +164,8 @@ SuspendedObjects::Problems SuspendedObjects::validate(std::uint64_t deadline_ns)
                                                  : object.statement(object.validates);
     std::string limit;
     if (deadline_ns != SLUICE_NO_DEADLINE)
-      limit = fmt::format("SET LOCAL statement_timeout = {}; ", 1 + ((deadline_ns - std::min(deadline_ns, context_.monotonic_ns())) / 1'000'000));
+      limit = fmt::format("SET LOCAL statement_timeout = {}; ",
+                          1 + ((deadline_ns - std::min(deadline_ns, context_.monotonic_ns())) / 1'000'000));
     std::string error;
     if (object.is_obsolete || (object.has_key && !object.validates)) {
       error = attempt(object.forget());

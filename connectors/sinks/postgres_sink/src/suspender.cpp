@@ -46,7 +46,8 @@ constexpr const char* kSuspensionPlan = R"(
       FROM triggers WHERE coalesce(contype, 't') = 't'
       UNION ALL
       SELECT ev_class, 'rule', rulename, format('DISABLE RULE %I', rulename),
-        format('ENABLE %sRULE %I', CASE ev_enabled WHEN 'A' THEN 'ALWAYS ' WHEN 'R' THEN 'REPLICA ' END, rulename), true, NULL, false, NULL, NULL
+        format('ENABLE %sRULE %I', CASE ev_enabled WHEN 'A' THEN 'ALWAYS ' WHEN 'R' THEN 'REPLICA ' END, rulename),
+        true, NULL, false, NULL, NULL
       FROM target JOIN pg_rewrite ON ev_class = target.oid WHERE ev_type <> '1' AND ev_enabled::text IN {active}
       UNION ALL
       SELECT oid, 'row security', '', 'NO FORCE ROW LEVEL SECURITY', 'FORCE ROW LEVEL SECURITY', true, NULL, false, NULL, NULL
@@ -118,8 +119,8 @@ void Suspender::examine(const sql::TargetName& target, const std::string& table,
 void Suspender::warn(const sql::TargetName& target, std::string_view object) {
   if (object.empty()) return context_.clear_condition("postgres.triggers", target.label());
   const bool is_replica = sql_.query("SHOW session_replication_role").view(0, 0) == "replica";
-  const std::string grant = fmt::format("run GRANT SET ON PARAMETER session_replication_role TO {} (PostgreSQL 15 and later), or ",
-                                        quote(PQuser(sql_.get())));
+  const std::string grant =
+      fmt::format("run GRANT SET ON PARAMETER session_replication_role TO {} (PostgreSQL 15 and later), or ", quote(PQuser(sql_.get())));
   context_.set_condition(
       {.code = "postgres.triggers",
        .subject = target.label(),
@@ -173,10 +174,11 @@ void Suspender::show() {
        .severity = Severity::kInfo,
        .text = fmt::format("the sink has suspended {} at the target, so that mirrored rows stay exact; table {} lists them", counts,
                            sql::kSuspendedTable),
-       .hint = fmt::format(R"(`sluice mirror cutover` restores them. Without a cut-over, pause the connector, and POST {{"step":"restore"}} )"
-                           R"(and then {{"step":"validate"}} to /api/v1/connectors/{}/actions/load_target. To mirror with them, set )"
-                           "`fire_triggers = true`.",
-                           key)});
+       .hint =
+           fmt::format(R"(`sluice mirror cutover` restores them. Without a cut-over, pause the connector, and POST {{"step":"restore"}} )"
+                       R"(and then {{"step":"validate"}} to /api/v1/connectors/{}/actions/load_target. To mirror with them, set )"
+                       "`fire_triggers = true`.",
+                       key)});
 }
 
 }  // namespace sluice::postgres
