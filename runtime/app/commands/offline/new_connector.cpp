@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include <algorithm>
 #include <filesystem>
 #include <string>
 #include <vector>
@@ -11,6 +10,7 @@
 #include "runtime/app/commands/offline/offline.hpp"
 #include "runtime/app/commands/offline/scaffold.hpp"
 #include "runtime/app/plugin_schemas.hpp"
+#include "runtime/app/shell_word.hpp"
 #include "runtime/base/files.hpp"
 
 namespace sluice::app {
@@ -22,14 +22,7 @@ namespace {
 
 // For a shell.
 std::string quoted(const std::string& word) {
-  static constexpr std::string_view kPlain = "_-./+:=@%";
-  const auto is_plain = [](char c) {
-    return (c >= '0' && c <= '9') || (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || kPlain.find(c) != std::string_view::npos;
-  };
-  if (!word.empty() && std::all_of(word.begin(), word.end(), is_plain)) return word;
-  std::string out = "'";
-  for (const char c : word) c == '\'' ? out += "'\\''" : out += c;
-  return out + "'";
+  return as_shell_word(word, "-/+:=@%");
 }
 
 // Where CMake and the shell look by themselves.
