@@ -60,7 +60,7 @@ std::optional<Outcome> SqlSink::write_direct(const Batch& batch, std::uint32_t b
     session->start_transaction();
     AppliedChanges unused;
     for (std::uint32_t i = begin; i < end; ++i) reject_bad_row(batch[i]);
-    for (std::uint32_t i = begin; i < end; ++i) session->apply(batch[i], batch.topic(), unused, first_attempt);
+    for (std::uint32_t i = begin; i < end; ++i) session->apply(batch[i], tables_.table_or_topic(batch, batch[i]), unused, first_attempt);
     session->flush();
     direct_rows_ += end - begin;
   } catch (const RepeatTransaction&) {

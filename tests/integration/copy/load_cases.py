@@ -34,6 +34,8 @@ class LoadHelpers:
 
 
 class Loads(LoadHelpers):
+    TEMPLATE_OPTIONS = ()
+
     def test_a_failed_load_changes_nothing(self):
         self.sql(CHECKED + "CREATE VIEW seen AS SELECT id, v FROM t")
         self.assertRegex(self.refused("id,v\n3,a\n4,too long\n", "--replace"), r"\bv\b")
@@ -137,6 +139,17 @@ class Loads(LoadHelpers):
         self.assertEqual(self.rows(), OLD)
         self.load("id,v\n3,a\n", *options)
         self.assertEqual(self.rows(), OLD + "\n3|a")
+        self.assert_clean()
+
+    def test_a_load_into_the_tables_of_a_template_is_atomic(self):
+        self.sql(CHECKED + "ALTER TABLE t ADD dest text; CREATE TABLE u (id int, v text, dest text)")
+        options = ["--table", "any", "--destination-option", "table={field.dest}", *self.TEMPLATE_OPTIONS]
+        self.refused("id,v,dest\n3,a,t\n4,b,u\n5,too long,t\n", *options)
+        self.assertEqual((self.sql("SELECT id, v FROM t ORDER BY id"), self.sql("SELECT id FROM u")), (OLD, ""))
+        self.assertEqual(self.load("id,v,dest\n3,a,t\n4,b,u\n", *options)["rows"], 2)
+        self.assertEqual((self.sql("SELECT id, v FROM t ORDER BY id"), self.sql("SELECT id FROM u")), (OLD + "\n3|a", "4"))
+        self.load("id,dest\n6,w\n7,x\n", *options[:4])
+        self.assertEqual(self.sql("SELECT id FROM w UNION ALL SELECT id FROM x"), "6\n7")
         self.assert_clean()
 
     def test_bad_rows_are_set_aside(self):

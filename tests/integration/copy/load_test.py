@@ -140,6 +140,8 @@ class Postgres(ServerLoads, PostgresCase):
 
 
 class Mysql(ServerLoads, MysqlCase):
+    TEMPLATE_OPTIONS = ("--destination-option", "create_tables=false")
+
     def test_queries_run_in_the_servers_time_zone_and_mode(self):
         # In this zone, both rows have the local time 02:30.
         self.sql("""INSERT INTO mysql.time_zone VALUES (9000, 'N'); INSERT INTO mysql.time_zone_name VALUES ('Fold', 9000);

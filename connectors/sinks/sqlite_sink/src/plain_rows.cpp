@@ -44,7 +44,8 @@ RowWriter& PlainRows::writer_for(const Batch& batch, const Record& record) {
   if (load_rules_) {
     if (const std::string_view cause = header_or_empty(record, sql::kBadRowHeader); !cause.empty())
       throw RecordError("sqlite.rejected", std::string(cause));
-    return writers_.try_emplace("", target_, misfits_, *load_rules_).first->second;
+    const bool has_template = !settings_.load.has_plan() && settings_.table.find('{') != std::string::npos;
+    if (!has_template) return writers_.try_emplace("", target_, misfits_, *load_rules_).first->second;
   }
   const std::string table = target_.table_of(batch, record);
   const WriteRules rules{.table = table,

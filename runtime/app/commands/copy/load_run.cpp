@@ -36,11 +36,17 @@ std::string setting_against_plan(const CopyJob& job) {
   return text_field(settings, "table").contains('{') ? "table" : "";
 }
 
-// Whether a --destination-option lets each record choose its table, or makes the records change events.
+// Whether a --destination-option lets each record choose its table.
 bool routes_records(const CopyJob& job) {
   const json::value settings = job.request.sink.plugin_config;
-  return text_field(settings, "table").contains('{') || value_field(settings, "follow_description") == true ||
-         value_field(settings, "mode") == "cdc";
+  return text_field(settings, "table").contains('{') || value_field(settings, "follow_description") == true;
+}
+
+// Change events have their own transactions, and MySQL commits whenever a record needs a new table.
+bool needs_several_commits(const CopyJob& job) {
+  const json::value settings = job.request.sink.plugin_config;
+  if (value_field(settings, "mode") == "cdc") return true;
+  return job.destination.kind == CopyAddress::Kind::kMysql && routes_records(job) && value_field(settings, "create_tables") != false;
 }
 
 const char* unplanned_mode(const CopyOptions& options) {
@@ -172,7 +178,7 @@ Result<LoadRun::Next> LoadRun::resume(CopyAttempt earlier, const json::object& t
   // A replace or an upsert is repeated, because the table may have changed since.
   const bool is_done = found == "published" && !job_.options.replace && !job_.options.upsert;
   SLUICE_TRY(const json::object now, is_done ? describe() : Result<json::object>(table));
-  if (is_done && now.at("has_rows") != false) {
+  if (is_done && (now.at("has_rows") != false || routes_records(job_))) {
     resumes_ = true;
     if (job_.paths.empty())
       warnings_.push_back(fmt::format("the copy of {}Z was complete, so the objects were not read again", attempt_.began.substr(0, 19)));
@@ -191,7 +197,7 @@ Result<LoadRun::Next> LoadRun::resume(CopyAttempt earlier, const json::object& t
 }
 
 Result<LoadRun::Next> LoadRun::prepare() {
-  if (!job_.options.replace && routes_records(job_)) {
+  if (!job_.options.replace && needs_several_commits(job_)) {
     SLUICE_CHECK(work_.discard_attempt());
     return Next::kDeclined;
   }
@@ -233,7 +239,7 @@ Result<LoadRun::Next> LoadRun::begin(const json::object& table) {
       return fail(copy_failure("source", "", "the input has no columns", "If it is a table, pass --format csv or --format jsonl."));
     }
   }
-  if (routes_records(job_) && table.at("has_rows") == false) return Next::kDeclined;
+  if (needs_several_commits(job_) && table.at("has_rows") == false) return Next::kDeclined;
   // The attempt comes first, so that a later run finds the staging table.
   SLUICE_CHECK(note("setting", setting));
   SLUICE_CHECK(endpoints_.configure(attempt_));

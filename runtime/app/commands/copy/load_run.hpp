@@ -18,7 +18,7 @@ namespace sluice::app {
 // One execution of a copy of files into a SQL table, which gets all rows or none. docs/internals/copy.md describes the steps.
 class LoadRun {
  public:
-  // A job is declined if its records choose their tables, and it replaces no rows.
+  // A job is declined if it cannot be one transaction, and replaces no rows.
   enum class Next : std::uint8_t { kRun, kExit, kDeclined };
 
   // The arguments outlive this object.
