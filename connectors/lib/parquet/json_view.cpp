@@ -175,9 +175,15 @@ bool JsonView::read_parameterized_format(std::string_view format) {
 
 void JsonView::quote_json(std::string_view name) {
   for (JsonView& child : children_) {
-    JsonView& values = child.form_ == Form::kList ? child.children_.front() : child;
-    if (child.name_ == name && values.form_ == Form::kJson) values.form_ = Form::kText;
+    if (child.name_ == name) child.quote_documents();
   }
+}
+
+void JsonView::quote_documents() {
+  if (form_ == Form::kJson) form_ = Form::kText;
+  // A map with other keys is itself one document.
+  if (form_ == Form::kMap && children_[0].children_[0].form_ != Form::kText) return;
+  for (JsonView& child : children_) child.quote_documents();
 }
 
 const JsonView* JsonView::member(std::string_view name) const {

@@ -25,7 +25,7 @@ class JsonView {
   [[nodiscard]] const JsonView* member(std::string_view name) const;
   // The members of a struct whose value is the JSON document `null`. append writes it like a missing value.
   [[nodiscard]] std::vector<std::string_view> json_nulls(std::int64_t index) const;
-  // Makes a member of type JSON one of strings.
+  // Makes append write each JSON document in that member as a string of its text.
   void quote_json(std::string_view name);
   // The type of the values that append writes. `nanoseconds` is the schema of the constructor's array of that name.
   [[nodiscard]] Type type(const ArrowSchema* nanoseconds) const;
@@ -53,6 +53,7 @@ class JsonView {
   // How the bytes of a value, or the elements of a list, are found.
   enum class Layout : std::uint8_t { kFixed, kOffsets, kView };
 
+  void quote_documents();
   void read_format(std::string_view format);
   [[nodiscard]] bool read_parameterized_format(std::string_view format);
   [[nodiscard]] Type scalar_type() const;

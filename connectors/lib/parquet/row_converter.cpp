@@ -73,7 +73,7 @@ JsonValue only_element(JsonValue array) {
 
 }  // namespace
 
-SchemaPtr RowConverter::convert(const SchemaPtr& schema, JsonValue object, Row& row) {
+SchemaPtr RowConverter::convert(const SchemaPtr& schema, JsonValue object, Row& row, std::string_view json_nulls) {
   if (object.kind() != JsonKind::kObject) {
     throw RecordError("parquet.not_an_object", "a Parquet row must be a JSON object", {.hint = "parse the payload with a transform"});
   }
@@ -81,6 +81,8 @@ SchemaPtr RowConverter::convert(const SchemaPtr& schema, JsonValue object, Row& 
   draft_.reset();
   row_ = &row;
   object_ = object;
+  json_nulls_ = json_nulls.empty() ? JsonValue() : header_.parse(json_nulls);
+  has_json_text_ = false;
   row.cells.clear();
   row.misfits.clear();
   fit_.reset();
@@ -96,6 +98,7 @@ bool RowConverter::append_cells(const Schema& schema, std::span<const ColumnId> 
   draft_.reset();
   row_ = &row;
   object_ = {};
+  has_json_text_ = false;
   fit_.reset();
   parsed_cells_ = 0;
   printed_.resize(members.size());
@@ -285,6 +288,18 @@ ColumnId RowConverter::find_member(ColumnId parent, std::size_t position, std::s
   return id;
 }
 
+void RowConverter::add_member(ColumnId id, JsonValue value, unsigned depth) {
+  if (column(id).parent == kRoot && json_nulls_.exists()) {
+    has_json_text_ = false;
+    for (const JsonValue name : json_nulls_) has_json_text_ = has_json_text_ || name.text() == value.key();
+    if (has_json_text_ && value.is_null() && column(id).type == TypeKind::kJson) {
+      add_bytes(id, "null");
+      return;
+    }
+  }
+  column(id).keeps_original ? add_keeping_original(id, value, depth) : add(id, value, depth);
+}
+
 void RowConverter::add_members(ColumnId id, JsonValue object, unsigned depth) {
   const std::uint64_t serial = ++objects_;
   std::size_t position = 0;
@@ -292,7 +307,7 @@ void RowConverter::add_members(ColumnId id, JsonValue object, unsigned depth) {
     const ColumnId member = find_member(id, position++, value.key());
     if (std::exchange(seen_in_[member], serial) == serial)
       reject_fields(fmt::format("the field {:.200} occurs twice", schema_->path(member)));
-    column(member).keeps_original ? add_keeping_original(member, value, depth) : add(member, value, depth);
+    add_member(member, value, depth);
   }
   for (const Misfit& misfit : row_->misfits) {
     if (column(misfit.column).parent == id) add_original(misfit.column, object);
@@ -447,7 +462,7 @@ bool RowConverter::add_binary(ColumnId id, std::string_view text) {
 }
 
 void RowConverter::add_json(ColumnId id, JsonValue value) {
-  if (value.kind() == JsonKind::kString && column(id).origin == Origin::kDatabase) {
+  if (value.kind() == JsonKind::kString && (column(id).origin == Origin::kDatabase || has_json_text_)) {
     if (!add_json_text(id, value.text())) add_misfit(id, value);
     return;
   }

@@ -11,6 +11,8 @@
 namespace sluice::parquet {
 
 inline constexpr std::int64_t kExactInDouble = std::int64_t{1} << 53;
+// A JSON array of the columns that may hold JSON's null. In them, a null is that document, and nested documents are text.
+inline constexpr std::string_view kJsonNullsHeader = "sluice.json_nulls";
 
 // Converts JSON objects to rows, and infers the columns that a schema lacks. One thread at a time.
 class RowConverter {
@@ -19,7 +21,8 @@ class RowConverter {
 
   // Returns `schema` itself, or an extended copy. In the second case, rows that were converted earlier, and `row`, must be converted again.
   // Throws RecordError if a value does not fit its column, unless that keeps originals.
-  [[nodiscard]] SchemaPtr convert(const SchemaPtr& schema, JsonValue object, Row& row);
+  // `json_nulls` is the value of kJsonNullsHeader, or empty.
+  [[nodiscard]] SchemaPtr convert(const SchemaPtr& schema, JsonValue object, Row& row, std::string_view json_nulls = {});
   // Appends the next cell of each cursor to `row`, as the value of a struct's member. Returns false, and leaves the cursors and the row
   // unusable, unless every value fits its column exactly as that is.
   [[nodiscard]] bool append_cells(const Schema& schema, std::span<const ColumnId> members, std::span<blocks::Cursor> cursors, Row& row);
@@ -31,6 +34,7 @@ class RowConverter {
   [[nodiscard]] bool add_cell(ColumnId id, const blocks::Cell& cell);
   [[nodiscard]] bool add_parsed_cell(ColumnId id, const blocks::Cell& cell);
   void add_members(ColumnId id, JsonValue object, unsigned depth);
+  void add_member(ColumnId id, JsonValue value, unsigned depth);
   void add_keeping_original(ColumnId id, JsonValue value, unsigned depth);
   void add_original(ColumnId id, JsonValue object);
   void add_null(ColumnId id);
@@ -63,6 +67,9 @@ class RowConverter {
   std::vector<std::uint64_t> seen_in_;  // for each column, the last JSON object that had it
   std::uint64_t objects_ = 0;
   JsonDocument embedded_;
+  JsonDocument header_;
+  JsonValue json_nulls_;
+  bool has_json_text_ = false;  // the current column is among json_nulls_
   std::optional<values::Fit> fit_;  // of the current column, if that keeps originals
   values::Value nearest_;
   std::string item_;

@@ -78,6 +78,30 @@ class RoundTrip(CopyCase):
                 self.copy(output, SHOP, "--table", "b", "--replace")
                 self.assertEqual(self.sql(query.format("b")).splitlines(), documents)
 
+    def test_a_json_null_in_a_column_of_text_survives_a_requested_type(self):
+        self.sql("CREATE TABLE b (id int, doc jsonb)")
+        self.write("t.csv", 'id,doc\n1,null\n2,\n3,"""null"""\n4,[null]\n')
+        self.copy("t.csv", "text.parquet")
+        documents = ["null", "missing", '"null"', "[null]"]
+        query = "SELECT coalesce(CAST(doc AS text), 'missing') FROM {} ORDER BY id"
+        for source in ("t.csv", "text.parquet"):
+            for output, *options in (("b.csv",), ("b.jsonl",), ("b.parquet",), ("lake",), ("lines", "--format", "jsonl")):
+                with self.subTest(source=source, output=output):
+                    self.assertEqual(self.copy(source, output, "--table", "t", "--replace", "--type", "doc=json", *options)["warnings"], [])
+                    self.copy(output, SHOP, "--table", "b", "--replace")
+                    self.assertEqual(self.sql(query.format("b")).splitlines(), documents)
+        self.copy("text.parquet", SHOP, "--table", "new", "--type", "doc=json")
+        self.assertEqual(self.sql(query.format("new")).splitlines(), documents)
+
+    def test_a_json_null_in_a_list_reaches_a_new_table(self):
+        self.sql(r"""CREATE TABLE a (id int, docs jsonb[]);
+                     INSERT INTO a VALUES (1, '{"null",NULL,"\"null\"","[null, 1]","{\"a\": \"\\n\"}"}'), (2, '{}'), (3, NULL)""")
+        self.copy(SHOP, "a.parquet", "--table", "a")
+        self.copy("a.parquet", "lake")
+        for source, *options in (("a.parquet",), ("lake", "--replace")):
+            self.assertEqual(self.copy(source, SHOP, "--table", "new", *options)["warnings"], [])
+            self.assertEqual(self.sql("TABLE new ORDER BY id"), self.sql("TABLE a ORDER BY id"))
+
     def test_mixed_sqlite_columns_are_named(self):
         with contextlib.closing(sqlite3.connect(self.root / "shop.db")) as database:
             database.executescript("CREATE TABLE t (a, b, c, n, s); INSERT INTO t VALUES (1, x'00', 1.5, 1, 'x'), ('1', 'x', x'00', 1.5, NULL)")

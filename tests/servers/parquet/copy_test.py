@@ -23,6 +23,18 @@ class Copy(copy_case.CopyCase):
         self.copy("lake/t", copy_case.WAREHOUSE)
         self.assertIn(large, str(self.sql("SELECT _sluice_original_odd FROM t", "warehouse")))
 
+    def test_a_json_null_stays_one_at_every_depth(self):
+        duckdb.sql(f"""COPY (SELECT id, doc, [doc] list, {{'doc': doc, 'deeper': [[doc]], 'text': 'null'}} struct, MAP {{'key': doc}} map
+                             FROM (VALUES (1, 'null'::JSON), (2, NULL), (3, '"null"'), (4, '{{"a":[null]}}')) t(id, doc)) TO '{self.root}/t.parquet'""")
+        query = f"SELECT id, doc, list, struct, map FROM '{self.root}/{{}}' ORDER BY id"
+        for output, files in (("u.parquet", "u.parquet"), ("lake", "lake/t/*.parquet")):
+            with self.subTest(output):
+                self.assertEqual(self.copy("t.parquet", output)["warnings"], [])
+                self.assertEqual(duckdb.sql(query.format(files)).fetchall(), duckdb.sql(query.format("t.parquet")).fetchall())
+        self.copy("t.parquet", copy_case.SHOP)
+        self.assertEqual(self.sql("SELECT list[1] IS NULL, list[1], struct->'doc' FROM t ORDER BY id").splitlines(),
+                         ["f|null|null", "t||null", 'f|"null"|"null"', 'f|{"a": [null]}|{"a": [null]}'])
+
     def test_a_wide_key_keeps_its_digits(self):
         keys = [(9.5, "1"), (10**19, str(2**256))]
         self.sql(f"CREATE TABLE t (id numeric, wide numeric(78,0), PRIMARY KEY (id, wide)); INSERT INTO t VALUES {keys[0]}, {keys[1]}")

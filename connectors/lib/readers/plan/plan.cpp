@@ -35,6 +35,10 @@ ValueForm read_value_form(std::string_view name) {
   return static_cast<ValueForm>(found - kNames.begin());
 }
 
+bool nests_json(const Type& type) {
+  return std::ranges::any_of(type.children, [](const Type& child) { return child.kind == TypeKind::kJson || nests_json(child); });
+}
+
 PlanColumn read_plan_column(JsonValue column) {
   const JsonValue spelling = column["spelling"];
   return {.source = std::string(column["source"].text()),
@@ -110,12 +114,14 @@ Plan::Plan(std::string_view json, const Options& options) {
   table_ = plan["source_table"].text();
   keeps_bad_rows_ = plan["keeps_bad_rows"].as_bool() == true;
   adds_originals_ = plan["adds_originals"].as_bool() == true;
+  const bool writes_parquet = plan["writes_parquet"].as_bool() == true;
   std::vector<const PlanColumn*> kept;
   for (const JsonValue entry : plan["columns"]) {
     const PlanColumn& added = columns_.emplace(entry["source"].text(), read_plan_column(entry)).first->second;
     changes_columns_ =
         changes_columns_ || added.form != ValueForm::kPlain || added.name != added.source || added.type.kind != added.spelling.found;
     if (added.name) kept.push_back(&added);
+    if (writes_parquet && nests_json(added.type)) nested_json_columns_.push_back(added.source);
   }
   description_ = describe(kept);
   for (const JsonValue entry : plan["layouts"]) {
@@ -142,9 +148,9 @@ const PlanColumn* Plan::column(std::string_view source) const {
 }
 
 std::vector<std::string> Plan::json_text_columns() const {
-  std::vector<std::string> names;
+  std::vector<std::string> names = nested_json_columns_;
   for (const auto& [source, each] : columns_) {
-    const bool has_documents = each.spelling.found != TypeKind::kList || each.type.kind == TypeKind::kList;
+    const bool has_documents = each.spelling.found < TypeKind::kList || each.type.kind == TypeKind::kList;
     if (each.form == ValueForm::kJsonText && has_documents) names.push_back(source);
   }
   return names;

@@ -67,8 +67,10 @@ class Plan {
   // The value of cdc::kTableSchemaHeader for JSON, Parquet and Avro, or for a CSV file with these columns.
   [[nodiscard]] const std::string& description() const { return description_; }
   [[nodiscard]] std::string describe(const std::vector<const PlanColumn*>& columns) const;
-  // The input columns with ValueForm::kJsonText.
+  // The columns of a Parquet file whose documents are read as text.
   [[nodiscard]] std::vector<std::string> json_text_columns() const;
+  // The input columns that have documents inside a list, map or struct, if the destination stores them so.
+  [[nodiscard]] const std::vector<std::string>& nested_json_columns() const { return nested_json_columns_; }
   [[nodiscard]] bool changes_columns() const { return changes_columns_; }
   [[nodiscard]] bool keeps_bad_rows() const { return keeps_bad_rows_; }
   // Whether the destination needs `_sluice_original_NAME` in place of kJsonNullsHeader.
@@ -80,6 +82,7 @@ class Plan {
   std::map<std::string, std::size_t, std::less<>> files_;  // those that do not have the first layout
   std::string table_;
   std::string description_;
+  std::vector<std::string> nested_json_columns_;
   bool changes_columns_ = false;
   bool keeps_bad_rows_ = false;
   bool adds_originals_ = false;

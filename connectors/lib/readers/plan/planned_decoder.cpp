@@ -41,7 +41,6 @@ class PlannedRow final : public CellRow {
   // Throws BadRow.
   void set(std::span<const CsvCell> cells) {
     std::size_t bytes = 0;
-    json_nulls_.clear();
     for (Field& field : fields_) {
       const CsvCell& cell = cells[field.original && !cells[*field.original].is_null ? *field.original : field.index];
       // Filling the cell in place is measurably faster than copying one.
@@ -52,13 +51,10 @@ class PlannedRow final : public CellRow {
         field.cell.text = cell.text;
       } else {
         ::new (&field.cell) blocks::Cell(values_.convert(*field.column, cell.text, field.scratch));
-        if (field.cell.kind == blocks::CellKind::kNull && !cell.text.empty() && field.column->type.kind == TypeKind::kJson)
-          json_nulls_.append(json_nulls_.empty() ? "[" : ",").append(json_quoted(*field.column->name));
       }
       bytes += field.cell.text.size();
     }
     bytes_ = bytes;
-    if (!json_nulls_.empty()) json_nulls_ += ']';
   }
 
   std::string_view text() override {
@@ -74,7 +70,6 @@ class PlannedRow final : public CellRow {
   [[nodiscard]] const std::vector<std::string>& names() const override { return names_; }
   [[nodiscard]] std::size_t row_bytes() const override { return bytes_; }
   [[nodiscard]] std::string_view description() const { return description_; }
-  [[nodiscard]] std::string_view json_nulls() const { return json_nulls_; }
 
  private:
   struct Field {
@@ -92,7 +87,6 @@ class PlannedRow final : public CellRow {
   std::vector<std::string> names_;
   std::string description_;
   std::string json_;
-  std::string json_nulls_;
   std::size_t bytes_ = 0;
 };
 
@@ -165,8 +159,11 @@ class PlannedDecoder final : public Decoder {
     row_.set(splitter_.cells());
     Record& record = record_.emplace();
     record.json = true;
-    record.json_nulls = row_.json_nulls();
     record.table_schema = row_.description();
+    if (values_.has_json_nulls()) {
+      record.text = row_.text();
+      return values_.mark_json_nulls(record);
+    }
     record.csv_row = &row_;
   }
 
@@ -174,6 +171,7 @@ class PlannedDecoder final : public Decoder {
     if (trim_cell(line).empty()) return;
     record_ =
         Record{.text = values_.convert_object(line), .json = true, .is_json_line = true, .table_schema = values_.plan().description()};
+    values_.mark_json_nulls(*record_);
   }
 
   void reject_split_row() {

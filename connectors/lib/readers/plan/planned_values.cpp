@@ -8,6 +8,7 @@
 
 #include <sluice/base64.hpp>
 #include <sluice/utf8.hpp>
+#include <sluice/values/array_text.hpp>
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/notation.hpp>
 #include <sluice/values/numbers.hpp>
@@ -115,6 +116,22 @@ void append_unstored(ValueForm form, JsonValue value, std::string& out) {
   append_json_string(values::in_notation(number, notation), out);
 }
 
+// Unlike JSON, PostgreSQL's text of an array tells the document `null` from a missing item.
+void append_document_array(JsonValue texts, std::string& out) {
+  out += '{';
+  for (const JsonValue item : texts) {
+    if (out.size() > 1) out += ',';
+    std::string text(item.text());
+    if (item.kind() >= JsonKind::kArray) item.append_json(text);
+    if (item.is_null()) {
+      out += "NULL";
+    } else {
+      values::append_array_item(text, out);
+    }
+  }
+  out += '}';
+}
+
 }  // namespace
 
 JsonValue parse_json_row(JsonDocument& document, std::string_view text) {
@@ -151,7 +168,10 @@ blocks::Cell PlannedValues::convert_nested(const PlanColumn& column, std::string
   if (column.type.kind == TypeKind::kList && !trim_cell(text).ends_with(']')) return {CellKind::kQuoted, text};
   try {
     const JsonValue value = cell_.parse(text);
-    if (value.is_null()) return {};
+    if (value.is_null()) {
+      if (column.type.kind == TypeKind::kJson) json_nulls_.push_back(&column);
+      return {};
+    }
     if (value.kind() == JsonKind::kString) return {CellKind::kQuoted, scratch.assign(value.text())};
     scratch.clear();
     value.append_json(scratch);
@@ -165,9 +185,10 @@ bool PlannedValues::append_in_form(const PlanColumn& column, JsonValue value) {
   const bool is_parquet = layout_.format == FileFormat::kParquet;
   if (column.form == ValueForm::kJsonText) {
     const bool has_text = is_parquet || (layout_.format == FileFormat::kAvro && column.spelling.found == TypeKind::kString);
-    if ((has_text && value.kind() == JsonKind::kString) || column.type.kind == TypeKind::kList) return false;
+    const bool is_list = column.type.kind == TypeKind::kList;
+    if ((has_text && value.kind() == JsonKind::kString) || (is_list && (!is_parquet || value.kind() != JsonKind::kArray))) return false;
     scratch_.clear();
-    value.append_json(scratch_);
+    is_list ? append_document_array(value, scratch_) : value.append_json(scratch_);
     append_json_string(scratch_, json_);
   } else if (column.form == ValueForm::kNumber) {
     value.append_json(json_);
@@ -220,6 +241,7 @@ std::string_view PlannedValues::convert_object(std::string_view text) {
 }
 
 Record PlannedValues::bad_record(std::string_view text, std::string_view place, std::string_view cause) {
+  json_nulls_.clear();
   if (!plan_.keeps_bad_rows()) {
     using enum ReadError::Cause;
     const FileFormat format = layout_.format;
@@ -233,13 +255,12 @@ Record PlannedValues::bad_record(std::string_view text, std::string_view place, 
   return {.text = text, .bad_row = problem_};
 }
 
-void PlannedValues::mark_json_nulls(const std::vector<std::string_view>& sources, Record& record) {
+void PlannedValues::mark_json_nulls(Record& record) {
   std::vector<std::string> names;
-  for (const std::string_view source : sources) {
-    const PlanColumn* const column = plan_.column(source);
-    if (column != nullptr && column->name && column->type.kind == TypeKind::kJson)
-      names.push_back(plan_.adds_originals() ? values::original_column(*column->name) : *column->name);
+  for (const PlanColumn* const column : json_nulls_) {
+    if (column->name) names.push_back(plan_.adds_originals() ? values::original_column(*column->name) : *column->name);
   }
+  json_nulls_.clear();
   if (names.empty()) return;
   if (!plan_.adds_originals()) {
     record.json_nulls = marked_ = json_list(names);
@@ -262,7 +283,14 @@ Record PlannedValues::convert_record(const Record& record, const std::vector<std
   try {
     converted.text = convert_object(record.text);
     converted.table_schema = plan_.description();
-    mark_json_nulls(json_nulls, converted);
+    for (const std::string_view source : json_nulls) {
+      const PlanColumn* const column = plan_.column(source);
+      if (column != nullptr && column->type.kind == TypeKind::kJson) json_nulls_.push_back(column);
+    }
+    if (layout_.format == FileFormat::kParquet) {
+      for (const std::string& source : plan_.nested_json_columns()) json_nulls_.push_back(plan_.column(source));
+    }
+    mark_json_nulls(converted);
   } catch (const BadRow& error) {
     const char* const unit = layout_.format == FileFormat::kParquet ? "row" : "before byte";
     converted = bad_record(record.text, fmt::format("{} {}", unit, record.end_offset), error.what());

@@ -28,6 +28,10 @@ class PlannedValues {
 
   // The result points into `text` or `scratch`. A value of unknown spelling stays text, which the destination validates.
   [[nodiscard]] blocks::Cell convert(const PlanColumn& column, std::string_view text, std::string& scratch);
+  // The text of some cell since the last mark_json_nulls was the document `null`.
+  [[nodiscard]] bool has_json_nulls() const { return !json_nulls_.empty(); }
+  // Adds the header or the originals for those cells to a record that has its text.
+  void mark_json_nulls(Record& record);
   // Converts a JSON object. The result is valid as long as `text`, and until the next call.
   [[nodiscard]] std::string_view convert_object(std::string_view text);
   // The record of a bad row at `place`, such as "line 3". Throws ReadError unless the plan keeps bad rows.
@@ -44,7 +48,6 @@ class PlannedValues {
   // Returns false if the column's form does not apply to the value.
   [[nodiscard]] bool append_in_form(const PlanColumn& column, JsonValue value);
   void append_member(const PlanColumn& column, JsonValue value);
-  void mark_json_nulls(const std::vector<std::string_view>& sources, Record& record);
 
   const Plan& plan_;
   const FileLayout& layout_;
@@ -54,6 +57,7 @@ class PlannedValues {
   std::string json_;
   std::string scratch_;
   std::string problem_;
+  std::vector<const PlanColumn*> json_nulls_;
   std::string marked_;  // the header or the row that mark_json_nulls has written
 };
 

@@ -87,22 +87,29 @@ const parquet::TablePtr& ParquetRows::select(std::size_t index, parquet::Tables&
     if (!selected_.empty()) throw RecordError("parquet.invalid_fields", "the parts of a split record describe different columns");
     table_ = table;
   }
+  slots_[index].json_nulls = header_or_empty(record, parquet::kJsonNullsHeader);
   selected_.push_back(index);
   return table_;
 }
 
+parquet::SchemaPtr ParquetRows::convert_selected(parquet::SchemaPtr schema) {
+  for (const std::size_t index : selected_) {
+    Slot& slot = slots_[index];
+    schema = converter_.convert(schema, slot.payload, slot.row, slot.json_nulls);
+  }
+  return schema;
+}
+
 void ParquetRows::convert(bool completes_envelopes) {
   if (selected_.empty()) return;
-  parquet::SchemaPtr schema = table_->schema;
-  for (const std::size_t index : selected_) schema = converter_.convert(schema, slots_[index].payload, slots_[index].row);
+  parquet::SchemaPtr schema = convert_selected(table_->schema);
   if (schema == table_->schema) return;
   if (const JsonValue event = slots_[selected_.front()].payload; completes_envelopes && parquet::is_change_envelope(event)) {
     const auto completed = std::make_shared<parquet::Schema>(*schema);
     parquet::complete_envelope(*completed, event);
     schema = completed;
   }
-  for (const std::size_t index : selected_) schema = converter_.convert(schema, slots_[index].payload, slots_[index].row);
-  table_->schema = std::move(schema);
+  table_->schema = convert_selected(std::move(schema));
 }
 
 parquet::BlockReader* ParquetRows::read_after(const blocks::Block& block, std::uint32_t index) {

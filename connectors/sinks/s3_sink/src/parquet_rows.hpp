@@ -45,10 +45,12 @@ class ParquetRows {
   struct Slot {
     JsonDocument document{};
     JsonValue payload{};
+    std::string json_nulls{};
     parquet::Row row{};
     bool is_delete = false;
   };
 
+  [[nodiscard]] parquet::SchemaPtr convert_selected(parquet::SchemaPtr schema);
   [[nodiscard]] JsonValue upserted_row(Slot& slot, const Record& record);
 
   const parquet::WriterSettings& settings_;

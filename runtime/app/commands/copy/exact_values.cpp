@@ -40,7 +40,6 @@ const char* form_of_input(const std::string& input, const json::value& existing,
     return (native == "time" || native.starts_with("time(")) && input == "decimal(13,6)" ? "elapsed" : nullptr;
   }
   if (destination != CopyAddress::Kind::kPostgres) return nullptr;
-  if (input == "list<json>" && type == input && value_field(existing, "widens") != true) return "json_text";
   const auto has_year = [](const std::string& text) { return text.contains("date") || text.contains("timestamp"); };
   if (has_year(input) && has_year(type) && value_field(existing, "widens") != true) return "era";
   if (input.contains("decimal(38,18)") && (type == "decimal" || type == "list<decimal>")) return "padded";
@@ -80,6 +79,8 @@ void plan_exact_values(const json::value& survey, const json::value& table, cons
     json::object& column = plan.source.at("columns").at(i).as_object();
     if (column.at("name").is_null()) continue;
     json::value& loaded = plan.load.at("columns").at(next++);
+    const bool has_documents = text_field(surveyed[i], "type") == "list<json>" && loaded.at("type") == "list<json>";
+    if (has_documents && destination == CopyAddress::Kind::kPostgres) column["form"] = "json_text";
     const json::value* const existing = column_named(table, column.at("name"));
     if (existing == nullptr || value_field(loaded, "retype") == true) continue;
     if (const char* const form = form_of_input(text_field(surveyed[i], "type"), *existing, destination)) column["form"] = form;

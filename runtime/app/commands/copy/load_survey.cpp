@@ -49,7 +49,9 @@ Result<LoadPlan> survey_input(const Console& console, const CopyJob& job, CopyEn
   SLUICE_TRY(LoadPlan plan, plan_load(job.options, survey.as_object(), table));
   mark_inferred_columns(array_field(survey, "columns"), plan);
   plan_exact_values(survey, described, originals, job.destination.kind, plan);
-  if (job.fills_directory_once()) plan.source["adds_originals"] = true;
+  const bool has_parquet_directory = job.fills_directory_once() && value_field(job.request.sink.plugin_config, "format") == "parquet";
+  plan.source["writes_parquet"] = has_parquet_directory || job.file_format == "parquet";
+  plan.source["adds_originals"] = job.fills_directory_once() && !has_parquet_directory;
   return plan;
 }
 

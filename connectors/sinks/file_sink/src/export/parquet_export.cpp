@@ -33,6 +33,10 @@ class SpoolConverter {
     std::uint64_t size = 0;
     bool fits = true;
     while (std::getline(lines, line)) {
+      if (line.starts_with('[')) {
+        json_nulls_ = line;
+        continue;
+      }
       convert(line);
       fits = fits && writer.accepts(schema_);
       if (!fits) continue;
@@ -66,8 +70,9 @@ class SpoolConverter {
   void convert(std::string_view line) {
     context_.throw_if_cancelled();
     const JsonValue object = document_.parse(line);
-    if (const parquet::SchemaPtr extended = converter_.convert(schema_, object, row_); extended != schema_)
-      schema_ = converter_.convert(extended, object, row_);
+    if (const parquet::SchemaPtr extended = converter_.convert(schema_, object, row_, json_nulls_); extended != schema_)
+      schema_ = converter_.convert(extended, object, row_, json_nulls_);
+    json_nulls_.clear();
     for (const parquet::Misfit& misfit : row_.misfits) {
       if (misfit.fit > values::Fit::kRespelled) inexact_.insert(schema_->path(misfit.column));
     }
@@ -82,6 +87,7 @@ class SpoolConverter {
   parquet::SchemaPtr schema_;
   parquet::Row row_;
   JsonDocument document_;
+  std::string json_nulls_;  // of the next row
   std::set<std::string> inexact_;
 };
 

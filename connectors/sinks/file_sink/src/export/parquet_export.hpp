@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // A Parquet file's first row group fixes its columns, but any later row can need a column of originals. An export therefore first writes a
-// spool: one line with the table's description, and then a line of JSON for each row.
+// spool: one line with the table's description, and then a line of JSON for each row. A row's header sluice.json_nulls is the line before
+// it.
 #pragma once
 
 #include <set>

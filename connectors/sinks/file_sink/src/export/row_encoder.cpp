@@ -98,7 +98,9 @@ void RowEncoder::append(JsonValue row, std::string_view json_nulls, std::string&
     }
     ++at;
   }
-  if (!json_nulls.empty()) {
+  if (!json_nulls.empty() && format_ == ExportFormat::kParquet) {
+    out.append(json_nulls).push_back('\n');
+  } else if (!json_nulls.empty()) {
     for (const JsonValue name : document_.parse(json_nulls)) set_json_null(name.text());
   }
   append(cells_, out);

@@ -9,13 +9,13 @@
 
 #include <sluice/blocks/batch.hpp>
 
+#include "connectors/lib/parquet/row_converter.hpp"
 #include "export/parquet_export.hpp"
 
 namespace sluice::file_sink {
 namespace {
 
 constexpr std::size_t kExportBufferBytes = 1U << 20U;
-constexpr std::string_view kJsonNullsHeader = "sluice.json_nulls";
 
 template <typename Work>
 auto with_fatal_io(Work work) {
@@ -81,7 +81,7 @@ void TableExport::append(const Record& record) {
     row = row["after"];
   }
   if (format_ == ExportFormat::kCsv || !description_.empty())
-    return encoder_->append(row, header_or_empty(record, kJsonNullsHeader), lines_);
+    return encoder_->append(row, header_or_empty(record, parquet::kJsonNullsHeader), lines_);
   row.append_json(lines_);
   lines_ += '\n';
 }
