@@ -7,6 +7,10 @@
 #include <cstring>
 #include <utility>
 
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
+
 namespace sluice::readers {
 namespace {
 
@@ -37,10 +41,15 @@ class CsvMarks {
   [[nodiscard]] std::uint64_t vector_bits(const char* from, std::size_t size = sizeof(Vector)) const {
     Vector bytes{};
     std::memcpy(&bytes, from, size);
-    const auto halves = std::bit_cast<std::array<std::uint64_t, 2>>((bytes == first_) | (bytes == second_));
+    const auto marks = (bytes == first_) | (bytes == second_);
+#ifdef __SSE2__
+    return static_cast<unsigned>(_mm_movemask_epi8(std::bit_cast<__m128i>(marks)));
+#else
+    const auto halves = std::bit_cast<std::array<std::uint64_t, 2>>(marks);
     // Each byte keeps a different bit, and the product adds them up in the highest byte.
     const auto gather = [](std::uint64_t half) { return (half & 0x8040201008040201) * 0x0101010101010101 >> 56; };
     return gather(halves[0]) | gather(halves[1]) << 8;
+#endif
   }
 
   [[nodiscard]] std::uint64_t window_bits() const {

@@ -4,6 +4,7 @@ import gzip
 import http.server
 import io
 import os
+import random
 import re
 import shlex
 import subprocess
@@ -12,6 +13,7 @@ import zipfile
 
 from tests.integration.copy.copy_case import SHOP, CopyCase
 from tests.support.command_line import PROGRAM, main
+from tests.support.seed import choose_seed
 
 ROWS = b"id,v\n1,a\n2,b\n"
 
@@ -113,6 +115,25 @@ class Inputs(CopyCase):
         self.copy("t.csv", SHOP)
         self.assertEqual([column["is_new"] for column in self.copy("t.csv", SHOP, "--append")["plan"]["columns"]], [False, False])
         self.assertEqual(self.sql("SELECT * FROM t"), "1|2\n1|2")
+
+    def test_the_survey_finds_one_odd_row_anywhere_in_a_large_file(self):
+        chance = random.Random(choose_seed())
+        usual = "1,2.5,2026-01-02,{}".format("x" * 2000)
+        cases = {"a,2.5,2026-01-02,x": 'text because of "a" in line {} ', "1.5,2.5,2026-01-02,x": "id      decimal(38,1)",
+                 "1,2.5,25/01/2026,x": "day/month/year",
+                 ",,,": "all empty are loaded too (1)", '1,2.5,2026-01-02,"x"y': "A cell in line {} continues", "id,n,day,v": "skipped (1)",
+                 "1,2.5": "line {}: the row has 2 fields"}
+        for odd, expected in cases.items():
+            # The second and fourth MiB go to another thread. A row with several lines may span two of them.
+            rows = [chance.choice([usual, usual.replace("x" * 2000, '"' + "x\n" * 2 + "x" * 1994 + '"')]) for _ in range(2200)]
+            at = chance.choice([*range(500, 1100), *range(1500, 2200)])
+            line = 2 + at + "".join(rows[:at]).count("\n")
+            self.write("t.csv", "\n".join(["id,n,day,v", *rows[:at], odd, *rows[at:], ""]))
+            with self.subTest(odd=odd, line=line):
+                text = "".join(self.finish(self.start("t.csv", "lines/", "--format", "jsonl", "--dry-run"), 1 if odd == "1,2.5" else 0))
+                self.assertIn(expected.format(line), text)
+                if odd != "1,2.5":
+                    self.assertRegex(text, "load 2,?200 rows" if odd.startswith("id") else "load 2,?201 rows")
 
 
 if __name__ == "__main__":

@@ -48,6 +48,7 @@ PlanColumn read_plan_column(JsonValue column) {
                        .decimal_separator = plan_number(spelling, "separator", '.'),
                        .date_orders = plan_number(spelling, "orders", kAnyOrder),
                        .is_iso = spelling["iso"].as_bool() == true,
+                       .is_plain = spelling["plain"].as_bool() == true,
                        .is_base64 = spelling["base64"].as_bool() == true,
                        .is_free_form = spelling["free_form"].as_bool() == true},
           .form = read_value_form(column["form"].text()),
@@ -91,8 +92,8 @@ std::string json_list(const std::vector<std::string>& texts) {
 }
 
 std::string ColumnSpelling::to_json() const {
-  return fmt::format(R"({{"found":{},"separator":{:d},"orders":{},"iso":{},"base64":{},"free_form":{}}})", static_cast<int>(found),
-                     decimal_separator, date_orders, is_iso, is_base64, is_free_form);
+  return fmt::format(R"({{"found":{},"separator":{:d},"orders":{},"iso":{},"plain":{},"base64":{},"free_form":{}}})",
+                     static_cast<int>(found), decimal_separator, date_orders, is_iso, is_plain, is_base64, is_free_form);
 }
 
 std::string FileLayout::to_json() const {
@@ -148,9 +149,9 @@ const PlanColumn* Plan::column(std::string_view source) const {
 }
 
 std::vector<std::string> Plan::json_text_columns() const {
-  std::vector<std::string> names = nested_json_columns_;
+  std::vector<std::string> names;
   for (const auto& [source, each] : columns_) {
-    const bool has_documents = each.spelling.found < TypeKind::kList || each.type.kind == TypeKind::kList;
+    const bool has_documents = each.spelling.found != TypeKind::kList || each.type.kind == TypeKind::kList;
     if (each.form == ValueForm::kJsonText && has_documents) names.push_back(source);
   }
   return names;

@@ -22,6 +22,7 @@ struct ColumnSpelling {
   char decimal_separator = '\0';       // '\0' if the values do not show it
   unsigned date_orders = kAnyOrder;
   bool is_iso = false;        // every value is an ISO 8601 date or timestamp
+  bool is_plain = false;      // every value is a PlainNumber
   bool is_base64 = false;     // every value is a JSON string in base64
   bool is_free_form = false;  // nested or mixed JSON, for which a sink may know a better type
 
@@ -67,7 +68,7 @@ class Plan {
   // The value of cdc::kTableSchemaHeader for JSON, Parquet and Avro, or for a CSV file with these columns.
   [[nodiscard]] const std::string& description() const { return description_; }
   [[nodiscard]] std::string describe(const std::vector<const PlanColumn*>& columns) const;
-  // The columns of a Parquet file whose documents are read as text.
+  // The input columns with ValueForm::kJsonText.
   [[nodiscard]] std::vector<std::string> json_text_columns() const;
   // The input columns that have documents inside a list, map or struct, if the destination stores them so.
   [[nodiscard]] const std::vector<std::string>& nested_json_columns() const { return nested_json_columns_; }

@@ -17,6 +17,14 @@ namespace {
 // The bits of Position::detail that LineInput uses.
 constexpr int kLineInputBits = kKindBits + 2;
 
+// The kind of the column's cells if the survey has shown that they need no conversion, else kNull.
+blocks::CellKind verbatim_kind(const PlanColumn& column) {
+  const TypeKind kind = column.type.kind;
+  if (kind == TypeKind::kString || (column.spelling.is_iso && values::is_time_kind(kind))) return blocks::CellKind::kQuoted;
+  const bool keeps_digits = values::is_number_kind(kind) && (!values::is_integer_kind(kind) || column.spelling.found == TypeKind::kInt64);
+  return column.spelling.is_plain && keeps_digits && column.original.empty() ? blocks::CellKind::kBare : blocks::CellKind::kNull;
+}
+
 class PlannedRow final : public CellRow {
  public:
   explicit PlannedRow(PlannedValues& values) : values_(values) {
@@ -25,11 +33,10 @@ class PlannedRow final : public CellRow {
     for (std::size_t index = 0; index < sources.size(); ++index) {
       const PlanColumn* const column = values.plan().column(sources[index]);
       if (!column->name) continue;
-      fields_.push_back(
-          {.index = index,
-           .column = column,
-           .is_verbatim = column->type.kind == TypeKind::kString || (column->spelling.is_iso && values::is_time_kind(column->type.kind)),
-           .member = (names_.empty() ? "" : ",") + json_quoted(*column->name) + ":"});
+      fields_.push_back({.index = index,
+                         .column = column,
+                         .verbatim = verbatim_kind(*column),
+                         .member = (names_.empty() ? "" : ",") + json_quoted(*column->name) + ":"});
       if (const auto found = std::ranges::find(sources, column->original); found != sources.end() && !found->empty())
         fields_.back().original = found - sources.begin();
       names_.push_back(*column->name);
@@ -46,8 +53,8 @@ class PlannedRow final : public CellRow {
       // Filling the cell in place is measurably faster than copying one.
       if (cell.is_null) {
         field.cell = {};
-      } else if (field.is_verbatim && !cell.text.empty()) {
-        field.cell.kind = blocks::CellKind::kQuoted;
+      } else if (field.verbatim != blocks::CellKind::kNull && !cell.text.empty()) {
+        field.cell.kind = field.verbatim;
         field.cell.text = cell.text;
       } else {
         ::new (&field.cell) blocks::Cell(values_.convert(*field.column, cell.text, field.scratch));
@@ -75,7 +82,7 @@ class PlannedRow final : public CellRow {
   struct Field {
     std::size_t index = 0;  // in the file
     const PlanColumn* column = nullptr;
-    bool is_verbatim = false;
+    blocks::CellKind verbatim = blocks::CellKind::kNull;
     blocks::Cell cell = {};
     std::string member = {};  // the JSON before the value
     std::string scratch = {};

@@ -87,6 +87,7 @@ bool ColumnSurvey::add_spelt_number(std::string_view text, const Place& place) {
   const std::array readings{read_spelt_number(text, '.'), read_spelt_number(text, ',')};
   if (!readings[0] && !readings[1]) return false;
   note(kNumber, text, place);
+  note(kUnusual, text, place);
   for (std::size_t i = 0; i < readings.size(); ++i) {
     if (!readings[i]) continue;
     const SpeltNumber& reading = *readings[i];
@@ -166,6 +167,11 @@ void ColumnSurvey::add(JsonValue value, const Place& place) {
 
 void ColumnSurvey::add(const Type& type) {
   described_ = described_ ? values::common_type(*described_, type).value_or(Type{.kind = TypeKind::kString}) : type;
+}
+
+bool ColumnSurvey::has_same_findings(const ColumnSurvey& other) const {
+  return forms_ == other.forms_ && has_null_ == other.has_null_ && has_null_word_ == other.has_null_word_ && orders_ == other.orders_ &&
+         digits_ == other.digits_;
 }
 
 void ColumnSurvey::contribute(Conventions& conventions) const {
@@ -304,6 +310,8 @@ ColumnSurvey::Verdict ColumnSurvey::conclude(const Conventions& conventions, con
     if (!has(kNumber) && options.decimal_separator == DecimalSeparator::kAuto) verdict.spelling.decimal_separator = '\0';
   }
   verdict.spelling.found = verdict.type.kind;
+  verdict.spelling.is_plain =
+      values::is_number_kind(verdict.type.kind) && !described_ && !has(kUnusual) && verdict.spelling.decimal_separator == '.';
   return verdict;
 }
 

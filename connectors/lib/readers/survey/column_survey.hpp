@@ -53,6 +53,8 @@ class ColumnSurvey {
   void add(JsonValue value, const Place& place);
   // The type of the column in a Parquet or Avro file.
   void add(const Type& type);
+  // Both have seen the same forms and sizes of CSV cells. Findings only ever grow.
+  [[nodiscard]] bool has_same_findings(const ColumnSurvey& other) const;
   void contribute(Conventions& conventions) const;
   [[nodiscard]] Verdict conclude(const Conventions& conventions, const CsvOptions& options) const;
 
@@ -75,6 +77,7 @@ class ColumnSurvey {
     kRoundEither,  // 1.230
     kShortInteger,
     kLongInteger,  // four digits without a separator
+    kUnusual,      // not a PlainNumber
     kGrouped,
     kCode,
     kSigned,
@@ -97,6 +100,8 @@ class ColumnSurvey {
     int whole = 0;
     int scale = 0;
     bool is_int64 = true;
+
+    friend bool operator==(const Digits&, const Digits&) = default;
   };
 
   [[nodiscard]] bool has(Form form) const { return (forms_ >> form & 1U) != 0; }

@@ -4,12 +4,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <future>
 
 #include "connectors/lib/readers/csv_table.hpp"
 #include "connectors/lib/readers/detection.hpp"
 #include "connectors/lib/readers/parquet_reader.hpp"
 #include "connectors/lib/readers/plan/planned_values.hpp"
 #include "connectors/lib/readers/survey/csv_layout.hpp"
+#include "connectors/lib/readers/survey/line_batch.hpp"
 
 namespace sluice::readers {
 namespace {
@@ -48,10 +50,6 @@ std::vector<Choice> choices_for_row(RowSplitter::Fault fault, const ChosenLayout
   if (fault == kOddQuote) return {{"such cells should keep all their quotes", {"csv.quoting=double"}}};
   if (fault == kSeveralRows) return {unquoted, {"the lines are one cell", {"csv.quoting=double"}}};
   return fault == kTooWide ? std::vector<Choice>() : std::vector{unquoted};
-}
-
-bool is_total_label(std::string_view cell) {
-  return cell.starts_with("Total") || cell.starts_with("TOTAL") || cell == "total" || cell == "Grand Total" || cell == "Sum";
 }
 
 // The records of an input that is no table. It stops counting at a long line or a change of format.
@@ -262,46 +260,81 @@ class FilePass final : private Consumer {
     if (layout.is_padded) file_.notes.emplace_back("Spaces around unquoted cells are removed.");
   }
 
-  // Returns the number of columns that have a name or a value.
-  std::size_t read_csv_rows(InputLines& lines, const ChosenLayout& chosen, std::span<ColumnSurvey> surveys) {
-    using enum RowSplitter::Row;
-    const CsvLayout& layout = chosen.layout;
-    RowSplitter splitter(layout, options_.csv);
-    std::size_t width = layout.cells_min;
+  struct CsvPass {
+    const ChosenLayout& chosen;
+    std::vector<ColumnSurvey>& surveys;
+    RowSplitter splitter;
+    std::size_t width;  // the columns that have a name or a value
     bool has_irregular = false;
     std::uint64_t null_rows = 0;
     std::uint64_t total_line = 0;
-    while (lines.next()) {
-      if (lines.number <= layout.top_lines) continue;
-      if (!splitter.is_open()) place_.line = lines.number;
-      const RowSplitter::Row row = splitter.add(lines.text, lines.crlf, lines.is_valid);
+  };
+
+  // Returns the number of columns that have a name or a value.
+  std::size_t read_csv_rows(InputLines& lines, const ChosenLayout& chosen, std::vector<ColumnSurvey>& surveys) {
+    CsvPass pass{chosen, surveys, RowSplitter(chosen.layout, options_.csv), chosen.layout.cells_min};
+    LineBatch first;
+    LineBatch second;
+    for (bool has_more = true; has_more;) {
+      second.clear();
+      has_more = first.fill(lines, chosen.layout.top_lines) && second.fill(lines, 0);
+      add_batches(first, second, pass);
+      first.rethrow();
+      second.rethrow();
+    }
+    if (pass.splitter.is_open()) {
+      pass.splitter.abandon();
+      reject_row(pass.splitter, chosen);
+    }
+    if (pass.null_rows > 0) file_.notes.push_back(fmt::format("Rows whose cells are all empty are loaded too ({}).", pass.null_rows));
+    if (pass.total_line > 0)
+      file_.notes.push_back(fmt::format("Line {} is loaded as a row, although it looks like a total.", pass.total_line));
+    return pass.width;
+  }
+
+  void add_batches(const LineBatch& first, const LineBatch& second, CsvPass& pass) {
+    if (second.lines().empty()) return add_lines(first, pass);
+    auto counted = std::async(count_ordinary_rows, std::cref(second), std::cref(pass.chosen.layout), std::cref(options_.csv), pass.surveys,
+                              pass.width, options_.lines.max_line_bytes);
+    add_lines(first, pass);
+    const std::optional<std::uint64_t> rows = counted.get();
+    if (!rows || pass.splitter.is_open() || is_after_empty_row_) return add_lines(second, pass);
+    file_.rows += *rows;
+    pass.total_line = 0;
+  }
+
+  void add_lines(const LineBatch& batch, CsvPass& pass) {
+    using enum RowSplitter::Row;
+    RowSplitter& splitter = pass.splitter;
+    std::uint64_t number = batch.first_number();
+    for (const LineBatch::Line& line : batch.lines()) {
+      if (!splitter.is_open()) place_.line = number;
+      ++number;
+      const RowSplitter::Row row = splitter.add(batch.text(line), line.crlf, line.is_valid);
       if (row == kOpen && splitter.text().size() > options_.lines.max_line_bytes) {
         splitter.abandon();
-        doubt_quoting(splitter, layout);
+        doubt_quoting(splitter, pass.chosen.layout);
         throw Problem(place_.line, "the row has a quote that is not closed within max_line_bytes",
-                      choices_for_row(splitter.fault(), chosen));
+                      choices_for_row(splitter.fault(), pass.chosen));
       }
-      if (row == kBad) reject_row(splitter, chosen);
+      if (row == kBad) reject_row(splitter, pass.chosen);
       if (row == kHeader) ++file_.repeated_headers;
       if (row == kEmpty || row == kCells) look_for_second_table(splitter.cells());
-      if (row != kCells) continue;
-      ++file_.rows;
-      const std::span<const CsvCell> cells = splitter.cells();
-      if (is_after_empty_row_) ++null_rows;
-      if (!is_after_empty_row_) total_line = is_total_label(cells.front().text) ? place_.line : 0;
-      for (std::size_t i = 0; i < surveys.size(); ++i) surveys[i].add(cells[i], place_);
-      for (std::size_t i = width; i < surveys.size(); ++i) width = trim_cell(cells[i].text).empty() ? width : i + 1;
-      if (splitter.is_irregular() && !std::exchange(has_irregular, true))
-        file_.notes.push_back(
-            fmt::format("A cell in line {} continues after its closing quote; such cells keep their quotes.", place_.line));
+      if (row == kCells) add_row(pass);
     }
-    if (splitter.is_open()) {
-      splitter.abandon();
-      reject_row(splitter, chosen);
-    }
-    if (null_rows > 0) file_.notes.push_back(fmt::format("Rows whose cells are all empty are loaded too ({}).", null_rows));
-    if (total_line > 0) file_.notes.push_back(fmt::format("Line {} is loaded as a row, although it looks like a total.", total_line));
-    return width;
+  }
+
+  // count_ordinary_rows must refuse each row for which this does more than count.
+  void add_row(CsvPass& pass) {
+    ++file_.rows;
+    const std::span<const CsvCell> cells = pass.splitter.cells();
+    const std::span<ColumnSurvey> surveys = pass.surveys;
+    if (is_after_empty_row_) ++pass.null_rows;
+    if (!is_after_empty_row_) pass.total_line = is_total_label(cells.front().text) ? place_.line : 0;
+    for (std::size_t i = 0; i < surveys.size(); ++i) surveys[i].add(cells[i], place_);
+    for (std::size_t i = pass.width; i < surveys.size(); ++i) pass.width = trim_cell(cells[i].text).empty() ? pass.width : i + 1;
+    if (pass.splitter.is_irregular() && !std::exchange(pass.has_irregular, true))
+      file_.notes.push_back(fmt::format("A cell in line {} continues after its closing quote; such cells keep their quotes.", place_.line));
   }
 
   // A spreadsheet pads all its tables to one width, so only an empty row and a title divide them.
