@@ -37,8 +37,8 @@ class FileReader {
   // The columns in which the row has the JSON document `null`, except for the quoted ones.
   [[nodiscard]] std::vector<std::string_view> json_nulls() const;
   // Gives these JSON columns of the current batch as strings with their text.
-  void quote_json(const std::vector<std::string>& columns) {
-    for (const std::string& name : columns) view_->quote_json(name);
+  void quote_json(const std::vector<std::string>& columns, bool at_any_depth) {
+    for (const std::string& name : columns) view_->quote_json(name, at_any_depth);
   }
   void advance() { ++row_; }
 

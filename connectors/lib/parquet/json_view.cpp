@@ -173,9 +173,10 @@ bool JsonView::read_parameterized_format(std::string_view format) {
   return true;
 }
 
-void JsonView::quote_json(std::string_view name) {
+void JsonView::quote_json(std::string_view name, bool at_any_depth) {
   for (JsonView& child : children_) {
-    if (child.name_ == name) child.quote_documents();
+    JsonView& values = child.form_ == Form::kList ? child.children_.front() : child;
+    if (child.name_ == name && (at_any_depth || values.form_ == Form::kJson)) values.quote_documents();
   }
 }
 

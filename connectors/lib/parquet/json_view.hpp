@@ -25,8 +25,8 @@ class JsonView {
   [[nodiscard]] const JsonView* member(std::string_view name) const;
   // The members of a struct whose value is the JSON document `null`. append writes it like a missing value.
   [[nodiscard]] std::vector<std::string_view> json_nulls(std::int64_t index) const;
-  // Makes append write each JSON document in that member as a string of its text.
-  void quote_json(std::string_view name);
+  // Makes a member of type JSON, or a list of that type, one of strings. `at_any_depth` does so for all JSON inside the member.
+  void quote_json(std::string_view name, bool at_any_depth);
   // The type of the values that append writes. `nanoseconds` is the schema of the constructor's array of that name.
   [[nodiscard]] Type type(const ArrowSchema* nanoseconds) const;
 

@@ -69,7 +69,7 @@ class RowConverter {
   JsonDocument embedded_;
   JsonDocument header_;
   JsonValue json_nulls_;
-  bool has_json_text_ = false;  // the current column is among json_nulls_
+  bool has_json_text_ = false;      // the current column is among json_nulls_
   std::optional<values::Fit> fit_;  // of the current column, if that keeps originals
   values::Value nearest_;
   std::string item_;

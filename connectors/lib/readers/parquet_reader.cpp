@@ -52,7 +52,10 @@ void ParquetReader::load() {
   try {
     if (!file_) file_.emplace(read_, size_, rows_, partitions_);
     finished_ = !file_->load();
-    if (planned_ && !finished_) file_->quote_json(planned_->plan().json_text_columns());
+    if (planned_ && !finished_) {
+      file_->quote_json(planned_->plan().json_text_columns(), /*at_any_depth=*/false);
+      file_->quote_json(planned_->plan().nested_json_columns(), /*at_any_depth=*/true);
+    }
   } catch (...) {
     file_.reset();
     throw;

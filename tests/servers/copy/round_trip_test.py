@@ -101,6 +101,10 @@ class RoundTrip(CopyCase):
         for source, *options in (("a.parquet",), ("lake", "--replace")):
             self.assertEqual(self.copy(source, SHOP, "--table", "new", *options)["warnings"], [])
             self.assertEqual(self.sql("TABLE new ORDER BY id"), self.sql("TABLE a ORDER BY id"))
+        for name, content in (("t.csv", 'id,docs\n4,"[""1"",[1],null]"\n'), ("t.jsonl", '{"id": 4, "docs": ["1", [1], null]}\n')):
+            self.write(name, content)
+            self.copy(name, SHOP, "--table", "new", "--replace")
+            self.assertEqual(self.sql("SELECT docs[1], docs[2], docs[3] IS NULL FROM new"), '"1"|[1]|t')
 
     def test_mixed_sqlite_columns_are_named(self):
         with contextlib.closing(sqlite3.connect(self.root / "shop.db")) as database:

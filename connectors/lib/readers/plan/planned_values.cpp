@@ -117,15 +117,17 @@ void append_unstored(ValueForm form, JsonValue value, std::string& out) {
 }
 
 // Unlike JSON, PostgreSQL's text of an array tells the document `null` from a missing item.
-void append_document_array(JsonValue texts, std::string& out) {
+void append_document_array(JsonValue items, bool strings_are_documents, std::string& out) {
   out += '{';
-  for (const JsonValue item : texts) {
+  for (const JsonValue item : items) {
     if (out.size() > 1) out += ',';
-    std::string text(item.text());
-    if (item.kind() >= JsonKind::kArray) item.append_json(text);
     if (item.is_null()) {
       out += "NULL";
+    } else if (strings_are_documents && item.kind() == JsonKind::kString) {
+      values::append_array_item(item.text(), out);
     } else {
+      std::string text;
+      item.append_json(text);
       values::append_array_item(text, out);
     }
   }
@@ -174,6 +176,10 @@ blocks::Cell PlannedValues::convert_nested(const PlanColumn& column, std::string
     }
     if (value.kind() == JsonKind::kString) return {CellKind::kQuoted, scratch.assign(value.text())};
     scratch.clear();
+    if (column.form == ValueForm::kJsonText && value.kind() == JsonKind::kArray) {
+      append_document_array(value, /*strings_are_documents=*/false, scratch);
+      return {CellKind::kQuoted, scratch};
+    }
     value.append_json(scratch);
   } catch (const RecordError& error) {
     throw BadRow(fmt::format("column {:?} needs JSON: {}", column.source, error.what()));
@@ -186,9 +192,9 @@ bool PlannedValues::append_in_form(const PlanColumn& column, JsonValue value) {
   if (column.form == ValueForm::kJsonText) {
     const bool has_text = is_parquet || (layout_.format == FileFormat::kAvro && column.spelling.found == TypeKind::kString);
     const bool is_list = column.type.kind == TypeKind::kList;
-    if ((has_text && value.kind() == JsonKind::kString) || (is_list && (!is_parquet || value.kind() != JsonKind::kArray))) return false;
+    if ((has_text && value.kind() == JsonKind::kString) || (is_list && value.kind() != JsonKind::kArray)) return false;
     scratch_.clear();
-    is_list ? append_document_array(value, scratch_) : value.append_json(scratch_);
+    is_list ? append_document_array(value, is_parquet, scratch_) : value.append_json(scratch_);
     append_json_string(scratch_, json_);
   } else if (column.form == ValueForm::kNumber) {
     value.append_json(json_);

@@ -58,6 +58,11 @@ bool is_passing_fault(const SqlError& error) {
   return std::ranges::any_of(kPrefixes, [&](std::string_view prefix) { return error.sqlstate().starts_with(prefix); });
 }
 
+// As one document, such a list could not tell JSON's null from a missing item.
+bool is_list_of_json(const Type& type) {
+  return type.kind == TypeKind::kList && type.children.at(0).kind == TypeKind::kJson;
+}
+
 }  // namespace
 
 TableLoad::TableLoad(Connection& sql, const SinkConfig& config, std::string_view connector)
@@ -127,14 +132,15 @@ std::string TableLoad::column_name(const LoadedTable& /*table*/, const std::stri
 }
 
 std::string TableLoad::type_name(const Type& type) {
+  if (is_list_of_json(type)) return "jsonb[]";
   const auto [id, modifier] = column_type_for(type, /*has_database_text=*/false, is_native_);
   return sql_.query("SELECT format_type($1, $2)", {std::to_string(id), std::to_string(modifier)}).text(0, 0);
 }
 
 void TableLoad::note_type(const std::string& table, const Planned& column, const Type& type) {
   const Type& element = is_native_ && type.kind == TypeKind::kList ? type.children.at(0) : type;
-  const bool has_comment =
-      sql::has_type_comment(element.kind, is_native_) && column_type_for(type, /*has_database_text=*/false, is_native_).type != oid::kText;
+  const bool has_comment = !is_list_of_json(type) && sql::has_type_comment(element.kind, is_native_) &&
+                           column_type_for(type, /*has_database_text=*/false, is_native_).type != oid::kText;
   if (!has_comment && (!column.existing || !column.existing->widens)) return;
   sql_.query(fmt::format("COMMENT ON COLUMN {}.{} IS {}", qualified(table), column.quoted,
                          string_literal(has_comment ? sql::type_comment(type) : "")));

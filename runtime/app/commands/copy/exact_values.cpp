@@ -79,10 +79,11 @@ void plan_exact_values(const json::value& survey, const json::value& table, cons
     json::object& column = plan.source.at("columns").at(i).as_object();
     if (column.at("name").is_null()) continue;
     json::value& loaded = plan.load.at("columns").at(next++);
-    const bool has_documents = text_field(surveyed[i], "type") == "list<json>" && loaded.at("type") == "list<json>";
-    if (has_documents && destination == CopyAddress::Kind::kPostgres) column["form"] = "json_text";
     const json::value* const existing = column_named(table, column.at("name"));
-    if (existing == nullptr || value_field(loaded, "retype") == true) continue;
+    const bool is_new = existing == nullptr || value_field(loaded, "retype") == true;
+    const bool is_array = destination == CopyAddress::Kind::kPostgres && (is_new || value_field(*existing, "widens") != true);
+    if (is_array && loaded.at("type") == "list<json>") column["form"] = "json_text";
+    if (is_new) continue;
     if (const char* const form = form_of_input(text_field(surveyed[i], "type"), *existing, destination)) column["form"] = form;
     // A document travels as text, because a record cannot tell JSON's null from SQL's.
     if (value_field(*existing, "type") == "json") column.at("type") = loaded.at("type") = "other";
