@@ -14,6 +14,17 @@ CHECKED = "CREATE TABLE t (id int PRIMARY KEY, v varchar(3) CHECK (length(v) <= 
 OLD = "1|old\n2|old"
 
 
+def avro_file(name, number, text):
+    """One record with the fields `id` and `v`."""
+    def counted(data):
+        size = 2 * len(data)
+        return (bytes([size]) if size < 128 else bytes([size % 128 + 128, size // 128])) + data
+
+    schema = json.dumps({"type": "record", "name": name, "fields": [{"name": "id", "type": "int"}, {"name": "v", "type": "string"}]})
+    header = b"Obj\1\2" + counted(b"avro.schema") + counted(schema.encode()) + b"\0" + b"s" * 16
+    return header + b"\2" + counted(bytes([2 * number]) + counted(text.encode())) + b"s" * 16
+
+
 class LoadHelpers:
     def load(self, content, *options, name="t.csv"):
         self.write(name, content)
@@ -215,6 +226,18 @@ class ServerLoads(Loads):
         self.assertIn("unique index", self.refused('{"id": 1}\n{"id": 2, "v": "b"}\n', "--upsert", "--key", "id", name="t.jsonl"))
         self.assertEqual(self.rows(), "1|a")
         self.assert_clean()
+
+    def test_a_load_into_described_tables_is_atomic(self):
+        self.sql(CHECKED + "CREATE TABLE a (id int, v text)")
+        command = ["*.avro", self.url, "--table", "any", *self.TEMPLATE_OPTIONS]
+        command += ["--destination-option", "follow_description=true", "--destination-option", "table="]
+        self.write("a.avro", avro_file("a", 3, "a"))
+        self.write("t.avro", avro_file("t", 4, "too long"))
+        self.refusal(*command)
+        self.assertEqual((self.rows(), self.sql("SELECT id FROM a")), (OLD, ""))
+        self.write("t.avro", avro_file("t", 4, "b"))
+        self.assertEqual(self.copy(*command)["tables"], {"any": 2})
+        self.assertEqual((self.rows(), self.sql("SELECT id FROM a")), (OLD + "\n4|b", "3"))
 
     def test_no_value_is_rounded(self):
         self.sql("CREATE TABLE t (id int, price decimal(5, 2), day date, moment time)")

@@ -337,7 +337,7 @@ Result<void> LoadRun::succeed() {
 void LoadRun::print_summary() const {
   const std::uint64_t rows = number_or_zero(attempt_.load, "rows");
   const std::uint64_t bad_rows = number_or_zero(attempt_.load, "bad_rows");
-  const std::string name(attempt_.load.at("table").at("name").as_string());
+  const std::string name = routes_records(job_) ? job_.table : std::string(attempt_.load.at("table").at("name").as_string());
   const std::string table = job_.schema.empty() ? name : job_.schema + "." + name;
   std::string text = fmt::format("Copied {} to {} in {}.", counted_noun(rows, "row"), table, job_.destination.shown);
   if (rows == 0 && attempt_.load.at("table").at("exists") != true) text = "The input has no rows, so no table was created.";
