@@ -14,6 +14,17 @@ CHECKED = "CREATE TABLE t (id int PRIMARY KEY, v varchar(3) CHECK (length(v) <= 
 OLD = "1|old\n2|old"
 
 
+def avro_file(name, number, text):
+    """One record with the fields `id` and `v`."""
+    def counted(data):
+        size = 2 * len(data)
+        return (bytes([size]) if size < 128 else bytes([size % 128 + 128, size // 128])) + data
+
+    schema = json.dumps({"type": "record", "name": name, "fields": [{"name": "id", "type": "int"}, {"name": "v", "type": "string"}]})
+    header = b"Obj\1\2" + counted(b"avro.schema") + counted(schema.encode()) + b"\0" + b"s" * 16
+    return header + b"\2" + counted(bytes([2 * number]) + counted(text.encode())) + b"s" * 16
+
+
 class LoadHelpers:
     def load(self, content, *options, name="t.csv"):
         self.write(name, content)
@@ -34,6 +45,8 @@ class LoadHelpers:
 
 
 class Loads(LoadHelpers):
+    TEMPLATE_OPTIONS = ()
+
     def test_a_failed_load_changes_nothing(self):
         self.sql(CHECKED + "CREATE VIEW seen AS SELECT id, v FROM t")
         self.assertRegex(self.refused("id,v\n3,a\n4,too long\n", "--replace"), r"\bv\b")
@@ -139,6 +152,17 @@ class Loads(LoadHelpers):
         self.assertEqual(self.rows(), OLD + "\n3|a")
         self.assert_clean()
 
+    def test_a_load_into_the_tables_of_a_template_is_atomic(self):
+        self.sql(CHECKED + "ALTER TABLE t ADD dest text; CREATE TABLE u (id int, v text, dest text)")
+        options = ["--table", "any", "--destination-option", "table={field.dest}", *self.TEMPLATE_OPTIONS]
+        self.refused("id,v,dest\n3,a,t\n4,b,u\n5,too long,t\n", *options)
+        self.assertEqual((self.sql("SELECT id, v FROM t ORDER BY id"), self.sql("SELECT id FROM u")), (OLD, ""))
+        self.assertEqual(self.load("id,v,dest\n3,a,t\n4,b,u\n", *options)["rows"], 2)
+        self.assertEqual((self.sql("SELECT id, v FROM t ORDER BY id"), self.sql("SELECT id FROM u")), (OLD + "\n3|a", "4"))
+        self.load("id,dest\n6,w\n7,x\n", *options[:4])
+        self.assertEqual(self.sql("SELECT id FROM w UNION ALL SELECT id FROM x"), "6\n7")
+        self.assert_clean()
+
     def test_bad_rows_are_set_aside(self):
         self.sql(CHECKED)
         summary = self.load("id,v\n3,a\n1,dup\n4,too long\n5,b,c\n6,d\n", "--append", "--bad-rows", "bad.jsonl")
@@ -202,6 +226,18 @@ class ServerLoads(Loads):
         self.assertIn("unique index", self.refused('{"id": 1}\n{"id": 2, "v": "b"}\n', "--upsert", "--key", "id", name="t.jsonl"))
         self.assertEqual(self.rows(), "1|a")
         self.assert_clean()
+
+    def test_a_load_into_described_tables_is_atomic(self):
+        self.sql(CHECKED + "CREATE TABLE a (id int, v text)")
+        command = ["*.avro", self.url, "--table", "any", *self.TEMPLATE_OPTIONS]
+        command += ["--destination-option", "follow_description=true", "--destination-option", "table="]
+        self.write("a.avro", avro_file("a", 3, "a"))
+        self.write("t.avro", avro_file("t", 4, "too long"))
+        self.refusal(*command)
+        self.assertEqual((self.rows(), self.sql("SELECT id FROM a")), (OLD, ""))
+        self.write("t.avro", avro_file("t", 4, "b"))
+        self.assertEqual(self.copy(*command)["tables"], {"any": 2})
+        self.assertEqual((self.rows(), self.sql("SELECT id FROM a")), (OLD + "\n4|b", "3"))
 
     def test_no_value_is_rounded(self):
         self.sql("CREATE TABLE t (id int, price decimal(5, 2), day date, moment time)")

@@ -35,6 +35,10 @@ ValueForm read_value_form(std::string_view name) {
   return static_cast<ValueForm>(found - kNames.begin());
 }
 
+bool nests_json(const Type& type) {
+  return std::ranges::any_of(type.children, [](const Type& child) { return child.kind == TypeKind::kJson || nests_json(child); });
+}
+
 PlanColumn read_plan_column(JsonValue column) {
   const JsonValue spelling = column["spelling"];
   return {.source = std::string(column["source"].text()),
@@ -44,6 +48,7 @@ PlanColumn read_plan_column(JsonValue column) {
                        .decimal_separator = plan_number(spelling, "separator", '.'),
                        .date_orders = plan_number(spelling, "orders", kAnyOrder),
                        .is_iso = spelling["iso"].as_bool() == true,
+                       .is_plain = spelling["plain"].as_bool() == true,
                        .is_base64 = spelling["base64"].as_bool() == true,
                        .is_free_form = spelling["free_form"].as_bool() == true},
           .form = read_value_form(column["form"].text()),
@@ -87,8 +92,8 @@ std::string json_list(const std::vector<std::string>& texts) {
 }
 
 std::string ColumnSpelling::to_json() const {
-  return fmt::format(R"({{"found":{},"separator":{:d},"orders":{},"iso":{},"base64":{},"free_form":{}}})", static_cast<int>(found),
-                     decimal_separator, date_orders, is_iso, is_base64, is_free_form);
+  return fmt::format(R"({{"found":{},"separator":{:d},"orders":{},"iso":{},"plain":{},"base64":{},"free_form":{}}})",
+                     static_cast<int>(found), decimal_separator, date_orders, is_iso, is_plain, is_base64, is_free_form);
 }
 
 std::string FileLayout::to_json() const {
@@ -110,12 +115,14 @@ Plan::Plan(std::string_view json, const Options& options) {
   table_ = plan["source_table"].text();
   keeps_bad_rows_ = plan["keeps_bad_rows"].as_bool() == true;
   adds_originals_ = plan["adds_originals"].as_bool() == true;
+  const bool writes_parquet = plan["writes_parquet"].as_bool() == true;
   std::vector<const PlanColumn*> kept;
   for (const JsonValue entry : plan["columns"]) {
     const PlanColumn& added = columns_.emplace(entry["source"].text(), read_plan_column(entry)).first->second;
     changes_columns_ =
         changes_columns_ || added.form != ValueForm::kPlain || added.name != added.source || added.type.kind != added.spelling.found;
     if (added.name) kept.push_back(&added);
+    if (writes_parquet && nests_json(added.type)) nested_json_columns_.push_back(added.source);
   }
   description_ = describe(kept);
   for (const JsonValue entry : plan["layouts"]) {

@@ -22,6 +22,7 @@ struct ColumnSpelling {
   char decimal_separator = '\0';       // '\0' if the values do not show it
   unsigned date_orders = kAnyOrder;
   bool is_iso = false;        // every value is an ISO 8601 date or timestamp
+  bool is_plain = false;      // every value is a PlainNumber
   bool is_base64 = false;     // every value is a JSON string in base64
   bool is_free_form = false;  // nested or mixed JSON, for which a sink may know a better type
 
@@ -69,6 +70,8 @@ class Plan {
   [[nodiscard]] std::string describe(const std::vector<const PlanColumn*>& columns) const;
   // The input columns with ValueForm::kJsonText.
   [[nodiscard]] std::vector<std::string> json_text_columns() const;
+  // The input columns that have documents inside a list, map or struct, if the destination stores them so.
+  [[nodiscard]] const std::vector<std::string>& nested_json_columns() const { return nested_json_columns_; }
   [[nodiscard]] bool changes_columns() const { return changes_columns_; }
   [[nodiscard]] bool keeps_bad_rows() const { return keeps_bad_rows_; }
   // Whether the destination needs `_sluice_original_NAME` in place of kJsonNullsHeader.
@@ -80,6 +83,7 @@ class Plan {
   std::map<std::string, std::size_t, std::less<>> files_;  // those that do not have the first layout
   std::string table_;
   std::string description_;
+  std::vector<std::string> nested_json_columns_;
   bool changes_columns_ = false;
   bool keeps_bad_rows_ = false;
   bool adds_originals_ = false;

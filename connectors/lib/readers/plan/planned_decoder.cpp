@@ -17,6 +17,14 @@ namespace {
 // The bits of Position::detail that LineInput uses.
 constexpr int kLineInputBits = kKindBits + 2;
 
+// The kind of the column's cells if the survey has shown that they need no conversion, else kNull.
+blocks::CellKind verbatim_kind(const PlanColumn& column) {
+  const TypeKind kind = column.type.kind;
+  if (kind == TypeKind::kString || (column.spelling.is_iso && values::is_time_kind(kind))) return blocks::CellKind::kQuoted;
+  const bool keeps_digits = values::is_number_kind(kind) && (!values::is_integer_kind(kind) || column.spelling.found == TypeKind::kInt64);
+  return column.spelling.is_plain && keeps_digits && column.original.empty() ? blocks::CellKind::kBare : blocks::CellKind::kNull;
+}
+
 class PlannedRow final : public CellRow {
  public:
   explicit PlannedRow(PlannedValues& values) : values_(values) {
@@ -25,11 +33,10 @@ class PlannedRow final : public CellRow {
     for (std::size_t index = 0; index < sources.size(); ++index) {
       const PlanColumn* const column = values.plan().column(sources[index]);
       if (!column->name) continue;
-      fields_.push_back(
-          {.index = index,
-           .column = column,
-           .is_verbatim = column->type.kind == TypeKind::kString || (column->spelling.is_iso && values::is_time_kind(column->type.kind)),
-           .member = (names_.empty() ? "" : ",") + json_quoted(*column->name) + ":"});
+      fields_.push_back({.index = index,
+                         .column = column,
+                         .verbatim = verbatim_kind(*column),
+                         .member = (names_.empty() ? "" : ",") + json_quoted(*column->name) + ":"});
       if (const auto found = std::ranges::find(sources, column->original); found != sources.end() && !found->empty())
         fields_.back().original = found - sources.begin();
       names_.push_back(*column->name);
@@ -41,24 +48,20 @@ class PlannedRow final : public CellRow {
   // Throws BadRow.
   void set(std::span<const CsvCell> cells) {
     std::size_t bytes = 0;
-    json_nulls_.clear();
     for (Field& field : fields_) {
       const CsvCell& cell = cells[field.original && !cells[*field.original].is_null ? *field.original : field.index];
       // Filling the cell in place is measurably faster than copying one.
       if (cell.is_null) {
         field.cell = {};
-      } else if (field.is_verbatim && !cell.text.empty()) {
-        field.cell.kind = blocks::CellKind::kQuoted;
+      } else if (field.verbatim != blocks::CellKind::kNull && !cell.text.empty()) {
+        field.cell.kind = field.verbatim;
         field.cell.text = cell.text;
       } else {
         ::new (&field.cell) blocks::Cell(values_.convert(*field.column, cell.text, field.scratch));
-        if (field.cell.kind == blocks::CellKind::kNull && !cell.text.empty() && field.column->type.kind == TypeKind::kJson)
-          json_nulls_.append(json_nulls_.empty() ? "[" : ",").append(json_quoted(*field.column->name));
       }
       bytes += field.cell.text.size();
     }
     bytes_ = bytes;
-    if (!json_nulls_.empty()) json_nulls_ += ']';
   }
 
   std::string_view text() override {
@@ -74,13 +77,12 @@ class PlannedRow final : public CellRow {
   [[nodiscard]] const std::vector<std::string>& names() const override { return names_; }
   [[nodiscard]] std::size_t row_bytes() const override { return bytes_; }
   [[nodiscard]] std::string_view description() const { return description_; }
-  [[nodiscard]] std::string_view json_nulls() const { return json_nulls_; }
 
  private:
   struct Field {
     std::size_t index = 0;  // in the file
     const PlanColumn* column = nullptr;
-    bool is_verbatim = false;
+    blocks::CellKind verbatim = blocks::CellKind::kNull;
     blocks::Cell cell = {};
     std::string member = {};  // the JSON before the value
     std::string scratch = {};
@@ -92,7 +94,6 @@ class PlannedRow final : public CellRow {
   std::vector<std::string> names_;
   std::string description_;
   std::string json_;
-  std::string json_nulls_;
   std::size_t bytes_ = 0;
 };
 
@@ -165,8 +166,11 @@ class PlannedDecoder final : public Decoder {
     row_.set(splitter_.cells());
     Record& record = record_.emplace();
     record.json = true;
-    record.json_nulls = row_.json_nulls();
     record.table_schema = row_.description();
+    if (values_.has_json_nulls()) {
+      record.text = row_.text();
+      return values_.mark_json_nulls(record);
+    }
     record.csv_row = &row_;
   }
 
@@ -174,6 +178,7 @@ class PlannedDecoder final : public Decoder {
     if (trim_cell(line).empty()) return;
     record_ =
         Record{.text = values_.convert_object(line), .json = true, .is_json_line = true, .table_schema = values_.plan().description()};
+    values_.mark_json_nulls(*record_);
   }
 
   void reject_split_row() {

@@ -40,7 +40,6 @@ const char* form_of_input(const std::string& input, const json::value& existing,
     return (native == "time" || native.starts_with("time(")) && input == "decimal(13,6)" ? "elapsed" : nullptr;
   }
   if (destination != CopyAddress::Kind::kPostgres) return nullptr;
-  if (input == "list<json>" && type == input && value_field(existing, "widens") != true) return "json_text";
   const auto has_year = [](const std::string& text) { return text.contains("date") || text.contains("timestamp"); };
   if (has_year(input) && has_year(type) && value_field(existing, "widens") != true) return "era";
   if (input.contains("decimal(38,18)") && (type == "decimal" || type == "list<decimal>")) return "padded";
@@ -81,7 +80,10 @@ void plan_exact_values(const json::value& survey, const json::value& table, cons
     if (column.at("name").is_null()) continue;
     json::value& loaded = plan.load.at("columns").at(next++);
     const json::value* const existing = column_named(table, column.at("name"));
-    if (existing == nullptr || value_field(loaded, "retype") == true) continue;
+    const bool is_new = existing == nullptr || value_field(loaded, "retype") == true;
+    const bool is_array = destination == CopyAddress::Kind::kPostgres && (is_new || value_field(*existing, "widens") != true);
+    if (is_array && loaded.at("type") == "list<json>") column["form"] = "json_text";
+    if (is_new) continue;
     if (const char* const form = form_of_input(text_field(surveyed[i], "type"), *existing, destination)) column["form"] = form;
     // A document travels as text, because a record cannot tell JSON's null from SQL's.
     if (value_field(*existing, "type") == "json") column.at("type") = loaded.at("type") = "other";
