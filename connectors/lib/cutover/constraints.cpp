@@ -6,11 +6,12 @@
 
 #include <sluice/compare/arguments.hpp>
 #include "connectors/lib/cutover/planner.hpp"
-#include "connectors/lib/cutover/tokens.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::cutover {
 namespace {
+
+constexpr const char* kOnlyAtTarget = "The target keeps a constraint that the source lacks";
 
 bool is_sinks_own(const Index& index) {
   return !index.primary && index.name.starts_with("sluice_index_");
@@ -30,15 +31,6 @@ std::string action_clause(std::string_view event, const std::string& action) {
   static const std::set<std::string_view> kActions = {"NO ACTION", "RESTRICT", "CASCADE", "SET NULL", "SET DEFAULT"};
   if (!kActions.contains(action)) compare::reject_request(fmt::format("`{}` is not an action of a foreign key", action));
   return action == "NO ACTION" ? "" : fmt::format(" ON {} {}", event, action);
-}
-
-// A server rewrites a condition, but keeps its texts.
-std::set<std::string> texts_in(std::string_view condition, Dialect dialect) {
-  std::set<std::string> texts;
-  for (const Token& token : tokenize(condition, dialect)) {
-    if (token.kind == Token::Kind::kString) texts.insert(token.text);
-  }
-  return texts;
 }
 
 }  // namespace
@@ -102,6 +94,7 @@ void Planner::plan_indexes() {
   }
   if (live_) return plan_foreign_key_indexes();
   for (const Index& index : unmatched) {
+    if (index.unique && !index.primary) note(kOnlyAtTarget, describe(index));
     if (is_sinks_own(index)) add(drop_index(index));
   }
 }
@@ -149,38 +142,45 @@ void Planner::plan_foreign_key_indexes() {
   }
 }
 
+// The source may have changed or dropped a check since an earlier plan added it. MySQL's sink adds checks of its own.
 void Planner::plan_checks() {
-  for (const Check& check : source().checks) {
-    const std::optional<Expression> expression = Expression::parse(check.expression, source().dialect);
-    // This check is MariaDB's JSON type.
-    if (expression && expression->text == "json_valid" && expression->operands.size() == 1) {
-      const Column* const column = work_.target.column(expression->operands[0].text);
-      if (column != nullptr && column->type.starts_with("json")) continue;
-    }
-    const auto existing = std::ranges::find_if(work_.target.checks, [&](const Check& other) { return has_name_of(other, check); });
-    const bool exists = existing != work_.target.checks.end();
-    if (exists && (existing->validated || !check.validated)) continue;
-    const auto condition = expression ? Translator(source(), work_.target).sql(*expression) : std::nullopt;
-    if (const std::string refusal = condition ? refusal_of(check, *expression, *condition) : kNoTranslation; !refusal.empty()) {
-      if (!exists) note(refusal, fmt::format("{} CHECK ({})", check.name, check.expression));
-      continue;
-    }
-    Names columns;
-    for (const Column& column : source().columns) {
-      if (expression->uses_column(column.name)) columns.push_back(column.name);
-    }
-    plan_check(check, *condition, columns);
-  }
+  for (const Check& check : source().checks) plan_source_check(check);
   for (const auto& [column, check] : work_.type_checks) plan_type_check(column, check);
+  for (const Check& existing : work_.target.checks) {
+    if (dialect_ == Dialect::kPostgres && !work_.matched_checks.contains(existing.name)) note(kOnlyAtTarget, "check " + existing.name);
+  }
+}
+
+void Planner::plan_source_check(const Check& check) {
+  const std::optional<Expression> expression = Expression::parse(check.expression, source().dialect);
+  // This check is MariaDB's JSON type.
+  if (expression && expression->text == "json_valid" && expression->operands.size() == 1) {
+    const Column* const column = work_.target.column(expression->operands[0].text);
+    if (column != nullptr && column->type.starts_with("json")) return;
+  }
+  const auto existing = std::ranges::find_if(work_.target.checks, [&](const Check& other) { return has_name_of(other, check); });
+  const bool exists = existing != work_.target.checks.end();
+  if (exists) work_.matched_checks.insert(existing->name);
+  const std::string label = fmt::format("{} CHECK ({})", check.name, check.expression);
+  const auto condition = expression ? Translator(source(), work_.target).sql(*expression) : std::nullopt;
+  if (const std::string refusal = condition ? refusal_of(check, *expression, *condition) : kNoTranslation; !refusal.empty()) {
+    if (!exists) note(refusal, label);
+    return;
+  }
+  if (exists && differs(*existing, *condition)) return note("The target keeps another check of this name", label);
+  Names columns;
+  for (const Column& column : source().columns) {
+    if (expression->uses_column(column.name)) columns.push_back(column.name);
+  }
+  plan_check(check, *condition, columns);
 }
 
 // The source may have changed the labels since an earlier plan added their check.
 void Planner::plan_type_check(const Column& column, const Check& check) {
-  const auto is_outdated = [&](const Check& other) {
-    return has_name_of(other, check) && texts_in(other.expression, dialect_) != texts_in(check.expression, dialect_);
-  };
-  const auto outdated = std::ranges::find_if(work_.target.checks, is_outdated);
-  if (dialect_ != Dialect::kPostgres || outdated == work_.target.checks.end()) return plan_check(check, check.expression, {column.name});
+  const auto outdated = std::ranges::find_if(
+      work_.target.checks, [&](const Check& other) { return has_name_of(other, check) && differs(other, check.expression); });
+  if (outdated == work_.target.checks.end()) return plan_check(check, check.expression, {column.name});
+  work_.matched_checks.insert(outdated->name);
   const std::string constraint = name(outdated->name);
   find_rows("check " + outdated->name, "Correct these rows at the source.", fmt::format("NOT ({})", check.expression), {column.name});
   add({.steps = {alteration(fmt::format("DROP CONSTRAINT {0}, ADD CONSTRAINT {0} CHECK ({1}) NOT VALID", constraint, check.expression)),
@@ -192,6 +192,7 @@ void Planner::plan_check(const Check& check, const std::string& condition, const
     return has_name_of(other, check) || Translator(work_.target, work_.target).sql(other.expression) == condition;
   });
   const bool exists = existing != work_.target.checks.end();
+  if (exists) work_.matched_checks.insert(existing->name);
   if (exists && (existing->validated || !check.validated)) return;
   const std::string chosen = exists ? existing->name : choose_name(check, NameSpace::kCheck);
   if (check.validated) find_rows("check " + chosen, "Correct these rows at the source.", fmt::format("NOT ({})", condition), columns);

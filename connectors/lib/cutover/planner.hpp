@@ -62,6 +62,8 @@ class Planner {
   [[nodiscard]] virtual std::string adapt(Index& index) = 0;
   [[nodiscard]] virtual std::string adapt(ForeignKey& key) = 0;
   [[nodiscard]] virtual std::string refusal_of(const Check& check, const Expression& expression, const std::string& condition) = 0;
+  // Whether the target's check is known to test something else than `condition`.
+  [[nodiscard]] virtual bool differs(const Check& /*existing*/, const std::string& /*condition*/) { return false; }
   [[nodiscard]] virtual Statement create_index(const Index& index) = 0;
   // Finishes the work of a create_index that was interrupted.
   virtual void complete_index(const Index& /*existing*/, const Index& /*wanted*/) {}
@@ -133,6 +135,7 @@ class Planner {
     std::vector<Column> present_columns = {};  // parallel to those of `target`, as they were before the plan
     std::set<std::string> chosen_names = {};
     std::vector<std::pair<Column, Check>> type_checks = {};
+    std::set<std::string> matched_checks = {};  // the names of those at the target
     std::vector<Statement> statements = {};
     std::vector<Probe> probes = {};
     std::vector<Note> notes = {};
@@ -163,6 +166,7 @@ class Planner {
   void plan_primary_key(const Index& wanted);
   void plan_foreign_key_indexes();
   void plan_checks();
+  void plan_source_check(const Check& check);
   void plan_check(const Check& check, const std::string& condition, const Names& columns);
   void plan_type_check(const Column& column, const Check& check);
   // Gives the key the target's names. Returns false if a column is missing.

@@ -17,6 +17,8 @@ namespace {
 
 using cutover::Expression, cutover::Sequence;
 
+constexpr Duration kRowTestsTime{240'000};  // for one table; an action ends after 300 s
+
 // The text of a literal for a column of `type`.
 std::optional<std::string> value_text(const Expression& value, const std::string& type, bool from_mysql) {
   using enum Expression::Kind;
@@ -223,6 +225,7 @@ void CutoverPlanner::plan_update_time(const cutover::Column& source, const cutov
 
 // One statement rewrites the table at most once.
 void CutoverPlanner::plan_columns() {
+  tests_deadline_ = deadline_after(context(), kRowTestsTime);
   std::string clauses;
   for (const cutover::Column& column : source().columns) {
     cutover::Column* const existing = target_column(column);

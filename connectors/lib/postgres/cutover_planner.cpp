@@ -16,7 +16,6 @@ namespace {
 
 using cutover::Expression, cutover::Index, cutover::IndexPart, cutover::Sequence;
 
-constexpr Duration kRowTestsTime{240'000};           // an action ends after 300 s
 constexpr std::int64_t kIndexedCharactersMax = 600;  // a B-tree entry has at most 2704 bytes
 
 std::string sequence_options(const Sequence& sequence) {
@@ -40,7 +39,7 @@ bool is_ahead(const Sequence& source, const Sequence& target) {
 }  // namespace
 
 CutoverPlanner::CutoverPlanner(Connection& sql, const Context& context, const cutover::SinkFacts& sink)
-    : Planner(context, sink, cutover::Dialect::kPostgres), sql_(sql), tests_deadline_(deadline_after(context, kRowTestsTime)) {
+    : Planner(context, sink, cutover::Dialect::kPostgres), sql_(sql) {
   current_schema_ = sql_.query(
                             "SET lock_timeout = '30s'; SET statement_timeout = 0; SET row_security = off; SET jit = off;"
                             "SELECT coalesce(current_schema(), 'public')")
@@ -169,6 +168,19 @@ std::string CutoverPlanner::adapt(cutover::ForeignKey& key) {
 // MySQL applies its operators and functions to values of any type.
 std::string CutoverPlanner::refusal_of(const cutover::Check& /*check*/, const Expression& /*expression*/, const std::string& condition) {
   return execute(fmt::format("SELECT 1 FROM {} WHERE {} LIMIT 0", planned_rows(), condition)).empty() ? "" : cutover::kNoTranslation;
+}
+
+// The server rewrites a condition, so only its own spellings can be compared.
+bool CutoverPlanner::differs(const cutover::Check& existing, const std::string& condition) {
+  const auto explain = [&](const std::string& value, Names& plan) {
+    return execute(fmt::format("EXPLAIN (VERBOSE, COSTS OFF) SELECT ({}) FROM {}", value, planned_rows()), &plan).empty();
+  };
+  Names present;
+  Names wanted;
+  if (!explain(existing.expression, present) || !explain(condition, wanted)) return false;
+  for (Names* const plan : {&present, &wanted})
+    std::erase_if(*plan, [](const std::string& line) { return line.starts_with("Query Identifier"); });
+  return present != wanted;
 }
 
 // Before release 18, PostgreSQL validates the foreign key of a partitioned table at once.

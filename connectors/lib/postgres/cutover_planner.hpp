@@ -29,6 +29,7 @@ class CutoverPlanner final : public cutover::Planner {
   std::string adapt(cutover::Index& index) override;
   std::string adapt(cutover::ForeignKey& key) override;
   std::string refusal_of(const cutover::Check& check, const cutover::Expression& expression, const std::string& condition) override;
+  bool differs(const cutover::Check& existing, const std::string& condition) override;
   cutover::Statement create_index(const cutover::Index& index) override;
   void complete_index(const cutover::Index& existing, const cutover::Index& wanted) override;
   std::string drop_index(const cutover::Index& index) override { return "DROP INDEX " + name({target_name().schema, index.name}); }
@@ -55,7 +56,7 @@ class CutoverPlanner final : public cutover::Planner {
   void plan_update_time(const cutover::Column& source, const cutover::Column& target);
 
   Connection& sql_;
-  const std::uint64_t tests_deadline_;
+  std::uint64_t tests_deadline_ = 0;
   std::string current_schema_;
 };
 

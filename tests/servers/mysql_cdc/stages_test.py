@@ -105,6 +105,7 @@ class IntoPostgres(StagesCase):
         self.assertEqual(self.apply("foreign_keys", defer_validation=True).count("NOT VALID"), 2)
         self.assertEqual(self.apply("validate").count("VALIDATE"), 2)
         self.assertEqual(job.target("SELECT conname FROM pg_constraint WHERE NOT convalidated"), [])
+        self.assertNotIn("The target keeps", str(self.run_stage("table")))
         self.assertEqual(job.target("INSERT INTO Customer (eMail, kind) VALUES ('d', 'c') RETURNING Id, active, flag, opens::text"), [(4, True, True, "09:00:00")])
         for change, is_old in (("changed = '2020-01-01'", True), ("stars = stars", True), ("stars = 1", False)):
             self.assertEqual(job.target(f"UPDATE Customer SET {change} WHERE id = 4 RETURNING changed < '2021-01-01'"), [(is_old,)], change)
@@ -163,6 +164,11 @@ class IntoPostgres(StagesCase):
         self.assertEqual(job.target("SELECT conname FROM pg_constraint WHERE conrelid = 't'::regclass AND convalidated ORDER BY 1"),
                          [("low",), ("one",), ("t_pkey",), ("two",)])
         self.assertEqual([note["object"] for note in self.run_stage("table")["t"]["notes"]], ["a DEFAULT 2", "b"])
+        # What the source changes afterwards is named too.
+        job.source("ALTER TABLE t DROP KEY two, DROP CONSTRAINT low; ALTER TABLE t ADD CONSTRAINT low CHECK (a < 8)")
+        self.assertRegex(" | ".join(note["object"] for note in self.run_stage("table")["t"]["notes"]), r"\| unique index two \(b\) \| low CHECK .*8\)*$")
+        job.source("ALTER TABLE t DROP CONSTRAINT low")
+        self.assertEqual(self.run_stage("table")["t"]["notes"][-1]["object"], "check low")
 
 
 class LaterValues(StagesCase):

@@ -53,7 +53,10 @@ std::string prepare_load(const Settings& config, Context& context, std::string_v
 std::string MysqlSink::act_detached(const Config& config, Context& context, const ActionRequest& request) {
   if (request.name == sql::kLoadTarget.name) return prepare_load(config, context, request.arguments);
   if (config.mode != Mode::kCdc) compare::reject_request("the sink is not a mirror; it needs `mode = \"cdc\"`");
-  Connection sql(config, context);
+  mysql::ConnectionConfig login = static_cast<const mysql::ConnectionConfig&>(config);
+  // An index of a large table takes longer than any write.
+  if (request.name == cutover::kCutOver.name) login.timeout = std::chrono::hours(24);
+  Connection sql(login, context);
   ChangeWriter names(sql, config, context);
   const auto target_of = [&](const std::string& schema, const std::string& name) {
     return cutover::TableName{"", names.target_name(schema, config.table.empty() ? name : config.table)};
