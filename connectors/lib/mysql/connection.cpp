@@ -3,6 +3,7 @@
 
 #include <errmsg.h>
 #include <fmt/format.h>
+#include <mysqld_error.h>
 #include <poll.h>
 
 #include <bit>
@@ -14,6 +15,7 @@ namespace {
 
 constexpr int kCancelCheckMs = 50;
 constexpr std::size_t kPacketOverhead = 16;
+constexpr unsigned kSecureTransportRequired = 3159;
 // A server runs such a comment from the version on that it names.
 constexpr const char* kMysqlLimitsOff = "/*!50708 , max_execution_time = 0 */";
 constexpr const char* kMariadbLimitsOff =
@@ -50,7 +52,6 @@ int wait_for_socket(my_socket socket, my_bool is_read, int timeout_ms) {
 }
 
 std::string login_hint(const ConnectionConfig& settings, unsigned code) {
-  constexpr unsigned kSecureTransportRequired = 3159;
   constexpr const char* kGenerated =
       "For the certificate that MySQL generates, set `tls.ca_file` to the ca.pem of its data directory, and `tls.verify_hostname = false`.";
   if (code == kSecureTransportRequired && settings.tls.mode == TlsMode::kDisabled) return "Remove `tls.mode`, or `ssl-mode` from the URL.";
@@ -137,10 +138,17 @@ bool Connection::try_login(const ConnectionConfig& settings, bool asks_for_tls) 
 void Connection::log_in(const ConnectionConfig& settings) {
   const bool needs_tls = settings.tls.enabled || settings.tls.mode == TlsMode::kRequired;
   const bool prefers_tls = !needs_tls && settings.tls.mode == TlsMode::kPreferred;
-  bool succeeded = try_login(settings, needs_tls || prefers_tls);
-  // An old server may offer only versions of TLS that the library refuses.
-  if (!succeeded && prefers_tls && mysql_errno(handle_.get()) == CR_SSL_CONNECTION_ERROR)
-    succeeded = try_login(settings, /*asks_for_tls=*/false);
+  // The library parses all the system's CAs for each TLS connection, which takes 0.1 s. That gains nothing on loopback.
+  const bool is_local = settings.host == "localhost" || settings.host == "127.0.0.1" || settings.host == "::1";
+  const bool starts_with_tls = needs_tls || (prefers_tls && !is_local);
+  bool succeeded = try_login(settings, starts_with_tls);
+  if (!succeeded && prefers_tls) {
+    // An account with REQUIRE SSL is denied as for a wrong password. An old server may offer only versions that the library refuses.
+    const unsigned code = mysql_errno(handle_.get());
+    const bool may_need_tls =
+        (code == ER_ACCESS_DENIED_ERROR || code == kSecureTransportRequired) && (handle_->server_capabilities & CLIENT_SSL) != 0;
+    if (starts_with_tls ? code == CR_SSL_CONNECTION_ERROR : may_need_tls) succeeded = try_login(settings, !starts_with_tls);
+  }
   // Unless it verifies the host name, the library goes on without TLS if the server offers none.
   const auto offered = handle_->server_capabilities;
   const bool is_plain = succeeded ? mysql_get_ssl_cipher(handle_.get()) == nullptr : offered != 0 && (offered & CLIENT_SSL) == 0;

@@ -37,7 +37,8 @@ struct TlsConfig : TlsSettings {
     b.optional("verify_hostname", &TlsConfig::verify_hostname, true,
                "With `false`, accept any certificate that `ca_file` has signed. MySQL's generated certificate needs that.");
     b.optional("mode", &TlsConfig::mode, TlsMode::kPreferred,
-               "Without `enabled`: use TLS if the server offers it, always, or never. The certificate is not verified.");
+               "Without `enabled`: use TLS if a remote server offers it or a local one needs it, always, or never. The certificate is not "
+               "verified.");
   }
   // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): the binding calls it on this type
   void validate() const {

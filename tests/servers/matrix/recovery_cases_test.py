@@ -120,7 +120,6 @@ class Postgres(Sessions):
 class Mysql(Sessions):
     def test_sessions(self):
         secure = with_settings(to.Mysql, lambda _: {"tls": {"enabled": True, "ca_file": shared(mysql_target.Server).tls.ca}})
-        readable = with_settings(of.MysqlChanges, lambda _: {"tls": {"mode": "disabled"}})
         lock = ("LOCK TABLES data READ", "UNLOCK TABLES")
         run_together(self, {
             "long statement": (slow_write_survives, self.sink(secure),
@@ -128,7 +127,7 @@ class Mysql(Sessions):
             "lock wait": (slow_write_survives, self.sink(to.Mysql), *lock),
             "lock wait without a second connection": (slow_write_survives, self.sink(to.Mysql), *lock, True),
             "stall with TLS": (recovers_in_a_transfer, self.sink(secure)),
-            "stall of the stream alone": (recovers_from_a_stalled_stream, self.source(readable)),
+            "stall of the stream alone": (recovers_from_a_stalled_stream, self.source(of.MysqlChanges)),
             "orphans of a capture": (orphan_is_killed, self.source(of.MysqlChanges)),
         })
 

@@ -20,6 +20,12 @@ class Tls(CopyCase):
         url = f"mysql://secure@127.0.0.1:{server.port}/secured"
         for parameters in ("", "?ssl-mode=REQUIRED", "?ssl-ca=ca.pem", "?ssl-mode=verify_identity&ssl-ca=ca.pem"):
             self.assertEqual(self.copy(url + parameters, SHOP, "--replace")["rows"], 1)
+        # Another spelling of the address counts as a remote server, which gets TLS without asking for it.
+        server.sql("CREATE VIEW secured.cipher AS SELECT variable_value <> '' AS is_set FROM "
+                   f"{'information' if server.is_mariadb else 'performance'}_schema.session_status WHERE variable_name = 'Ssl_cipher'")
+        for host, is_set in (("127.1", "1"), ("127.0.0.1", "0")):
+            self.copy(f"mysql://sluice@{host}:{server.port}/secured", SHOP, "--table", "cipher", "--replace")
+            self.assertEqual(self.sql("TABLE cipher"), is_set)
         for parameters, error in (("ssl-mode=DISABLED", "Access denied"), (f"ssl-mode=REQUIRED&ssl-ca={server.tls.other_ca}", "has signed")):
             self.assertIn(error, self.refusal(f"{url}?{parameters}", SHOP, "--replace"))
         for parameters, error in (("ssl-mode=VERIFY_CA", "need ssl-ca"), ("ssl-mode=on", "must be DISABLED"), ("ssl-ca", "takes only"),
