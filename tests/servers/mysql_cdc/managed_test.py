@@ -21,11 +21,10 @@ class Tls(CopyCase):
         for parameters in ("", "?ssl-mode=REQUIRED", "?ssl-ca=ca.pem", "?ssl-mode=verify_identity&ssl-ca=ca.pem"):
             self.assertEqual(self.copy(url + parameters, SHOP, "--replace")["rows"], 1)
         # Another spelling of the address counts as a remote server, which gets TLS without asking for it.
-        server.sql("CREATE VIEW secured.cipher AS SELECT variable_value <> '' AS is_set FROM "
-                   f"{'information' if server.is_mariadb else 'performance'}_schema.session_status WHERE variable_name = 'Ssl_cipher'")
-        for host, is_set in (("127.1", "1"), ("127.0.0.1", "0")):
-            self.copy(f"mysql://sluice@{host}:{server.port}/secured", SHOP, "--table", "cipher", "--replace")
-            self.assertEqual(self.sql("TABLE cipher"), is_set)
+        for host, uses_tls in (("127.1", True), ("127.0.0.1", False)):
+            before = server.sql("SHOW GLOBAL STATUS LIKE 'Ssl_accepts'")
+            self.copy(f"mysql://sluice@{host}:{server.port}/secured", SHOP, "--replace")
+            self.assertEqual(server.sql("SHOW GLOBAL STATUS LIKE 'Ssl_accepts'") != before, uses_tls, host)
         for parameters, error in (("ssl-mode=DISABLED", "Access denied"), (f"ssl-mode=REQUIRED&ssl-ca={server.tls.other_ca}", "has signed")):
             self.assertIn(error, self.refusal(f"{url}?{parameters}", SHOP, "--replace"))
         for parameters, error in (("ssl-mode=VERIFY_CA", "need ssl-ca"), ("ssl-mode=on", "must be DISABLED"), ("ssl-ca", "takes only"),
