@@ -268,6 +268,7 @@ std::string Planner::response() {
   std::string list;
   for (const Statement& statement : work_.statements) {
     const std::string problem = applies_ ? run_statement(statement) : "";
+    if (!statement.rows_problem.empty() && problem.empty()) continue;
     const char* const result = !applies_ ? "planned" : problem.empty() ? "done" : "failed";
     const std::string text = fmt::to_string(fmt::join(statement.steps, ";\n"));
     sql::append_item(list, fmt::format(R"({{"sql":{},"result":"{}","problem":{}}})", json_of(text), result, json_of(problem)), ",");

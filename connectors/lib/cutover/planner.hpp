@@ -21,7 +21,7 @@ inline constexpr const char* kNoColumn = "The target has no such column";
 struct Statement {
   std::vector<std::string> steps = {};
   std::string undo = {};          // runs if a step fails
-  std::string rows_problem = {};  // if set, the only step is a query, and its rows are a failure
+  std::string rows_problem = {};  // if set, the only step is a query whose rows are a failure; only then is it listed
 };
 
 // Runs kCutOver once: compares each description of the source with the target's catalog, and lists or runs the statements for what is

@@ -97,7 +97,7 @@ class Cutover(unittest.TestCase):
         return out + err
 
     def report(self, *arguments, code=0):
-        report = json.loads(self.cutover("--json", *arguments, code=code))
+        report, _ = json.JSONDecoder().raw_decode(self.cutover("--json", *arguments, code=code))  # progress messages follow it
         self.assertNotIn("error", report)
         return report
 
@@ -156,7 +156,8 @@ class Cutover(unittest.TestCase):
         self.assertEqual((job.target.columns("film"), job.daemon.status("mirror")["state"]), (before, "running"))
 
         report = self.report("--yes", *options)
-        self.assertEqual([row["sql"] for row in report["statements"] if row["sql"] not in printed or row["result"] != "done"], [])
+        self.assertEqual([row["sql"] for row in report["statements"] if row["result"] != "done"], [])
+        self.assertEqual([row["sql"] for row in report["statements"] if row["sql"] not in printed and "VALIDATE" not in row["sql"]], [])
         self.assert_left_out(report, "by_secret", "not_public", "rental_staff", "cheap", "stamp", "restock", "words", "lucky", "twice",
                              "stars", "rating", "code", "title", "story", "motto")
         types = job.target.columns("film") | job.target.columns("shop")
@@ -198,7 +199,7 @@ class Cutover(unittest.TestCase):
         neighbor.start().settle()
         self.assert_waits_for_a_quiet_and_equal_source(job)
         job.target("CREATE VIEW cheap AS SELECT 1; CREATE TABLE shop_code_key ()")
-        self.assert_left_out(self.report("--yes"), "by_secret", "not_public", "rental_staff", "stamp", "restock", "keep", "lucky", "rating")
+        self.assert_left_out(self.report("--yes"), "by_secret", "not_public", "rental_staff", "stamp", "restock", "keep", "lucky", "rating", "leaves out")
         indexes = "SELECT indexdef FROM pg_indexes WHERE tablename = 'film' ORDER BY 1"
         self.assertEqual(job.target(indexes), job.source(indexes))
         self.assert_application_works("it's \\ é?")
@@ -287,11 +288,12 @@ class Cutover(unittest.TestCase):
         options = ("--yes", "--skip-verify", "--type", "film.story=text")
         job.target("UPDATE film SET shop_id = 99 WHERE id = 1")
         report = self.report(*options, code=1)
-        failed, = (row["sql"] for row in report["statements"] if row["result"] == "failed")
+        failed, = (row["problem"] for row in report["statements"] if row["result"] == "failed")
+        self.assertIn("shop_id=99", failed)
         self.assert_left_out(report, "by_secret", "not_public", "rental_staff", "cheap", "stamp", "restock", "keep", "lucky", "ticket", "code",
                              "one_active", "words", "rental_film_id_shop_id_fkey")
         job.target("UPDATE film SET shop_id = 1 WHERE id = 1")
-        self.assertEqual([row["sql"] for row in self.report(*options)["statements"]], [failed])
+        self.assertEqual(self.report(*options)["statements"], [])
         self.assertEqual(job.target.columns("film")["story"], "text")
         self.assert_application_works("it's \\ é?")
         self.assert_refused("UPDATE film SET title = REPEAT('x', 301)")

@@ -52,11 +52,11 @@ class StagesCase(CaptureCase):
         return dict(zip(self.tables, daemon.post("connectors/mirror/actions/cutover", stage=stage, tables=tables, **options)["tables"], strict=True))
 
     def apply(self, stage, **options):
-        """Returns the SQL that has run. The stage then has nothing left to do, unless it only reads."""
+        """Returns the SQL that has run. The stage then has nothing left to do, except ANALYZE."""
         statements = [row for table in self.run_stage(stage, apply=True, **options).values() for row in table["statements"]]
         self.assertEqual([row for row in statements if row["result"] != "done"], [])
         left = [row["sql"] for table in self.run_stage(stage, **options).values() for row in table["statements"]]
-        self.assertEqual([sql for sql in left if not re.match("ANALYZE|SELECT DISTINCT", sql)], [])
+        self.assertEqual([sql for sql in left if not re.match("ANALYZE", sql)], [])
         return "\n".join(row["sql"] for row in statements)
 
     def violations(self):
@@ -218,7 +218,7 @@ class IntoMysql(StagesCase):
         self.assertNotRegex(self.apply("table", decided=True), "CREATE|ADD")
         self.apply("foreign_keys", defer_validation=True)
         problems = [row["problem"] for table in self.run_stage("validate", apply=True).values() for row in table["statements"]]
-        self.assertEqual(problems, ["", "", "table land lacks rows for foreign key lies: land='FR'"])
+        self.assertEqual(problems, ["table land lacks rows for foreign key lies: land='FR'"])
         with self.assertRaisesRegex(pymysql.Error, "foreign key"):
             job.target("INSERT INTO city VALUES (3, 'IT')")
 
