@@ -56,7 +56,8 @@ constexpr const char* kDumpedConstraints = R"(
         SELECT format('SELECT DISTINCT ROW(%s)::text FROM %s%s c WHERE %s AND NOT EXISTS (SELECT FROM %s p WHERE %s) ORDER BY 1 LIMIT 20',
                       string_agg(format('c.%I', own.attname), ', '), CASE c.relkind WHEN 'r' THEN 'ONLY ' END, c.oid::regclass,
                       string_agg(format('c.%I IS NOT NULL', own.attname), ' AND '), confrelid::regclass,
-                      string_agg(format('p.%I OPERATOR(%s.%s) c.%I', parent.attname, oprnamespace::regnamespace, oprname, own.attname), ' AND '))
+                      string_agg(format('p.%I OPERATOR(%s.%s) c.%I', parent.attname, oprnamespace::regnamespace, oprname, own.attname),
+                                 ' AND '))
         FROM unnest(conkey, confkey, conpfeqop) u(child_column, parent_column, operator) JOIN pg_operator o ON o.oid = operator
           JOIN pg_attribute own ON own.attrelid = conrelid AND own.attnum = child_column
           JOIN pg_attribute parent ON parent.attrelid = confrelid AND parent.attnum = parent_column) END,

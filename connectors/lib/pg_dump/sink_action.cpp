@@ -16,9 +16,9 @@ using postgres::Connection, postgres::Rows, postgres::SqlError;
 
 constexpr Duration kRehearsalPageTime{60'000};
 
-// pg_dump's own settings, and more memory for building indexes.
+// pg_dump's own setting, and more memory for building indexes.
 constexpr const char* kRestoreSettings = R"(
-    SET check_function_bodies = false; SET xmloption = content; SET row_security = off; SET lock_timeout = '30s';
+    SET check_function_bodies = false;
     SELECT set_config(name, greatest(setting::int, 262144)::text, false) FROM pg_settings WHERE name = 'maintenance_work_mem')";
 
 // The tables that this sink has written. {} is the schema of its bookkeeping.
@@ -53,6 +53,7 @@ class MoveTarget {
     const std::string stage = compare::text_argument(arguments_["stage"], "stage");
     // The lock is the cut-over's. It outlasts a cancelled action whose statement is still running.
     if (flag("apply")) sql_.query("SELECT pg_advisory_lock(hashtext('sluice_cutover ' || $1))", {std::string(context_.connector_key())});
+    sql_.set_up(postgres::Workload::kAction);
     sql_.query(kRestoreSettings);
     silence_event_triggers(sql_);
     if (stage == "sequences") {
@@ -138,7 +139,7 @@ class MoveTarget {
     for (const JsonValue item : source_["definitions"]) {
       const Definition definition = Definition::from_json(item);
       keys.insert(definition.key);
-      if (definition.type == "EXTENSION ROWS" || diff.is_equal(definition)) continue;
+      if (diff.is_equal(definition)) continue;
       if (diff.find(definition.key) != nullptr) {
         result_.add_note("The target's definition differs", fmt::format("{}: {}", definition.key, diff.difference(definition)));
       } else if (definition.type != "OWNER") {

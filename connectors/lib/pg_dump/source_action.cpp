@@ -120,7 +120,7 @@ std::string definitions_page(Connection& sql, const Context& context, const Sour
     if (definition.type == "USER MAPPING") notes.push_back({"A user mapping may hold a password", definition.key});
     return definition.type == "USER MAPPING";
   });
-  add_extension_rows(sql, captured, definitions);
+  if (stage != "compare") add_extension_rows(sql, captured, definitions);
   if (stage == "switch") add_sequence_values(sql, definitions, notes);
   std::multimap<int, Definition> ranked;
   for (Definition& definition : std::exchange(definitions, {})) {
@@ -171,6 +171,7 @@ std::string move_from(Connection& sql, const Context& context, const ActionReque
   }
   if (!source.obstacle.empty()) return fmt::format(R"({{"obstacle":{}}})", json_of(source.obstacle));
   if (stage == "probe") return fmt::format(R"({{"program":{}}})", json_of(find_program(sql, context)));
+  sql.set_up(postgres::Workload::kAction);
   if (stage == "large_objects") return read_large_objects(sql, arguments["next"]);
   const std::int64_t skip = std::max<std::int64_t>(arguments["next"].as_int64().value_or(0), 0);
   return definitions_page(sql, context, source, stage, static_cast<std::size_t>(skip));

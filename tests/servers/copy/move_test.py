@@ -127,7 +127,7 @@ class Followed(MoveCase):
         with self.writing("""WITH u AS (INSERT INTO users (email) VALUES (md5(random()::text)) RETURNING id)
                 INSERT INTO orders (user_id) SELECT id FROM u; UPDATE users SET born = born + 1"""):
             process = self.follow(OLD, "--with-schema")
-            self.assertEqual(self.printed.count("\n"), 1, "a healthy job has no warning")
+            self.assertNotRegex(self.printed, "warning|error")
             self.assertEqual(self.new("SELECT to_regclass('by_tier'), count(*) FROM pg_trigger"), "by_tier|0")
             self.stop(process)
             self.assertIn("still being written", self.finish(self.start(OLD, NEW, "--finish"), code=1)[1])

@@ -67,7 +67,7 @@ bool CopyMove::is_finished() const {
   return value_field(attempt_.move, "finished") == true;
 }
 
-std::unique_ptr<DatabaseMove> CopyMove::open() const {
+std::unique_ptr<DatabaseMove> CopyMove::open(const std::stop_token& stop) const {
   const Module* const module = find_move_module();
   if (module == nullptr) return nullptr;
   MoveRequest request{.sink = attempt_.run,
@@ -76,8 +76,9 @@ std::unique_ptr<DatabaseMove> CopyMove::open() const {
                       .with_schema = has_schema(),
                       .defer_foreign_keys = value_field(attempt_.move, "defer_foreign_keys") == true};
   for (const json::value& rule : array_field(attempt_.move, "types")) request.types.emplace_back(rule.as_string());
-  request.act = [this](bool on_sink, const std::string& action, const json::object& arguments) {
-    return endpoints_.act(on_sink ? endpoints_.sink() : endpoints_.source(), on_sink ? "destination" : "source", action.c_str(), arguments);
+  request.act = [this, stop](bool on_sink, const std::string& action, const json::object& arguments) {
+    return endpoints_.act(on_sink ? endpoints_.sink() : endpoints_.source(), on_sink ? "destination" : "source", action.c_str(), arguments,
+                          stop);
   };
   return module->make_move(console_, std::move(request));
 }
@@ -122,7 +123,7 @@ void CopyMove::accompany(CopyWatch& watch) {
 // A problem does not end the copy, because the source keeps its WAL for a stopped one.
 Result<void> CopyMove::prepare_cutover(const Remote& job, const std::stop_token& stop) {
   SLUICE_CHECK(note("compared", nullptr));
-  SLUICE_TRY(MoveResult prepared, open()->prepare(job, stop));
+  SLUICE_TRY(MoveResult prepared, open(stop)->prepare(job, stop));
   if (!has_schema()) return {};
   if (const Result<void> kept = keep(std::move(prepared)); !kept) {
     console_.report(kept.error());
@@ -139,7 +140,7 @@ Result<void> CopyMove::prepare_cutover(const Remote& job, const std::stop_token&
 Result<void> CopyMove::cut_over(const Remote& job, const std::stop_token& stop) {
   const bool is_compared = value_field(attempt_.move, "compared").is_string();
 
-  SLUICE_TRY(MoveResult finished, open()->finish(job, stop, is_compared));
+  SLUICE_TRY(MoveResult finished, open(stop)->finish(job, stop, is_compared));
   SLUICE_CHECK(keep(std::move(finished)));
   if (is_compared)
     result_.text.insert(0, fmt::format("The rows were found equal at {}Z.\n", text_field(attempt_.move, "compared").substr(0, 19)));

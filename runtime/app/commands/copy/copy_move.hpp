@@ -41,8 +41,8 @@ class CopyMove {
   [[nodiscard]] const MoveResult& result() const { return result_; }
 
  private:
-  // Null without the module `mirror`.
-  [[nodiscard]] std::unique_ptr<DatabaseMove> open() const;
+  // Null without the module `mirror`. `stop` cancels its actions.
+  [[nodiscard]] std::unique_ptr<DatabaseMove> open(const std::stop_token& stop = {}) const;
   [[nodiscard]] Result<void> note(const char* member, boost::json::value value);
   [[nodiscard]] Result<void> keep(MoveResult result);
   [[nodiscard]] Result<void> prepare_cutover(const Remote& job, const std::stop_token& stop);

@@ -234,7 +234,8 @@ bool CopyWatch::tend_companion(std::span<const ConnectorStatus> statuses) {
   const auto is_ready = [](const ConnectorStatus& status) {
     if (status.type == config::ConnectorType::kSink)
       return status.state == pipeline::State::kRunning || status.state == pipeline::State::kPaused;
-    return !status.tables.empty() && std::ranges::all_of(status.tables, &plugin::TableStatus::is_streaming);
+    return status.state == pipeline::State::kRunning && !status.tables.empty() &&
+           std::ranges::all_of(status.tables, &plugin::TableStatus::is_streaming);
   };
   if (!companion_ || statuses.size() < 2 || !std::ranges::all_of(statuses, is_ready)) return true;
   const std::lock_guard lock(mutex_);

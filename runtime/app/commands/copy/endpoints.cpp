@@ -257,15 +257,15 @@ Result<bool> CopyEndpoints::check_files(std::uint64_t rows) {
 }
 
 Result<json::value> CopyEndpoints::act(const config::ConnectorConfig& connector, std::string_view side, const char* action,
-                                       const json::object& arguments) {
+                                       const json::object& arguments, const std::stop_token& stop) {
   config::ConnectorConfig isolated = connector;
   // An asynchronous sink cannot run in a child process.
   const bool can_isolate = connector.type != config::ConnectorType::kSink || job_.sink.descriptor.required_extensions.empty();
   if (can_isolate && !has_bundled_plugins(job_)) isolated.isolation = config::Isolation::kProcess;
   isolated.process.call_timeout = kCopyActionTimeout;
   SLUICE_TRY(const auto plugin, pipeline::ConnectorPlugin(*plugins_, isolated).load());
-  SLUICE_TRY(const auto result,
-             pipeline::run_detached(plugin, connector, {action, json::serialize(arguments)}, {.timeout = kCopyActionTimeout}));
+  SLUICE_TRY(const auto result, pipeline::run_detached(plugin, connector, {action, json::serialize(arguments)},
+                                                       {.timeout = kCopyActionTimeout, .stop = stop}));
   if (!result) return fail(copy_failure(side, result.error().code, result.error().text, result.error().hint));
   return json::parse(*result);
 }

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,7 +44,7 @@ class CopyEndpoints {
   [[nodiscard]] const config::ConnectorConfig& source() const { return source_; }
   // Runs a detached action.
   [[nodiscard]] Result<boost::json::value> act(const config::ConnectorConfig& connector, std::string_view side, const char* action,
-                                               const boost::json::object& arguments);
+                                               const boost::json::object& arguments, const std::stop_token& stop = {});
   // Checks that the source can be read, and lists its tables. Call it before the functions below.
   [[nodiscard]] Result<void> check_source();
   [[nodiscard]] std::vector<std::string> source_tables() const;

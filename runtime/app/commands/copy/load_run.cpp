@@ -265,6 +265,8 @@ void LoadRun::run(bool shows_log) {
   if (resumes_ && !console_.json()) console_.warn(fmt::format("Resuming the copy that began at {}Z.", attempt_.began.substr(0, 19)));
   CopyWatch watch(console_, job_, endpoints_.sink(), [this](const CopyOutcome& outcome) {
     warnings_ = outcome.warnings;
+    if (job_.options.replace && routes_records(job_))
+      warnings_.emplace_back("--replace cannot empty the tables that the records choose, so any rows that they had are still there");
     const Result<void> settled = settle(outcome);
     work_.remove_if_unused();
     return settled ? ExitCode::kOk : console_.report(settled.error());

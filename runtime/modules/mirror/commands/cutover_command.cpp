@@ -6,6 +6,17 @@
 namespace sluice::app {
 namespace {
 
+Result<MoveEnds> ends_in_daemon(const RemoteMirror& mirror) {
+  MoveEnds ends{.act = std::bind_front(&RemoteMirror::act, &mirror)};
+  ends.relay = [&mirror](boost::json::object arguments) {
+    arguments["sluice_relay"] = mirror.options().source;
+    return mirror.act(mirror::Side::kTarget, "move", arguments);
+  };
+  SLUICE_TRY(ends.from_postgres, mirror.has_action(mirror::Side::kSource, "move"));
+  SLUICE_TRY(ends.into_postgres, mirror.has_action(mirror::Side::kTarget, "move"));
+  return ends;
+}
+
 std::string cutover_outcome(Cutover& cutover, const CutoverOptions& options, const std::string& sink) {
   const MoveReport& report = cutover.report();
   const std::size_t count = report.statements().size();
@@ -33,7 +44,8 @@ Result<ExitCode> mirror_cutover(const Console& console, const ServerOptions& ser
   if (!is_supported) {
     return fail(Errc::kInvalidArgument, "a cut-over needs postgres_cdc_source or mysql_cdc_source, and postgres_sink or mysql_sink");
   }
-  Cutover cutover(console, mirror,
+  SLUICE_TRY(MoveEnds ends, ends_in_daemon(mirror));
+  Cutover cutover(console, mirror, std::move(ends),
                   {.move = {.types = chosen.types, .defer_foreign_keys = chosen.defer_foreign_keys}, .skip_verify = chosen.skip_verify});
   SLUICE_CHECK(chosen.confirmed ? cutover.switch_over() : chosen.prepares ? cutover.prepare() : cutover.rehearse());
   const MoveReport& report = cutover.report();

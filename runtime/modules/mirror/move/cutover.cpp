@@ -22,8 +22,8 @@ constexpr std::chrono::seconds kQuietSourceTime{1};
 
 }  // namespace
 
-Cutover::Cutover(const Console& console, const RemoteMirror& mirror, Options options)
-    : console_(console), mirror_(mirror), options_(std::move(options)), sink_(mirror.options().sink), ends_(MoveEnds::of(mirror)) {
+Cutover::Cutover(const Console& console, const RemoteMirror& mirror, MoveEnds ends, Options options)
+    : console_(console), mirror_(mirror), options_(std::move(options)), sink_(mirror.options().sink), ends_(std::move(ends)) {
   ends_.await_idle_target = [this] { return await_idle_target(); };
 }
 
@@ -66,8 +66,6 @@ Result<void> Cutover::set_paused(bool paused) const {
 
 Result<void> Cutover::begin(bool resumes_sink) {
   SLUICE_TRY(tables_, mirror_.tables());
-  SLUICE_TRY(ends_.from_postgres, mirror_.has_action(mirror::Side::kSource, "move"));
-  SLUICE_TRY(ends_.into_postgres, mirror_.has_action(mirror::Side::kTarget, "move"));
   SLUICE_TRY(const auto status, call_for_job("status"));
   is_retired_ = value_field(status, "retired") == true;
   session_ = raw_field(status, "session");

@@ -22,7 +22,7 @@ class Cutover {
   };
 
   // The references outlive the object. Call only one of the next three functions.
-  Cutover(const Console& console, const RemoteMirror& mirror, Options options);
+  Cutover(const Console& console, const RemoteMirror& mirror, MoveEnds ends, Options options);
 
   // Changes nothing.
   [[nodiscard]] Result<void> rehearse();

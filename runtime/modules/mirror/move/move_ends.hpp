@@ -15,21 +15,10 @@ struct MoveEnds {
   std::function<Result<boost::json::value>(mirror::Side, const std::string& action, const boost::json::object& arguments)> act = {};
   // Runs the source's action `move`, and then the sink's with that result.
   std::function<Result<boost::json::value>(boost::json::object arguments)> relay = {};
-  // Waits for the statement of an action that has timed out. Unset if actions have no time limit.
+  // Waits for the statement of an action that has timed out, if that can happen.
   std::function<Result<void>()> await_idle_target = {};
   bool from_postgres = false;
   bool into_postgres = false;
-
-  // `mirror` outlives the result.
-  [[nodiscard]] static MoveEnds of(const RemoteMirror& mirror) {
-    return {.act = [&mirror](mirror::Side side, const std::string& action,
-                             const boost::json::object& arguments) { return mirror.act(side, action, arguments); },
-            .relay =
-                [&mirror](boost::json::object arguments) {
-                  arguments["sluice_relay"] = mirror.options().source;
-                  return mirror.act(mirror::Side::kTarget, "move", arguments);
-                }};
-  }
 };
 
 }  // namespace sluice::app
