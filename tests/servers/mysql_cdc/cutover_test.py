@@ -239,7 +239,8 @@ class Cutover(unittest.TestCase):
         table = {"columns": [{"name": "lucky", "default": expressions[0]}],
                  "checks": [{"name": "new", "expression": expression} for expression in expressions]}
         result = job.daemon.post("connectors/mirror/actions/cutover", stage="table", apply=True, schema="public", name="film", table=table)
-        self.assertEqual((result["statements"], len(result["notes"])), ([], 1 + len(expressions)))
+        refused = [note for note in result["notes"] if "no exact translation" in note["reason"]]
+        self.assertEqual((result["statements"], len(refused)), ([], 1 + len(expressions)))
         table = {"dialect": "mysql", "indexes": [{"name": "odd", "parts": [{"expression": "1", "prefix": 5}]}]}
         job.daemon.post("connectors/mirror/actions/cutover", stage="table", schema="public", name="film", table=table)
 
