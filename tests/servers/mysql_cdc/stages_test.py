@@ -198,6 +198,22 @@ class LaterValues(StagesCase):
         job.wait(lambda: job.settle() or not job.complaints(), "a healthy status")
         self.assert_equal()
 
+    def test_migrations_that_change_values_without_row_events(self):
+        kinds = [("DECIMAL(5, 2)", "1.25", "MODIFY v DECIMAL(5, 1)"), ("DOUBLE", "1.55", "MODIFY v INT"), ("DOUBLE", "0.123456789", "MODIFY v FLOAT"),
+                 ("DATETIME(3)", "'2024-01-01 00:00:00.6'", "MODIFY v DATETIME"), ("TIME(3)", "'01:00:00.6'", "MODIFY v TIME"),
+                 ("DATETIME", "'2024-01-01'", "MODIFY v TIMESTAMP NULL"), ("VARCHAR(5)", "'a  '", "MODIFY v CHAR(5)"),
+                 ("VARCHAR(5)", "'abcde'", "MODIFY v VARCHAR(2)"), ("VARCHAR(5)", "'é😀'", "CONVERT TO CHARACTER SET latin1"),
+                 ("ENUM('a', 'b')", "'b'", "MODIFY v ENUM('a', 'c')"), ("ENUM('a', 'b')", "'b'", "MODIFY v ENUM('A', 'B')"),
+                 ("SET('a', 'b')", "'a,b'", "MODIFY v SET('b', 'a')"), ("BOOL", "NULL", "MODIFY v BOOL NOT NULL"),
+                 ("BIGINT UNSIGNED", "300", "MODIFY v TINYINT")]
+        job = self.idle_job("".join(f"CREATE TABLE t{n} (id INT PRIMARY KEY, v {kind}); INSERT INTO t{n} VALUES (1, {value});"
+                                    for n, (kind, value, _) in enumerate(kinds)), *(f"t{n}" for n in range(len(kinds))))
+        self.apply("create")
+        self.load()
+        job.source("SET sql_mode = '';" + "".join(f"ALTER TABLE t{n} {change};" for n, (_, _, change) in enumerate(kinds)))
+        job.wait(lambda: job.settle() or not job.complaints(), "a healthy status")
+        self.assert_equal()
+
 
 class IntoMysql(StagesCase):
     into_mysql = whole_transactions = True
