@@ -97,7 +97,9 @@ class CopiedDatabase final : public DatabaseMove {
     SLUICE_TRY(const RemoteMirror mirror, open_mirror(job, stop));
     SLUICE_TRY(const bool is_sql, carries_schema(mirror));
     if (!is_sql) return verify(mirror);
-    Cutover cutover(console_, mirror, ends_, {.move = options_, .skip_verify = is_compared, .is_copy = true});
+    MoveOptions options = options_;
+    options.is_prepared = is_compared;
+    Cutover cutover(console_, mirror, ends_, {.move = options, .skip_verify = is_compared, .is_copy = true});
     SLUICE_CHECK(cutover.switch_over());
     MoveResult result = result_of(cutover.report(), cutover.is_dumped());
     result.json["verification"] = cutover.verification();

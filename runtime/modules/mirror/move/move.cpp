@@ -24,18 +24,17 @@ Result<std::string> find_dump_obstacle(const MoveEnds& ends, const MoveOptions& 
 Result<Move> Move::open(const MoveEnds& ends, std::vector<MirroredTable> tables, const MoveOptions& options) {
   Move move(ends);
   if (!options.with_schema) return move;
-  std::vector<TypeRule> rules;
+  Translation translation{.defers_foreign_keys = options.defer_foreign_keys, .is_decided = options.is_prepared};
   for (const std::string& text : options.types) {
     SLUICE_TRY(TypeRule rule, TypeRule::parse(text));
-    rules.push_back(std::move(rule));
+    translation.rules.push_back(std::move(rule));
   }
   if (ends.from_postgres && ends.into_postgres) {
     SLUICE_TRY(const std::string obstacle, find_dump_obstacle(ends, options));
     move.is_dumped_ = obstacle.empty();
     if (!move.is_dumped_) move.report_.add_note("The schema is translated and not compared, so it may lack further objects", obstacle);
   }
-  move.schema_ = move.is_dumped_ ? make_dumped_schema(ends)
-                                 : make_translated_schema(ends, std::move(tables), std::move(rules), options.defer_foreign_keys);
+  move.schema_ = move.is_dumped_ ? make_dumped_schema(ends) : make_translated_schema(ends, std::move(tables), std::move(translation));
   return move;
 }
 

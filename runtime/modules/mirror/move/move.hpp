@@ -13,6 +13,7 @@ struct MoveOptions {
   bool with_schema = true;              // if false, only restores what the sink has suspended, and advances sequences
   std::vector<std::string> types = {};  // the rules of --type
   bool defer_foreign_keys = false;
+  bool is_prepared = false;    // an earlier run has chosen the types, built the indexes and rehearsed the switch
   bool requires_dump = false;  // PostgreSQL databases fail instead of being translated if pg_dump cannot run
 };
 

@@ -37,9 +37,15 @@ class SchemaCarrier {
   [[nodiscard]] virtual Result<void> run(const MoveStep& step, MoveReport& report) = 0;
 };
 
+struct Translation {
+  std::vector<TypeRule> rules = {};
+  bool defers_foreign_keys = false;
+  bool is_decided = false;  // the sink converts only the columns that the rules name
+};
+
 // `ends` outlives the results.
 [[nodiscard]] std::unique_ptr<SchemaCarrier> make_dumped_schema(const MoveEnds& ends);
 [[nodiscard]] std::unique_ptr<SchemaCarrier> make_translated_schema(const MoveEnds& ends, std::vector<MirroredTable> tables,
-                                                                    std::vector<TypeRule> rules, bool defers_foreign_keys);
+                                                                    Translation translation);
 
 }  // namespace sluice::app

@@ -16,8 +16,8 @@ constexpr std::size_t kDescriptionBatchBytesMax = 900'000;  // a request may hav
 
 class TranslatedSchema final : public SchemaCarrier {
  public:
-  TranslatedSchema(const MoveEnds& ends, std::vector<MirroredTable> tables, std::vector<TypeRule> rules, bool defers_foreign_keys)
-      : ends_(ends), tables_(std::move(tables)), rules_(std::move(rules)), defers_foreign_keys_(defers_foreign_keys) {}
+  TranslatedSchema(const MoveEnds& ends, std::vector<MirroredTable> tables, Translation translation)
+      : ends_(ends), tables_(std::move(tables)), translation_(std::move(translation)) {}
 
   // A foreign key needs the types and indexes of both tables, so all foreign keys come last.
   Result<void> run(const MoveStep& step, MoveReport& report) override {
@@ -35,8 +35,9 @@ class TranslatedSchema final : public SchemaCarrier {
  private:
   Result<void> describe(bool surveys) {
     SLUICE_TRY(schemas_, describe_tables(ends_, tables_, surveys));
-    if (defers_foreign_keys_) defer_foreign_keys(schemas_);
-    return apply_type_rules(rules_, schemas_);
+    for (TableSchema& schema : schemas_) schema.decided = translation_.is_decided;
+    if (translation_.defers_foreign_keys) defer_foreign_keys(schemas_);
+    return apply_type_rules(translation_.rules, schemas_);
   }
 
   Result<void> call(std::string_view stage, const MoveStep& step, MoveReport& report) {
@@ -75,16 +76,14 @@ class TranslatedSchema final : public SchemaCarrier {
 
   const MoveEnds& ends_;
   const std::vector<MirroredTable> tables_;
-  const std::vector<TypeRule> rules_;
-  const bool defers_foreign_keys_;
+  const Translation translation_;
   std::vector<TableSchema> schemas_;
 };
 
 }  // namespace
 
-std::unique_ptr<SchemaCarrier> make_translated_schema(const MoveEnds& ends, std::vector<MirroredTable> tables, std::vector<TypeRule> rules,
-                                                      bool defers_foreign_keys) {
-  return std::make_unique<TranslatedSchema>(ends, std::move(tables), std::move(rules), defers_foreign_keys);
+std::unique_ptr<SchemaCarrier> make_translated_schema(const MoveEnds& ends, std::vector<MirroredTable> tables, Translation translation) {
+  return std::make_unique<TranslatedSchema>(ends, std::move(tables), std::move(translation));
 }
 
 }  // namespace sluice::app

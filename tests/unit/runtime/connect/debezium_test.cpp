@@ -30,14 +30,9 @@ TEST(ConnectDebezium, UsesDebeziumsDefaultsForTheSlotAndThePublication) {
   EXPECT_EQ(job.at("/plugin_config/debezium/publication_autocreate_mode"), "all_tables");
 }
 
-TEST(ConnectDebezium, WarnsWhenARemoteMysqlGetsNoTlsByDefault) {
-  const auto warns = [](Properties changes) {
-    const Translated job = debezium_1_mysql_job(std::move(changes));
-    return std::ranges::any_of(job.warnings, [](const std::string& warning) { return warning.contains("without TLS"); });
-  };
-  EXPECT_TRUE(warns({}));
-  EXPECT_FALSE(warns({{"database.ssl.mode", "disabled"}}));
-  EXPECT_FALSE(warns({{"database.hostname", "localhost"}}));
+TEST(ConnectDebezium, MysqlPrefersTlsUnlessItIsDisabled) {
+  EXPECT_TRUE(std::ranges::none_of(debezium_1_mysql_job({}).warnings, [](const std::string& warning) { return warning.contains("TLS"); }));
+  EXPECT_EQ(debezium_1_mysql_job({{"database.ssl.mode", "disabled"}}).at("/plugin_config/tls/mode"), "disabled");
 }
 
 TEST(ConnectDebezium, QuotesTheValuesOfTheConnectionString) {

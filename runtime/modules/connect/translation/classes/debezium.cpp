@@ -113,10 +113,9 @@ void translate_debezium_mysql_tls(Job& job) {
   Keys& keys = job.keys;
   const std::string mode = keys.take_choice(
       "database.ssl.mode", {"preferred", "disabled", "disable", "required", "verify_ca", "verify_identity", "verify-ca", "verify-full"});
-  const bool is_local = keys.peek("database.hostname") == "localhost" || keys.peek("database.hostname") == "127.0.0.1";
-  if (mode == "preferred" && (keys.has("database.ssl.mode") || !is_local))
-    job.warnings.emplace_back("database.ssl.mode: `preferred`, the default, connects without TLS; set `verify_identity` or `disabled`");
-  if (mode != "preferred" && !mode.starts_with("disable")) {
+  if (mode.starts_with("disable")) {
+    subtable(job.plugin_config, "tls")["mode"] = "disabled";
+  } else if (mode != "preferred") {
     subtable(job.plugin_config, "tls")["enabled"] = true;
     job.warnings.emplace_back("database.ssl.mode: the server's certificate and host name are verified with the system's CAs");
   }
