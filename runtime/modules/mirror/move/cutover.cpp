@@ -230,7 +230,8 @@ Result<void> Cutover::switch_over() {
   print_new_statements();
   if (is_retired_) SLUICE_CHECK(find_late_changes());
   if (!has_applied_) return {};
-  if (report.problems().empty()) console_.warn("The application can start on the target. The remaining checks do not block it.");
+  if (report.problems().empty() && (options_.is_copy || !console_.json()))
+    console_.warn("The application can start on the target. The remaining checks do not block it.");
   SLUICE_CHECK(move_->validate());
   print_new_statements();
   return move_->compare();
