@@ -144,10 +144,13 @@ void Restore::rehearse(const Definition& source, const std::string& statement) {
 bool Restore::report_failure(const Definition& source, const std::string& statement, const SqlError& error) {
   const bool is_forbidden = error.sqlstate() == "42501" || (source.type == "EXTENSION" && is_one_of(error.sqlstate(), {"58P01", "0A000"}));
   const bool names_role = is_one_of(source.type, {"OWNER", "ACL", "DEFAULT ACL"});
-  const bool lacks_dependency = is_undefined_object(error) && (names_role || (has_left_out_ && source.type != "POLICY"));
+  const bool is_not_partitioned = source.type.ends_with(" ATTACH") && is_one_of(error.sqlstate(), {"42P17", "42809"});
+  const bool lacks_dependency =
+      (is_undefined_object(error) || is_not_partitioned) && (names_role || (has_left_out_ && source.type != "POLICY"));
   if ((is_forbidden && !guards_rows(source) && !statement.starts_with("REVOKE ")) || (lacks_dependency && source.type != "TABLE")) {
     has_left_out_ = has_left_out_ || (!names_role && source.type != "COMMENT");
-    result_.add_note(error.what(), source.key);
+    const bool lacks_role = names_role && error.sqlstate() == "42704";
+    result_.add_note(is_forbidden || lacks_role ? error.what() : "It needs an object that is not carried over", source.key);
     return true;
   }
   result_.add_statement(source.key, statement, "failed", error.what());

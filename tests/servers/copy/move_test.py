@@ -26,6 +26,11 @@ class OneOff(MoveCase):
         self.assertEqual(self.new("SELECT reltuples FROM pg_class WHERE relname = 'users'"), "2", "the table is analyzed")
         self.assert_moved(APPLICATION)
 
+    def test_tables_without_writable_columns_get_their_rows(self):
+        self.old("CREATE TABLE computed (n int GENERATED ALWAYS AS (1) STORED); CREATE TABLE bare (); INSERT INTO computed DEFAULT VALUES; INSERT INTO bare SELECT FROM generate_series(1, 2)")
+        self.copy(OLD, NEW, "--with-schema")
+        self.assert_moved()
+
     def test_a_prepared_schema_gets_exact_rows_and_its_sequences(self):
         self.old(f"""{PARENTS}; CREATE FUNCTION spoil() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.v = ''b''; RETURN NEW; END';
             CREATE TRIGGER spoil BEFORE INSERT ON parent FOR EACH ROW EXECUTE FUNCTION spoil()""")

@@ -184,6 +184,11 @@ void Statement::build_insert(const TargetTable& table, const RowChange& change) 
     append_item(values, parameter(/*from_match=*/false, i, *column));
     if (!column->identity_always) append_item(updates, fmt::format("{0} = excluded.{0}", column->quoted));
   }
+  const bool takes_no_values = std::ranges::all_of(table.columns(), [](const auto& entry) { return entry.second.generated; });
+  if (takes_no_values && change.match.empty()) {
+    sql_ = fmt::format("INSERT INTO {} DEFAULT VALUES", table.sql_name());
+    return;
+  }
   if (names.empty()) reject_record(fmt::format("the record has no field for any column of {}", table.sql_name()));
   sql_ = fmt::format("INSERT INTO {} AS target ({}) OVERRIDING SYSTEM VALUE VALUES ({})", table.sql_name(), names, values);
   if (table.supports_copy()) copy_sql_ = fmt::format("COPY {} ({}) FROM STDIN", table.sql_name(), names);
