@@ -81,17 +81,19 @@ def main() -> None:
     parser.add_argument("build", type=Path, help="a release build directory or an installed prefix")
     parser.add_argument("--rows", type=int, nargs="+", default=[1_000_000, 10_000_000])
     parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--alone", action="store_true", help="measure only the downtime")
     options = parser.parse_args()
-    print("| Rows | Sluice | pgcopydb | Rate / peer | Downtime |\n|---|---|---|---|---|")
     with Postgres(fsync="on") as source, Postgres(fsync="on", wal_level="replica") as target:
         for rows in options.rows:
             servers = Servers(source, target, options.build.resolve() / "bin/sluice", rows)
+            print(f"{rows:,} rows: downtime {median(servers.downtime() for _ in range(options.rounds)):.1f} s", flush=True)
+            if options.alone:
+                continue
             rounds = [{is_peer: servers.move(is_peer) for is_peer in (bool(n % 2), not n % 2)} for n in range(options.rounds)]
             ratios = [seconds[True] / seconds[False] for seconds in rounds]
             ours, theirs = (median(seconds[is_peer] for seconds in rounds) for is_peer in (False, True))
-            downtime = median(servers.downtime() for _ in range(options.rounds))
-            print(f"| {rows:,} | {ours:.1f} s | {theirs:.1f} s | {median(ratios):.2f} ({min(ratios):.2f} to {max(ratios):.2f}) | {downtime:.1f} s |",
-                  flush=True)
+            print(f"{rows:,} rows: Sluice {ours:.1f} s, pgcopydb {theirs:.1f} s, rate / peer {median(ratios):.2f} "
+                  f"({min(ratios):.2f} to {max(ratios):.2f})", flush=True)
 
 
 if __name__ == "__main__":
