@@ -165,7 +165,8 @@ def main() -> int:
     parser.add_argument("--build", type=Path, default=Path("build/release"), help="a build of the target `product`")
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("steps", help="print every SUITE:PART")
-    for command, text in (("touched", "the suites that depend on the files"), ("rotation", "the optional steps and their minutes, in order")):
+    for command, text in (("touched", "the suites that depend on the files"), ("subjects", "those whose own plugins or paths they are"),
+                          ("rotation", "the optional steps and their minutes, in order")):
         commands.add_parser(command, help=f"print {text}").add_argument("files", nargs="*", type=Path, help="default: the changed files")
     commands.add_parser("programs", help="print the test programs that a suite's long part needs").add_argument("suite", choices=suites)
     commands.add_parser("margins", help="print the tests in a JUnit file that came near their timeout").add_argument("results", type=Path)
@@ -189,10 +190,13 @@ def main() -> int:
         print(*suites[arguments.suite].programs)
     else:
         selected = touched(suites, set(arguments.files) or changed_files(), BuildGraph(arguments.build))
+        subjects = [name for name, own in selected.items() if own]
         if arguments.command == "touched":
             print(*selected)
+        elif arguments.command == "subjects":
+            print(*subjects)
         else:
-            for step in rotation(suites, stages, {name for name, own in selected.items() if own}, os.environ.get("SLUICE_TEST_SEED", "")):
+            for step in rotation(suites, stages, set(subjects), os.environ.get("SLUICE_TEST_SEED", "")):
                 print(*step)
     return 0
 
