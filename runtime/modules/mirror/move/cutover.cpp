@@ -129,7 +129,7 @@ Result<void> Cutover::verify() {
 // The rehearsal is left out with the comparison, because it reads all rows too.
 Result<MoveReport> Cutover::plan() {
   if (options_.move.is_prepared) return MoveReport();
-  SLUICE_TRY(const MoveReport first, move_->plan(/*rehearses=*/!options_.skip_verify));
+  SLUICE_TRY(MoveReport first, move_->plan(/*rehearses=*/!options_.skip_verify));
   if (!first.has_violations()) return first;
   if (!is_retired_) SLUICE_CHECK(mirror_.catch_up(tables_));
   SLUICE_TRY(MoveReport second, move_->plan(/*rehearses=*/true));
