@@ -132,7 +132,7 @@ class Tables(CaptureCase):
     def test_a_date_that_postgres_lacks_holds_its_table(self):
         job = self.mirror("CREATE TABLE items (id INT PRIMARY KEY, day DATE)")
         job.source("SET sql_mode = ''; INSERT INTO items VALUES (1, '2024-00-00')")
-        job.holds("items", "2024-00-00", "to text")
+        job.holds("items", "2024-00-00", "TYPE text")
         job.target("ALTER TABLE items ALTER day TYPE text")
         job.converges("items")
 
