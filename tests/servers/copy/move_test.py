@@ -188,6 +188,10 @@ class Followed(MoveCase):
         self.assertEqual((self.sql("TABLE pg_replication_slots; TABLE pg_publication"), self.work_directories()), ("", []))
 
 
+class Postgres18(Postgres):
+    version = 18
+
+
 class OtherSoftware(MoveCase):
     def test_an_extension_keeps_its_own_rows_and_gains_the_added_ones(self):
         for database in ("shop", "warehouse"):
@@ -199,7 +203,7 @@ class OtherSoftware(MoveCase):
         self.assert_moved("SELECT ST_AsEWKT(at) FROM places")
 
     def test_an_old_pg_dump_is_refused_before_anything_is_written(self):
-        newer = self.enterContext(Postgres(version=18))
+        newer = self.enterContext(Postgres18())
         self.old(SCHEMA)
         newer.sql("postgres", "CREATE ROLE app SUPERUSER; CREATE ROLE reader; CREATE DATABASE shop")
         self.assertIn("needs pg_dump 18 or later", self.refusal(OLD, newer.uri("shop"), "--with-schema", "--follow"))
