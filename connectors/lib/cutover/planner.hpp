@@ -54,7 +54,7 @@ class Planner {
   [[nodiscard]] virtual Names names_in_use(NameSpace space) = 0;
 
   // Plans a missing table, unless the sink's own would be as good.
-  virtual void plan_table(TableName /*name*/) {}
+  virtual void plan_table(const TableName& /*name*/) {}
   // Types, defaults and NOT NULL. Updates target(), on which the later statements depend.
   virtual void plan_columns() = 0;
   virtual void plan_sequence(const Column& source, const Column& target, bool advance) = 0;

@@ -96,8 +96,9 @@ std::string CutoverPlanner::first_type(const cutover::Column& source) {
 }
 
 // The sink adds the primary key.
-void CutoverPlanner::plan_table(cutover::TableName table) {
+void CutoverPlanner::plan_table(const cutover::TableName& wanted) {
   const auto exists = [&](const cutover::TableName& other) { return !sql_.query("SELECT to_regclass($1)", {name(other)}).is_null(0, 0); };
+  cutover::TableName table = wanted;
   complete(table);
   if (!from_mysql() || exists(table)) return;
   if (const cutover::TableName lower{table.schema, sql::lower_case(table.name)};

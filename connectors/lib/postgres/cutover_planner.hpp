@@ -40,7 +40,7 @@ class CutoverPlanner final : public cutover::Planner {
   [[nodiscard]] bool is_partitioned();
 
   // cutover_columns.cpp
-  void plan_table(cutover::TableName table) override;
+  void plan_table(const cutover::TableName& wanted) override;
   void plan_columns() override;
   [[nodiscard]] std::string planned_value(const std::string& reference, const cutover::Column& present,
                                           const cutover::Column& planned) const override;
