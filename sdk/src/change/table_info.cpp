@@ -41,6 +41,11 @@ std::string TableInfo::encode() const {
   if (marks_ends) out += R"(,"ends":true)";
   if (swapped) out += R"(,"swapped":true)";
   if (fork != 0) out += fmt::format(R"(,"fork":{})", fork);
+  for (const Expression& each : expressions) {
+    out += &each == expressions.data() ? R"(,"expressions":[)" : ",";
+    out += fmt::format(R"({{"column":{},"digest":{},"serial":{}}})", json_quote(each.column), each.digest, each.serial);
+  }
+  if (!expressions.empty()) out += ']';
   for (const std::string& column : generated) out += (&column == generated.data() ? R"(,"generated":[)" : ",") + json_quote(column);
   return out + (generated.empty() ? "}" : "]}");
 }
@@ -69,6 +74,11 @@ TableInfo TableInfo::decode(std::string_view text) {
                  .swapped = root["swapped"].as_bool().value_or(false)};
   for (const JsonValue column : root["columns"]) info.column_ids.push_back(column.as_int64().value_or(0));
   for (const JsonValue column : root["generated"]) info.generated.emplace_back(column.text());
+  for (const JsonValue each : root["expressions"]) {
+    info.expressions.push_back({.column = std::string(each["column"].text()),
+                                .digest = each["digest"].as_int64().value_or(0),
+                                .serial = static_cast<std::uint32_t>(each["serial"].as_int64().value_or(0))});
+  }
   return info;
 }
 

@@ -197,6 +197,21 @@ class Targets(MysqlCase):
         job = self.job(THREE_ITEMS, target=ITEMS + "CREATE TRIGGER stamp BEFORE INSERT ON items FOR EACH ROW SET NEW.v = 'x'").start()
         job.complains("`items` has the trigger `stamp`")
 
+    def test_a_trigger_that_writes_through_procedures_is_reported(self):
+        job = self.job(THREE_ITEMS, target=ITEMS + """CREATE DEFINER = sluice PROCEDURE sweep() DELETE FROM other;
+            CREATE DEFINER = sluice PROCEDURE tidy() CALL Sweep(); CREATE TRIGGER calls AFTER DELETE ON items FOR EACH ROW CALL tidy()""").start()
+        job.complains("`items` has the trigger `calls`.*`other`")
+
+    def test_a_new_expression_holds_a_table_that_computes_the_old_one(self):
+        computed = "g int GENERATED ALWAYS AS (id * {}) STORED"
+        table = f"CREATE TABLE items (id int PRIMARY KEY, {computed.format(2)});"
+        job = self.job(table + "INSERT INTO items VALUES (1)", target=table)
+        job.start().converges("items")
+        job.source(f"ALTER TABLE items DROP g, ADD {computed.format(3)}")
+        job.holds("items", 'expression of the generated column "g"', "same migration")
+        job.target(f"ALTER TABLE items MODIFY {computed.format(3)}")
+        job.converges("items")
+
     def test_a_trigger_that_writes_a_mirrored_table_is_reported(self):
         job = self.job(THREE_ITEMS, target=ITEMS + """CREATE TABLE audit (id INT);
             CREATE TRIGGER harmless AFTER INSERT ON items FOR EACH ROW INSERT INTO audit SELECT id FROM other;

@@ -190,5 +190,19 @@ class KeylessOutbox(CaptureCase):
         job.complains("mysql.skipped_changes.*box", "primary key")
 
 
+@into_mysql_too
+class ComputedByTheTarget(CaptureCase):
+    def test_a_new_expression_holds_the_table(self):
+        computed = "g int GENERATED ALWAYS AS (id * {}) STORED"
+        table = f"CREATE TABLE items (id int PRIMARY KEY, {computed.format(2)});"
+        job = self.job(table + "INSERT INTO items (id) VALUES (1)")
+        job.target(table)
+        job.start().converges("items")
+        job.source(f"ALTER TABLE items MODIFY {computed.format(3)}")
+        job.holds("items", 'expression of the generated column "g"', "same migration")
+        job.target(f"ALTER TABLE items DROP g, ADD {computed.format(3)}")
+        job.converges("items")
+
+
 if __name__ == "__main__":
     main()

@@ -22,6 +22,7 @@ MIGRATIONS = [
     "TRUNCATE low",
 ]
 COMPUTED = "CREATE TABLE items (id int PRIMARY KEY, g int GENERATED ALWAYS AS (id * 2) STORED); INSERT INTO items VALUES (1);"
+RECREATE = "ALTER TABLE items DROP g, ADD g int GENERATED ALWAYS AS ({}) STORED"
 
 
 def catch_up(job):
@@ -67,10 +68,27 @@ class Reported(PreparedCase):
         job = self.prepared(COMPUTED)
         job.start().converges("items")
         job.source("ALTER TABLE items ALTER g SET EXPRESSION AS (id * 3)")
-        catch_up(job)
-        code, out, _ = job.daemon.run("mirror", "verify", job.source_key, job.sink_key)
-        self.assertEqual(code, 1, out)
-        self.assertRegex(out, "items.*differ")
+        job.holds("items", 'expression of the generated column "g"', "same migration")
+        job.target(RECREATE.format("id * 3"))
+        job.converges("items")
+
+    def test_a_computed_column_that_is_added_again(self):
+        job = self.prepared(COMPUTED)
+        job.start().converges("items")
+        with job.down():
+            job.source(RECREATE.format("id * 3"))
+        job.holds("items", 'expression of the generated column "g"', "same migration")
+        job.target(RECREATE.format("3 * id"))
+        job.converges("items")
+
+    def test_migrations_that_keep_the_computed_values_equal_hold_nothing(self):
+        job = self.prepared(COMPUTED)
+        job.start().converges("items")
+        job.target(RECREATE.format("3 * id"))
+        for n, migration in enumerate((RECREATE.format("id * 3"), "ALTER TABLE items RENAME id TO number", RECREATE.format("number*3")), 2):
+            job.source(migration, f"INSERT INTO items VALUES ({n})")
+            catch_up(job)
+            job.converges("items")
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 
 #include <fmt/format.h>
 
@@ -18,8 +19,10 @@ namespace {
 constexpr int kLockWaitSeconds = 10;
 constexpr int kRetryLockWaitSeconds = 1;
 
-// Whether the body of a trigger has a statement that writes the table. It does not look into procedures.
-bool trigger_writes(const std::string& body, std::string_view database, std::string_view table) {
+// Whether the body of a trigger has a statement that writes the table, or names a routine that has one. `routines` has their bodies by
+// lower-case name, and loses the ones that were searched.
+bool trigger_writes(const std::string& body, std::string_view database, std::string_view table,
+                    std::multimap<std::string, std::string>& routines) {
   constexpr auto kVerbs = std::to_array<std::string_view>({"insert", "replace", "into", "update", "ignore", "low_priority"});
   constexpr std::string_view kSeparators = " \t\r\n(),;.=`";
   std::vector<std::string> words;
@@ -33,6 +36,9 @@ bool trigger_writes(const std::string& body, std::string_view database, std::str
   for (std::size_t i = 1; i < words.size(); ++i) {
     const bool follows_verb = std::ranges::count(kVerbs, words[i - 1]) > 0 || (i > 1 && words[i - 2] == "delete" && words[i - 1] == "from");
     if (follows_verb && (names_table(i) || (words[i] == sql::lower_case(database) && names_table(i + 1)))) return true;
+    while (const auto routine = routines.extract(words[i])) {
+      if (trigger_writes(routine.mapped(), database, table, routines)) return true;
+    }
   }
   return false;
 }
@@ -165,8 +171,14 @@ void MirrorTables::warn_about_triggers(const std::string& table) {
                              "  event_object_table = {} AND action_timing = 'BEFORE' AND event_manipulation <> 'DELETE' "
                              "FROM information_schema.triggers WHERE event_object_schema = DATABASE()",
                              sql_.literal(table)));
+  std::multimap<std::string, std::string> routines;
+  if (!triggers.empty()) {
+    for (const auto& row :
+         sql_.query("SELECT routine_name, routine_definition FROM information_schema.routines WHERE routine_schema <> 'sys'"))
+      routines.emplace(sql::lower_case(row.at(0)), row.at(1));
+  }
   const auto found = std::ranges::find_if(
-      triggers, [&](const auto& row) { return row.at(3) == "1" || trigger_writes(row.at(2), settings_.database, table); });
+      triggers, [&](const auto& row) { return row.at(3) == "1" || trigger_writes(row.at(2), settings_.database, table, routines); });
   if (found == triggers.end()) return context_.clear_condition("mysql.triggers", table);
   context_.set_condition({.code = "mysql.triggers",
                           .subject = table,
@@ -206,6 +218,14 @@ std::vector<std::string> MirrorTables::missing_generated(const TargetName& targe
     return column != nullptr && column->generated;
   });
   return names;
+}
+
+std::string MirrorTables::expression_version(const TargetName& target, const std::string& column) {
+  const auto rows =
+      sql_.query(fmt::format("SELECT CRC32(generation_expression) FROM information_schema.columns WHERE table_schema = DATABASE() "
+                             "AND table_name = {} AND column_name = {} AND generation_expression <> ''",
+                             sql_.literal(target.table), sql_.literal(column)));
+  return rows.empty() ? "" : rows.front().at(0);
 }
 
 void MirrorTables::rename(const TargetName& from, const TargetName& to) {

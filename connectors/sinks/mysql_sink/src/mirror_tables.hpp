@@ -39,6 +39,7 @@ class MirrorTables final : public sql::MirrorTarget {
 
   [[nodiscard]] std::string follow(const sql::SchemaChange& change) override;
   [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target, std::vector<std::string> names) override;
+  [[nodiscard]] std::string expression_version(const TargetName& target, const std::string& column) override;
   void rename(const TargetName& from, const TargetName& to) override;
 
   void begin_staging(const sql::TrackedTable& table) override;

@@ -213,6 +213,16 @@ std::vector<std::string> MirrorTables::missing_generated(const TargetName& targe
   return names;
 }
 
+std::string MirrorTables::expression_version(const TargetName& target, const std::string& column) {
+  const Column* const present = table(target).column_in_any_case(column);
+  if (present == nullptr || !present->generated) return "";
+  return query(
+             "SELECT max(d.oid) FROM pg_attrdef d JOIN pg_attribute ON attrelid = adrelid AND attnum = adnum "
+             "WHERE adrelid = to_regclass($1) AND attname = $2",
+             {qualified(target), present->name})
+      .text(0, 0);
+}
+
 bool MirrorTables::is_empty(const TargetName& target) {
   return query(fmt::format("SELECT FROM {} LIMIT 1", table(target).own_rows())).empty();
 }

@@ -42,6 +42,7 @@ class MirrorTables final : public sql::MirrorTarget {
   void check_is_not_source(const TargetName& target, const cdc::TableInfo& info) override;
 
   [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target, std::vector<std::string> names) override;
+  [[nodiscard]] std::string expression_version(const TargetName& target, const std::string& column) override;
   [[nodiscard]] std::string follow(const sql::SchemaChange& change) override;
   void rename(const TargetName& from, const TargetName& to) override;
 

@@ -58,6 +58,10 @@ const cdc::EventTable& EventWriter::described(Layout& table, const Stamp& stamp)
   const Capture& capture = *state_.capture;
   if (events.is_described(capture.revision, stamp.atomic)) return events;
   const TableState& known = *capture.tables.at(table.name);
+  std::vector<cdc::Expression> expressions;
+  for (const Column& column : table.columns) {
+    if (column.expression_digest != 0) expressions.push_back({.column = column.name, .digest = column.expression_digest});
+  }
   emitter_.describe(events, {.info = {.origin = capture.origin,
                                       .id = std::to_string(known.id),
                                       .schema = parts_.selection.schema(table.name),
@@ -69,7 +73,8 @@ const cdc::EventTable& EventWriter::described(Layout& table, const Stamp& stamp)
                                       .atomic = stamp.atomic,
                                       .fork = capture.fork,
                                       .covered = known.awaits_first_snapshot() && table.key.empty() && parts_.settings.emits_truncates(),
-                                      .swapped = !known.renamed_from.table.empty() && capture.tables.contains(known.renamed_from)},
+                                      .swapped = !known.renamed_from.table.empty() && capture.tables.contains(known.renamed_from),
+                                      .expressions = std::move(expressions)},
                              .snapshot = known.progress(),
                              .generation = capture.generation,
                              .revision = capture.revision});

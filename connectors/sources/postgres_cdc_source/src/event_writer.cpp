@@ -51,9 +51,10 @@ TableLayout layout_of(const TableDefinition& table, Connection& catalog) {
 
 void add_generated_columns(const TableDefinition& table, TableLayout& layout) {
   const Numbers ids = layout.column_ids.value_or(Numbers());
-  for (const auto& [number, name] : table.generated) {
+  for (const auto& [number, expression] : table.generated) {
     const auto position = static_cast<std::size_t>(std::ranges::find(ids, number) - ids.begin());
-    layout.generated.push_back(position < ids.size() ? layout.columns[position].name : name);
+    layout.generated.push_back(position < ids.size() ? layout.columns[position].name : expression.column);
+    layout.expressions.emplace_back(expression).column = layout.generated.back();
   }
 }
 
@@ -114,7 +115,8 @@ const cdc::EventTable& EventWriter::described(TableLayout& table, const Stamp& s
                                       .fork = static_cast<std::int64_t>(capture.fork),
                                       .covered = known && known->step == TableState::Step::kWaiting && known->drops,
                                       .swapped = known && known->swapped,
-                                      .generated = table.generated},
+                                      .generated = table.generated,
+                                      .expressions = table.expressions},
                              .snapshot = known ? known->progress() : cdc::SnapshotProgress{.waiting = config_.snapshot},
                              .generation = capture.generation,
                              .revision = capture.revision});

@@ -30,7 +30,8 @@ struct TableLayout {
   std::optional<Numbers> column_ids;  // absent if the attnums are unknown
   std::vector<SourceColumn> columns = {};
   std::vector<std::string> generated = {};
-  std::shared_ptr<cdc::EventTable> events = {};  // cached by EventWriter
+  std::vector<cdc::Expression> expressions = {};  // of `generated`
+  std::shared_ptr<cdc::EventTable> events = {};   // cached by EventWriter
 };
 
 // The layout of a table's snapshot rows: its published columns without the excluded ones.

@@ -22,6 +22,13 @@ enum class Phase : std::uint8_t {
   kReload,     // the table is being read again; an end marker follows
 };
 
+// Identifies the expression of a generated column.
+struct Expression {
+  std::string column = {};
+  std::int64_t digest = 0;
+  std::uint32_t serial = 0;  // orders the column's expressions, and wraps; unless it is 0, the digest is valid only in this table
+};
+
 // The value of kTableHeader.
 struct TableInfo {
   std::string connector = {};  // the source's key
@@ -41,6 +48,7 @@ struct TableInfo {
   bool marks_ends = false;                    // a first snapshot has an end marker too
   bool swapped = false;                       // it was renamed, and another captured table has taken its old name
   std::vector<std::string> generated = {};    // the columns that a PostgreSQL source computes; the events may lack them
+  std::vector<Expression> expressions = {};   // a MySQL source knows them only in a snapshot
 
   [[nodiscard]] std::string label() const { return schema.empty() ? name : schema + '.' + name; }
   [[nodiscard]] std::string encode() const;

@@ -114,6 +114,8 @@ class Target {
   [[nodiscard]] virtual std::vector<std::string> missing_generated(const TargetName& /*target*/, std::vector<std::string> names) {
     return names;
   }
+  // Returns a text that changes with the expression of a generated column. It is empty if the target does not compute the column.
+  [[nodiscard]] virtual std::string expression_version(const TargetName& /*target*/, const std::string& /*column*/) { return ""; }
   // `from` exists and `to` does not.
   virtual void rename(const TargetName& from, const TargetName& to) = 0;
 

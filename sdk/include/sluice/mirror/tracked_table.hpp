@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -57,6 +58,14 @@ struct TrackedColumn {
 [[nodiscard]] std::string encode_columns(const std::vector<TrackedColumn>& columns);
 [[nodiscard]] std::vector<TrackedColumn> decode_columns(JsonValue array);
 
+// The source's cdc::Expression for a generated column, and the target's expression that is taken to give the same values.
+struct ComputedColumn {
+  std::string scope = {};  // the source table in which the digest is valid; empty for all
+  std::int64_t digest = 0;
+  std::uint32_t serial = 0;
+  std::string target_version = {};  // see Target::expression_version
+};
+
 // What the sink knows about one mirrored table. It is stored in the target, and changes in the same transaction as the rows.
 struct TrackedTable {
   TargetName target = {};
@@ -93,6 +102,8 @@ struct TrackedTable {
   std::int64_t recurrences = 0;   // the losses since it became incomplete
   bool may_defer_key = false;     // the sink created the table for the running snapshot, and has written only its rows
   bool key_deferred = false;      // the sink must still call Target::restore_key
+
+  std::map<std::string, ComputedColumn> computed = {};  // by name, because a migration may drop a column and add it again
 
   // Sets `incomplete`. The same reason counts as a new loss, because the operator may have just acknowledged the earlier one.
   void note_loss(std::string_view reason);

@@ -7,6 +7,8 @@
 
 #include <sluice/blocks/batch.hpp>
 
+#include "computed_columns.hpp"
+
 namespace sluice::mirror {
 
 using cdc::Phase;
@@ -94,6 +96,7 @@ void TableMirror::take_over_old_name(TrackedTable& table, bool was_swapped) {
         (!old.refused && target_.inspect(old.target).identity.empty() && target_.inspect(table.target).identity == old.identity)) {
       table.revision = old.revision;
       table.columns = old.columns;
+      table.computed = old.computed;
       table.identity = old.identity;
     }
     if (!old.held.empty()) queues_.discard(key);
@@ -294,7 +297,10 @@ void TableMirror::follow(TrackedTable& table, const EventSource& source, bool re
   const EventSource*& followed = followed_[&table];
   if (followed == &source && !refills) return;
   followed = &source;
+  const TargetState before{table.identity, table.revision};
   follow_columns(table, source, refills, initial_values);
+  if (table.identity != before.identity) table.computed.clear();
+  track_computed_columns(table, source.info, target_, table.revision != before.revision);
   const auto is_sent = [&](const std::string& name) { return std::ranges::count(source.columns, name, &TrackedColumn::name) > 0; };
   std::vector<std::string> unsent = source.info.generated;
   std::erase_if(unsent, is_sent);

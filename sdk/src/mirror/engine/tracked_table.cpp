@@ -126,6 +126,12 @@ std::string TrackedTable::encode() const {
   if (!orphans.empty()) out += fmt::format(R"(,"orphans":[{}])", fmt::join(orphans, ","));
   for (const std::string& name : unsent) out += (name == *unsent.begin() ? R"(,"unsent":[)" : ",") + json_quote(name);
   if (!unsent.empty()) out += ']';
+  for (const auto& [name, column] : computed) {
+    out += name == computed.begin()->first ? R"(,"computed":[)" : ",";
+    out += fmt::format(R"({{"name":{},"scope":{},"digest":{},"serial":{},"target":{}}})", json_quote(name), json_quote(column.scope),
+                       column.digest, column.serial, json_quote(column.target_version));
+  }
+  if (!computed.empty()) out += ']';
   if (recurrences != 0 && !incomplete.empty()) out += fmt::format(R"(,"recurrences":{})", recurrences);
   if (queued_bytes != 0) out += fmt::format(R"(,"queued_bytes":{})", queued_bytes);
   return out + '}';
@@ -142,6 +148,12 @@ TrackedTable TrackedTable::decode(std::string_view text) {
   table.queued_bytes = root["queued_bytes"].as_int64().value_or(0);
   for (const JsonValue number : root["orphans"]) table.orphans.push_back(number.as_int64().value_or(0));
   for (const JsonValue name : root["unsent"]) table.unsent.emplace(name.text());
+  for (const JsonValue column : root["computed"]) {
+    table.computed[std::string(column["name"].text())] = {.scope = std::string(column["scope"].text()),
+                                                          .digest = column["digest"].as_int64().value_or(0),
+                                                          .serial = static_cast<std::uint32_t>(column["serial"].as_int64().value_or(0)),
+                                                          .target_version = std::string(column["target"].text())};
+  }
   table.columns = decode_columns(root["columns"]);
   return table;
 }

@@ -66,7 +66,8 @@ struct Column {
   // Only the catalog has these. The ordinal counts from 1, and includes the columns that the user may not see.
   std::string catalog_charset = {};
   std::uint32_t ordinal = 0;
-  bool is_unnamed = false;  // neither the table map nor the catalog has its name, so its values are never sent
+  std::uint32_t expression_digest = 0;  // 0 unless it is generated
+  bool is_unnamed = false;              // neither the table map nor the catalog has its name, so its values are never sent
 
   // All sizes of TEXT are `text`, and those of BLOB are `blob`.
   [[nodiscard]] std::string type_name() const;

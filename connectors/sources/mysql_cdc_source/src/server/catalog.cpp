@@ -48,8 +48,8 @@ void read_columns(Server& server, const std::string& where, bool has_all, Defini
   std::map<std::string, std::size_t> key;
   bool has_ranges = true;
   for (const auto& row : server.sql().query("SELECT column_name, column_type, is_nullable, column_key, character_set_name, column_default, "
-                                            "column_default IS NULL OR extra LIKE '%DEFAULT_GENERATED%', ordinal_position "
-                                            "FROM information_schema.columns" +
+                                            "column_default IS NULL OR extra LIKE '%DEFAULT_GENERATED%', ordinal_position, "
+                                            "CRC32(generation_expression) FROM information_schema.columns" +
                                             where + " ORDER BY ordinal_position")) {
     if (!has_all && !may_select(server, quote_name(row.at(0)), table.name)) continue;
     const std::vector<Token> tokens = tokenize(row.at(1));
@@ -62,6 +62,7 @@ void read_columns(Server& server, const std::string& where, bool has_all, Defini
     column.declared_type = row[1];
     column.catalog_charset = row.at(4);
     column.ordinal = parse_number<std::uint32_t>(row.at(7)).value_or(0);
+    column.expression_digest = parse_number<std::uint32_t>(row.at(8)).value_or(0);
     column.nullable = row.at(2) == "YES";
     if (row.at(6) == "0") column.default_value = constant_default(row[5], server.is_mariadb());
     if (lower_case(row[5]).starts_with("current_timestamp")) column.default_value = row[5];

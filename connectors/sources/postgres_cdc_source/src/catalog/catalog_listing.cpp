@@ -146,8 +146,10 @@ std::map<Oid, std::vector<ListedColumn>> CatalogListing::columns(Connection& sql
         WHERE relispartition),
       missing AS (SELECT DISTINCT root, attname AS name FROM tree JOIN pg_attribute ON attrelid = oid WHERE atthasmissing)
       SELECT attrelid, attnum, attname, atttypid, atttypmod, attisdropped, attgenerated, root IS NOT NULL,
-        has_column_privilege(attrelid, attnum, 'SELECT'), attcollation, a.xmin, attnotnull
+        has_column_privilege(attrelid, attnum, 'SELECT'), attcollation, a.xmin, attnotnull, coalesce(d.oid, 0),
+        coalesce(hashtext(regexp_replace(adbin::text, ':(location|list_start|list_end) -?[0-9]+', '', 'g'))::oid, 0)
       FROM pg_attribute a LEFT JOIN missing ON root = attrelid AND name = attname
+        LEFT JOIN pg_attrdef d ON attgenerated <> '' AND adrelid = attrelid AND adnum = attnum
       WHERE attrelid = ANY ($1::oid[]) AND attnum > 0 ORDER BY 1, 2)",
                               {oid_array(tables)});
   std::map<Oid, std::vector<ListedColumn>> found;
@@ -162,7 +164,9 @@ std::map<Oid, std::vector<ListedColumn>> CatalogListing::columns(Connection& sql
                                                           .has_default_for_old_rows = rows.flag(i, 7),
                                                           .readable = rows.flag(i, 8),
                                                           .collation = rows.text(i, 9),
-                                                          .xmin = rows.text(i, 10)});
+                                                          .xmin = rows.text(i, 10),
+                                                          .expression_oid = static_cast<Oid>(rows.number(i, 12)),
+                                                          .expression_digest = static_cast<std::int64_t>(rows.number(i, 13))});
   }
   return found;
 }

@@ -29,6 +29,8 @@ struct ListedColumn {
   bool readable = false;
   std::string collation;
   std::string xmin;
+  Oid expression_oid = 0;              // of a generated column
+  std::int64_t expression_digest = 0;  // of its parse tree, which has no column names and needs no lock
 };
 
 // One row of pg_class, with its place in the publication.

@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include <sluice/change/table_info.hpp>
+
 #include "catalog/partitions.hpp"
 #include "cdc_config.hpp"
 #include "connectors/lib/cdc/problem.hpp"
@@ -77,8 +79,8 @@ struct TableDefinition {
   Numbers key_order;                  // the key's attnums, as in its index
   Numbers dropped;
   Numbers with_default_for_old_rows;
-  std::map<std::int64_t, std::string> defaults;   // by attnum: the values of those that are new to the state, where they are certain
-  std::map<std::int64_t, std::string> generated;  // the names of the generated columns, without those that are left out on purpose
+  std::map<std::int64_t, std::string> defaults;       // by attnum: the values of those that are new to the state, where they are certain
+  std::map<std::int64_t, cdc::Expression> generated;  // the generated columns, without those that are left out on purpose
   std::vector<Member> members;
   Shape shape;
   std::uint64_t publishing = 0;  // like shape.basis, without the key; not stored

@@ -32,8 +32,8 @@ void describe_generated_columns(const ListedTable& table, const std::vector<List
     } else if (!table.column_list.empty()) {
       continue;
     }
-    out.generated[column.number] = column.column.name;
-    out.shape.generated = print.add(column.column.name).value();
+    out.generated[column.number] = {.column = column.column.name, .digest = column.expression_digest, .serial = column.expression_oid};
+    out.shape.generated = print.add(column.column.name).add(column.expression_digest).value();
   }
 }
 
