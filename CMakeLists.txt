@@ -2,6 +2,10 @@
 cmake_minimum_required(VERSION 3.25)
 file(READ VERSION SLUICE_VERSION)
 string(STRIP "${SLUICE_VERSION}" SLUICE_VERSION)
+# pip cannot install system packages, so its build names the missing ones before CMake looks for the compiler.
+if(SKBUILD)
+  execute_process(COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/scripts/setup.sh --check --build COMMAND_ERROR_IS_FATAL ANY)
+endif()
 project(sluice VERSION ${SLUICE_VERSION} LANGUAGES C CXX)
 
 option(SLUICE_ALL_CONNECTORS "Every connector must build: a missing package is an error" OFF)
@@ -50,7 +54,7 @@ add_subdirectory(packaging)
 # `product`: what is installed. `unit_tests`: every test with that label. `fuzzers`: every libFuzzer target. `mutations`: what scripts/mutations.py runs.
 get_property(sluice_connectors GLOBAL PROPERTY SLUICE_CONNECTORS)
 add_dependencies(sluice sluice-jq)
-add_custom_target(product DEPENDS sluice sluice-plugin-host ${sluice_connectors} sluice_mirror sluice_sdk sluice_sdk_testing man_page sluice_archive_paths)
+add_custom_target(product DEPENDS sluice sluice-plugin-host ${sluice_connectors} sluice_mirror sluice_sdk sluice_sdk_testing man_page sluice_archive_paths sluice_archive_compat)
 get_property(sluice_unit_tests GLOBAL PROPERTY SLUICE_UNIT_TESTS)
 add_custom_target(unit_tests DEPENDS ${sluice_unit_tests})
 get_property(sluice_sweeps GLOBAL PROPERTY SLUICE_SWEEPS)

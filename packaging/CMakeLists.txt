@@ -97,9 +97,16 @@ set(CPACK_DEBIAN_ICEBERG_PACKAGE_SHLIBDEPS OFF)
 set(CPACK_DEBIAN_ICEBERG_PACKAGE_DEPENDS "sluice (= ${SLUICE_VERSION}), python3 (>= 3.11), python3-venv")
 
 add_library(sluice_archive_paths SHARED archive/paths.c)
-install(TARGETS sluice_archive_paths LIBRARY DESTINATION lib/sluice/lib COMPONENT archive EXCLUDE_FROM_ALL)
+target_link_libraries(sluice_archive_paths PRIVATE sluice_sdk_abi)
+add_library(sluice_archive_compat SHARED archive/compat.c)
+install(TARGETS sluice_archive_paths sluice_archive_compat LIBRARY DESTINATION lib/sluice/lib COMPONENT archive EXCLUDE_FROM_ALL)
 set(CPACK_EXTERNAL_PACKAGE_SCRIPT ${CMAKE_CURRENT_SOURCE_DIR}/archive/package.cmake)
 set(CPACK_SLUICE_BUILD ${CMAKE_BINARY_DIR})
 set(CPACK_SLUICE_PYTHON ${Python3_EXECUTABLE})
 set(CPACK_SLUICE_COMPONENTS ${CPACK_COMPONENTS_ALL} archive)
+# scikit-build-core installs only this component; see pyproject.toml.
+if(SKBUILD)
+  install(CODE "execute_process(COMMAND \"${Python3_EXECUTABLE}\" -B \"${CMAKE_CURRENT_SOURCE_DIR}/archive/stage_wheel.py\"
+    \"${CMAKE_BINARY_DIR}\" \"${SKBUILD_DATA_DIR}\" ${CPACK_SLUICE_COMPONENTS} COMMAND_ERROR_IS_FATAL ANY)" COMPONENT wheel EXCLUDE_FROM_ALL)
+endif()
 include(CPack)

@@ -18,11 +18,12 @@ unpacked=$build/pyarrow-$version
 
 usage() {
   cat <<TEXT
-Usage: scripts/build-parquet.sh PREFIX | --deb
+Usage: scripts/build-parquet.sh [PREFIX | --deb]
 
   PREFIX   Install into PREFIX/lib/sluice/lib. PREFIX is the directory that holds bin/sluice, such as build/release.
   --deb    Make the Debian package sluice-parquet in build/parquet.
 
+Without an argument, the script only builds the library, in build/parquet.
 Without an installed Arrow, the script downloads a wheel with pip (python3-pip). Without network access, provide this file:
   $wheel
 TEXT
@@ -52,7 +53,7 @@ configure() {
 
 case $#:${1:-} in
   1:-h | 1:--help) usage && exit ;;
-  1:--deb | 1:[!-]*) ;;
+  0: | 1:--deb | 1:[!-]*) ;;
   *) usage >&2 && exit 2 ;;
 esac
 
@@ -63,8 +64,8 @@ if [[ -d $unpacked ]] || ! configure -DSLUICE_PYARROW=; then
   configure -DSLUICE_PYARROW="$unpacked" || fail "$(cat "$build/configure.log")"
 fi
 cmake --build "$build"
-if [[ $1 == --deb ]]; then
+if [[ ${1:-} == --deb ]]; then
   cd "$build" && cpack
-else
+elif [[ $# == 1 ]]; then
   cmake --install "$build" --prefix "$1"
 fi

@@ -5,6 +5,7 @@
 #   scripts/setup.sh --build               what a release build of every connector and its packages need
 #   scripts/setup.sh --build FOLDER...     what the daemon and these connector or test folders need
 #   scripts/setup.sh --list ...            prints the packages instead of installing them
+#   scripts/setup.sh --check ...           fails with the command that installs the missing packages
 # A folder lists its own Debian packages in packages.txt; "#" starts a comment.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -35,9 +36,9 @@ with_libraries() {  # folder
   done < <(sed 's/#.*//' "$1/CMakeLists.txt" | grep -oE '\bsluice_\w+' | sort -u)
 }
 
-list_only=false
-if [ "${1:-}" = --list ]; then
-  list_only=true
+mode=--install
+if [ "${1:-}" = --list ] || [ "${1:-}" = --check ]; then
+  mode=$1
   shift
 fi
 
@@ -67,7 +68,7 @@ elif [ "$1" = --build ]; then
   done
   mapfile -t lists < <(find "${folders[@]}" -maxdepth 1 -name packages.txt)
 else
-  echo "usage: scripts/setup.sh [--list] [--build [FOLDER...]]" >&2
+  echo "usage: scripts/setup.sh [--list | --check] [--build [FOLDER...]]" >&2
   exit 2
 fi
 for list in "${lists[@]}"; do
@@ -76,7 +77,7 @@ done
 # Only Debian 12 has the client that the ClickHouse server test uses.
 [ "$system" = debian-12 ] || packages=("${packages[@]/#clickhouse-client/}")
 mapfile -t packages < <(printf '%s\n' "${packages[@]}" | grep . | sort -u)
-if "$list_only"; then
+if [ "$mode" = --list ]; then
   printf '%s\n' "${packages[@]}"
   exit 0
 fi
@@ -98,6 +99,11 @@ done
 if [ ${#missing[@]} -eq 0 ]; then
   echo "setup: everything is installed"
   exit 0
+fi
+
+if [ "$mode" = --check ]; then
+  echo "setup: the build needs more system packages. Run: sudo apt-get install --no-install-recommends ${missing[*]}" >&2
+  exit 1
 fi
 
 as_root=()

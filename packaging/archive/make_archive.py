@@ -1,126 +1,21 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Makes the relocatable archive of a build and prints its path. Usage: make_archive.py BUILD VERSION OUTPUT_FOLDER COMPONENT..."""
-import os
 import platform
-import re
-import shutil
-import subprocess
 import sys
-import sysconfig
 import tempfile
 from pathlib import Path
 
-PREFIX = "/opt/sluice"  # only the systemd unit names it
-LIBRARIES = "lib/sluice/lib"
-MIRROR = "lib/sluice/libsluice_mirror.so"  # a Python interpreter loads it, so no program's RPATH applies
-NOTICES = "share/doc/sluice/third-party"
-SYSTEM_FOLDER = Path("/usr/lib") / sysconfig.get_config_var("MULTIARCH")
-# These come from the user's system. A bundled libstdc++ would break plugins that were built with a newer compiler.
-SYSTEM_LIBRARY = re.compile(r"(ld-linux.*|lib(c|m|dl|rt|pthread|resolv|gcc_s|stdc\+\+))\.so")
-# The archive has Confluent's current build. Debian's is for Kerberos; `sluice-librdkafka remove` selects it.
-RDKAFKA = "librdkafka.so.1"
-# Loaded with dlopen, so ldd does not list them. paths.c names the folders.
-MODULES = {"mariadb": "libmariadb3/plugin/*.so", "openssl": "ossl-modules/legacy.so", "sasl": "sasl2/libgssapiv2.so"}
-
-
-def run(*command: str | Path, **environment: str) -> str:
-    inherited = {name: value for name, value in os.environ.items() if not name.startswith("LD_")}
-    return subprocess.check_output(command, text=True, env=inherited | {"LC_ALL": "C"} | environment)
-
-
-def programs(root: Path) -> list[Path]:
-    return [file for file in root.glob("bin/*") if file.name != "sluice-librdkafka"]
-
-
-def needed_libraries(files: list[Path]) -> dict[str, Path]:
-    """Maps the soname of every direct and indirect dependency to its file."""
-    listing = run("ldd", *files)
-    if missing := re.findall(r"(\S+) => not found", listing):
-        sys.exit(f"archive: {', '.join(sorted(set(missing)))} not found; run scripts/setup.sh --build")
-    return {name: Path(path) for name, path in re.findall(r"\t(\S+) => (.+) \(0x", listing) if not SYSTEM_LIBRARY.match(name)}
-
-
-def files_to_bundle(root: Path) -> dict[str, Path]:
-    """Maps each name under LIBRARIES to the system's file."""
-    files = {f"debian/{RDKAFKA}": SYSTEM_FOLDER / RDKAFKA}
-    for folder, pattern in MODULES.items():
-        modules = sorted(SYSTEM_FOLDER.glob(pattern))
-        if not modules:
-            sys.exit(f"archive: {SYSTEM_FOLDER / pattern} not found; run scripts/setup.sh --build")
-        files |= {f"{folder}/{module.name}": module for module in modules}
-    files |= needed_libraries([*programs(root), root / MIRROR, *root.glob("lib/sluice/plugins/*.so"), *files.values()])
-    return {name: file for name, file in files.items() if name != RDKAFKA}
-
-
-def bundle(root: Path, files: dict[str, Path]) -> None:
-    for name, source in files.items():
-        copy = root / LIBRARIES / name
-        copy.parent.mkdir(exist_ok=True)
-        shutil.copyfile(source, copy)
-        if run("patchelf", "--print-rpath", copy).strip():
-            run("patchelf", "--remove-rpath", copy)  # it would hide the program's RPATH
-    # Unlike RUNPATH, a program's RPATH applies to everything that it loads. Plugins cannot have their own, because the daemon loads copies.
-    for program in programs(root):
-        if program.name != "sluice-jq":  # jq programs must see an empty environment
-            run("patchelf", "--add-needed", "libsluice_archive_paths.so", program)
-        run("patchelf", "--force-rpath", "--set-rpath", f"$ORIGIN/../{LIBRARIES}", program)
-    run("patchelf", "--force-rpath", "--set-rpath", f"$ORIGIN/../../{LIBRARIES}", root / MIRROR)
-
-
-def owning_packages(files: dict[str, Path]) -> dict[str, str]:
-    """Maps each name to the Debian package of its file."""
-    # Debian 12 records some files of /usr/lib under /lib.
-    paths = {name: str(file.resolve()).removeprefix("/usr") for name, file in files.items()}
-    owners = {}
-    for line in run("dpkg-query", "--search", *(f"*{path}" for path in paths.values())).splitlines():
-        package, _, path = line.partition(": ")
-        owners[path.removeprefix("/usr")] = package
-    return {name: owners[path] for name, path in paths.items()}
-
-
-def add_licences(root: Path, files: dict[str, Path]) -> None:
-    notices = root / NOTICES
-    packages = owning_packages(files)
-    sources = dict(line.split(" ", 1) for line in run(
-        "dpkg-query", "--show", "--showformat=${binary:Package} ${source:Package} ${source:Version}\n", *set(packages.values())).splitlines())
-    rows = ["# File in lib/sluice/lib, its licence file in this folder, and the Debian source package and version that it was built from.",
-            "# The licence files refer to /usr/share/common-licenses, which is copied here."]
-    for name, package in sorted(packages.items()):
-        short_name = package.partition(":")[0]
-        shutil.copyfile(f"/usr/share/doc/{short_name}/copyright", notices / f"{short_name}.copyright")
-        rows.append(f"{name} {short_name}.copyright {sources[package]}")
-    included = ", ".join(f"{packages[name].partition(':')[0]}.copyright"
-                         for name in (f"debian/{RDKAFKA}", "libssl.so.3", "libcurl.so.4", "libz.so.1", "libzstd.so.1"))
-    rows += [f"# Confluent's build of librdkafka is not from Debian. These files also apply to the code in it: {included}.",
-             f"{RDKAFKA} confluent-kafka.copyright"]
-    (notices / "libraries.txt").write_text("\n".join(rows) + "\n")
-    shutil.copytree("/usr/share/common-licenses", notices / "common-licenses", symlinks=True)
-
-
-def add_time_zones(root: Path) -> None:
-    """Copies the time zone database, which paths.c selects on a system that has none."""
-    # localtime is the builder's own zone. The other two folders repeat the database.
-    shutil.copytree("/usr/share/zoneinfo", root / "share/sluice/zoneinfo", symlinks=True,
-                    ignore=shutil.ignore_patterns("localtime", "posix", "right"))
-    shutil.copyfile("/usr/share/doc/tzdata/copyright", root / NOTICES / "tzdata.copyright")
+from bundle import assemble
+from elf_files import needed_glibc, run
 
 
 def main() -> None:
     build, version, output, *components = sys.argv[1:]
-    # The name gives the builder's glibc, which the bundled libraries may need.
-    glibc = run("getconf", "GNU_LIBC_VERSION").split()[1]
     name = f"sluice-{version}"
-    archive = Path(output) / f"{name}-linux-{platform.machine()}-glibc{glibc}.tar.gz"
     with tempfile.TemporaryDirectory(dir=output) as stage:
-        for component in components:
-            run("cmake", "--install", build, "--component", component, "--prefix", PREFIX, "--strip", DESTDIR=stage)
-        root = Path(stage + PREFIX).rename(Path(stage) / name)
-        files = files_to_bundle(root)
-        bundle(root, files)
-        run(Path(__file__).parents[1] / "sluice-librdkafka.sh", "install", root)
-        add_licences(root, files)
-        add_time_zones(root)
+        root = assemble(Path(build), components, Path(stage)).rename(Path(stage) / name)
+        archive = Path(output) / f"{name}-linux-{platform.machine()}-glibc{needed_glibc(root)}.tar.gz"
         run("tar", "--create", "--file", archive, "--use-compress-program=pigz --no-name", "--sort=name", "--owner=0", "--group=0",
             "--numeric-owner", "--mode=u+rw,go=rX", "--directory", stage, name)
     print(archive)

@@ -62,7 +62,8 @@ class Archive(InstallationTest):
     def test_every_bundled_library_has_its_licence(self) -> None:
         notices, libraries = self.prefix / "share/doc/sluice/third-party", self.prefix / "lib/sluice/lib"
         rows = dict(line.split()[:2] for line in (notices / "libraries.txt").read_text().splitlines() if not line.startswith("#"))
-        self.assertCountEqual([*rows, "libsluice_archive_paths.so"], [str(path.relative_to(libraries)) for path in libraries.rglob("*.so*")])
+        self.assertCountEqual([*rows, "libsluice_archive_paths.so", "libsluice_archive_compat.so", "libsluice_parquet.so.1"],
+                              [str(path.relative_to(libraries)) for path in libraries.rglob("*.so*")])
         for name, licence in rows.items():
             self.assertRegex((notices / licence).read_text(), "(?i)copyright|licen[sc]e", name)
 

@@ -8,9 +8,14 @@ from tests.distributions.system import System, output_of
 CLONE = "/home/sluice"
 
 
+def pinned(package: str, script: str) -> str:
+    return f"{package}=={re.findall(r'(?m)^version=(.+)', (SOURCE / script).read_text())[0]}"
+
+
 class FromSource(InstallationTest):
     suite: str
     libjq: str
+    glibc: str  # a pattern for the version that the archive needs
 
     @classmethod
     def setUpClass(cls) -> None:
@@ -18,6 +23,9 @@ class FromSource(InstallationTest):
         cls.addClassCleanup(cls.system.close)
         cls.system.share_compiler_cache()
         cls.system.install("sudo")
+        cls.system.offer_wheels("scikit-build-core", pinned("pyarrow", "scripts/build-parquet.sh"),
+                                pinned("confluent-kafka", "packaging/sluice-librdkafka.sh"))
+        cls.system.write("/etc/sudoers.d/pip", 'Defaults env_keep += "PIP_NO_INDEX PIP_FIND_LINKS"\n').chmod(0o440)
         output_of("git", "clone", "--quiet", "--depth", "1", SOURCE.as_uri(), cls.system.path(CLONE))
         # The README's order. The quickstart configures the same build directory with fewer libraries.
         cls.system.show(f"cd {CLONE}; scripts/quickstart.sh | tee /tmp/quickstart.log; scripts/quickstart.sh --stop")
@@ -33,17 +41,18 @@ class FromSource(InstallationTest):
     def test_the_recipe_installs_every_connector(self) -> None:
         self.assert_every_connector_loads("/usr/local/bin/sluice")
 
+    def test_the_recipe_installs_parquet_and_the_current_librdkafka(self) -> None:
+        self.system.run("cd /tmp; printf 'id,name\\n1,a\\n' >t.csv; sluice copy t.csv t.parquet")
+        self.assertEqual(self.system.path("/tmp/t.parquet").read_bytes()[:4], b"PAR1")
+        self.assertTrue(self.system.path("/opt/sluice/lib/sluice/lib/librdkafka.so.1").is_file())
+
     def test_a_jq_job_is_right(self) -> None:
         self.assertRegex(self.system.run("dpkg-query --show --showformat='${Version}' libjq1"), f"^{self.libjq}")
         self.assert_jq_job_is_right("/usr/local/bin/sluice")
 
-    def test_the_packages_install_and_the_archive_names_this_glibc(self) -> None:
-        # The archive includes a download from PyPI, and the fresh system is set up for apt alone.
-        output_of("env", f"XDG_CACHE_HOME={self.system.path('/root/.cache')}", SOURCE / "packaging/sluice-librdkafka.sh", "install",
-                  self.system.path("/tmp/librdkafka"))
+    def test_the_packages_install_and_the_archive_names_its_glibc(self) -> None:
         self.system.run(f"cd {CLONE}/build/release; cpack")
-        glibc = self.system.run("getconf GNU_LIBC_VERSION").split()[1]
-        self.assertEqual(len(list(self.system.path(CLONE).glob(f"build/release/packages/*-glibc{glibc}.tar.gz"))), 1)
+        self.assertEqual(len(list(self.system.path(CLONE).glob(f"build/release/packages/*-glibc{self.glibc}.tar.gz"))), 1)
         # A second system shows that the packages declare all that they need.
         self.system, builder = System(self.suite), self.system
         self.addCleanup(self.system.close)
@@ -55,11 +64,15 @@ class FromSource(InstallationTest):
 
 
 class Debian12(FromSource):
-    suite, libjq = "bookworm", "1.6"
+    suite, libjq, glibc = "bookworm", "1.6", "2.34"
+
+    def test_pip_installs_from_a_git_url(self) -> None:
+        self.system.run(f"python3 -m venv /opt/venv; /opt/venv/bin/pip install git+file://{CLONE}", seconds=3600)
+        self.assert_jq_job_is_right("/opt/venv/bin/sluice")
 
 
 class Debian13(FromSource):
-    suite, libjq = "trixie", "1.7"
+    suite, libjq, glibc = "trixie", "1.7", "2.[34][0-9]"
 
     def test_the_jq_unit_tests_pass(self) -> None:
         self.system.show(f"cd {CLONE}; cmake --build --preset release --target unit_runtime_transform")

@@ -8,6 +8,7 @@ from pathlib import Path
 from tests.distributions.system import System
 
 SOURCE = Path(__file__).resolve().parents[2]
+DIST = SOURCE / "build/dist"  # see scripts/package.sh
 # The compiled ones. A system need not have Python.
 CONNECTORS = sorted(path.parent.name for kind in ("sources", "sinks") for path in SOURCE.glob(f"connectors/{kind}/*/src"))
 JQ_STEP = """transforms = [{type = "jq", program = '{id, price, next: (.a + 1), large: (.a > 5), sorted: ([3, .a] | sort), text: "\\(.a * 2.5)"}'}]"""

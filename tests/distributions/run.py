@@ -10,6 +10,8 @@ from pathlib import Path
 from tests.distributions.archive import Archive
 from tests.distributions.from_source import Debian12, Debian13
 from tests.distributions.installation import SOURCE
+from tests.distributions.old_glibc import ArchiveOnOldGlibc, WheelOnOldGlibc
+from tests.distributions.wheel import Wheel
 
 
 def make_archive(build: Path) -> Path:
@@ -18,7 +20,7 @@ def make_archive(build: Path) -> Path:
 
 
 def main() -> None:
-    suites = {"debian12": Debian12, "debian13": Debian13, "archive": Archive}
+    suites = {"debian12": [Debian12], "debian13": [Debian13], "archive": [Archive], "wheel": [Wheel, WheelOnOldGlibc, ArchiveOnOldGlibc]}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("suite", choices=suites)
     parser.add_argument("build", nargs="?", type=Path, default=SOURCE / "build/release", help="for archive: a build of the target `product`")
@@ -35,7 +37,7 @@ def main() -> None:
         Archive.archive = make_archive(arguments.build)
     loader = unittest.TestLoader()
     loader.testNamePatterns = [f"*{arguments.k}*"]
-    result = unittest.TextTestRunner(verbosity=2).run(loader.loadTestsFromTestCase(suites[arguments.suite]))
+    result = unittest.TextTestRunner(verbosity=2).run(unittest.TestSuite(map(loader.loadTestsFromTestCase, suites[arguments.suite])))
     sys.exit(0 if result.wasSuccessful() and result.testsRun > 0 else 1)
 
 

@@ -98,6 +98,11 @@ class System:
         self.share(folder, "/ccache")
         self.environment |= {"CCACHE_DIR": "/ccache", "CCACHE_MAXSIZE": output_of("ccache", "--get-config", "max_size")}
 
+    def offer_wheels(self, *requirements: str) -> None:
+        """Downloads these from PyPI for the system's pip. The system itself is set up for apt alone."""
+        output_of("/usr/bin/python3", "-m", "pip", "download", "--quiet", "--dest", self.path("/wheels"), *requirements)
+        self.environment |= {"PIP_NO_INDEX": "1", "PIP_FIND_LINKS": "/wheels"}
+
     def install(self, *packages: str) -> None:
         self.run(f"apt-get update -qq; apt-get install -y -qq --no-install-recommends {' '.join(packages)}")
 
@@ -112,9 +117,9 @@ class System:
         if status := self.start(script).wait():
             raise AssertionError(f"exit status {status}: {script}")
 
-    def run(self, script: str, user: str = "root") -> str:
+    def run(self, script: str, user: str = "root", seconds: int = 1200) -> str:
         process = self.start(script, user, subprocess.PIPE)
-        output = process.communicate(timeout=1200)[0]
+        output = process.communicate(timeout=seconds)[0]
         if process.returncode != 0:
             raise AssertionError(f"exit status {process.returncode}: {script}\n{output[-6000:]}")
         return output

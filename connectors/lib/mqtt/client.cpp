@@ -7,6 +7,7 @@
 #include <openssl/x509.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <array>
 #include <cerrno>
@@ -113,7 +114,10 @@ void Client::configure(const ClientSettings& settings) {
   const auto never_prompt = [](char*, int, int, void*) { return 0; };
   const char* system_cas = std::getenv(X509_get_default_cert_dir_env());  // NOLINT(concurrency-mt-unsafe): nothing sets it
   if (system_cas == nullptr || *system_cas == '\0') system_cas = X509_get_default_cert_dir();
-  if (mosquitto_tls_set(handle, c_str_or_null(tls.ca_file), tls.ca_file.empty() ? system_cas : nullptr, c_str_or_null(tls.cert_file),
+  // Red Hat's systems have only a file.
+  const char* const system_file = std::getenv(X509_get_default_cert_file_env());  // NOLINT(concurrency-mt-unsafe): as above
+  const std::string ca_file = tls.ca_file.empty() && system_file != nullptr && ::access(system_file, R_OK) == 0 ? system_file : tls.ca_file;
+  if (mosquitto_tls_set(handle, c_str_or_null(ca_file), tls.ca_file.empty() ? system_cas : nullptr, c_str_or_null(tls.cert_file),
                         c_str_or_null(tls.key_file), never_prompt) != MOSQ_ERR_SUCCESS) {
     throw ConnectorError("net.tls", "cannot read tls.ca_file, tls.cert_file or tls.key_file",
                          {.hint = "check their paths and permissions"});

@@ -10,6 +10,8 @@
 
 #include <fmt/format.h>
 
+#include <sluice/system_ca.h>
+
 namespace sluice::postgres {
 namespace {
 
@@ -183,7 +185,7 @@ bool Connection::connect(const ConnectionConfig& config, const Options& options)
   if (const TlsSettings& tls = config.tls; tls.enabled) {
     // libpq before version 16 cannot find the system's CAs.
     all.insert(all.end(), {{"sslmode", "verify-full"},
-                           {"sslrootcert", tls.ca_file.empty() ? "/etc/ssl/certs/ca-certificates.crt" : tls.ca_file},
+                           {"sslrootcert", tls.ca_file.empty() ? sluice_system_ca_file() : tls.ca_file},
                            {"sslcert", tls.cert_file},
                            {"sslkey", tls.key_file},
                            {"sslpassword", std::string(tls.key_password.reveal())}});

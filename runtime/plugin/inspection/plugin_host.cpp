@@ -4,13 +4,9 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-// glibc 2.36 forgot the C linkage here; later ones have it.
-extern "C" {
-#include <sys/pidfd.h>
-}
 
 #include <array>
 #include <cerrno>
@@ -90,7 +86,7 @@ Result<HostRun> run(const HostCall& call) {
   err.write.reset();
 
   HostRun run;
-  const Fd child(::pidfd_open(pid, 0));
+  const Fd child(static_cast<int>(::syscall(SYS_pidfd_open, pid, 0)));
   const int unwatched = child.is_open() ? 0 : errno;
   if (unwatched == 0) watch(run, out, err, child, std::chrono::steady_clock::now() + call.timeout);
   run.exit = end_child(pid);

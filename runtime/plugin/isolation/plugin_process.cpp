@@ -6,13 +6,9 @@
 #include <pthread.h>
 #include <sys/eventfd.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-// glibc 2.36 forgot the C linkage here; later ones have it.
-extern "C" {
-#include <sys/pidfd.h>
-}
 
 #include <algorithm>
 #include <array>
@@ -126,7 +122,7 @@ Result<void> PluginProcess::launch() {
   calls_ = std::move(calls.ours);
   events_ = std::move(events.ours);
   stderr_ = std::move(err.read);
-  watched_ = plugin::Fd(::pidfd_open(child_, 0));
+  watched_ = plugin::Fd(static_cast<int>(::syscall(SYS_pidfd_open, child_, 0)));
   if (!watched_.is_open()) return fail(errno_error(errno, "watching the plugin's process"));
   thread_ = std::thread([this] {
     ::pthread_setname_np(::pthread_self(), "sluice-plugin");  // not the connector's: no crash in here is the plugin's

@@ -7,6 +7,8 @@
 #include <memory>
 #include <utility>
 
+#include <sluice/system_ca.h>
+
 namespace sluice {
 namespace {
 
@@ -43,7 +45,8 @@ std::string http_download(const std::string& url, const std::string& ca_file, Ht
   curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, cause.data());
   curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, &HttpDownload::on_body);
   curl_easy_setopt(easy, CURLOPT_WRITEDATA, &download);
-  if (!ca_file.empty()) curl_easy_setopt(easy, CURLOPT_CAINFO, ca_file.c_str());
+  const char* const trusted = ca_file.empty() ? sluice_system_ca_file() : ca_file.c_str();
+  if (*trusted != '\0') curl_easy_setopt(easy, CURLOPT_CAINFO, trusted);
   const CURLcode code = curl_easy_perform(easy);
   if (code != CURLE_OK && code != CURLE_HTTP_RETURNED_ERROR) return cause.front() != '\0' ? cause.data() : curl_easy_strerror(code);
   long status = 0;

@@ -7,6 +7,8 @@
 #include <limits>
 #include <system_error>
 
+#include <sluice/system_ca.h>
+
 namespace sluice::detail {
 namespace {
 
@@ -104,6 +106,10 @@ HttpTransfer::HttpTransfer(const HttpOptions& options) : options_(options), easy
 void HttpTransfer::set_tls() {
   curl_easy_setopt(easy_, CURLOPT_SSL_VERIFYPEER, 1L);
   curl_easy_setopt(easy_, CURLOPT_SSL_VERIFYHOST, 2L);
+  if (const char* const system_cas = sluice_system_ca_file(); *system_cas != '\0') {
+    curl_easy_setopt(easy_, CURLOPT_CAINFO, system_cas);
+    if (options_.proxy_ca_file.empty()) curl_easy_setopt(easy_, CURLOPT_PROXY_CAINFO, system_cas);
+  }
   if (!options_.ca_file.empty()) {
     curl_easy_setopt(easy_, CURLOPT_CAINFO, options_.ca_file.c_str());
     curl_easy_setopt(easy_, CURLOPT_CAPATH, nullptr);  // its default keeps the system's CAs trusted
