@@ -74,7 +74,8 @@ std::unique_ptr<DatabaseMove> CopyMove::open(const std::stop_token& stop) const 
                       .from_postgres = job_.source.kind == CopyAddress::Kind::kPostgres,
                       .into_postgres = job_.destination.kind == CopyAddress::Kind::kPostgres,
                       .with_schema = has_schema(),
-                      .defer_foreign_keys = value_field(attempt_.move, "defer_foreign_keys") == true};
+                      .defer_foreign_keys = value_field(attempt_.move, "defer_foreign_keys") == true,
+                      .is_dumped = is_dumped_};
   for (const json::value& rule : array_field(attempt_.move, "types")) request.types.emplace_back(rule.as_string());
   request.act = [this, stop](bool on_sink, const std::string& action, const json::object& arguments) {
     return endpoints_.act(on_sink ? endpoints_.sink() : endpoints_.source(), on_sink ? "destination" : "source", action.c_str(), arguments,
@@ -99,7 +100,9 @@ Result<void> CopyMove::keep(MoveResult result) {
 Result<void> CopyMove::check() {
   if (attempt_.move.is_null()) return {};
   const std::unique_ptr<DatabaseMove> move = open();
-  return move ? move->check() : fail(Errc::kInvalidArgument, "this copy needs the module `mirror`; build with -DSLUICE_MODULES=all");
+  if (!move) return fail(Errc::kInvalidArgument, "this copy needs the module `mirror`; build with -DSLUICE_MODULES=all");
+  SLUICE_TRY(is_dumped_, move->check());
+  return {};
 }
 
 Result<void> CopyMove::begin(const std::vector<CopiedTable>& tables) {

@@ -54,6 +54,7 @@ class CopyMove {
   CopyEndpoints& endpoints_;
   CopyAttempt& attempt_;
   boost::json::array new_tables_;  // of the source, if this run has begun the attempt
+  bool is_dumped_ = false;         // check() has found that pg_dump can carry the schema
   MoveResult result_;
 };
 

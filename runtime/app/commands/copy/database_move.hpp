@@ -26,6 +26,7 @@ struct MoveRequest {
   bool with_schema = false;
   std::vector<std::string> types = {};  // the rules of --type
   bool defer_foreign_keys = false;
+  bool is_dumped = false;  // the result of an earlier check()
 };
 
 struct MoveResult {
@@ -40,7 +41,8 @@ class DatabaseMove {
   virtual ~DatabaseMove() = default;
 
   // Fails if the schema cannot be carried, and changes nothing.
-  [[nodiscard]] virtual Result<void> check() = 0;
+  // Returns whether pg_dump carries the schema.
+  [[nodiscard]] virtual Result<bool> check() = 0;
   [[nodiscard]] virtual Result<MoveResult> create_tables(const boost::json::array& tables) = 0;
   // Follows the rows of a one-off copy. Without `with_schema`, it only advances existing sequences.
   [[nodiscard]] virtual Result<MoveResult> complete(const boost::json::array& tables) = 0;

@@ -32,7 +32,8 @@ class CopiedDatabase final : public DatabaseMove {
         options_{.with_schema = request_.with_schema,
                  .types = request_.types,
                  .defer_foreign_keys = request_.defer_foreign_keys,
-                 .requires_dump = true},
+                 .requires_dump = true,
+                 .is_probed = request_.is_dumped},
         ends_{.from_postgres = request_.from_postgres, .into_postgres = request_.into_postgres} {
     ends_.act = [this](mirror::Side side, const std::string& action, const json::object& arguments) {
       return request_.act(side == mirror::Side::kTarget, action, arguments);
@@ -44,9 +45,9 @@ class CopiedDatabase final : public DatabaseMove {
     };
   }
 
-  Result<void> check() override {
-    SLUICE_CHECK(Move::open(ends_, {}, options_));
-    return {};
+  Result<bool> check() override {
+    SLUICE_TRY(const Move move, Move::open(ends_, {}, options_));
+    return move.is_dumped();
   }
 
   Result<MoveResult> create_tables(const json::array& tables) override {

@@ -13,6 +13,7 @@ namespace {
 // Returns why pg_dump's schema cannot be used, or an empty text.
 Result<std::string> find_dump_obstacle(const MoveEnds& ends, const MoveOptions& options) {
   if (!options.types.empty() || options.defer_foreign_keys) return "--type or --defer-foreign-keys asks for another schema";
+  if (options.is_probed) return "";
   const Result<json::value> probed = ends.relay({{"stage", "probe"}});
   if (!probed) return options.requires_dump ? Result<std::string>(fail(probed.error())) : probed.error().message();
   const json::array& obstacles = array_field(*probed, "obstacles");

@@ -15,6 +15,7 @@ struct MoveOptions {
   bool defer_foreign_keys = false;
   bool is_prepared = false;    // an earlier run has chosen the types, built the indexes and rehearsed the switch
   bool requires_dump = false;  // PostgreSQL databases fail instead of being translated if pg_dump cannot run
+  bool is_probed = false;      // an earlier move has found that it can run
 };
 
 // The order of a move's steps, for `sluice copy` and `sluice mirror cutover`. It knows nothing of the rows. A step can be repeated, and
