@@ -5,6 +5,7 @@ import time
 from tests.servers.postgres.mirror_case import PARTITIONS, MirrorCase, since
 from tests.servers.postgres.prepared_schema_test import PreparedCase
 from tests.support.command_line import main
+from tests.support.postgres_server import VERSION
 
 SCHEMA = PARTITIONS + """INSERT INTO items VALUES (1, 'a'), (1001, 'b'); CREATE TYPE mood AS ENUM ('ok');
     CREATE TABLE plain (id int PRIMARY KEY, n int, m mood); INSERT INTO plain VALUES (1, 1, 'ok');
@@ -77,8 +78,9 @@ class Reported(PreparedCase):
         job.start().converges("items")
         with job.down():
             job.source(RECREATE.format("id * 3"))
-        job.holds("items", 'expression of the generated column "g"', "same migration")
-        job.target(RECREATE.format("3 * id"))
+        if VERSION < 18:  # later versions publish the new column, and the sink stores its values
+            job.holds("items", 'expression of the generated column "g"', "same migration")
+            job.target(RECREATE.format("3 * id"))
         job.converges("items")
 
     def test_migrations_that_keep_the_computed_values_equal_hold_nothing(self):
