@@ -13,6 +13,10 @@ namespace sluice::pg_dump {
 
 inline constexpr Action kMove{"move", "Runs one stage of a move between PostgreSQL databases", ActionKind::kDetached, true};
 
+// Gives a session at least 256 MiB for building indexes.
+inline constexpr const char* kRaiseIndexMemory =
+    "SELECT set_config(name, greatest(setting::int, 262144)::text, false) FROM pg_settings WHERE name = 'maintenance_work_mem'";
+
 struct SourceFacts {
   std::set<Oid> tables = {};  // the captured ones
   std::string obstacle = {};  // why the target's tables cannot be like the source's

@@ -16,11 +16,6 @@ using postgres::Connection, postgres::Rows, postgres::SqlError;
 
 constexpr Duration kRehearsalPageTime{60'000};
 
-// pg_dump's own setting, and more memory for building indexes.
-constexpr const char* kRestoreSettings = R"(
-    SET check_function_bodies = false;
-    SELECT set_config(name, greatest(setting::int, 262144)::text, false) FROM pg_settings WHERE name = 'maintenance_work_mem')";
-
 // The tables that this sink has written. {} is the schema of its bookkeeping.
 constexpr const char* kMirroredTables = R"(
     SELECT c.oid FROM {}.sluice_tables JOIN (pg_class c JOIN pg_namespace n ON n.oid = relnamespace) ON target = nspname || '.' || relname
@@ -54,7 +49,7 @@ class MoveTarget {
     // The lock is the cut-over's. It outlasts a cancelled action whose statement is still running.
     if (flag("apply")) sql_.query("SELECT pg_advisory_lock(hashtext('sluice_cutover ' || $1))", {std::string(context_.connector_key())});
     sql_.set_up(postgres::Workload::kAction);
-    sql_.query(kRestoreSettings);
+    sql_.query(fmt::format("SET check_function_bodies = false; {}", kRaiseIndexMemory));  // the first is pg_dump's own setting
     silence_event_triggers(sql_);
     if (stage == "sequences") {
       advance_column_sequences();

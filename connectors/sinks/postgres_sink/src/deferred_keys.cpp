@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/pg_dump/actions.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/key_order.hpp"
 #include "target_table.hpp"
@@ -63,6 +64,7 @@ void DeferredKeys::build(const std::string& table, const sql::TrackedTable& trac
   failures_.erase(table);
   context_.log(LogLevel::kInfo, "building the primary key of table " + table);
   sql_.query(kKeyBuildSettings);
+  if (context_.is_one_off()) sql_.query(pg_dump::kRaiseIndexMemory);
   // A mirror holds a locked table and retries. A one-off job would fail instead.
   if (context_.is_one_off()) {
     sql_.query_without_timeout(
