@@ -42,7 +42,7 @@ class Wheel(InstallationTest):
                          "{'id': 1, 'day': datetime.date(2026, 3, 25)}\n")
 
     def test_the_iceberg_sink_finds_its_extra(self):
-        self.system.write("/home/user/lake.toml", '[source]\nplugin = "random_source"\n'
+        self.system.write("/home/user/lake.toml", '[source]\nplugin = "file_source"\npaths = ["orders.csv"]\n'
                           f'[sink]\nplugin = "iceberg_sink"\nnamespace = "shop"\nurl = "http://127.0.0.1:{reserve_port()}"\n')
         self.assertRegex(self.shell(f"{PROGRAM} doctor --config lake.toml || true"), "(?i)connection refused")
 
