@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-# One node in place of a Kafka broker. Other services use sluice:9092, and programs on the host use localhost:9092.
-# Clients need no TLS and no login, so every container on this network and every user of the host may read, write and delete all topics.
+# One node in place of a Kafka broker, a Connect worker and a schema registry. Other services use sluice:9092, http://connect:8083 and
+# http://schema-registry:8081. Programs on the host use the same ports of localhost.
+# Clients need no TLS and no login, so every container on this network and every user of the host may read, change and delete all topics,
+# connectors and schemas.
 name: sluice
 services:
   sluice:
@@ -18,9 +20,20 @@ services:
       SLUICE__KAFKA_API__LISTENERS__HOST__ADVERTISED_ADDRESS: 127.0.0.1:9092
       SLUICE__KAFKA_API__LISTENERS__HOST__ANONYMOUS_ROLE: admin
       SLUICE__KAFKA_API__DEFAULT_RETENTION: 7d
+      SLUICE__CONNECT_API__ADDRESS: 0.0.0.0:8083
+      SLUICE__CONNECT_API__ANONYMOUS_ROLE: admin
+      SLUICE__REGISTRY_API__ADDRESS: 0.0.0.0:8081
+      SLUICE__REGISTRY_API__ANONYMOUS_ROLE: admin
+      # For Java plugins, add a Connect worker whose bootstrap.servers is sluice:9092, and name it here.
+      # SLUICE__CONNECT_API__WORKER: http://worker:8083
+    networks:
+      default:
+        aliases: [connect, schema-registry]
     ports:
-      # Without 127.0.0.1, Docker would open the port to every machine on the network.
+      # Without 127.0.0.1, Docker would open the ports to every machine on the network.
       - 127.0.0.1:9092:29092
+      - 127.0.0.1:8083:8083
+      - 127.0.0.1:8081:8081
     volumes:
       - data:/var/lib/sluice
     # For `depends_on` with `condition: service_healthy`.

@@ -60,7 +60,7 @@ USER 10001:10001
 # Commands look for sluice.toml in the working directory.
 WORKDIR /etc/sluice
 VOLUME /var/lib/sluice
-# 9092 serves Kafka clients once [kafka_api] is configured; see deploy/compose.
-EXPOSE 9092 9464
+# 8081, 8083 and 9092 serve clients once [registry_api], [connect_api] and [kafka_api] are configured; see deploy/compose.
+EXPOSE 8081 8083 9092 9464
 ENTRYPOINT ["sluice"]
 CMD ["run"]

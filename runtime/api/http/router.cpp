@@ -62,6 +62,11 @@ std::vector<const Entry*> entries_for_path(const std::vector<Entry>& entries, co
 Result<void> check_role(const Request& request, Role required) {
   if (request.role >= required) return {};
   if (request.role == Role::kAnonymous) return fail(Errc::kUnauthorized, "the API key is missing or invalid");
+  // Some clients send their login only after a 401.
+  if (request.key_name.empty()) {
+    return fail(Errc::kUnauthorized, fmt::format("this listener's `anonymous_role` is {}; {} {} requires the {} role",
+                                                 to_string(request.role), request.method, request.path, to_string(required)));
+  }
   return fail(Errc::kForbidden,
               fmt::format("API key '{}' is {}; {} {} requires the {} role", request.key_name,
                           request.role == Role::kReadOnly ? "read-only" : "read-write", request.method, request.path, to_string(required)));

@@ -189,6 +189,7 @@ struct Server::Impl {
                        .audit = RequestAudit(options.audit, options.audit_records),
                        .stop = stop_source.get_token(),
                        .foreign_api = options.foreign_api,
+                       .anonymous_role = options.anonymous_role,
                        .live = {}};
   std::uint16_t port = 0;
   std::uint16_t metrics_port = 0;
@@ -206,9 +207,12 @@ Result<std::unique_ptr<Server>> Server::start(Options options, Router router) {
   auto impl = std::make_unique<Impl>(std::move(options), std::move(router));
   const Options& given = impl->options;
   if (!given.address.empty()) {
+    const bool may_be_remote = given.anonymous_role != Role::kAnonymous || (given.credentials.certificate && given.credentials.keys);
     SLUICE_CHECK(bind_port(impl->tcp_acceptor, "[http]", given.address,
-                           /*loopback_only=*/!given.credentials.certificate || !given.credentials.keys));
-    impl->port = to_tcp_endpoint(impl->tcp_acceptor.local_endpoint()).port();
+                           /*loopback_only=*/!may_be_remote));
+    const auto bound = to_tcp_endpoint(impl->tcp_acceptor.local_endpoint());
+    impl->port = bound.port();
+    impl->shared.accepts_login = given.credentials.certificate || bound.address().is_loopback();
   }
   if (!given.metrics_address.empty()) {
     SLUICE_CHECK(bind_port(impl->metrics_acceptor, "[http]", given.metrics_address, /*loopback_only=*/false));

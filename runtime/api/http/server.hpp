@@ -41,11 +41,12 @@ class Server {
     std::filesystem::path socket = {};  // empty = none; a stale socket is replaced, a live one refused
     RequestAudit::Write audit = {};     // receives the requests that may change something, and those refused for lack of permission
     std::string metrics_address = {};   // empty = none
-    Credentials credentials = {};       // both parts are required unless `address` is loopback
+    Credentials credentials = {};       // both parts are required unless `address` is loopback or there is an anonymous role
     bool audit_records = false;         // also audit permitted requests that append records
     // Set for another product's API, and rewrites each response. Its clients may use Basic logins, chunked bodies, a trailing slash and
     // any JSON media type, and need no X-Sluice-Request. Requests from web pages are refused instead.
     std::function<Response(Response)> foreign_api = {};
+    Role anonymous_role = Role::kAnonymous;  // of requests to `address` that have no login
   };
 
   [[nodiscard]] static Result<std::unique_ptr<Server>> start(Options options, Router router);

@@ -152,6 +152,7 @@ class Session {
   }
 
   [[nodiscard]] bool is_foreign() const { return static_cast<bool>(shared_.foreign_api); }
+  [[nodiscard]] bool serves_anonymous() const { return shared_.anonymous_role != Role::kAnonymous; }
 
   // A chunked body counts as the largest that the route accepts.
   static std::uint64_t body_length(const Parser& parser, const Route& route) {
@@ -161,12 +162,18 @@ class Session {
   // Runs for each request, so that a revoked key also stops working on open connections.
   Result<void> authenticate(const bhttp::fields& headers, Request& request) {
     if (place_->listener == Listener::kMetrics) return {};
-    if (place_->listener == Listener::kSocket || !shared_.credentials.keys) {
+    if (place_->listener == Listener::kSocket || (!shared_.credentials.keys && !serves_anonymous())) {
       request.role = Role::kAdmin;
       return {};
     }
     const std::size_t count = headers.count(bhttp::field::authorization);
+    if (serves_anonymous() && (count == 0 || !shared_.credentials.keys)) {
+      request.role = shared_.anonymous_role;
+      return {};
+    }
     if (count > 0) {
+      if (!shared_.accepts_login)
+        return fail(Errc::kForbidden, "this port has no TLS, so it accepts no API key; send the request without a login");
       const std::string_view authorization = count == 1 ? std::string_view(headers[bhttp::field::authorization]) : "";
       return login_.authenticate(*shared_.credentials.keys, authorization, is_foreign(), request);
     }
@@ -180,6 +187,8 @@ class Session {
     const auto parts = split_host_port(header);
     if (!parts) return false;
     const Credentials& credentials = shared_.credentials;
+    // Nobody can register a public name without a dot, such as that of a Compose service.
+    if (place_->listener == Listener::kApi && serves_anonymous() && (is_ip_address(parts->host) || !parts->host.contains('.'))) return true;
     if (is_ip_address(parts->host)) return place_->listener == Listener::kMetrics || credentials.keys.has_value();
     return credentials.certificate && credentials.certificate->covers(parts->host);
   }

@@ -30,6 +30,8 @@ struct SessionShared {
   RequestAudit audit;
   std::stop_token stop;
   std::function<Response(Response)> foreign_api{};  // see Server::Options
+  Role anonymous_role = Role::kAnonymous;
+  bool accepts_login = true;  // with TLS, or on loopback
   std::uint64_t body_bytes_in_flight = 0;
   std::uint64_t answer_bytes_in_flight = 0;
   std::size_t requests_in_flight = 0;

@@ -34,6 +34,7 @@
 #include "runtime/app/daemon/credential_reloader.hpp"
 #include "runtime/app/daemon/departure.hpp"
 #include "runtime/app/daemon/drain_watch.hpp"
+#include "runtime/app/daemon/foreign_listener.hpp"
 #include "runtime/app/daemon/heap_trimmer.hpp"
 #include "runtime/app/daemon/job_observer.hpp"
 #include "runtime/app/daemon/notify_socket.hpp"
@@ -305,7 +306,8 @@ class Daemon {
                                   .audit = http::write_audit_line,
                                   .metrics_address = config_.http.metrics_address,
                                   .credentials = credentials,
-                                  .audit_records = config_.http.audit_records};
+                                  .audit_records = config_.http.audit_records,
+                                  .anonymous_role = anonymous_role_of(config_, "http")};
     auto server = http::Server::start(options, starting_router());
     const bool may_move = config_.http.tcp && (options_.until_drained || config::accepts_any_port(config_));
     if (server || !may_move || !server.error().is(http::Errc::kAddressInUse)) return server;

@@ -9,11 +9,14 @@
 
 namespace sluice::app {
 
-// A port that serves another product's HTTP API under the access rules of [http]. Thread-safe.
+// The `anonymous_role` in a listener's table of sluice.toml.
+[[nodiscard]] http::Role anonymous_role_of(const config::DaemonConfig& config, const std::string& table);
+
+// A port that serves another product's HTTP API with the certificate and keys of [http]. Thread-safe.
 class ForeignListener {
  public:
-  // `what` names the API in the log. `translate` is Server::Options::foreign_api. Returns the port.
-  [[nodiscard]] Result<std::uint16_t> start(const config::DaemonConfig& config, const std::string& address, std::string_view what,
+  // `table` has its settings, and `what` names the API in the log. `translate` is Server::Options::foreign_api. Returns the port.
+  [[nodiscard]] Result<std::uint16_t> start(const config::DaemonConfig& config, const std::string& table, std::string_view what,
                                             http::Router routes, std::function<http::Response(http::Response)> translate);
   // Before or after start().
   void set_credentials(const http::Credentials& credentials);
@@ -24,6 +27,7 @@ class ForeignListener {
  private:
   std::mutex mutex_;
   http::Credentials credentials_;
+  bool uses_tls_ = false;
   std::unique_ptr<http::Server> server_;
 };
 

@@ -77,17 +77,18 @@ void check_unique_api_keys(const Tree& keys, std::vector<Finding>& findings) {
   }
 }
 
-void check_exposure(const HttpConfig& http, const Tree& address, std::vector<Finding>& findings) {
+void check_exposure(const HttpConfig& http, const Tree& table, std::vector<Finding>& findings) {
+  const Tree& address = *table.find("address");
   const auto parts = split_host_port(http.address);
   if (!http.tcp || !parts) return;
   if (http.address == http.metrics_address && parts->port != 0) {
     findings.push_back(error_at(address.origin, "`http.address` and `http.metrics_address` must use different ports"));
   }
-  if (is_loopback(parts->host)) return;
-  const auto report = [&](std::string_view missing, std::string_view table) {
+  if (is_loopback(parts->host) || table.find("anonymous_role") != nullptr) return;
+  const auto report = [&](std::string_view missing, std::string_view needed) {
     findings.push_back(error_at(
         address.origin, fmt::format("`http.address` is `{}`, which other machines could reach without {}; add {} or use a loopback address",
-                                    http.address, missing, table)));
+                                    http.address, missing, needed)));
   };
   if (!http.tls) report("TLS", "[http.tls]");
   if (http.api_keys.empty()) report("an API key", "[[http.api_keys]]");
@@ -103,6 +104,13 @@ std::optional<std::string> validate_http_address(const Tree& value) {
                      clean_text(text, 100));
 }
 
+Schema anonymous_role_schema() {
+  return {.name = "anonymous_role",
+          .description = "Serve clients without a login, with this role. Anyone who can connect gets it.",
+          .default_note = "none; `admin` on loopback without `http.api_keys`",
+          .choices = {"read_only", "read_write", "admin"}};
+}
+
 Schema http_schema() {
   return {
       .name = "http",
@@ -110,7 +118,8 @@ Schema http_schema() {
       .description = "The HTTP server for health checks, metrics and the API that the CLI uses. See [Security](../guides/security.md).",
       .members = {
           {.name = "address",
-           .description = "`host:port` to listen on. A non-loopback address requires `tls` and `api_keys`. Port 0 takes any free port, "
+           .description = "`host:port` to listen on. A non-loopback address requires `tls` and `api_keys`, or `anonymous_role`. Port 0 "
+                          "takes any free port, "
                           "which is written to `<data_dir>/http.port`.",
            .default_toml = "\"127.0.0.1:8090\"",
            .judge = validate_http_address},
@@ -137,6 +146,7 @@ Schema http_schema() {
            .kind = Kind::kBool,
            .description = "Write an audit line for every request that appends records. Appends that a key may not make are always logged.",
            .default_toml = "false"},
+          anonymous_role_schema(),
           http_tls_schema(),
           api_keys_schema(),
       }};
@@ -144,12 +154,13 @@ Schema http_schema() {
 
 void check_http(const DaemonConfig& daemon, const Tree& table, std::vector<Finding>& findings) {
   const HttpConfig& http = daemon.http;
-  check_exposure(http, *table.find("address"), findings);
+  check_exposure(http, table, findings);
   check_unique_api_keys(*table.find("api_keys"), findings);
   if (const Tree* key_file = table.find("tls")->find("key_file"); key_file != nullptr && !http.tls) {
     findings.push_back(error_at(key_file->origin, "`http.tls.key_file` requires `http.tls.cert_file`"));
   }
-  if (daemon.cluster && daemon.cluster->secret.empty() && (!http.tcp || !http.api_keys.empty())) {
+  const bool limits_anonymous = string_at(table, "anonymous_role").starts_with("read_");
+  if (daemon.cluster && daemon.cluster->secret.empty() && (!http.tcp || !http.api_keys.empty() || limits_anonymous)) {
     findings.push_back(
         error_at(table.find(http.tcp ? "api_keys" : "tcp")->origin,
                  "`cluster.secret` is required when API access is restricted, because nodes forward API requests to each other"));

@@ -13,6 +13,8 @@ namespace sluice::config {
 [[nodiscard]] std::optional<std::string> validate_http_address(const Tree& value);
 
 [[nodiscard]] Schema http_schema();
+// The key that every listener has.
+[[nodiscard]] Schema anonymous_role_schema();
 
 // Checks the rules that involve several keys. `table` is [http] after validation, with defaults.
 void check_http(const DaemonConfig& daemon, const Tree& table, std::vector<Finding>& findings);

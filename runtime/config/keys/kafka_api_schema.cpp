@@ -11,8 +11,8 @@
 #include "runtime/base/host_port.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/keys/cluster_schema.hpp"
+#include "runtime/config/keys/foreign_api_schema.hpp"
 #include "runtime/config/keys/http_schema.hpp"
-#include "runtime/config/keys/registry_api_schema.hpp"
 #include "runtime/config/validate.hpp"
 
 namespace sluice::config {
@@ -40,10 +40,7 @@ std::vector<Schema> kafka_listener_keys() {
            .kind = Kind::kBool,
            .description = "Use TLS, with the certificate in `http.tls`.",
            .default_note = "true if `http.tls` is set"},
-          {.name = "anonymous_role",
-           .description = "Serve clients without a login, with this role on all topics. Anyone who can connect gets it.",
-           .default_note = "none; `admin` on loopback without `http.api_keys`",
-           .choices = {"read_only", "read_write", "admin"}},
+          anonymous_role_schema(),
           {.name = "allow_plaintext_login",
            .kind = Kind::kBool,
            .description = "Accept API keys without TLS on a non-loopback address. Anyone who can watch the network learns them.",
@@ -257,7 +254,7 @@ std::optional<KafkaApiConfig> read_kafka_api(const DaemonConfig& daemon, const T
 
 bool serves_tls(const DaemonConfig& daemon) {
   if (!daemon.http.tls) return false;
-  if (!registry_api_address(daemon).empty()) return true;
+  if (foreign_api_uses_tls(daemon, "registry_api") || foreign_api_uses_tls(daemon, "connect_api")) return true;
   return daemon.http.tcp || (daemon.kafka_api && std::ranges::any_of(daemon.kafka_api->listeners, &KafkaListenerConfig::tls));
 }
 

@@ -10,6 +10,7 @@ namespace {
 struct BuiltinRegistrySlot {
   std::mutex mutex;
   BuiltinRegistry registry;
+  std::string certificate;
 };
 
 BuiltinRegistrySlot& builtin_registry_slot() {
@@ -30,6 +31,16 @@ std::optional<BuiltinResponse> call_builtin_registry(const std::string& target, 
   lock.unlock();
   if (!registry) return std::nullopt;
   return registry(target, body);
+}
+
+void set_builtin_registry_certificate(std::string file) {
+  const std::lock_guard lock(builtin_registry_slot().mutex);
+  builtin_registry_slot().certificate = std::move(file);
+}
+
+std::string builtin_registry_certificate() {
+  const std::lock_guard lock(builtin_registry_slot().mutex);
+  return builtin_registry_slot().certificate;
 }
 
 }  // namespace sluice::format

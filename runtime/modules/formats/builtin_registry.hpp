@@ -23,4 +23,8 @@ using BuiltinRegistry = std::function<BuiltinResponse(const std::string& target,
 void set_builtin_registry(BuiltinRegistry registry);
 [[nodiscard]] std::optional<BuiltinResponse> call_builtin_registry(const std::string& target, const std::string& body);
 
+// The PEM file that the registry's listener presents, or empty. Thread-safe.
+void set_builtin_registry_certificate(std::string file);
+[[nodiscard]] std::string builtin_registry_certificate();
+
 }  // namespace sluice::format

@@ -47,9 +47,13 @@ HttpResult call_registry(const RegistrySettings& settings, const std::string& pa
       settings.token.empty() ? "Basic " + base64_encode(settings.username + ':' + settings.password) : "Bearer " + settings.token;
   std::vector<HttpHeader> headers{{"Content-Type", "application/vnd.schemaregistry.v1+json"}};
   if (!settings.token.empty() || !settings.username.empty()) headers.push_back({"Authorization", authorization});
-  return http_perform_once(settings.http,
-                           {.method = body.empty() ? "GET" : "POST", .url = url, .headers = headers, .body = body, .literal_path = true},
-                           std::move(stop));
+  const HttpRequest request{.method = body.empty() ? "GET" : "POST", .url = url, .headers = headers, .body = body, .literal_path = true};
+  HttpResult result = http_perform_once(settings.http, request, stop);
+  if (result.fault != HttpFault::kUntrustedServer || !settings.http.ca_file.empty()) return result;
+  // The URL may lead to this daemon, which trusts its own certificate.
+  HttpOptions own = settings.http;
+  own.ca_file = builtin_registry_certificate();
+  return own.ca_file.empty() ? result : http_perform_once(own, request, std::move(stop));
 }
 
 // A bare 404 may come from a proxy or a wrong base path, so it says nothing about the id or subject.

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/modules/registry/registry_service.hpp"
 
+#include "runtime/config/keys/foreign_api_schema.hpp"
 #include "runtime/config/keys/registry_api_schema.hpp"
+#include "runtime/modules/formats/builtin_registry.hpp"
 #include "runtime/modules/registry/server/routes.hpp"
 
 namespace sluice::app {
@@ -14,7 +16,8 @@ Result<std::uint16_t> RegistryService::start(http::Api& /*api*/, http::Router& r
   registry::add_record_decoding(router, store_.get());
   if (!store_) return 0;
   SLUICE_TRY(const std::uint16_t port,
-             listener_.start(config, address, "the schema registry", registry::make_router(*store_), registry::translate_problem));
+             listener_.start(config, "registry_api", "the schema registry", registry::make_router(*store_), registry::translate_problem));
+  if (config::foreign_api_uses_tls(config, "registry_api")) format::set_builtin_registry_certificate(config.http.tls->cert_file.string());
   registry::serve_transforms(store_);
   return port;
 }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Plaintext Kafka clients in another container and on the host use the same daemons at once. All namespaces are private to the test."""
+"""Plaintext clients in another container and on the host use the same daemons at once. All namespaces are private to the test."""
 import contextlib
 import json
 import socket
@@ -94,14 +94,21 @@ class Network(ClusterTest):
         add_http(node, "tcp = false\n")  # as in the image
         node.prefix = ["nsenter", "--net", "--target", self.container("192.0.2.1"),
                        "env", *(f"{name}={value}" for name, value in service["environment"].items())]
-        host, published, inner = service["ports"][0].split(":")
-        self.assertEqual(host, "127.0.0.1")
-        self.publish(int(published), ("192.0.2.1", int(inner)))
+        for host, published, inner in (port.split(":") for port in service["ports"]):
+            self.assertEqual(host, "127.0.0.1")
+            self.publish(int(published), ("192.0.2.1", int(inner)))
         start(node)
         node.cli(*service["healthcheck"]["test"][2:])
-        self.exchange(self.application({"sluice": "192.0.2.1"}), ["sluice:9092"], ["127.0.0.1:9092"])
+        inside = self.application(dict.fromkeys(["sluice", *service["networks"]["default"]["aliases"]], "192.0.2.1"))
+        self.exchange(inside, ["sluice:9092"], ["127.0.0.1:9092"])
         self.assertRegex(node.cli("status"), r"(?s)^standalone daemon: ok\n.*\nkafka host +0.0.0.0:29092, plaintext, anonymous as admin\n")
         self.assertNotRegex(node.log(), "(?i) warn.*Kafka")
+
+        curl = ["curl", "--silent", "--show-error", "--fail", "--noproxy", "*"]
+        sink = {"connector.class": "JdbcSink", "topics": "orders", "connection.url": "jdbc:postgresql://127.0.0.1/shop?user=a&password=b"}
+        run(*inside, *curl, "--json", json.dumps({"name": "out", "config": sink, "initial_state": "STOPPED"}), "http://connect:8083/connectors")
+        run(*inside, *curl, "--json", json.dumps({"schema": '"int"'}), "http://schema-registry:8081/subjects/orders-value/versions")
+        self.assertEqual(run(*curl, "http://127.0.0.1:8083/connectors", "http://127.0.0.1:8081/subjects"), '["out"]["orders-value"]')
 
     def test_three_nodes(self):
         hosts = {node.name: f"192.0.2.{number}" for number, node in enumerate(self.nodes, 1)}

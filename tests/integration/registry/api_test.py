@@ -173,6 +173,29 @@ class Access(RegistryTest):
         with mock.patch.object(daemon, "port", return_value=port), https(daemon) as connection:
             self.assertEqual(send(connection, "GET /subjects", VIEWER).body, [])
 
+    def test_a_limited_key_uses_only_the_schemas_of_its_streams(self):
+        daemon = self.daemon()
+        add_http(daemon, make_keys(daemon))
+        add_limited_keys(daemon)
+        daemon.api_socket = daemon.data / "sluice.sock"
+        daemon.start()
+
+        def ask(route, key=OWNER_OF_S, **body):
+            with plain(daemon, "registry") as connection:
+                return send(connection, route, key, json.dumps(body) if body else None)
+
+        hidden = ask("POST /subjects/s2.t-value/versions", ADMIN, schema=WITH_NOTE).body["id"]
+        ask("POST /subjects/s2.u-value/versions", ADMIN, schema=ORDER)
+        own = ask("POST /subjects/s.t-value/versions", schema=ORDER).body["id"]
+        self.assertEqual([ask(route).status for route in (f"GET /schemas/ids/{own}", "GET /subjects/s.t-value/versions/latest")], [200, 200])
+        self.assertEqual([ask(route).body for route in ("GET /subjects", f"GET /schemas/ids/{own}/subjects")], [["s.t-value"]] * 2)
+        self.assertNotIn("s2", str(ask("GET /schemas").body))
+        for route in (f"GET /schemas/ids/{hidden}", f"GET /schemas/ids/{hidden}/versions", "GET /subjects/s2.t-value/versions/1", "GET /config/s2.t-value",
+                      "GET /subjects/s-value/versions", "DELETE /subjects/s.t-value", "PUT /config", "PUT /mode/s.t-value"):
+            self.assertEqual(ask(route).status, 403, route)
+        self.assertEqual(ask("POST /compatibility/subjects/s2.t-value/versions", schema=ORDER).status, 403)
+        self.assertEqual(ask("POST /subjects/s.i-value/versions", schema=INVOICE, references=[reference("Order", "s2.t-value")]).status, 403)
+
     def test_is_off_by_default_and_needs_tls_and_keys_beyond_loopback(self):
         daemon = self.enterContext(Daemon(BUILD)).start()
         self.assertEqual(daemon.port("registry"), 0)

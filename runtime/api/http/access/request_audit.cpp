@@ -65,7 +65,7 @@ void RequestAudit::record(const Request& request, const Route* route, const Resp
   const bool only_reads = request.method == "GET" || request.method == "HEAD";
   const bool appends = route != nullptr && route->takes_ndjson;
   if (response.status != 403 && (only_reads || (appends && !with_records_))) return;
-  if (request.role == Role::kAnonymous && !admit_anonymous_line()) return;
+  if ((request.role == Role::kAnonymous || response.status == 401) && !admit_anonymous_line()) return;
   const std::string details = route == nullptr ? "" : audit_details(request, *route, response);
   write_({.key_name = request.key_name,
           .peer = request.peer,

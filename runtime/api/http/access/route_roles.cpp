@@ -53,6 +53,10 @@ constexpr auto kReadOnlyRoutes = std::to_array<std::string_view>({
 constexpr auto kRegistryPrefixes =
     std::to_array<std::string_view>({"/compatibility/", "/config", "/contexts", "/mode", "/schemas", "/subjects"});
 
+bool is_registry_route(std::string_view pattern) {
+  return std::ranges::any_of(kRegistryPrefixes, [pattern](std::string_view prefix) { return pattern.starts_with(prefix); });
+}
+
 // Its POST routes only read, except for the one that registers a schema.
 Role registry_role(std::string_view method, std::string_view pattern) {
   if (method == "POST" && pattern == "/subjects/{subject}/versions") return Role::kReadWrite;
@@ -79,13 +83,13 @@ Role parse_role(std::string_view name) {
 }
 
 bool accepts_limited_keys(std::string_view method, std::string_view pattern) {
+  if (is_registry_route(pattern)) return registry_role(method, pattern) != Role::kAdmin;
   if (lists_route(kAnonymousRoutes, method, pattern) || pattern.starts_with("/api/v1/topics/{stream}/")) return true;
   return pattern == "/api/v1/version" || (pattern == "/api/v1/topics" && (method == "GET" || method == "POST"));
 }
 
 Role required_role(std::string_view method, std::string_view pattern) {
-  const auto has_prefix = [pattern](std::string_view prefix) { return pattern.starts_with(prefix); };
-  if (std::ranges::any_of(kRegistryPrefixes, has_prefix)) return registry_role(method, pattern);
+  if (is_registry_route(pattern)) return registry_role(method, pattern);
   if (method == "GET" && pattern.starts_with("/connector")) return Role::kReadOnly;  // the listener of Kafka Connect's API
   if (method == "POST" && pattern == "/api/v1/topics/{stream}/{topic}/records") return Role::kReadWrite;
   if (lists_route(kAnonymousRoutes, method, pattern)) return Role::kAnonymous;

@@ -27,6 +27,7 @@ enum class Errc : std::uint8_t { kDisabled, kConflict, kUnavailable, kOldRegistr
 enum class Code : std::uint16_t {
   kBadRequest = 400,
   kIncompatible = 409,
+  kForbidden = 40301,
   kSubjectNotFound = 40401,
   kVersionNotFound = 40402,
   kSchemaNotFound = 40403,

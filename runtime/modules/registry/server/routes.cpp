@@ -12,6 +12,7 @@
 
 #include "core/base/parse_number.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/config/kafka_topics.hpp"
 #include "runtime/modules/formats/builtin_registry.hpp"
 #include "runtime/modules/registry/server/rules.hpp"
 
@@ -43,7 +44,10 @@ class RegistryCall {
   Json schema_by_id() {
     JsonObject out;
     const Id id = path_id();
-    const auto visit = [&](const State& state) { write_content(formatted(state, id), out); };
+    const auto visit = [&](const State& state) {
+      check_access(state, id);
+      write_content(formatted(state, id), out);
+    };
     try {
       store_.read(visit);
     } catch (const Refusal& refusal) {
@@ -60,7 +64,7 @@ class RegistryCall {
   Json versions_of_id() {
     JsonArray out;
     store_.read([&](const State& state) {
-      std::ignore = state.content(path_id());
+      check_access(state, path_id());
       for_each_version(state, [&](const std::string& name, VersionNumber number, const Version& version) {
         if (version.id == path_id()) out.push_back(JsonObject{{"subject", name}, {"version", number}});
       });
@@ -256,9 +260,32 @@ class RegistryCall {
   }
   [[nodiscard]] bool flag(const std::string& name) const { return strcasecmp(query(name).c_str(), "true") == 0; }
   [[nodiscard]] bool with_deleted() const { return flag("deleted") || flag("deletedOnly"); }
-  [[nodiscard]] std::string subject() const { return checked_subject(request_.parameters.at("subject")); }
+  [[nodiscard]] std::string subject() const { return permitted(checked_subject(request_.parameters.at("subject"))); }
   // Empty for the global settings.
   [[nodiscard]] std::string scope() const { return request_.parameters.contains("subject") ? subject() : std::string(); }
+
+  // A subject belongs to the stream of the topic that its name starts with.
+  [[nodiscard]] bool may_use(std::string_view name) const {
+    if (request_.streams.empty()) return true;
+    if (name.ends_with("-key") || name.ends_with("-value")) name = name.substr(0, name.rfind('-'));
+    const auto topic = config::from_kafka_name(name, "");
+    return topic && request_.may_use(topic->stream);
+  }
+
+  [[nodiscard]] std::string permitted(std::string name) const {
+    if (may_use(name)) return name;
+    throw Refusal(Code::kForbidden,
+                  fmt::format("API key '{}' may use only the subjects of its streams, not '{}'", request_.key_name, name));
+  }
+
+  void check_access(const State& state, Id id) const {
+    std::ignore = state.content(id);
+    if (request_.streams.empty()) return;
+    for (const auto& [name, versions] : state.subjects) {
+      if (std::ranges::any_of(versions, [id](const auto& entry) { return entry.second.id == id; }) && may_use(name)) return;
+    }
+    throw Refusal(Code::kForbidden, fmt::format("API key '{}' may use no subject that has schema {}", request_.key_name, id));
+  }
 
   [[nodiscard]] Id path_id() const {
     if (const std::string hint = query("subject"); hint.starts_with(":.") && hint != ":.:") std::ignore = checked_subject(hint);
@@ -283,6 +310,7 @@ class RegistryCall {
   [[nodiscard]] Registration registration() const {
     Registration wanted = read_registration(body());
     wanted.subject = subject();
+    for (const Reference& reference : wanted.content.references) std::ignore = permitted(reference.subject);
     wanted.normalize = flag("normalize");
     return wanted;
   }
@@ -307,6 +335,7 @@ class RegistryCall {
     std::string prefix = query("subjectPrefix");
     if (prefix.starts_with(":*:") || prefix.starts_with(":.:")) prefix.erase(0, 3);
     for (const auto& [name, versions] : state.subjects) {
+      if (!may_use(name)) continue;
       for (const auto& [number, version] : versions) {
         if (name.starts_with(prefix) && (!version.deleted || with_deleted())) visit(name, number, version);
       }
