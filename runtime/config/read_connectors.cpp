@@ -15,6 +15,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/config/bind.hpp"
 #include "runtime/config/cluster_rules.hpp"
+#include "runtime/config/deferred_translation.hpp"
 #include "runtime/config/environment.hpp"
 #include "runtime/config/jobs/declaration.hpp"
 #include "runtime/config/jobs/job_file.hpp"
@@ -166,6 +167,7 @@ class ConnectorReader {
       (names_plugin_config ? for_plugin_ : own).push_back(variable);
     }
     Tree& tree = *reading_.tree;
+    if (!expand()) return {};
     refuse_foreign_key(tree, own);
     overlay(tree, connector_schema(), own, 2, reading_.findings);
     resolve_plugin_path(tree);
@@ -178,11 +180,13 @@ class ConnectorReader {
   }
 
   void read(const KnownPlugins& plugins, const std::vector<std::string>& keys, ReadFor purpose = ReadFor::kRunning) {
+    if (is_untranslated_) return;
     Tree& tree = *reading_.tree;
     const std::optional<PluginConnector> plugin = find_plugin(tree, plugins);
     if (plugin) apply_edition(*plugin, tree);
-    expansion_ = boost::json::serialize(tree_to_json(tree));
+    if (expansion_.empty()) expansion_ = boost::json::serialize(tree_to_json(tree));
     std::vector<std::string> secret_files = secret_file_paths(tree);
+    secret_files.insert(secret_files.end(), translated_files_.begin(), translated_files_.end());
     Tree plugin_tree = take_plugin_config(tree);
     if (purpose == ReadFor::kRunning && is_pinned_elsewhere(daemon_, text_at(tree, "node"))) {
       plugin_config_.json = "{}";  // its secret files need not exist on this host
@@ -192,9 +196,9 @@ class ConnectorReader {
       read_plugin_config(*plugin, plugin_tree);
     } else {
       // Nothing to hold it against; whether its references resolve can be told all the same.
-      resolve_references(plugin_tree, environment_, reading_.findings, allowed_);
+      resolve(plugin_tree, reading_.findings);
     }
-    resolve_references(tree, environment_, reading_.findings, allowed_);
+    resolve(tree, reading_.findings);
     collect_secrets(tree, connector_schema(), "", secrets_);
     validate(tree, connector_schema(), "", reading_.findings);
     check_pinned_node(daemon_, tree, plugin && plugin->node_local, keys, reading_.findings);
@@ -215,9 +219,10 @@ class ConnectorReader {
   }
 
   void read_only_transforms() {
+    if (!expand()) return;
     Tree& tree = *reading_.tree;
     std::erase_if(*tree.get<Tree::Table>(), std::not_fn(is_chain_key));
-    resolve_references(tree, environment_, reading_.findings, allowed_);
+    resolve(tree, reading_.findings);
     collect_secrets(tree, connector_schema(), "", secrets_);
     ConnectorConfig config;
     config.transforms_json = read_chain();
@@ -228,6 +233,22 @@ class ConnectorReader {
 
  private:
   static bool is_chain_key(const TreeMember& member) { return std::ranges::count(kChainSettings, member.key) > 0; }
+
+  bool expand() {
+    if (reading_.tree->find(kDeferredTable) == nullptr) return true;
+    expansion_ = boost::json::serialize(tree_to_json(*reading_.tree));  // it is shown, so it must not have resolved values
+    ReferenceReader references{environment_, allowed_};
+    is_untranslated_ = !expand_deferred(*reading_.tree, references, reading_.findings);
+    reading_.lacks_access |= references.has_failed;
+    translated_files_ = std::move(references.files);
+    return !is_untranslated_;
+  }
+
+  void resolve(Tree& tree, std::vector<Finding>& findings) {
+    const std::size_t before = findings.size();
+    resolve_references(tree, environment_, findings, allowed_);
+    reading_.lacks_access |= findings.size() > before;
+  }
 
   void describe(ConnectorConfig& config, const std::vector<std::string>& secret_files) {
     // A relative path has been made absolute, and nodes may keep their files in different directories.
@@ -241,6 +262,7 @@ class ConnectorReader {
   std::string read_chain() {
     const std::size_t before = reading_.findings.size();
     if (allowed_ != nullptr) restrict_formats(*allowed_, *reading_.tree, reading_.findings);
+    reading_.lacks_access |= reading_.findings.size() > before;
     return reading_.findings.size() == before ? read_transforms(*reading_.tree, secrets_, reading_.findings) : std::string();
   }
 
@@ -350,7 +372,7 @@ class ConnectorReader {
     Tree document(Tree::Table{}, tree.origin);
     document.get<Tree::Table>()->push_back({.key = std::string(kPluginConfigKey), .key_origin = tree.origin, .value = std::move(tree)});
     overlay(document, wrapper, for_plugin_, 2, findings);
-    resolve_references(document, environment_, findings, allowed_);
+    resolve(document, findings);
     collect_secrets(document, wrapper, "", secrets_);
     validate(document, wrapper, "", findings);
     settings_.merge(resolve_settings(document, wrapper));
@@ -360,7 +382,9 @@ class ConnectorReader {
     const std::filesystem::path directory = std::filesystem::path(reading_.file).parent_path();
     plugin_config_ = to_plugin_config(resolve_plugin_paths(written, plugin.config_schema_json, directory), findings);
     if (!has_errors(findings)) judge_by_json_schema(plugin_config_, plugin.config_schema_json, findings);
+    const std::size_t before = findings.size();
     if (allowed_ != nullptr) restrict_plugin_config(*allowed_, plugin, written, findings);
+    reading_.lacks_access |= findings.size() > before;
     reading_.findings.insert(reading_.findings.end(), findings.begin(), findings.end());
   }
 
@@ -371,6 +395,8 @@ class ConnectorReader {
   std::vector<EnvironmentVariable> for_plugin_;
   std::string pin_;
   std::string expansion_;
+  std::vector<std::string> translated_files_;
+  bool is_untranslated_ = false;
   Secrets secrets_;
   PluginConfig plugin_config_;
   ResolvedSettings settings_;

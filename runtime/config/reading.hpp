@@ -27,6 +27,7 @@ struct ConnectorReading {
   std::string text{};  // of the file
   bool is_of_job = false;
   JobRecords job_records{};
+  bool lacks_access = false;  // the allow-list refused a setting, or a reference could not be read
 };
 // By file; then one for each connector that only environment variables name. See load_connectors() for `only_files`.
 [[nodiscard]] std::vector<ConnectorReading> read_connectors(const DaemonConfig& daemon, const Environment& environment,

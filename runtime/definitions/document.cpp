@@ -25,6 +25,7 @@ constexpr std::size_t kDefinitionTextBytesMax = 256U << 10;  // with comments an
 std::optional<std::string> normalize(json::value& value, const std::string& path, int depth) {
   if (depth > kDefinitionDepthMax) return fmt::format("`{}` is nested deeper than {} levels", path, kDefinitionDepthMax);
   if (value.is_null()) return fmt::format("`{}` is null; remove the item", path);
+  if (value.is_uint64() && std::in_range<std::int64_t>(value.get_uint64())) value = static_cast<std::int64_t>(value.get_uint64());
   if (value.is_uint64() || (value.is_double() && !std::isfinite(value.get_double())))
     return fmt::format("`{}` must be a finite number or a signed 64-bit integer", path);
   if (auto* object = value.if_object()) {

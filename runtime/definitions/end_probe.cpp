@@ -115,6 +115,16 @@ std::string tables_entry(const json::value& table, const std::string& quote) {
 
 }  // namespace
 
+Result<plugin::TrialReport> open_for_trial(plugin::PluginCatalog& plugins, const config::ConnectorConfig& connector) {
+  return plugins.trial({.plugin = pipeline::plugin_file_of(connector),
+                        .connector = connector.connector,
+                        .is_sink = connector.type == config::ConnectorType::kSink,
+                        .config_json = connector.plugin_config_json,
+                        .secrets = connector.secrets,
+                        .deadline = kEndProbeTimeout,
+                        .key = connector.key});
+}
+
 Result<json::object> test_connection(const EndProbe& probe) {
   SLUICE_TRY(const auto connector, probe.service.resolve(probe.end.document));
   const config::JobConnectionTest& test = probe.end.declaration.test;
@@ -122,13 +132,7 @@ Result<json::object> test_connection(const EndProbe& probe) {
   if (!test.creates.empty() && (test.only_with.empty() || written.contains(test.only_with)))
     return probe_skipped(fmt::format("The settings are valid, but opening `{}` would create {}.", connector.plugin, test.creates));
   if (auto skipped = skip_if_elsewhere(probe, connector)) return *std::move(skipped);
-  const auto report = probe.plugins.trial({.plugin = pipeline::plugin_file_of(connector),
-                                           .connector = connector.connector,
-                                           .is_sink = connector.type == config::ConnectorType::kSink,
-                                           .config_json = with_plugin_settings(connector, test.settings).plugin_config_json,
-                                           .secrets = connector.secrets,
-                                           .deadline = kEndProbeTimeout,
-                                           .key = connector.key});
+  const auto report = open_for_trial(probe.plugins, with_plugin_settings(connector, test.settings));
   if (!report) return probe_failed(report.error());
   if (report->failure && report->failure->code == "secret_state.unavailable")
     return probe_skipped("The settings are valid, but trying the login could spend its refresh token.");

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "runtime/definitions/job_draft.hpp"
-#include "runtime/plugin/plugin.hpp"
+#include "runtime/plugin/trial.hpp"
 
 namespace sluice::definitions {
 
@@ -16,6 +16,9 @@ struct EndProbe {
   const JobDraft::End& end;
   std::stop_token stop{};
 };
+
+// Opens the connector in a child process, and closes it again.
+[[nodiscard]] Result<plugin::TrialReport> open_for_trial(plugin::PluginCatalog& plugins, const config::ConnectorConfig& connector);
 
 // Each validates the end against the allow-list first, and fails with config.invalid. A failure at the server is a result. The results
 // have the schema JobProbe of openapi/jobs.json.

@@ -456,6 +456,12 @@ const Schema& connector_schema() {
                            .kind = Kind::kAny,
                            .description = "How to encode record keys after the transforms. Written like `input_format`.",
                            .default_note = "JSON if structured"});
+    out.members.push_back({.name = "kafka_connect",
+                           .kind = Kind::kAny,
+                           .description =
+                               "A Kafka Connect configuration that is [translated at each load](connect-api.md#config-providers). "
+                               "The import and the REST API write it. The other settings override its translation.",
+                           .default_note = "none"});
     out.members.push_back({.name = "plugin_config",
                            .kind = Kind::kAny,
                            .description = "Plugin settings. `sluice plugin inspect PLUGIN` lists them.",

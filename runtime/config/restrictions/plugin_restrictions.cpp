@@ -160,10 +160,11 @@ class PluginRestrictions {
           continue;
         }
         std::string path = text.substr(equals + 1);
-        if (!is_uri) path.resize(std::min(path.size(), path.find_first_of(kSpace)));
+        if (!is_uri) path = path.starts_with('\'') ? path.substr(1, path.find('\'', 1) - 1) : path.substr(0, path.find_first_of(kSpace));
         // A colon in sslkey selects an OpenSSL engine. The message omits the path, because the connection string is a secret.
         if (path.find_first_of("\\:") != std::string::npos || check_path(allowed_, path))
-          return fmt::format("`{}` must be an unquoted absolute path in a directory of `definitions.allowed_paths`", key);
+          return fmt::format("`{}` must be an absolute path in a directory of `definitions.allowed_paths`, without a backslash or colon",
+                             key);
       }
     }
     return std::nullopt;

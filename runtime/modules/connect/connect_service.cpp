@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 
 #include "runtime/app/daemon/services.hpp"
-#include "runtime/base/files.hpp"
 #include "runtime/config/keys/foreign_api_schema.hpp"
+#include "runtime/modules/connect/rest/forwarding.hpp"
 #include "runtime/modules/connect/rest/offsets.hpp"
 #include "runtime/modules/connect/rest/routes.hpp"
 #include "runtime/modules/kafka_api/handlers/cluster_id.hpp"
@@ -13,17 +13,6 @@
 
 namespace sluice::app {
 namespace {
-
-Result<connect::Properties> connect_worker_properties(const config::DaemonConfig& config) {
-  connect::Properties worker = connect::worker_from_variables(config::process_environment());
-  const std::string name = config::foreign_api_setting(config, "connect_api.worker");
-  if (name.empty()) return worker;
-  const auto text = files::read(config.file.parent_path() / name, connect::kConfigBytesMax);
-  const auto file = text ? connect::read_worker(*text) : std::unexpected(text.error().message());
-  if (!file) return fail(config::Errc::kInvalid, fmt::format("`connect_api.worker`: {}: {}", name, file.error()));
-  worker.insert(file->begin(), file->end());
-  return worker;
-}
 
 // Empty unless the entry is a sink of Connect's API.
 std::string connect_group_id(const definitions::Entry& entry) {
@@ -65,16 +54,17 @@ Result<std::uint16_t> ConnectService::start(http::Api& api, http::Router& router
   const config::DaemonConfig& config = context_.config;
   const std::string address = config::foreign_api_setting(config, "connect_api.address");
   if (address.empty()) return 0;
-  SLUICE_TRY(connect::Properties worker, connect_worker_properties(config));
-  connectors_ =
-      std::make_unique<connect::Connectors>(connect::Connectors::Options{api.definition_service, api.store, router, std::move(worker)});
+  SLUICE_TRY(connect::Properties worker, connect::configured_worker(config));
+  connectors_ = std::make_unique<connect::Connectors>(
+      connect::Connectors::Options{api.definition_service, api.store, api.plugins, router, std::move(worker)});
   connect::WorkerInfo info{
       .version = api.version,
       .cluster_id = kafka_api::cluster_id_text(context_.cluster_id),
       .address = [this, host = address.substr(0, address.rfind(':'))] { return fmt::format("{}:{}", host, listener_.port()); },
       .is_started = [&api] { return api.started.load(); }};
-  return listener_.start(config, address, "Kafka Connect's API", connect::make_router(*connectors_, std::move(info)),
-                         connect::translate_problem);
+  http::Router routes = connect::make_router(*connectors_, std::move(info));
+  if (std::string url = config::connect_worker_url(config); !url.empty()) connect::add_forwarding(routes, *connectors_, std::move(url));
+  return listener_.start(config, "connect_api", "Kafka Connect's API", std::move(routes), connect::translate_problem);
 }
 
 }  // namespace sluice::app

@@ -15,13 +15,12 @@
 #include "runtime/config/reading.hpp"
 #include "runtime/config/validate.hpp"
 #include "runtime/definitions/masking.hpp"
-#include "runtime/modules/connect/translation/translate.hpp"
+#include "runtime/modules/connect/draft.hpp"
 
 namespace sluice::app {
 namespace {
 
-struct ConnectImport {
-  connect::Translation translation{};
+struct ConnectImport : connect::Draft {
   std::filesystem::path file{};
   std::string toml{};
   std::string masked_toml{};
@@ -45,21 +44,20 @@ Result<T> read_connect_file(const std::string& file, std::expected<T, std::strin
   return *std::move(parsed);
 }
 
-Result<connect::Translation> translate_connect_file(const ImportConnectOptions& options) {
+Result<connect::Draft> draft_connect_file(const ImportConnectOptions& options, const config::DaemonConfig& daemon) {
   SLUICE_TRY(connect::ConfigFile input, read_connect_file(options.file, connect::read_config));
-  connect::Properties worker;
-  if (!options.worker.empty()) {
-    SLUICE_TRY(worker, read_connect_file(options.worker, connect::read_worker));
-  }
+  SLUICE_TRY(const connect::Properties worker,
+             options.worker.empty() ? connect::configured_worker(daemon) : read_connect_file(options.worker, connect::read_worker));
   if (!input.config.contains("connector.class")) {
     return fail(sluice::Errc::kInvalidArgument,
                 "the configuration has no connector.class; give the JSON or the properties of one Kafka Connect connector");
   }
   if (!options.name.empty()) input.config["name"] = options.name;
   if (!input.config.contains("name")) return fail(sluice::Errc::kInvalidArgument, "the configuration has no name; give one with --name");
-  connect::Translation translation = connect::translate(input.config, worker);
-  if (translation.accepted() && !input.is_running) translation.definition["enabled"] = false;
-  return translation;
+  input.config["name"] = std::string(connect::trimmed(input.config["name"]));
+  connect::Draft draft = connect::draft_definition(input.config, {.daemon = daemon, .worker = worker});
+  if (!input.is_running) draft.document.values["enabled"] = false;
+  return draft;
 }
 
 Result<config::DaemonConfig> connect_import_target(const ImportConnectOptions& options) {
@@ -77,10 +75,10 @@ Result<config::DaemonConfig> connect_import_target(const ImportConnectOptions& o
 }
 
 // Validates the file as `sluice check` would. The secrets of the daemon need not be available to this process.
-void validate_connect_import(ConnectImport& job, const config::DaemonConfig& daemon) {
+void validate_connect_import(ConnectImport& job, const config::DaemonConfig& daemon, bool dry_run) {
   const auto plugins = make_plugin_catalog(daemon, {});
   const config::SchemaSource schemas = schemas_of(plugins);
-  job.masked_toml = definitions::to_toml(definitions::mask_secrets({.values = job.translation.definition}, schemas));
+  job.masked_toml = definitions::to_toml(definitions::mask_secrets(job.document, schemas));
   config::ConnectorReading reading = config::read_connector_text(job.file, job.toml, daemon, schemas);
   if (reading.config) std::ranges::move(check_connector(*reading.config, *plugins), std::back_inserter(reading.findings));
   const auto is_unresolved = [](const config::Finding& finding) { return finding.message.contains("` cannot be resolved: "); };
@@ -91,6 +89,13 @@ void validate_connect_import(ConnectImport& job, const config::DaemonConfig& dae
     } else if (std::ranges::none_of(reading.findings, explains)) {
       (finding.severity == config::Severity::kError ? job.errors : job.translation.warnings).push_back(finding.message);
     }
+  }
+  if (!dry_run || !job.errors.empty()) return;
+  // The allow-list applies to a posted configuration, but not to a file.
+  const auto posted = config::read_definition(job.document.tree(), daemon, schemas, config::ReadFor::kValidation);
+  for (const config::Finding& finding : posted.findings) {
+    if (posted.lacks_access && std::ranges::count(reading.findings, finding.message, &config::Finding::message) == 0)
+      job.translation.warnings.push_back("the REST API would refuse this: " + finding.message);
   }
 }
 
@@ -156,14 +161,14 @@ std::string connect_import_text(const ConnectImport& job, bool dry_run) {
 }  // namespace
 
 Result<ExitCode> import_connect(const Console& console, const ImportConnectOptions& options) {
-  ConnectImport job;
-  SLUICE_TRY(job.translation, translate_connect_file(options));
+  SLUICE_TRY(const config::DaemonConfig daemon, connect_import_target(options));
+  SLUICE_TRY(connect::Draft draft, draft_connect_file(options, daemon));
+  ConnectImport job{std::move(draft)};
   if (job.translation.accepted()) {
-    SLUICE_TRY(const config::DaemonConfig daemon, connect_import_target(options));
     job.file = daemon.connectors_dir / (job.translation.key + ".toml");
     job.toml = fmt::format("# Imported from the Kafka Connect connector {}.\n{}", printable(job.translation.name),
-                           definitions::to_toml(job.translation.definition));
-    validate_connect_import(job, daemon);
+                           definitions::to_toml(job.document.values));
+    validate_connect_import(job, daemon, options.dry_run);
   }
   if (job.ok() && !options.dry_run) SLUICE_CHECK(write_connect_import(job));
   console.print_result(connect_import_json(job), connect_import_text(job, options.dry_run));

@@ -5,6 +5,7 @@
 
 #include "runtime/app/commands/cli_commands.hpp"
 #include "runtime/modules/connect/connect_service.hpp"
+#include "runtime/modules/connect/draft.hpp"
 #include "runtime/modules/connect/import_connect.hpp"
 #include "runtime/modules/connect/smt/connect_chain.hpp"
 
@@ -30,6 +31,7 @@ std::unique_ptr<Service> make_connect_service(const ServiceContext& context) {
 }  // namespace
 
 Module connect_module() {
+  config::set_deferred_translation(connect::translate_deferred);
   return {.add_commands = add_import_connect_command,
           .make_chain = smt::create_chain,
           .make_service = make_connect_service,

@@ -6,6 +6,8 @@ function(sluice_connect_test name)
 endfunction()
 
 sluice_connect_test(elasticsearch)
+sluice_connect_test(forwarding)
+sluice_connect_test(logins)
 
 # It reads Parquet with the pyarrow of tests/servers/parquet.
 sluice_python_test(Connect.s3 s3_test.py PYTHON ${CMAKE_SOURCE_DIR}/tests/servers/parquet/python.sh)

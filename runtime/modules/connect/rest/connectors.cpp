@@ -2,12 +2,15 @@
 #include "runtime/modules/connect/rest/connectors.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include <fmt/format.h>
 
 #include "runtime/api/http/errc.hpp"
 #include "runtime/base/logging.hpp"
+#include "runtime/config/reading.hpp"
 #include "runtime/config/validate.hpp"
+#include "runtime/definitions/end_probe.hpp"
 #include "runtime/definitions/errc.hpp"
 #include "runtime/modules/connect/rest/offsets.hpp"
 
@@ -30,6 +33,15 @@ std::string key_behind_finding(const Properties& config, std::string_view messag
   return found == config.end() ? "connector.class" : found->first;
 }
 
+// A server that is unreachable or still starting has rejected nothing. The connectors give both cases one code.
+bool is_rejected_login(const plugin::Outcome& failure) {
+  constexpr std::array kPostgres{"authentication failed", "no password supplied", "pg_hba.conf",     "FATAL:  role ",
+                                 "FATAL:  database ",     "permission denied",    "replication role"};
+  constexpr std::array kMysql{"(error 1044)", "(error 1045)", "(error 1049)", "(error 1130)", "(error 1698)"};
+  const auto is_quoted = [&](const char* words) { return failure.text.contains(words); };
+  return failure.code == "postgres.connection" ? std::ranges::any_of(kPostgres, is_quoted) : std::ranges::any_of(kMysql, is_quoted);
+}
+
 bool is_unplaced(const ControlReply& reply) {
   return reply.is("pipeline.connector_not_found") || reply.is("pipeline.disabled") || reply.is("http.not_ready");
 }
@@ -46,20 +58,21 @@ void StoredConnector::set_stopped(bool stopped) {
   if (stopped) document.values["enabled"] = false;
 }
 
-Translation Connectors::translate_here(const Properties& config, const std::string& node) const {
-  Translation translation = translate(config, worker_);
-  // find() derives the key from the name as it was submitted.
-  if (translation.accepted() && translation.key != connector_key(config.at("name"))) {
-    translation.definition.clear();
-    std::erase_if(translation.keys, [](const KeyResult& result) { return result.key == "name"; });
-    translation.keys.push_back({"name", Use::kRefused, "a name cannot begin or end with white space, or come from a config provider"});
-    return translation;
-  }
-  // A connector with local files cannot move, and Connect has no key that names a node.
+Draft Connectors::draft(const Properties& config, const std::string& node) const {
   const auto loaded = definitions_.loaded();
-  if (loaded->daemon.cluster && text_at(translation.definition, "/plugin").starts_with("file_"))
-    translation.definition["node"] = node.empty() ? loaded->daemon.cluster->node : node;
-  return translation;
+  return draft_definition(config, {loaded->daemon, worker_, &loaded->daemon.definitions.allowed, node});
+}
+
+// Debezium and the JDBC source log in when Connect validates them.
+Result<void> Connectors::check_login(const StoredConnector& connector) const {
+  const std::string plugin = connector.document.text("plugin");
+  const bool reads_database = connector.submitted.is_source && (plugin.starts_with("postgres_") || plugin.starts_with("mysql_"));
+  if (!reads_database || connector.is_stopped()) return {};
+  const auto resolved = definitions_.resolve(connector.document);
+  if (!resolved) return {};  // save() reports it
+  const auto report = definitions::open_for_trial(plugins_, *resolved);
+  if (!report || !report->failure || !is_rejected_login(*report->failure)) return {};
+  return invalid_configuration("the database rejected the login: " + report->failure->text);
 }
 
 Result<std::optional<StoredConnector>> Connectors::read(const std::string& key) const {
@@ -89,10 +102,10 @@ Result<std::optional<StoredConnector>> Connectors::find(const std::string& name)
 Result<std::vector<KeyResult>> Connectors::validate(Properties config) const {
   SLUICE_TRY(const auto stored, find(config["name"]));
   SLUICE_CHECK(restore_config(config, stored ? stored->submitted.config : Properties()));
-  Translation translation = translate_here(config, stored ? stored->document.text("node") : "");
+  Draft drafted = draft(config, stored ? stored->document.text("node") : "");
+  Translation& translation = drafted.translation;
   if (!translation.accepted()) return std::move(translation.keys);
-  const auto document = definitions::parse_document(translation.definition);
-  SLUICE_TRY(const auto findings, document ? definitions_.validate(*document) : std::vector{document.error()});
+  SLUICE_TRY(const auto findings, definitions_.validate(drafted.document));
   for (const config::Finding& finding : findings) {
     if (finding.severity == config::Severity::kError)
       translation.keys.push_back({key_behind_finding(config, finding.message), Use::kRefused, finding.message});
@@ -100,14 +113,27 @@ Result<std::vector<KeyResult>> Connectors::validate(Properties config) const {
   return std::move(translation.keys);
 }
 
+Result<bool> Connectors::needs_worker(const Properties& config) const {
+  const Draft drafted = draft(config, "");
+  const auto is_bad_name = [](const KeyResult& result) { return result.key == "name" && result.use == Use::kRefused; };
+  if (drafted.lacks_access || std::ranges::any_of(drafted.translation.keys, is_bad_name)) return false;
+  if (!drafted.translation.accepted()) return true;
+  const auto reading =
+      config::read_definition(drafted.document.tree(), definitions_.loaded()->daemon, definitions_.schemas(), config::ReadFor::kValidation);
+  if (reading.lacks_access) return false;
+  SLUICE_TRY(const auto findings, reading.config ? definitions_.validate(drafted.document) : reading.findings);
+  return config::has_errors(findings) && !config::is_plugin_timeout(config::joined(findings));
+}
+
 Result<void> Connectors::configure(StoredConnector& connector, Properties config) const {
   SLUICE_CHECK(restore_config(config, connector.submitted.config));
-  const Translation translation = translate_here(config, connector.document.text("node"));
+  Draft drafted = draft(config, connector.document.text("node"));
+  const Translation& translation = drafted.translation;
   if (!translation.accepted()) return invalid_configuration(translation.refusals());
   const logging::Logger log(translation.key);
   for (const std::string& warning : translation.warnings) log.warn("{}", warning);
   const bool was_stopped = connector.is_stopped();
-  SLUICE_TRY(connector.document, definitions::require_document(translation.definition));
+  connector.document = std::move(drafted.document);
   connector.set_stopped(was_stopped);
   connector.key = translation.key;
   connector.submitted.name = config["name"];
@@ -132,6 +158,7 @@ Result<StoredConnector> Connectors::create(Properties config, TargetState state,
   StoredConnector connector;
   connector.set_stopped(state == TargetState::kStopped);
   SLUICE_CHECK(configure(connector, std::move(config)));
+  SLUICE_CHECK(check_login(connector));
   SLUICE_TRY(const auto paused, store_.connectors.paused_connectors());
   SLUICE_TRY(const auto inherited, offsets_of_old_group(*this, connector, stop));
   const bool is_paused = state == TargetState::kPaused;
@@ -143,6 +170,13 @@ Result<StoredConnector> Connectors::create(Properties config, TargetState state,
   }
   SLUICE_CHECK(save(connector));
   return connector;
+}
+
+Result<void> Connectors::update(StoredConnector& connector, Properties config) {
+  const Properties before = connector.submitted.config;
+  SLUICE_CHECK(configure(connector, std::move(config)));
+  if (connector.submitted.config != before) SLUICE_CHECK(check_login(connector));
+  return save(connector);
 }
 
 Result<void> Connectors::set_state(StoredConnector connector, TargetState state, const std::stop_token& stop) {

@@ -7,9 +7,10 @@
 #include <vector>
 
 #include "runtime/definitions/service.hpp"
+#include "runtime/modules/connect/draft.hpp"
 #include "runtime/modules/connect/rest/control.hpp"
 #include "runtime/modules/connect/rest/submitted.hpp"
-#include "runtime/modules/connect/translation/translate.hpp"
+#include "runtime/plugin/plugin.hpp"
 #include "runtime/store/store.hpp"
 
 namespace sluice::connect {
@@ -34,12 +35,17 @@ class Connectors {
   struct Options {
     definitions::Service& definitions;
     const store::Store& store;
+    plugin::PluginCatalog& plugins;
     http::Router api;  // the daemon's own, with forwarding
     Properties worker;
   };
 
   explicit Connectors(Options options)
-      : definitions_(options.definitions), store_(options.store), control_(std::move(options.api)), worker_(std::move(options.worker)) {}
+      : definitions_(options.definitions),
+        store_(options.store),
+        plugins_(options.plugins),
+        control_(std::move(options.api)),
+        worker_(std::move(options.worker)) {}
 
   [[nodiscard]] const store::Store& store() const { return store_; }
   [[nodiscard]] const Control& control() const { return control_; }
@@ -48,11 +54,14 @@ class Connectors {
   [[nodiscard]] Result<std::optional<StoredConnector>> find(const std::string& name) const;
   // Returns the result of each key. A problem that the daemon finds in the translation counts as a refusal.
   [[nodiscard]] Result<std::vector<KeyResult>> validate(Properties config) const;
+  // Whether Sluice cannot run a new connector, for another reason than its name, the allow-list or an unreadable reference.
+  [[nodiscard]] Result<bool> needs_worker(const Properties& config) const;
 
   // Hold this lock from find() to the change. A change on another node makes the methods below fail with definition.version_conflict.
   [[nodiscard]] std::unique_lock<std::mutex> lock() { return std::unique_lock(mutex_); }
   // `config` has the name.
   [[nodiscard]] Result<StoredConnector> create(Properties config, TargetState state, const std::stop_token& stop);
+  [[nodiscard]] Result<void> update(StoredConnector& connector, Properties config);
   // Translates `config` into the connector's document. Stores nothing.
   [[nodiscard]] Result<void> configure(StoredConnector& connector, Properties config) const;
   [[nodiscard]] Result<void> save(const StoredConnector& connector, bool dry_run = false);
@@ -63,11 +72,13 @@ class Connectors {
 
  private:
   // `node` is where the connector is pinned so far, or empty.
-  [[nodiscard]] Translation translate_here(const Properties& config, const std::string& node) const;
+  [[nodiscard]] Draft draft(const Properties& config, const std::string& node) const;
+  [[nodiscard]] Result<void> check_login(const StoredConnector& connector) const;
   [[nodiscard]] Result<std::optional<StoredConnector>> read(const std::string& key) const;
 
   definitions::Service& definitions_;
   const store::Store& store_;
+  plugin::PluginCatalog& plugins_;
   const Control control_;
   const Properties worker_;
   std::mutex mutex_;

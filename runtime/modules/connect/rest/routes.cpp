@@ -9,23 +9,21 @@
 #include <boost/json.hpp>
 
 #include "runtime/api/http/api_json.hpp"
+#include "runtime/api/http/client.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/base/text.hpp"
 #include "runtime/definitions/errc.hpp"
+#include "runtime/modules/connect/rest/messages.hpp"
 #include "runtime/modules/connect/rest/offsets.hpp"
 #include "runtime/modules/connect/rest/plugins.hpp"
 #include "runtime/modules/connect/rest/status.hpp"
-#include "runtime/modules/connect/translation/json_numbers.hpp"
 
 namespace sluice::connect {
 namespace json = boost::json;
 namespace {
 
-using Reply = Result<http::Response>;
-
 // Clients choose features by this version of Kafka.
 constexpr std::string_view kConnectVersion = "4.1.0-sluice";
-constexpr std::size_t kNameInProblemBytesMax = 300;
 // Connect words a missing connector differently on each route.
 constexpr std::string_view kNotFoundText = "Connector {} not found";
 constexpr std::string_view kUnknownText = "Unknown connector {}";
@@ -33,20 +31,8 @@ constexpr std::string_view kUnknownColonText = "Unknown connector: {}";
 constexpr std::string_view kRepeatedTransactionText =
     " Sluice ignores `event` and `row` and starts at the beginning of the transaction, so the last transaction can repeat.";
 
-http::Response connect_json(const json::value& body, unsigned status = 200) {
-  return {.status = status, .body = json::serialize(body)};
-}
-
-http::Response connect_error(unsigned status, std::string_view message) {
-  return connect_json(json::object{{"error_code", status}, {"message", message}}, status);
-}
-
 http::Response no_content(unsigned status) {
   return {.status = status, .content_type = ""};
-}
-
-std::unexpected<Error> bad_connect_request(std::string message) {
-  return fail(http::Errc::kBadRequest, std::move(message));
 }
 
 bool equals_lowered(std::string_view text, std::string_view lower) {
@@ -55,34 +41,6 @@ bool equals_lowered(std::string_view text, std::string_view lower) {
 
 bool query_flag(const http::Request& request, const std::string& name) {
   return request.query.contains(name) && equals_lowered(request.query.at(name), "true");
-}
-
-Result<json::object> request_object(const http::Request& request, bool numbers_as_text = true) {
-  boost::system::error_code error;
-  std::string_view text = request.body;
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);
-  json::value parsed = json::parse(text, error);
-  if (!error && numbers_as_text) parsed = json::parse(with_quoted_numbers(text), error);
-  if (error) return bad_connect_request("the body is not JSON: " + error.message());
-  if (!parsed.is_object()) return bad_connect_request("the body must be a JSON object");
-  return std::move(parsed.get_object());
-}
-
-Result<Properties> config_from(const json::object& map) {
-  json::object wrapped;
-  wrapped["config"] = map;
-  auto config = properties_from_json(wrapped);
-  if (!config) return bad_connect_request(std::move(config).error());
-  return *std::move(config);
-}
-
-Result<Properties> named_config(const json::object& map, const std::string& name) {
-  SLUICE_TRY(Properties config, config_from(map));
-  if (const auto [included, added] = config.try_emplace("name", name); included->second != name) {
-    return bad_connect_request(fmt::format("Connector name configuration ({}) doesn't match connector name in the URL ({})",
-                                           clean_text(included->second, kNameInProblemBytesMax), clean_text(name, kNameInProblemBytesMax)));
-  }
-  return config;
 }
 
 Result<TargetState> initial_state(const json::object& body) {
@@ -109,13 +67,8 @@ json::object connector_info_json(const StoredConnector& connector) {
 }
 
 http::Response created_response(const StoredConnector& connector) {
-  std::string location = "/connectors/";
-  for (const unsigned char c : connector.submitted.name) {
-    const bool is_plain = std::isalnum(c) != 0 || std::string_view("-._~").contains(static_cast<char>(c));
-    location += is_plain ? std::string(1, static_cast<char>(c)) : fmt::format("%{:02X}", c);
-  }
   http::Response response = connect_json(connector_info_json(connector), 201);
-  response.headers.emplace_back("Location", std::move(location));
+  response.headers.emplace_back("Location", "/connectors/" + http::encode_component(connector.submitted.name));
   return response;
 }
 
@@ -158,11 +111,10 @@ class ConnectRoutes {
   }
 
   Reply create(const http::Request& request) {
-    SLUICE_TRY(json::object body, request_object(request));
+    SLUICE_TRY(const json::object body, request_object(request));
     SLUICE_TRY(const TargetState state, initial_state(body));
-    if (!body["config"].is_object()) return bad_connect_request(R"(the body must be {"name": ..., "config": {...}})");
-    const std::string name(trimmed(text_at(body["name"], "")));
-    SLUICE_TRY(Properties config, named_config(body["config"].get_object(), name));
+    SLUICE_TRY(Properties config, posted_config(body));
+    const std::string name = config.at("name");
     const auto lock = connectors_.lock();
     SLUICE_TRY(const auto existing, connectors_.find(name));
     if (existing) return connect_error(409, fmt::format("Connector {} already exists", name));
@@ -356,8 +308,7 @@ class ConnectRoutes {
   }
 
   Reply update(StoredConnector connector, Properties config) {
-    SLUICE_CHECK(connectors_.configure(connector, std::move(config)));
-    SLUICE_CHECK(connectors_.save(connector));
+    SLUICE_CHECK(connectors_.update(connector, std::move(config)));
     return connect_json(connector_info_json(connector));
   }
 

@@ -19,14 +19,6 @@ namespace {
 // With the definition, encrypted, this leaves room for several versions in the store.
 constexpr std::size_t kSubmittedBytesMax = 64U << 10;
 
-bool is_secret_config_key(std::string_view key) {
-  constexpr std::array kPatterns{"*passw*",   "*pwd",         "*passphrase", "*secret*",  "*credentials",   "*jaas.config", "*user.info",
-                                 "*userinfo", "*private.key", "*store.key",  "*.license", "*.customer.key", "*.sslkey",     "*.salt"};
-  std::string lower(key);
-  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return is_secret_name(key) || std::ranges::any_of(kPatterns, [&](const char* pattern) { return matches_pattern(pattern, lower); });
-}
-
 bool is_one_provider_reference(std::string_view value) {
   const bool starts = value.starts_with("${env:") || value.starts_with("${file:") || value.starts_with("${dir:");
   return starts && value.find('}') == value.size() - 1;
@@ -56,6 +48,14 @@ std::optional<Submitted> decode_submitted(std::string_view note) {
   } catch (const std::exception&) {
     return std::nullopt;
   }
+}
+
+bool is_secret_config_key(std::string_view key) {
+  constexpr std::array kPatterns{"*passw*",   "*pwd",         "*passphrase", "*secret*",  "*credentials",   "*jaas.config", "*user.info",
+                                 "*userinfo", "*private.key", "*store.key",  "*.license", "*.customer.key", "*.sslkey",     "*.salt"};
+  std::string lower(key);
+  for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  return is_secret_name(key) || std::ranges::any_of(kPatterns, [&](const char* pattern) { return matches_pattern(pattern, lower); });
 }
 
 json::object masked_config(const Properties& config) {

@@ -31,6 +31,7 @@ struct Submitted {
 // Returns nothing for the note of another writer.
 [[nodiscard]] std::optional<Submitted> decode_submitted(std::string_view note);
 
+[[nodiscard]] bool is_secret_config_key(std::string_view key);
 // Replaces secrets and URL credentials with "***". A value that is just one reference to a config provider stays visible.
 [[nodiscard]] boost::json::object masked_config(const Properties& config);
 // Replaces each masked value with its value in `stored`. Errors: http.bad_request, which names the key.

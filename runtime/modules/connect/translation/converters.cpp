@@ -38,11 +38,31 @@ void read_registry_login(Keys& keys, const std::string& prefix, boost::json::obj
       format["username"] = login.substr(0, colon);
       format["password"] = login.substr(colon + 1);
     } else {
-      keys.refuse(key, "the value must be USER:PASSWORD; with a config provider, use one reference for each part");
+      keys.refuse(key, "the value must be USER:PASSWORD");
     }
   }
   keys.take_choice(prefix + "bearer.auth.credentials.source", {"STATIC_TOKEN"});
   if (const auto token = keys.take_verbatim(prefix + "bearer.auth.token")) format["token"] = *token;
+}
+
+void read_registry_stores(Keys& keys, const std::string& prefix, boost::json::object& format) {
+  const std::string ssl = prefix + "schema.registry.ssl.";
+  if (const std::string_view url = format.at("registry").get_string(); url.starts_with("http://") || url == "builtin")
+    return keys.harmless(ssl + '*', "the registry's URL has no TLS");
+  for (const auto& [store, setting] : {std::pair("truststore", "ca_file"), std::pair("keystore", "cert_file")}) {
+    const std::string name = ssl + store;
+    const bool is_pem = keys.take(name + ".type") == "PEM";
+    const auto file = keys.take_verbatim(name + ".location");
+    if (!file) continue;
+    if (!is_pem) keys.refuse(name + ".type", "Sluice reads no Java key stores; convert the store to a PEM file, and set this key to PEM");
+    subtable(format, "tls")[setting] = *file;
+  }
+  if (const auto password = keys.take_verbatim(ssl + "key.password")) subtable(format, "tls")["key_password"] = *password;
+  keys.harmless(ssl + "*store.password", "a PEM file has no store password");
+  keys.only(ssl + "endpoint.identification.algorithm", {"https"}, "Sluice always verifies the registry's host name");
+  for (const std::string& key : keys.matching(ssl + '*')) {
+    if (!keys.is_used(key)) keys.refuse(key, "Sluice's AvroConverter does not have this option");
+  }
 }
 
 Converter read_avro_converter(Keys& keys, const std::string& prefix, std::vector<std::string>& warnings) {
@@ -52,6 +72,7 @@ Converter read_avro_converter(Keys& keys, const std::string& prefix, std::vector
   if (urls.contains(',')) warnings.push_back(url_key + ": Sluice uses only the first URL");
   boost::json::object format{{"type", "AvroConverter"}, {"registry", std::string(trimmed(urls.substr(0, urls.find(','))))}};
   read_registry_login(keys, prefix, format);
+  read_registry_stores(keys, prefix, format);
   for (const char* option : {"auto.register.schemas", "use.latest.version", "latest.compatibility.strict", "normalize.schemas",
                              "key.subject.name.strategy", "value.subject.name.strategy", "enhanced.avro.schema.support",
                              "scrub.invalid.names", "connect.meta.data", "ignore.default.for.nullables", "allow.optional.map.keys"}) {
@@ -62,7 +83,7 @@ Converter read_avro_converter(Keys& keys, const std::string& prefix, std::vector
     keys.harmless(prefix + option, "it tunes the registry's client");
   for (const char* option : {"use.schema.id", "use.schema.guid", "use.latest.with.metadata", "generalized.sum.type.support",
                              "discard.type.doc.default", "flatten.singleton.unions", "context.name.strategy", "*.schema.id.*serializer",
-                             "rule.*", "schema.registry.ssl.*", "proxy.*", "request.header.*", "avro.*", "schema.backup.enabled"})
+                             "rule.*", "proxy.*", "request.header.*", "avro.*", "schema.backup.enabled"})
     keys.refuse_if_set(prefix + option, "Sluice's AvroConverter does not have this option");
   return {ConverterKind::kAvro, true, std::move(format)};
 }

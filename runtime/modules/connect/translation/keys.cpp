@@ -74,6 +74,7 @@ std::vector<std::string> Keys::matching(std::string_view pattern) const {
 }
 
 std::optional<std::string> Keys::take_verbatim(std::string_view key) {
+  read_.emplace(key);
   if (has(key)) record(key, Use::kMapped);
   return peek(key);
 }
@@ -131,6 +132,7 @@ void Keys::harmless(std::string_view pattern, std::string_view reason) {
 void Keys::only(std::string_view key, const std::vector<std::string_view>& values, std::string_view reason) {
   const auto value = peek(key);
   if (!value) return;
+  read_.emplace(key);
   if (find_ignoring_case(values, *value) == values.end()) {
     record(key, Use::kRefused, reason);
   } else {

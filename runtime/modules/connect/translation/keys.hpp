@@ -6,6 +6,7 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,7 +37,8 @@ class Keys {
   [[nodiscard]] std::string peek_untrimmed(std::string_view key) const { return has(key) ? values_.find(key)->second : ""; }
   [[nodiscard]] std::vector<std::string> matching(std::string_view pattern) const;
 
-  // The take methods record the key as mapped, and trim its value as Connect does. They refuse a reference to a config provider.
+  // The take methods record the key as mapped, and trim its value as Connect does. They refuse a reference to a config provider,
+  // which makes translate() resolve it and start again.
   std::optional<std::string> take(std::string_view key);
   std::string take(std::string_view key, std::string_view fallback) { return take(key).value_or(std::string(fallback)); }
   // Refuses a missing or empty value.
@@ -61,6 +63,8 @@ class Keys {
   void refuse_if_set(std::string_view pattern, std::string_view reason);
 
   [[nodiscard]] bool is_used(std::string_view key) const { return results_.contains(key); }
+  // Whether a take method or only() has looked at the value.
+  [[nodiscard]] bool is_read(std::string_view key) const { return read_.contains(key); }
   [[nodiscard]] bool is_refused(std::string_view key) const;
   [[nodiscard]] bool has_refusal() const;
   // Sorted by key. A key that nothing used is unknown.
@@ -70,6 +74,7 @@ class Keys {
   void record(std::string_view key, Use use, std::string_view reason = {});
 
   Properties values_;
+  std::set<std::string, std::less<>> read_;
   std::map<std::string, KeyResult, std::less<>> results_;
 };
 

@@ -9,6 +9,7 @@
 namespace sluice::connect {
 namespace {
 
+constexpr std::size_t kResolvedValueBytesMax = 64U << 10;
 constexpr std::string_view kProviderPackage = "org.apache.kafka.common.config.provider.";
 
 // Returns the first token of `text`, or an empty view at its end.
@@ -100,6 +101,21 @@ Properties Providers::mark(const Properties& values, Properties& problems) {
     if (!problem.empty()) problems[key] = std::move(problem);
   }
   return marked;
+}
+
+std::expected<std::string, std::string> Providers::resolved(std::string_view marked, const ResolveReference& resolve) const {
+  std::string out;
+  for (std::string_view token = first_token(marked); !token.empty(); token = first_token(marked)) {
+    auto value = resolve(references_.find(token)->second);
+    if (!value) return value;
+    if (has_reference(*value) || value->contains(kReferenceEnd) || value->contains('\0'))
+      return std::unexpected("the config provider's value contains NUL, U+FDD0 or U+FDD1");
+    const auto start = static_cast<std::size_t>(token.data() - marked.data());
+    out.append(marked.substr(0, start)).append(*value);
+    if (out.size() > kResolvedValueBytesMax) return std::unexpected("the resolved value is larger than 64 KiB");
+    marked.remove_prefix(start + token.size());
+  }
+  return out.append(marked);
 }
 
 void Providers::write_references(boost::json::value& value) {

@@ -2,11 +2,16 @@
 // References to Connect's config providers, and their way into a definition.
 #pragma once
 
+#include <expected>
+#include <functional>
 #include <set>
 
 #include "runtime/modules/connect/translation/connector_class.hpp"
 
 namespace sluice::connect {
+
+// Returns the value of one of Sluice's references, or why it cannot be read.
+using ResolveReference = std::function<std::expected<std::string, std::string>(const std::string& reference)>;
 
 class Providers {
  public:
@@ -15,6 +20,8 @@ class Providers {
 
   // Replaces each reference with a token: see has_reference(). Returns the values, and records their problems in `problems` by key.
   [[nodiscard]] Properties mark(const Properties& values, Properties& problems);
+  // Replaces the tokens of a marked value with what they refer to.
+  [[nodiscard]] std::expected<std::string, std::string> resolved(std::string_view marked, const ResolveReference& resolve) const;
   // Replaces the tokens in every string with Sluice's references, and escapes text that would read as one.
   void write_references(boost::json::value& value);
   // Whether write_references() has met every token of a marked value.

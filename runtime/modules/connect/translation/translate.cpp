@@ -93,6 +93,66 @@ void check_mapped_values(Keys& keys, const Providers& providers, bool is_complet
   }
 }
 
+// A connector's or a worker's properties, after Providers::mark().
+struct MarkedValues {
+  Properties values{};
+  Properties problems{};
+  Keys keys{Properties()};  // of the latest round
+
+  // Resolves the values that the latest round read and refused. Returns whether there were any.
+  bool resolve_needed(const Providers& providers, const ResolveReference& resolve) {
+    bool found = false;
+    for (auto& [key, value] : values) {
+      const bool is_needed = has_reference(value) && keys.is_read(key) && keys.is_refused(key);
+      if (!is_needed || problems.contains(key) || key == "name" || key == "connector.class") continue;
+      found = true;
+      if (auto resolved = providers.resolved(value, resolve)) {
+        value = *std::move(resolved);
+      } else {
+        problems[key] = std::move(resolved).error();
+      }
+    }
+    return found;
+  }
+};
+
+Translation translate_marked(MarkedValues& own, MarkedValues& inherited, Providers providers, const Properties& worker) {
+  Keys& keys = own.keys = Keys(own.values);
+  Keys& worker_keys = inherited.keys = Keys(inherited.values);
+  for (const auto& [key, problem] : own.problems) keys.refuse(key, problem);
+
+  Translation out{.name = read_connector_name(keys)};
+  out.key = connector_key(out.name);
+  const std::string class_name = keys.require("connector.class");
+  out.connector_class = find_class(class_name);
+  if (out.connector_class == nullptr) {
+    keys.refuse("connector.class", unsupported_class_reason(class_name));
+    // Only the class knows what its other keys mean.
+    out.keys = keys.results();
+    std::erase_if(out.keys, [](const KeyResult& result) { return result.key != "connector.class"; });
+    return out;
+  }
+  Job job{.keys = keys, .worker = worker, .name = out.name, .key = out.key};
+  boost::json::value definition = run_class(*out.connector_class, job, worker_keys);
+  providers.write_references(definition);
+  for (const auto& [key, problem] : inherited.problems) {
+    if (worker_keys.is_used(key)) worker_keys.refuse(key, problem);
+  }
+  out.warnings = std::move(job.warnings);
+  check_mapped_values(keys, providers, !keys.has_refusal() && !worker_keys.has_refusal(), "", out.warnings);
+  check_mapped_values(worker_keys, providers, false, "the worker's ", out.warnings);
+
+  out.keys = keys.results();
+  for (KeyResult& result : worker_keys.results()) {
+    if (result.use == Use::kRefused) out.keys.push_back({result.key, result.use, "in the worker's settings: " + result.reason});
+  }
+  for (const auto& [key, value] : worker) {
+    if (worker_keys.is_used(key) || matches_pattern("config.providers.*.class", key)) out.used_worker.emplace(key, value);
+  }
+  if (!keys.has_refusal() && !worker_keys.has_refusal()) out.definition = std::move(definition.get_object());
+  return out;
+}
+
 }  // namespace
 
 std::string connector_key(std::string_view name) {
@@ -120,43 +180,20 @@ std::string Translation::refusals() const {
   return lines;
 }
 
-Translation translate(const Properties& config, const Properties& worker) {
+Translation translate(const Properties& config, const Properties& worker, const ResolveReference& resolve) {
   if (auto problem = size_or_encoding_problem(config)) return {.keys = {{"config", Use::kRefused, *std::move(problem)}}};
   if (auto problem = size_or_encoding_problem(worker)) return {.keys = {{"worker", Use::kRefused, *std::move(problem)}}};
   Providers providers(worker);
-  Properties problems;
-  Properties worker_problems;
-  Keys keys(providers.mark(config, problems));
-  Keys worker_keys(providers.mark(worker, worker_problems));
-  for (const auto& [key, problem] : problems) keys.refuse(key, problem);
-
-  Translation out{.name = read_connector_name(keys)};
-  out.key = connector_key(out.name);
-  const std::string class_name = keys.require("connector.class");
-  out.connector_class = find_class(class_name);
-  if (out.connector_class == nullptr) {
-    keys.refuse("connector.class", unsupported_class_reason(class_name));
-    // Only the class knows what its other keys mean.
-    out.keys = keys.results();
-    std::erase_if(out.keys, [](const KeyResult& result) { return result.key != "connector.class"; });
-    return out;
+  MarkedValues own;
+  MarkedValues inherited;
+  own.values = providers.mark(config, own.problems);
+  inherited.values = providers.mark(worker, inherited.problems);
+  // Each further round has fewer keys with references.
+  for (bool has_resolved = false;; has_resolved = true) {
+    Translation out = translate_marked(own, inherited, providers, worker);
+    out.has_resolved_values = has_resolved;
+    if (!resolve || (!own.resolve_needed(providers, resolve) && !inherited.resolve_needed(providers, resolve))) return out;
   }
-  Job job{.keys = keys, .worker = worker, .name = out.name, .key = out.key};
-  boost::json::value definition = run_class(*out.connector_class, job, worker_keys);
-  providers.write_references(definition);
-  for (const auto& [key, problem] : worker_problems) {
-    if (worker_keys.is_used(key)) worker_keys.refuse(key, problem);
-  }
-  out.warnings = std::move(job.warnings);
-  check_mapped_values(keys, providers, !keys.has_refusal() && !worker_keys.has_refusal(), "", out.warnings);
-  check_mapped_values(worker_keys, providers, false, "the worker's ", out.warnings);
-
-  out.keys = keys.results();
-  for (KeyResult& result : worker_keys.results()) {
-    if (result.use == Use::kRefused) out.keys.push_back({result.key, result.use, "in the worker's settings: " + result.reason});
-  }
-  if (!keys.has_refusal() && !worker_keys.has_refusal()) out.definition = std::move(definition.get_object());
-  return out;
 }
 
 }  // namespace sluice::connect

@@ -5,6 +5,7 @@
 #include <expected>
 
 #include "runtime/modules/connect/translation/connector_class.hpp"
+#include "runtime/modules/connect/translation/providers.hpp"
 
 namespace sluice::connect {
 
@@ -18,6 +19,8 @@ struct Translation {
   boost::json::object definition{};                 // as definitions::Document::values; empty after a refusal
   std::vector<KeyResult> keys{};
   std::vector<std::string> warnings{};
+  bool has_resolved_values = false;  // the definition holds values from config providers, so it must not be stored
+  Properties used_worker{};          // the worker's properties that the result depends on
 
   [[nodiscard]] bool accepted() const { return !definition.empty(); }
   // One line for each refused key: "KEY: REASON".
@@ -25,7 +28,8 @@ struct Translation {
 };
 
 // `config` includes `name`. `worker` holds the worker's properties. The definition still has to pass the daemon's validation.
-[[nodiscard]] Translation translate(const Properties& config, const Properties& worker = {});
+// A reference to a config provider stays a reference, unless a class must read its value. Without `resolve`, such a key is refused.
+[[nodiscard]] Translation translate(const Properties& config, const Properties& worker = {}, const ResolveReference& resolve = {});
 
 // The same name always gives the same key. A name that is not a valid key gets a suffix from its hash.
 [[nodiscard]] std::string connector_key(std::string_view name);

@@ -47,8 +47,8 @@ std::string unsupported_class_reason(std::string_view name) {
   const auto* known = kMissingClasses.begin();
   while (!matches_pattern(known->pattern, name)) ++known;
   return fmt::format(
-      "{} is not supported. {}. Run it unchanged on a stock Connect worker: set [kafka_api] address in sluice.toml, and give that address "
-      "to the worker as bootstrap.servers",
+      "{} is not supported. {}. Run it unchanged on a stock Connect worker: give it the [kafka_api] address as bootstrap.servers, "
+      "and set connect_api.worker to its URL",
       shown, known->missing);
 }
 
