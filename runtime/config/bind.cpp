@@ -97,6 +97,9 @@ FailureConfig bind_failure(const Reader& reader) {
   out.transient.then = disposition(reader.text({"failure", "transient", "then"}));
   out.record = disposition(reader.text({"failure", "record"}));
   out.dead_letter_ratio_max = reader.maybe<double>({"failure", "dead_letter", "max_ratio"}).value_or(out.dead_letter_ratio_max);
+  if (const auto name = reader.maybe<std::string>({"failure", "dead_letter", "kafka_topic"}))
+    out.dead_letter_copies = from_kafka_name(*name);
+  out.connect_name = reader.maybe<std::string>({"failure", "dead_letter", "connect_name"}).value_or("");
   out.gaps_acknowledged_before = parse_rfc3339(reader.text({"failure", "acknowledge_gaps_before"})).value_or(TimestampUs());
   return out;
 }
@@ -303,6 +306,8 @@ void check_written(const Tree& tree, std::vector<Finding>& findings) {
       findings.push_back(error_at(verify->origin, R"(`verify` needs an `interval`, such as "1d")"));
     return;
   }
+  if (const Tree* copies = Reader(tree).find({"failure", "dead_letter", "kafka_topic"}))
+    findings.push_back(error_at(copies->origin, "`failure.dead_letter.kafka_topic` is for sinks; this connector is a source"));
   for (const Schema& member : connector_schema().members) {
     const Tree* found = member.is_sink_only ? tree.find(member.name) : nullptr;
     if (found != nullptr)

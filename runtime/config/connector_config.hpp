@@ -52,6 +52,8 @@ struct FailureConfig {
   Disposition record = Disposition::kDeadLetter;
   double dead_letter_ratio_max = 0.5;  // of the last 1000 outcomes, judged once there are 100
   TimestampUs gaps_acknowledged_before{};
+  std::optional<client::TopicName> dead_letter_copies{};  // sinks: dead_letter.kafka_topic
+  std::string connect_name{};                             // empty: the copies get no headers
   friend bool operator==(const FailureConfig&, const FailureConfig&) = default;
 };
 

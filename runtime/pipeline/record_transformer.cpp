@@ -169,6 +169,10 @@ Result<std::size_t> RecordTransformer::stream(const TransformInputs& inputs, con
   return taken;
 }
 
+bool RecordTransformer::routes() const {
+  return chain_->routes();
+}
+
 bool RecordTransformer::is_stateless() const {
   return chain_->is_stateless();
 }

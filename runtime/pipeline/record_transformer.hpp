@@ -74,6 +74,7 @@ class RecordTransformer {
   using Consumer = std::function<bool(std::size_t index, OutputViews& outputs)>;
   [[nodiscard]] Result<std::size_t> stream(const TransformInputs& inputs, const Consumer& consume, std::optional<std::uint64_t> scope = 0);
   [[nodiscard]] bool is_stateless() const;
+  [[nodiscard]] bool routes() const;
   // A record can be a duplicate only within its `scope`. A sink needs a new one whenever it starts to read a partition.
   [[nodiscard]] std::uint64_t new_scope() { return ++last_scope_; }
   // To discard results, take the position before run() and forget from there. Otherwise the records are duplicates when they come again.

@@ -17,7 +17,7 @@ from typing import NamedTuple
 
 from tests.servers.connect.rig import Connect, Sluice, Stack
 from tests.servers.connect.stock_mysql import StockMysql
-from tests.support.connect_api import CONNECT_API, call
+from tests.support.connect_api import call
 from tests.support.waiting import wait_for
 
 TOPIC = "prod.shop.orders"
@@ -63,7 +63,7 @@ def run_connect(mysql: StockMysql, options: argparse.Namespace) -> Cost:
 
 
 def run_sluice(mysql: StockMysql, options: argparse.Namespace) -> Cost:
-    with Sluice(options.build, settings=CONNECT_API) as stack:
+    with Sluice(options.build) as stack:
         call(stack.daemon, "POST /connectors", {"name": "orders", "config": mysql.debezium("shop", stack.bootstrap)})
         assert stack.daemon.process
         return measure(stack, [stack.daemon.process.pid], mysql, options.changes)

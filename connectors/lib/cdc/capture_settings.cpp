@@ -44,6 +44,10 @@ void validate_debezium(const CaptureSettings& settings) {
   }
   if (options.snapshot_always && !settings.snapshot)
     throw ConfigError("/snapshot", "`snapshot = false` contradicts `debezium.snapshot_always`", "Remove one of them.");
+  if (options.drop_in && !settings.exclude_columns.empty()) {
+    throw ConfigError("/exclude_columns", "`exclude_columns` needs snapshots after migrations, which `debezium.drop_in` turns off",
+                      "Use `debezium.column_exclude_list`, or remove `debezium.drop_in`.");
+  }
   if (!options.heartbeat_query.empty() && options.heartbeat_interval == Duration(0))
     throw ConfigError("/debezium/heartbeat_action_query", "the query needs a `debezium.heartbeat_interval`");
   validate_column_patterns("/debezium/text_columns", settings.debezium.text_columns);
@@ -77,6 +81,9 @@ void DebeziumSettings::bind(Binding<DebeziumSettings>& b) {
       "Regular expressions for the columns of `before` and `after`, as `schema.table.column`.");
   add("column_exclude_list", &DebeziumSettings::column_exclude_list, "Regular expressions for the columns that they leave out.");
   add("snapshot_always", &DebeziumSettings::snapshot_always, "Read every table again whenever the connector starts.");
+  add("drop_in", &DebeziumSettings::drop_in,
+      "Behave as Debezium does: after the first start, take only requested snapshots, and do not warn about changes that Debezium also "
+      "omits.");
   add("publication_autocreate_mode", &DebeziumSettings::publication_mode,
       "The tables of a PostgreSQL publication that the connector creates. Only `filtered` changes an existing one.");
   add("publish_via_partition_root", &DebeziumSettings::publish_via_partition_root,

@@ -15,18 +15,21 @@ namespace {
 struct Explanation {
   std::string_view cause;
   std::string_view cure = "Add the column to `debezium.text_columns`";
+  std::string_view connect_cure = "Correct the value at the source";
 };
 
 Explanation explain(Loss loss) {
   switch (loss) {
     case Loss::kNotFinite:
-      return {"NaN or infinity was replaced", R"(Set `debezium.decimal_handling_mode = "string"`)"};
+      return {"NaN or infinity was replaced", R"(Set `debezium.decimal_handling_mode = "string"`)", "Set `decimal.handling.mode=string`"};
     case Loss::kOverflow:
-      return {"a number of 2^63 or more became negative", R"(Set `debezium.bigint_unsigned_handling_mode = "precise"`)"};
+      return {"a number of 2^63 or more became negative", R"(Set `debezium.bigint_unsigned_handling_mode = "precise"`)",
+              "Set `bigint.unsigned.handling.mode=precise`"};
     case Loss::kInvalidDate:
       return {"a zero or invalid date was replaced"};
     case Loss::kMonths:
-      return {"the months of an interval were counted as 30.4375 days", R"(Set `debezium.interval_handling_mode = "string"`)"};
+      return {"the months of an interval were counted as 30.4375 days", R"(Set `debezium.interval_handling_mode = "string"`)",
+              "Set `interval.handling.mode=string`"};
     case Loss::kZoneOffset:
       return {"a time lost its zone offset"};
     case Loss::kBitLength:
@@ -36,7 +39,8 @@ Explanation explain(Loss loss) {
     case Loss::kArrayShape:
       return {"an array with several dimensions was replaced, or an array lost its lower bound"};
     case Loss::kUnchanged:
-      return {"an unchanged TOAST value was replaced, because its type has no placeholder", "Give the table REPLICA IDENTITY FULL"};
+      return {"an unchanged TOAST value was replaced, because its type has no placeholder", "Give the table REPLICA IDENTITY FULL",
+              "Give the table REPLICA IDENTITY FULL"};
     default:
       return {"a value outside the range of its type was replaced"};
   }
@@ -71,7 +75,14 @@ void Losses::begin_snapshot(const cdc::CaptureSettings& settings, bool needs_tru
 
 void Losses::show(const cdc::CaptureSettings& settings, const TableId& table, std::string_view command,
                   cdc::StatusBoard::Conditions& conditions) const {
-  const auto put = [&](const Condition& condition) { conditions[{condition.code, condition.subject}] = condition; };
+  // A Connect configuration has no key that accepts a loss, so a warning could never be cleared.
+  const auto put = [&](Condition condition, std::string_view connect_cure) {
+    if (settings.debezium.drop_in) {
+      condition.severity = Severity::kInfo;
+      condition.hint = fmt::format("Debezium does the same. {}, then run {}.", connect_cure, command);
+    }
+    conditions[{condition.code, condition.subject}] = condition;
+  };
   for (const auto& [column, loss] : by_column_) {
     std::string subject = table.label();
     if (loss == Loss::kTruncate && settings.truncate_events) {
@@ -80,14 +91,16 @@ void Losses::show(const cdc::CaptureSettings& settings, const TableId& table, st
            .text =
                fmt::format("consumers may keep removed rows of table {}: it was emptied or read again without a truncate event", subject),
            .hint = fmt::format(R"(Set `debezium.skipped_operations = "none"`, then run {}. To accept this, set `truncate_events = false`.)",
-                               command)});
+                               command)},
+          "Set `skipped.operations=none`");
     } else if (loss != Loss::kTruncate && !table.lists(settings.debezium.lossy_columns, column)) {
       subject += '.' + pattern_part(column);
-      const auto [cause, cure] = explain(loss);
+      const auto [cause, cure, connect_cure] = explain(loss);
       put({.code = "debezium.changed_value",
            .subject = subject,
            .text = fmt::format("Debezium's encoding has changed a value of column {}: {}", subject, cause),
-           .hint = fmt::format("{}, then run {}. To accept this, add the column to `debezium.lossy_columns`.", cure, command)});
+           .hint = fmt::format("{}, then run {}. To accept this, add the column to `debezium.lossy_columns`.", cure, command)},
+          connect_cure);
     }
   }
 }

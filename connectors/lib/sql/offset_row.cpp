@@ -68,6 +68,7 @@ bool OffsetRow::was_cut_over(Session& sql) const {
 }
 
 Progress OffsetRow::lock(Session& sql) const {
+  if (dialect_ == nullptr) return {.next_offset = committed_};
   const auto rows = sql.query(fmt::format("SELECT next_offset, applied FROM {} WHERE {} FOR UPDATE", table_, where_));
   if (rows.empty() && was_cut_over(sql)) {
     throw FatalError(std::string(dialect_->offset_error), "the target was cut over, so the sink no longer writes to it",
@@ -86,8 +87,10 @@ Progress OffsetRow::lock(Session& sql) const {
 }
 
 void OffsetRow::commit(Session& sql, const Progress& progress) {
-  sql.query(fmt::format("UPDATE {} SET next_offset = {}, applied = {}, updated_at = {} WHERE {}", table_, progress.next_offset,
-                        sql.literal(progress.applied.to_json()), dialect_->now, where_));
+  if (dialect_ != nullptr) {
+    sql.query(fmt::format("UPDATE {} SET next_offset = {}, applied = {}, updated_at = {} WHERE {}", table_, progress.next_offset,
+                          sql.literal(progress.applied.to_json()), dialect_->now, where_));
+  }
   sql.query("COMMIT");
   committed_ = progress.next_offset;
 }

@@ -25,6 +25,8 @@ class OffsetRow {
   // Creates the table and the row if they are missing. A new row starts at the daemon's committed offset.
   OffsetRow(Session& sql, const Dialect& dialect, std::string_view table, std::string_view connector, const Assignment& part);
 
+  // Has no row: it starts at the daemon's committed offset, and keeps its progress in memory.
+  explicit OffsetRow(const Assignment& part) : committed_(part.committed_next()) {}
   // Call before the constructor. Creates the table if it is missing.
   [[nodiscard]] static OffsetHistory history(Session& sql, const Dialect& dialect, std::string_view table, std::string_view connector,
                                              const Assignment& part);
@@ -39,7 +41,7 @@ class OffsetRow {
  private:
   [[nodiscard]] bool was_cut_over(Session& sql) const;
 
-  const Dialect* dialect_;  // outlives the row
+  const Dialect* dialect_ = nullptr;  // outlives the row; null without a row
   std::string table_;
   std::string stream_;
   std::string topic_;

@@ -24,6 +24,12 @@ constexpr auto enum_names(Creation /*tag*/) {
   return std::to_array<EnumName<Creation>>({{"all", Creation::kAll}, {"tables", Creation::kTables}, {"columns", Creation::kColumns}});
 }
 
+enum class OffsetStorage : std::uint8_t { kAlways, kIfAllowed, kNever };
+constexpr auto enum_names(OffsetStorage /*tag*/) {
+  return std::to_array<EnumName<OffsetStorage>>(
+      {{"always", OffsetStorage::kAlways}, {"if_allowed", OffsetStorage::kIfAllowed}, {"never", OffsetStorage::kNever}});
+}
+
 // The settings of every SQL sink. Each sink binds them itself, because limits and descriptions depend on the database.
 struct SinkSettings {
   Mode mode = Mode::kInsert;
@@ -41,6 +47,7 @@ struct SinkSettings {
   bool follow_description = false;
   Creation create_scope = Creation::kAll;
 
+  OffsetStorage store_offsets = OffsetStorage::kAlways;
   std::string load_json;
 
   bool table_is_template = false;
@@ -55,6 +62,9 @@ struct SinkSettings {
                               "Take each record's table and key from its header `sluice.schema`. A tombstone then deletes in every mode.");
     b.template optional<Creation>("create_scope", &C::create_scope, Creation::kAll,
                                   "Limits `create_tables` to new tables, or to new columns of existing ones. Not for `cdc` mode.");
+    b.template optional<OffsetStorage>(
+        "store_offsets", &C::store_offsets, OffsetStorage::kAlways,
+        "With `follow_description`: whether to use `offsets_table`. Without that table, a crash can repeat records.");
     b.template optional<std::string>("load", &C::load_json, "", kLoadSettingDescription);
   }
   [[nodiscard]] bool may_create_table() const { return create_tables && create_scope != Creation::kColumns; }
@@ -73,6 +83,8 @@ struct SinkSettings {
     if (mode == Mode::kCdc && create_scope != Creation::kAll)
       throw ConfigError("/create_scope", "`create_scope` does not apply in cdc mode");
     if (mode == Mode::kUpdate && !follow_description) throw ConfigError("/mode", "update mode needs `follow_description`");
+    if (store_offsets != OffsetStorage::kAlways && (!follow_description || load.is_set))
+      throw ConfigError("/store_offsets", "`store_offsets` needs `follow_description`, and does not apply to a load");
     if (follow_description && (mode == Mode::kCdc || !table.empty() || !key_columns.empty() || !payload_column.empty()))
       throw ConfigError("/follow_description", "`follow_description` excludes cdc mode, `table`, `key_columns` and `payload_column`");
   }

@@ -3,7 +3,11 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
 #include <sluice/mirror/maintenance.hpp>
+
+#include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
 
@@ -34,7 +38,7 @@ void SqlSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t>
   auto session = take_session(dialect_.ping);
   if (settings_.mode == Mode::kCdc) mirror_.assign(*session, parts);
   for (std::size_t i = 0; i < parts.size(); ++i) {
-    OffsetRow row(*session, dialect_, settings_.offsets_table, context_.connector_key(), parts[i]);
+    OffsetRow row = open_offsets(*session, parts[i]);
     resume_next[i] = row.committed();
     offsets_.insert_or_assign(PartitionId(parts[i].stream(), parts[i].topic(), parts[i].partition()), std::move(row));
   }
@@ -42,6 +46,38 @@ void SqlSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t>
   if (settings_.mode == Mode::kCdc && !retrier_.joinable()) {
     retrier_ = mirror::start_maintenance(context_, mutex_, [this] { return maintain(); });
   }
+}
+
+OffsetRow SqlSink::open_offsets(Session& session, const Assignment& part) {
+  if (settings_.store_offsets == OffsetStorage::kNever) return OffsetRow(part);
+  try {
+    return {session, dialect_, settings_.offsets_table, context_.connector_key(), part};
+  } catch (const ConnectorError& error) {
+    if (settings_.store_offsets == OffsetStorage::kAlways || !session.is_table_fault(error)) throw;
+    context_.set_condition(
+        {.code = std::string(dialect_.offset_error),
+         .severity = Severity::kInfo,
+         .text = fmt::format("a crash can repeat rows, because the sink cannot use table {}: {}", settings_.offsets_table, error.what()),
+         .hint = "To write exactly once, allow the user to create and write that table, and restart the connector."});
+    return OffsetRow(part);
+  }
+}
+
+std::string SqlSink::forget_offsets() {
+  if (settings_.mode == Mode::kCdc || settings_.load.is_set)
+    throw RecordError(std::string(dialect_.offset_error), "a mirror or a load cannot forget its offsets");
+  if (settings_.store_offsets == OffsetStorage::kNever) return "{}";
+  const auto session = connect_();
+  const std::string rows = fmt::format("FROM {} WHERE connector = {}", quote(settings_.offsets_table, dialect_.name_quote),
+                                       session->literal(context_.connector_key()));
+  try {
+    if (session->query("SELECT 1 " + rows).empty()) return "{}";
+  } catch (const ConnectorError& error) {
+    if (!session->is_table_fault(error)) throw;
+    return "{}";  // the sink cannot read them either
+  }
+  session->query("DELETE " + rows);
+  return "{}";
 }
 
 void SqlSink::close() {

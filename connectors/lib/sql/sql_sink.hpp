@@ -18,6 +18,8 @@
 
 namespace sluice::sql {
 
+inline constexpr Action kForgetOffsets{"forget_offsets", "Deletes a stopped sink's rows in the offsets table", ActionKind::kDetached, true};
+
 // Commits each batch together with its offset. If the database rejects a batch, halves it until the bad record is alone. Change
 // events that describe their table go through Mirror instead, which holds the table.
 class SqlSink : public Sink {
@@ -45,6 +47,8 @@ class SqlSink : public Sink {
     return {.id = id, .summary = summary, .own_positions = true, .parallel = true, .bulk = true};
   }
 
+  // The action kForgetOffsets, on an instance that is not open.
+  [[nodiscard]] std::string forget_offsets();
   // For takes_blocks, in a sink whose session can write them.
   [[nodiscard]] bool settings_allow_blocks() const;
   [[nodiscard]] bool takes_mixed_blocks() const override { return settings_.mode == Mode::kCdc; }
@@ -57,6 +61,7 @@ class SqlSink : public Sink {
     settings.aim_at_load(context.connector_key());
     return settings;
   }
+  [[nodiscard]] OffsetRow open_offsets(Session& session, const Assignment& part);
   void reject_bad_row(const Record& record) const;
   // Replaces the name of the staging table.
   void name_load_target(Outcome& fault) const;

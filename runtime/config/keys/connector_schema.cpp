@@ -30,6 +30,12 @@ std::optional<std::string> judge_kafka_topic(const Tree& value) {
   return "must have 1 to 249 letters, digits, '.', '_' and '-', and cannot name one of Kafka's internal topics";
 }
 
+std::optional<std::string> validate_copy_topic(const Tree& value) {
+  const auto& name = std::get<std::string>(value.value);
+  if (name.starts_with("dlq.dlq.") || name.starts_with("dlq.secrets.")) return "cannot begin with `dlq.dlq.` or `dlq.secrets.`";
+  return judge_kafka_topic(value);
+}
+
 Schema streams_schema() {
   Schema stream{
       .kind = Kind::kTable,
@@ -198,7 +204,16 @@ Schema failure_schema() {
                                        "first 100. A source warns and keeps running.",
                         .default_toml = "0.5",
                         .number_minimum = 0,
-                        .number_maximum = 1}}},
+                        .number_maximum = 1},
+                       {.name = "kafka_topic",
+                        .kind = Kind::kString,
+                        .description = "Sinks only. Also write each failed record, unchanged, to the topic with this Kafka name.",
+                        .judge = validate_copy_topic},
+                       {.name = "connect_name",
+                        .kind = Kind::kString,
+                        .description = "Give the records in `kafka_topic` Kafka Connect's `__connect.errors.*` headers, with this "
+                                       "connector name.",
+                        .maximum = 255}}},
       }};
 }
 

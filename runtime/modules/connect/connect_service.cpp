@@ -7,6 +7,7 @@
 #include "runtime/base/files.hpp"
 #include "runtime/config/keys/foreign_api_schema.hpp"
 #include "runtime/modules/connect/rest/offsets.hpp"
+#include "runtime/modules/connect/rest/posted_hints.hpp"
 #include "runtime/modules/connect/rest/routes.hpp"
 #include "runtime/modules/kafka_api/handlers/cluster_id.hpp"
 #include "runtime/modules/kafka_api/kafka_service.hpp"
@@ -57,7 +58,8 @@ ConnectService::ConnectService(const ServiceContext& context) : context_(context
 
 ConnectService::~ConnectService() = default;
 
-void ConnectService::add_routes(http::Api& api, http::Router& /*router*/) {
+void ConnectService::add_routes(http::Api& api, http::Router& router) {
+  connect::translate_hints(router, api.definition_service);
   context_.services.find<KafkaService>()->set_sink_groups(connect_sink_groups(api.definition_service));
 }
 

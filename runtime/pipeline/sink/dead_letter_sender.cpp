@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/pipeline/sink/dead_letter_sender.hpp"
 
+#include "runtime/pipeline/dead_letters/dead_letter_copy.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter_writer.hpp"
 #include "runtime/pipeline/failure.hpp"
 
@@ -15,6 +16,7 @@ constexpr std::uint64_t kDeadLetterBatchBytesMax = 8ULL << 20;
 
 void DeadLetterSender::send(Instant now) {
   if (sending_ || lane_.doomed().empty() || retry_.waiting(now)) return;
+  if (uncopied_ > 0) return send_copies();
   client::AppendBatch batch;
   for (const DoomedRecord& failed : lane_.doomed()) {
     if (batch.count() == kDeadLetterBatchRecordsMax || batch.size_bytes() >= kDeadLetterBatchBytesMax) break;
@@ -50,10 +52,45 @@ void DeadLetterSender::on_reply(std::size_t count, const Result<client::AppendRe
   sending_ = false;
   if (!result) return session_.store_failed(retry_, result.error());
   retry_.succeeded();
-  lane_.buried(count);
   session_.log().warn("{} records of partition {} of {} became dead letters, offsets {} to {} of {}", count, assignment_.partition,
                       client::to_string(assignment_.topic), result->base_offset, result->next_offset - 1,
                       client::to_string(dead_letter_topic(session_.config().key)));
+  // A sink that reads its own copies would multiply a record that always fails.
+  const auto& copies = session_.config().failure.dead_letter_copies;
+  if (!copies || *copies == assignment_.topic) return lane_.buried(count);
+  uncopied_ = count;
+  send_copies();
+}
+
+// The topic is the user's, who may have deleted it since the last batch.
+Result<client::PartitionRef> DeadLetterSender::copy_partition() const {
+  SLUICE_TRY(const client::TopicInfo topic, session_.ensure_topic(*session_.config().failure.dead_letter_copies));
+  return topic.partitions[assignment_.partition.value() % topic.partitions.size()].ref;
+}
+
+void DeadLetterSender::send_copies() {
+  const auto partition = copy_partition();
+  if (!partition) return session_.store_failed(retry_, partition.error());
+  client::AppendBatch batch;
+  for (const DoomedRecord& failed : lane_.doomed()) {
+    if (batch.count() == uncopied_) break;
+    RecordView copy = failed.record->record;
+    const Headers headers = dead_letter_copy_headers(copy, reason_for(failed), session_.config().failure.connect_name);
+    copy.headers = headers.view();
+    if (const auto added = batch.add(copy); !added) {
+      if (batch.count() > 0) break;
+      return session_.fail(to_outcome(added.error()), /*restartable=*/true);
+    }
+  }
+  sending_ = true;
+  const auto handle = [this, count = batch.count()](const Result<client::AppendResult>& result) {
+    sending_ = false;
+    if (!result) return session_.store_failed(retry_, result.error());
+    retry_.succeeded();
+    uncopied_ -= count;
+    lane_.buried(count);
+  };
+  session_.store().writer.append_async(*partition, std::move(batch), session_.on_worker<client::AppendResult>(handle));
 }
 
 }  // namespace sluice::pipeline

@@ -27,6 +27,9 @@ class DeadLetterSender {
 
  private:
   [[nodiscard]] DeadLetterReason reason_for(const DoomedRecord& failed) const;
+  // Appends the failed records that `uncopied_` counts to `failure.dead_letter.kafka_topic`.
+  void send_copies();
+  [[nodiscard]] Result<client::PartitionRef> copy_partition() const;
   void on_reply(std::size_t count, const Result<client::AppendResult>& result);
 
   SinkSession& session_;
@@ -36,6 +39,7 @@ class DeadLetterSender {
   std::string plugin_version_;
   RetrySchedule retry_;
   bool sending_ = false;
+  std::size_t uncopied_ = 0;  // the leading failed records that are dead letters already, and wait for their copies
 };
 
 }  // namespace sluice::pipeline

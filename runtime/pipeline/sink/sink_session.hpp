@@ -23,6 +23,7 @@ class SinkSession {
   [[nodiscard]] ReconnectPolicy& reconnect() const { return worker_.reconnect(); }
   [[nodiscard]] Instant now() const { return worker_.now(); }
   [[nodiscard]] bool stopping() const { return worker_.stopping(); }
+  [[nodiscard]] Result<client::TopicInfo> ensure_topic(const client::TopicName& name) const { return worker_.ensure_topic(name, {}); }
 
   // Calls into the plugin, so that a call that hangs shows as a stall and can be abandoned.
   template <typename Function>

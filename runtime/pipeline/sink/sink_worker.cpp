@@ -85,6 +85,9 @@ std::optional<Ending> SinkWorker::prepare_topics() {
       auto topic = ensure_stream(stream);
       if (!topic) return to_outcome(topic.error());
     }
+    if (const auto& copies = config().failure.dead_letter_copies) {
+      if (const auto topic = ensure_topic(*copies, {}); !topic) return to_outcome(topic.error());
+    }
     auto dead_letters = prepare_dead_letters();
     if (!dead_letters) return to_outcome(dead_letters.error());
     if (const auto loaded = load_conditions(); !loaded) return to_outcome(loaded.error());

@@ -2,6 +2,7 @@
 #include "runtime/pipeline/source/source_batch.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include <sluice/abi/kafka_topic.h>
@@ -36,12 +37,18 @@ std::size_t stored_bytes(const RecordView& record) {
 
 void SourceBatch::add_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions,
                              client::Partitioner partitioner) {
-  push_output(topic, partitions, partitioner);
+  Output& output = outputs_.emplace_back();
+  output.topic = topic;
+  output.name = topic.topic;
+  set_partitions(output, partitions, partitioner);
   configured_outputs_ = outputs_.size();
   configured_partitions_ = partitions_;
 }
 
 plugin::CallResult<std::uint32_t> SourceBatch::route(std::uint32_t output, std::string_view topic) {
+  if (options_.defers_topics && !topic.contains('/')) {
+    if (const auto index = find_route(output, topic)) return *index;
+  }
   if (!topic.contains('/') || output >= configured_outputs_) return route_transformed(output, topic);
   return stop_routing(topic, metadata::validate(client::TopicName{outputs_[output].topic.stream, std::string(topic)}).error());
 }
@@ -59,6 +66,12 @@ std::unexpected<plugin::Outcome> SourceBatch::stop_routing(std::string_view topi
 }
 
 Result<std::uint32_t> SourceBatch::open_route(std::uint32_t output, std::string_view topic) {
+  SLUICE_TRY(const std::uint32_t index, find_route(output, topic));
+  SLUICE_CHECK(open_output(outputs_[index]));
+  return index;
+}
+
+Result<std::uint32_t> SourceBatch::find_route(std::uint32_t output, std::string_view topic) {
   if (output >= configured_outputs_) return fail(sluice::Errc::kInvalidArgument, fmt::format("there is no [[streams]] entry {}", output));
   auto& routes = outputs_[output].routes;
   if (const auto known = routes.find(topic); known != routes.end()) return known->second;
@@ -73,22 +86,32 @@ Result<std::uint32_t> SourceBatch::open_route(std::uint32_t output, std::string_
     if (name.stream == kDeadLetterStream) return fail(sluice::Errc::kInvalidArgument, "the stream is reserved for dead letters");
     if (index >= kSourceTopicsMax)
       return fail(sluice::Errc::kInvalidArgument, fmt::format("a source may write to at most {} topics", kSourceTopicsMax));
-    SLUICE_TRY(const client::TopicInfo opened, options_.open_topic(name, output));
-    std::vector<client::PartitionRef> partitions(opened.partitions.size());
-    std::ranges::transform(opened.partitions, partitions.begin(), &client::PartitionInfo::ref);
-    push_output(name, partitions, opened.options.partitioner);
-    outputs_.back().name = topic;
+    Output& added = outputs_.emplace_back();
+    added.topic = name;
+    added.name = topic;
+    added.configured = output;
   }
   routes.emplace(topic, index);
   return index;
 }
 
-void SourceBatch::push_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions,
-                              client::Partitioner partitioner) {
-  SLUICE_ASSERT(!partitions.empty(), "output {} without a partition", client::to_string(topic));
-  Output& output = outputs_.emplace_back();
-  output.topic = topic;
-  output.name = topic.topic;
+Result<void> SourceBatch::open_output(Output& output) {
+  if (!output.partitions.empty()) return {};
+  SLUICE_TRY(const client::TopicInfo opened, options_.open_topic(output.topic, output.configured));
+  std::vector<client::PartitionRef> partitions(opened.partitions.size());
+  std::ranges::transform(opened.partitions, partitions.begin(), &client::PartitionInfo::ref);
+  set_partitions(output, partitions, opened.options.partitioner);
+  return {};
+}
+
+// If a deferred topic cannot be opened, append() reports that.
+bool SourceBatch::has_partition(std::uint32_t output, PartitionIndex partition) {
+  if (output >= outputs_.size()) return false;
+  return partition.value() == 0 || !open_output(outputs_[output]) || partition.value() < outputs_[output].partitions.size();
+}
+
+void SourceBatch::set_partitions(Output& output, std::span<const client::PartitionRef> partitions, client::Partitioner partitioner) {
+  SLUICE_ASSERT(!partitions.empty(), "output {} without a partition", client::to_string(output.topic));
   output.layout = {narrow<std::uint32_t>(partitions.size()), partitioner};
   for (const client::PartitionRef& ref : partitions) output.partitions.push_back({ref, partitions_++, {}, 0});
 }
@@ -103,7 +126,7 @@ PolledRecords SourceBatch::take() {
   for (Partition* partition : used_) move_out(*partition);
   if (configured == used_.end()) move_out(outputs_.front().partitions[outputs_.front().sticky]);
   if (!used_.empty()) {
-    for (Output& output : outputs_) output.sticky = (output.sticky + 1) % output.partitions.size();
+    for (Output& output : outputs_) output.sticky = (output.sticky + 1) % std::max<std::size_t>(output.partitions.size(), 1);
   }
   used_.clear();
   dead_letter_bytes_ = 0;
@@ -113,6 +136,12 @@ PolledRecords SourceBatch::take() {
 plugin::AppendAnswer SourceBatch::append(const RecordView& record, std::uint32_t output, std::optional<PartitionIndex> partition) {
   if (output >= outputs_.size()) return plugin::AppendAnswer::kInvalid;
   Output& to = outputs_[output];
+  if (to.partitions.empty()) {
+    if (const auto opened = open_output(to); !opened) {
+      std::ignore = stop_routing(to.name, opened.error());
+      return plugin::AppendAnswer::kFull;
+    }
+  }
   std::size_t index = to.sticky;
   if (partition) {
     index = partition->value();
@@ -163,7 +192,7 @@ std::optional<plugin::AppendAnswer> SourceBatch::append_block(const blocks::Bloc
                                                               std::optional<PartitionIndex> partition) {
   const PartitionIndex index = partition.value_or(PartitionIndex(0));
   if (!has_partition(output, index)) return plugin::AppendAnswer::kInvalid;
-  if (!partition && outputs_[output].partitions.size() > 1) return std::nullopt;
+  if (outputs_[output].partitions.empty() || (!partition && outputs_[output].partitions.size() > 1)) return std::nullopt;
   // Only the record path keeps a producer from routing with this header.
   for (const blocks::Block& part : block.parts()) {
     if (std::ranges::count(part.shape().headers, SLUICE_KAFKA_TOPIC_HEADER, &blocks::HeaderPattern::name) > 0) return std::nullopt;

@@ -50,6 +50,8 @@ class SourceBatch final : public plugin::RecordSink {
     // Returns the topic that a routed name of output 0 stands for, if that is not the topic of this name in the output's stream.
     std::function<std::optional<client::TopicName>(std::string_view topic)> find_copy{};
     std::function<bool()> accepts_blocks{};  // whether the log does
+    // Creates a topic that the plugin names only with its first record, because the transforms may send all of them elsewhere.
+    bool defers_topics = false;
   };
 
   explicit SourceBatch(Options options) : options_(std::move(options)), last_id_(SeededRandom(options_.seed).next_u128()) {}
@@ -67,9 +69,7 @@ class SourceBatch final : public plugin::RecordSink {
   // in memory.
   void limit_growth_beyond(std::size_t records) { ungrown_records_ = records; }
 
-  [[nodiscard]] bool has_partition(std::uint32_t output, PartitionIndex partition) const {
-    return output < outputs_.size() && partition.value() < outputs_[output].partitions.size();
-  }
+  [[nodiscard]] bool has_partition(std::uint32_t output, PartitionIndex partition);
   [[nodiscard]] const std::string& stream_of(std::uint32_t output) const { return outputs_[output].topic.stream; }
   [[nodiscard]] const std::string& topic_of(std::uint32_t output) const { return outputs_[output].name; }
 
@@ -98,15 +98,18 @@ class SourceBatch final : public plugin::RecordSink {
   };
   struct Output {
     client::TopicName topic;
-    std::string name;  // as the source and its transforms call the topic
-    std::vector<Partition> partitions;
+    std::string name;                   // as the source and its transforms call the topic
+    std::uint32_t configured = 0;       // the output whose options a routed topic gets
+    std::vector<Partition> partitions;  // empty while the topic is deferred
     client::KeyLayout layout;
     std::size_t sticky = 0;                                    // of keyless records
     std::map<std::string, std::uint32_t, std::less<>> routes;  // topic in this output's stream → index in outputs_
   };
 
   [[nodiscard]] std::unexpected<plugin::Outcome> stop_routing(std::string_view topic, const Error& error);
-  void push_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions, client::Partitioner partitioner);
+  [[nodiscard]] Result<std::uint32_t> find_route(std::uint32_t output, std::string_view topic);
+  [[nodiscard]] Result<void> open_output(Output& output);
+  void set_partitions(Output& output, std::span<const client::PartitionRef> partitions, client::Partitioner partitioner);
 
   Options options_;
   U128 last_id_;

@@ -80,7 +80,8 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
                                                          .seed = system_random().next(),
                                                          .open_topic = open_topic,
                                                          .find_copy = find_copy,
-                                                         .accepts_blocks = [this] { return context_.store->writer.accepts_row_blocks(); }});
+                                                         .accepts_blocks = [this] { return context_.store->writer.accepts_row_blocks(); },
+                                                         .defers_topics = transformer_ && transformer_->routes()});
   if (transformer_) {
     const std::uint32_t usual_max = context_.store->writer.has_transactions() ? records_max_ : config().batching.records_max;
     transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, std::min(usual_max, records_max_), records_max_);

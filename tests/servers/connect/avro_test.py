@@ -198,7 +198,7 @@ class AvroConverter(unittest.TestCase):
         event = avro.io.DatumReader(schema).read(avro.io.BinaryDecoder(io.BytesIO(read.value[5:])))
         self.assertEqual((schema.fullname, event["op"], str(event["after"]["price"])), ("db.public.t.Envelope", "r", "1.25"))
 
-        output = self.sluice.daemon.root / "rows.txt"
+        output = self.sluice.files / "rows.txt"
         self.sluice.run("text", converters | {"connector.class": "FileStreamSink", "topics": "rows.t", "file": str(output)})
         wait_for(lambda: "after=Struct{id=1,price=1.25}" in output.read_text(), "the row", tolerate=(FileNotFoundError,))
 

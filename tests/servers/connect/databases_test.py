@@ -31,7 +31,7 @@ class Jdbc(unittest.TestCase):
         wait_for(lambda: "73" in str(server.sql("SELECT id FROM copied", "shop")), "the row", interval=0.2)
 
 
-class OutboxCases:
+class Outbox:
     def setUp(self):
         self.server = self.enterContext(Postgres())
         self.sql("CREATE TABLE box (id int PRIMARY KEY, aggregatetype text DEFAULT 'pay', aggregateid text, payload text);"
@@ -45,17 +45,22 @@ class OutboxCases:
         self.server.sql("postgres", script)
 
     def expect_snapshot(self, expected):
-        """Waits for the end of a snapshot, and compares the new messages. A last message shows that all have arrived."""
+        self.snapshots += 1
+        wait_for(lambda: self.daemon.log().count('"box" is complete') >= self.snapshots, "the snapshot", interval=0.1)
+        self.expect_messages(expected)
+
+    def expect_messages(self, expected):
+        """Compares the new messages. A last message shows that all have arrived."""
         def messages():
             found = [json.loads(line)["payload"] for line in self.daemon.run("consume", self.topic)[1].splitlines()][self.seen:]
             return "end" in found and found
 
-        self.snapshots += 1
-        wait_for(lambda: self.daemon.log().count('"box" is complete') >= self.snapshots, "the snapshot", interval=0.1)
         self.sql("BEGIN; INSERT INTO box (id, payload) VALUES (0, 'end'); DELETE FROM box WHERE id = 0; COMMIT")
         self.assertEqual(wait_for(messages, "the last message", interval=0.2), [*expected, "end"])
         self.seen += len(expected) + 1
 
+
+class OutboxCases(Outbox):
     def test_a_snapshot_is_published_unless_a_migration_caused_it(self):
         self.sql("ALTER TABLE box ALTER id TYPE bigint; INSERT INTO box (id, payload) VALUES (2, 'b')")
         self.expect_snapshot(["b"])
@@ -103,7 +108,7 @@ class OutboxCases:
         self.expect_snapshot(["b", "a", "b"])
 
 
-class EventRouter(OutboxCases, unittest.TestCase):
+class PostedEventRouter(Outbox, unittest.TestCase):
     topic = "outbox/event.pay"
 
     def start(self):
@@ -113,6 +118,26 @@ class EventRouter(OutboxCases, unittest.TestCase):
             "database.password": self.server.env["PGPASSWORD"], "publication.name": "own",
             "key.converter": STRING_CONVERTER, "value.converter": STRING_CONVERTER,
             "transforms": "box", "transforms.box.type": "io.debezium.transforms.outbox.EventRouter"})
+
+    def test_only_a_requested_snapshot_is_published(self):
+        self.daemon.stop()
+        self.sql("ALTER TABLE box ADD n int; INSERT INTO box (id, payload) VALUES (2, 'b'); ALTER TABLE box ALTER id TYPE bigint, DROP n")
+        self.daemon.start().wait_for_log("gets no snapshot")
+        self.expect_messages(["b"])
+        self.daemon.command("connector", "snapshot", "capture", "public.box")
+        self.expect_snapshot(["a", "b"])
+        self.assertNotIn("shop/public.box", [topic["name"] for topic in self.daemon.get("topics")["topics"]])
+
+
+class EventRouter(OutboxCases, unittest.TestCase):
+    """Without `debezium.drop_in`, as in the definitions that earlier releases stored."""
+    topic = "outbox/event.pay"
+
+    def start(self):
+        chain = 'input_format = "JsonConverter"\noutput_format = "StringConverter"\noutput_key_format = "StringConverter"\ntransforms = [{ type = "io.debezium.transforms.outbox.EventRouter" }]'
+        self.daemon.deploy("capture", connector_file("capture", "postgres_cdc_source", 'topic = "state"', chain, envelope="debezium",
+                                                     topic_prefix="shop", connection=self.server.uri("postgres"), publication="own"))
+        self.daemon.start()
 
 
 class RouteOutbox(OutboxCases, unittest.TestCase):

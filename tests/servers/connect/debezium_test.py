@@ -3,6 +3,7 @@
 import json
 import unittest
 
+from tests.servers.connect.remote_client import remote_client
 from tests.servers.connect.rig import JSON, Connect, Sluice
 from tests.servers.debezium.databases import NUMBERS, MysqlDatabase, PostgresDatabase
 from tests.support.command_line import BUILD, main
@@ -13,6 +14,10 @@ TIMES = ["ts_ms", "ts_us", "ts_ns"]
 PLAIN = {"key.converter": JSON, "key.converter.schemas.enable": "false", "value.converter": JSON, "value.converter.schemas.enable": "false"}
 SIGNAL_TABLE = "CREATE TABLE signals (id varchar(64) PRIMARY KEY, type varchar(32) NOT NULL, data varchar(2048))"
 ITEMS = "CREATE TABLE items (id int PRIMARY KEY); INSERT INTO items VALUES (1)"
+
+
+def setUpModule():
+    remote_client()
 
 
 def postgres(script):
@@ -61,7 +66,7 @@ def warnings_of(sluice, name):
 class BesideDebezium(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.stacks = cls.connect, cls.sluice = cls.enterClassContext(Connect()), cls.enterClassContext(Sluice(BUILD))
+        cls.stacks = cls.connect, cls.sluice = [cls.enterClassContext(stack) for stack in (Connect(client=remote_client()), Sluice(BUILD, client=remote_client()))]
 
     def start(self, name, make_config):
         for stack in self.stacks:
@@ -185,6 +190,42 @@ class SluiceAlone(unittest.TestCase):
             self.assertEqual(self.changes(schema, 2), ["r1", "r1"])
 
         self.on_both_servers(check)
+
+    def test_only_the_first_start_and_a_new_prefix_take_a_snapshot(self):
+        def check(database, schema):
+            database.sql("CREATE TABLE first (id int PRIMARY KEY); INSERT INTO first VALUES (1)")
+            config = config_of(database, table_include_list=f"{schema}.first")
+            self.start(config)
+            self.sluice.records(f"shop.{schema}.first", 1)
+            self.sluice.delete("job")
+            config["table.include.list"] += f",{schema}.items"
+            self.start(config)
+            database.sql("INSERT INTO items VALUES (2)")
+            self.assertEqual(self.changes(schema, 1), ["c2"])
+            self.sluice.daemon.stop()
+            drop_key = "DROP CONSTRAINT items_pkey" if schema == "public" else "DROP PRIMARY KEY"
+            database.sql(f"""ALTER TABLE items ADD n int NOT NULL DEFAULT 0, ADD old int; INSERT INTO items (id) VALUES (3);
+                             ALTER TABLE items {drop_key}, ADD PRIMARY KEY (id, n), DROP old; INSERT INTO items (id) VALUES (4)""")
+            self.sluice.daemon.start()
+            self.changes(schema, 3)
+            wait_until_streaming(self.sluice, "job")
+            database.sql("INSERT INTO items (id) VALUES (5)")
+            self.assertEqual(self.changes(schema, 4), ["c2", "c3", "c4", "c5"])
+            self.assertEqual(warnings_of(self.sluice, "job"), {})
+            self.assertIn("debezium.no_events", str(self.sluice.status("job")["conditions"]))
+            self.sluice.post("job", config | {"topic.prefix": "other"})
+            self.sluice.records(f"other.{schema}.items", 5)
+
+        self.on_both_servers(check)
+
+    def test_a_truncate_or_cascade_is_no_fault(self):
+        database = MysqlDatabase(f"""{ITEMS}; CREATE TABLE parts (id int PRIMARY KEY, FOREIGN KEY (id) REFERENCES items (id) ON DELETE CASCADE);
+                                     INSERT INTO parts VALUES (1)""")
+        self.start(config_of(database))
+        database.sql("DELETE FROM items; TRUNCATE parts; CREATE TABLE IF NOT EXISTS later (id int PRIMARY KEY); INSERT INTO later VALUES (1)")
+        self.assertEqual([event_of(record)["op"] for record in self.sluice.records(f"shop.{database.name}.later", 1)], ["c"])
+        wait_for(lambda: "`skipped.operations=none`" in str(self.sluice.status("job")["conditions"]), "the note")
+        self.assertEqual(warnings_of(self.sluice, "job"), {})
 
     def test_a_signal_takes_effect_once_and_a_filtered_one_is_reported(self):
         def check(database, schema):

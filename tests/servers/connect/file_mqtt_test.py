@@ -42,7 +42,7 @@ class Mosquitto(Server):
 
 class FileAndMqtt(unittest.TestCase):
     def run_files(self, stack):
-        folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        folder = stack.files
         (folder / "in").write_bytes(LINES)
         for name, config in SOURCES.items():
             stack.post(name, {"connector.class": "FileStreamSource", "file": str(folder / "in"), "topic": name, **config})
@@ -65,6 +65,17 @@ class FileAndMqtt(unittest.TestCase):
         for name in expected:
             with self.subTest(name):
                 self.assertEqual(found[name], expected[name])
+
+    def test_a_file_sink_appends_again_after_a_reset(self):
+        sluice = self.enterContext(Sluice(BUILD))
+        file = sluice.files / "out"
+        sluice.produce("lines", [(None, b"a"), (None, b"b")])
+        sluice.run("out", {"connector.class": "FileStreamSink", "file": str(file), "topics": "lines", "value.converter": STRING})
+        wait_for(lambda: file.read_text() == "a\nb\n", "the lines")
+        sluice.stop("out")
+        sluice.call("DELETE", "/connectors/out/offsets")
+        sluice.call("PUT", "/connectors/out/resume")
+        wait_for(lambda: file.read_text() == "a\nb\n" * 2, "the repeated lines")
 
     def test_messages_pass_from_mqtt_through_a_topic_back_to_mqtt(self):
         broker = Mosquitto(Path(self.enterContext(tempfile.TemporaryDirectory())))

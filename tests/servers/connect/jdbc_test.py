@@ -1,37 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The JDBC connectors' configurations on PostgreSQL and MySQL. Their jars are not available, so the expectations come from their source."""
-import base64
+"""The JDBC connectors' configurations on PostgreSQL and MySQL. Confluent's jars are not available, so the expectations come from their source."""
 import itertools
 import json
 import unittest
 
+from tests.servers.connect.records import DATA, ID, decimal, field, struct, unscaled
 from tests.servers.connect.rig import JSON, STRING, Sluice
 from tests.servers.debezium.databases import MysqlDatabase, PostgresDatabase
 from tests.support.command_line import BUILD, main
+from tests.support.connect_api import sink_offsets
 from tests.support.waiting import wait_for
 
 SINK, SOURCE = "io.confluent.connect.jdbc.JdbcSinkConnector", "io.confluent.connect.jdbc.JdbcSourceConnector"
-DATA = "org.apache.kafka.connect.data."
 NUMBERS = itertools.count()
-
-
-def field(name, kind, logical=None, optional=True, **more):
-    return {"type": kind, "optional": optional, **({"name": logical, "version": 1} if logical else {}), **more, "field": name}
-
-
-def decimal(name, digits, scale):
-    return field(name, "bytes", DATA + "Decimal", parameters={"scale": str(scale), "connect.decimal.precision": str(digits)})
-
-
-def unscaled(number):
-    return base64.b64encode(number.to_bytes(number.bit_length() // 8 + 1, "big", signed=True)).decode()
-
-
-def struct(fields, payload, **more):
-    return json.dumps({"schema": {"type": "struct", "fields": fields, "optional": False, **more}, "payload": payload}).encode()
-
-
-ID = field("id", "int32", optional=False)
 
 
 class Cases:
@@ -94,7 +75,50 @@ class Cases:
         self.write((None, struct([ID], {"id": 5})))
         self.sluice.produce(self.name, [(None, struct([ID, field("extra", "string")], {"id": 6}))])
         self.expect_problem("has no column")
+        self.expect_problem("set `auto.evolve=true`")
         self.assertEqual(self.rows(f"SELECT * FROM {self.name}"), [f"{self.name}|0|0|5"])
+
+    def test_old_rows_get_the_defaults_of_added_columns(self):
+        self.start(SINK, topics=self.name, auto_create="true", auto_evolve="true", table_name_format="t")
+        added = [field("n", "int32", default=-7), field("ok", "boolean", default=True), field("s", "string", default="it's \\ é); --"),
+                 field("empty", "string", default=""), field("raw", "bytes", default="AP8="), decimal("price", 9, 2) | {"default": unscaled(150)},
+                 field("day", "int32", DATA + "Date", default=19756), field("at", "int64", DATA + "Timestamp", default=1706922123004)]
+        self.write((None, struct([ID], {"id": 1})), (None, struct([ID, *added], {"id": 1})), (None, struct([ID, field("last", "string")], {"id": 1})))
+        rows = self.rows("SELECT * FROM t")
+        self.assertEqual(rows, [rows[0]] * 3)
+        self.assertIn("|it's \\ é); --|", rows[0])
+
+    def test_changed_offsets_take_effect_in_insert_mode(self):
+        self.start(SINK, topics=self.name, auto_create="true", table_name_format="t")
+        self.write(*((None, struct([ID], {"id": number})) for number in (1, 2)))
+        self.assertEqual(self.rows("SELECT next_offset FROM sluice_offsets"), ["2"])
+        for method, body, expected in ("DELETE", None, ["1", "2"]), ("PATCH", sink_offsets(self.name, 1), ["2"]):
+            self.sluice.stop(self.name)
+            self.db.sql("DELETE FROM t")
+            self.sluice.call(method, f"/connectors/{self.name}/offsets", body)
+            self.sluice.call("PUT", f"/connectors/{self.name}/resume")
+            self.expect_rows("t", expected)
+
+    def test_a_sink_needs_only_grants_on_its_table(self):
+        self.db.sql(f"CREATE TABLE t (id int PRIMARY KEY); CREATE USER {self.name} {self.PASSWORD} 'narrow'; GRANT SELECT, INSERT, UPDATE ON t TO {self.name}")
+        self.sluice.produce(self.name, [(None, struct([ID], {"id": 1}))])
+        for mode, severities in ("insert", ["info"]), ("upsert", []):
+            self.sluice.run(self.name, {"connector.class": SINK, "connection.url": self.url().partition("?")[0], "connection.user": self.name,
+                                        "connection.password": "narrow", "topics": self.name, "table.name.format": "t", "insert.mode": mode,
+                                        "pk.mode": "record_value"})
+            self.expect_rows("t", ["1"])
+            self.assertEqual([each["severity"] for each in self.sluice.status(self.name)["conditions"]], severities)
+            self.sluice.stop(self.name)
+            self.sluice.call("DELETE", f"/connectors/{self.name}/offsets")
+            self.sluice.delete(self.name)
+            self.db.sql("DELETE FROM t")
+
+    def test_the_trace_names_the_posted_keys(self):
+        self.db.sql("CREATE TABLE t (id int PRIMARY KEY)")
+        self.start(SOURCE, mode="incrementing", incrementing_column_name="missing", table_whitelist="t", topic_prefix=self.name)
+        trace = wait_for(lambda: self.sluice.call("GET", f"/connectors/{self.name}/status")["connector"].get("trace"), "the failure")
+        self.assertIn("`incrementing.column.name`", trace)
+        self.assertNotIn("cursor_columns", trace + self.sluice.daemon.run("why", self.name)[1])
 
     def test_updates_by_a_plain_key(self):
         self.db.sql("CREATE TABLE t (code varchar(9) PRIMARY KEY, id int); INSERT INTO t VALUES ('a', 0), ('b', 0)")
@@ -141,6 +165,9 @@ class Cases:
         self.assertEqual([record.value for record in self.sluice.records(f"{self.name}.db.a", 2)],
                          [b'{"id":1,"at":1577836800000}', b'{"id":2,"at":1577836800000}'])
         self.assertEqual(self.sluice.status(self.name)["conditions"], [])
+        offsets = [{"partition": {"table": table}, "offset": {"incrementing": number, "timestamp": time, "timestamp_nanos": 0}}
+                   for table, number, time in (("a", 2, 1577836800000), ("b", 1, 1609459200000))]
+        wait_for(lambda: self.sluice.call("GET", f"/connectors/{self.name}/offsets") == {"offsets": offsets}, "the offsets")
 
     def test_bulk_query_repeats(self):
         self.start(SOURCE, mode="bulk", query="SELECT 'x' AS a;", topic_prefix=self.name, poll_interval_ms=200)
@@ -160,6 +187,7 @@ class Cases:
 
 class Postgres(Cases, unittest.TestCase):
     database = PostgresDatabase
+    PASSWORD = "PASSWORD"
     CREATED = ("i8 smallint i64 bigint f real d double precision ok boolean s text raw bytea price numeric day date clock time without time zone "
                "at timestamp without time zone micros bigint")
     STORED = r"-1|9007199254740993|1.5|0.1|t|none|\x00ff|-12345678901234567890.12|2024-02-03|01:02:03.004|2024-02-03 01:02:03.004|7"
@@ -194,6 +222,7 @@ class Postgres(Cases, unittest.TestCase):
 
 class Mysql(Cases, unittest.TestCase):
     database = MysqlDatabase
+    PASSWORD = "IDENTIFIED BY"
     CREATED = ("i8 smallint i64 bigint f float d double ok tinyint(1) s longtext raw longblob price decimal(65,2) day date clock time(6) at datetime(6) "
                "micros bigint")
     STORED = r"-1|9007199254740993|1.5|0.1|1|none|b'\x00\xff'|-12345678901234567890.12|2024-02-03|1:02:03.004000|2024-02-03 01:02:03.004000|7"
@@ -215,6 +244,12 @@ class Mysql(Cases, unittest.TestCase):
     def columns(self, table):
         return " ".join(self.rows(f"SELECT CONCAT(column_name, ' ', column_type) FROM information_schema.columns WHERE table_schema = DATABASE() "
                                   f"AND table_name = '{table}' ORDER BY ordinal_position"))
+
+    def test_the_table_can_name_the_database(self):
+        self.start(SINK, connection_url=self.url().replace(f"/{self.db.name}?", "?"), topics=self.name, auto_create="true",
+                   table_name_format=f"{self.db.name}.t")
+        self.write((None, struct([ID], {"id": 1})))
+        self.assertEqual(self.rows("SELECT * FROM t"), ["1"])
 
 
 if __name__ == "__main__":

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import bson
 
-from tests.servers.connect.rig import JSON, STRING, Connect, Sluice
+from tests.servers.connect.rig import JSON, STRING, Connect, Sluice, properties
 from tests.servers.mongodb.adapter import Server
 from tests.support.catalogue import PASSWORD
 from tests.support.command_line import BUILD, main
@@ -174,6 +174,10 @@ class Mongodb(unittest.TestCase):
         self.start("sluice", config, {self.name: [(b"b", {"_id": 0})]})
         wait_for(lambda: self.documents("sluice").get("by_key"), "the first document")
         key = sluice.keys[self.name]
+        sluice.daemon.write("submitted.json", json.dumps(sluice.configs[self.name]))
+        sluice.delete(self.name)
+        sluice.daemon.write("worker.properties", properties(sluice.worker_settings))
+        sluice.daemon.command("import", "connect", sluice.daemon.root / "submitted.json", "--worker", sluice.daemon.root / "worker.properties")
         file = sluice.daemon.root / f"connectors.d/{key}.toml"
         file.write_text(file.read_text().replace("by_key", "{key}"))
         sluice.daemon.command("reload")
@@ -191,7 +195,7 @@ class Mongodb(unittest.TestCase):
             wait_for(lambda collection=collection: collection.count_documents({}) == 300, "the documents")
             ids = collection.distinct("_id")
             collection.delete_one({"n": 299})
-            sluice.run(f"{self.name}_again", json.loads(sluice.daemon.read("submitted.json"))["config"])
+            sluice.run(f"{self.name}_again", sluice.configs[self.name])
             wait_for(lambda collection=collection: collection.find_one({"n": 299}), "the replay")
             self.assertCountEqual(collection.distinct("_id"), ids)
         self.assertEqual(uuid.UUID(ids[0]).version, 4)

@@ -12,6 +12,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Self
 
+from tests.servers.connect.remote_client import RemoteClient
+from tests.support.connect_api import CONNECT_API, request
 from tests.support.daemon import Daemon
 from tests.support.kafka_broker import JARS, QUICK_START, Broker
 from tests.support.kafka_listener import LISTENER, bootstrap
@@ -20,6 +22,7 @@ from tests.support.server import Server
 from tests.support.waiting import wait_for
 
 PLUGINS = JARS.with_name("connect-plugins")
+JDBC_SINK = JARS.with_name("connect-plugins-jdbc")  # for plugin.path, because it has another version of Debezium
 JSON = "org.apache.kafka.connect.json.JsonConverter"
 STRING = "org.apache.kafka.connect.storage.StringConverter"
 CONVERTERS = {"key.converter": JSON, "value.converter": JSON}
@@ -62,6 +65,8 @@ class Stack:
     """Connectors and their topics. A `with` statement starts and stops the processes."""
 
     cleanup: contextlib.ExitStack
+    client: RemoteClient | None  # sends the REST requests; without one, they use loopback
+    files: Path  # a directory that connectors may use
 
     @property
     def bootstrap(self) -> str:
@@ -70,16 +75,46 @@ class Stack:
     def launch(self) -> None:
         raise NotImplementedError
 
-    def post(self, name: str, config: Config) -> None:
-        """Creates a connector. Raises AssertionError with the reason if the configuration is refused."""
+    @property
+    def rest_port(self) -> int:
         raise NotImplementedError
+
+    def request(self, method: str, path: str, body: object = None) -> tuple[int, Any]:
+        """The status and the JSON body of a call of the REST API."""
+        return (self.client.request if self.client else request)(self.rest_port, f"{method} {path}", body)
+
+    def call(self, method: str, path: str, body: object = None) -> Any:
+        """Returns the body of a request that must succeed."""
+        def settled() -> tuple[int, Any] | None:
+            response = self.request(method, path, body)
+            return None if response[0] == 409 or (response[0] == 500 and "rebalance" in str(response[1]).lower()) else response
+
+        status, parsed = wait_for(settled, "the end of the rebalance", interval=0.3)
+        assert status < 300, parsed
+        return parsed
+
+    def post(self, name: str, config: Config) -> None:
+        """Creates or changes a connector. Raises AssertionError with the reason if the configuration is refused."""
+        self.call("PUT", f"/connectors/{name}/config", {**config, "name": name})
+
+    def stop(self, name: str) -> None:
+        def has_stopped() -> bool:
+            status = self.call("GET", f"/connectors/{name}/status")
+            return status["connector"]["state"] == "STOPPED" and not status["tasks"]
+
+        self.call("PUT", f"/connectors/{name}/stop")
+        wait_for(has_stopped, f"the connector {name} to stop", seconds=300, interval=0.3)
 
     def is_running(self, name: str) -> bool:
         """Raises AssertionError with the cause if the connector has failed."""
-        raise NotImplementedError
+        status, body = self.request("GET", f"/connectors/{name}/status")
+        parts = [body["connector"], *body["tasks"]] if status == 200 else []
+        for part in parts:
+            assert part["state"] != "FAILED", part["trace"]
+        return len(parts) > 1 and all(part["state"] == "RUNNING" for part in parts)
 
     def delete(self, name: str) -> None:
-        raise NotImplementedError
+        wait_for(lambda: self.request("DELETE", f"/connectors/{name}")[0] in (204, 404), f"the deletion of {name}", interval=0.3)
 
     def __enter__(self) -> Self:
         with contextlib.ExitStack() as self.cleanup:
@@ -160,20 +195,25 @@ class Connect(Stack):
     """Apache Kafka and a distributed Connect worker with the properties `worker`. The jars in the folders `more_jars` take precedence."""
 
     def __init__(self, worker: Config = CONVERTERS, more_jars: Sequence[Path] = (), *, default_ports: bool = False,
-                 default_jvm: bool = False) -> None:
+                 default_jvm: bool = False, client: RemoteClient | None = None) -> None:
         """`default_ports` is for a private network. `default_jvm` is for measurements."""
         self.settings, self.more_jars = {**CONVERTERS, **worker}, more_jars
-        self.default_ports, self.default_jvm = default_ports, default_jvm
+        self.default_ports, self.default_jvm, self.client = default_ports, default_jvm, client
 
     @property
     def bootstrap(self) -> str:
         return self.broker.address()
 
+    @property
+    def rest_port(self) -> int:
+        return self.worker.port
+
     def launch(self) -> None:
         if not PLUGINS.is_dir():
             raise SystemExit("Kafka Connect is not installed; run tests/servers/connect/install.sh")
         root = Path(self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="sluice-connect-")))
-        for folder in "broker", "worker":
+        self.files = root / "files"
+        for folder in "broker", "worker", "files":
             (root / folder).mkdir()
         jvm_options, heap = (BROKER_JVM, "1g") if self.default_jvm else (QUICK_START, "512m")
         self.broker = Broker(root / "broker", jvm_options, "num.partitions=1\nbroker.session.timeout.ms=60000\n", heap=heap,
@@ -188,7 +228,8 @@ class Connect(Stack):
         for kind in "config", "offset", "status":
             storage |= {f"{kind}.storage.topic": f"_connect-{kind}", f"{kind}.storage.replication.factor": 1}
         (root / "worker/worker.properties").write_text(properties({
-            "bootstrap.servers": self.bootstrap, "group.id": "connect", "listeners": f"http://127.0.0.1:{self.worker.port}",
+            "bootstrap.servers": self.bootstrap, "group.id": "connect", "listeners": f"http://{'0.0.0.0' if self.client else '127.0.0.1'}:{self.worker.port}",
+            "rest.advertised.host.name": "127.0.0.1",
             "plugin.discovery": "service_load", "offset.flush.interval.ms": 1000, "session.timeout.ms": 60000, **storage, **self.settings}))
         self.cleanup.callback(self.worker.stop)
         self.worker.start()
@@ -196,52 +237,43 @@ class Connect(Stack):
     def log(self) -> str:
         return (self.worker.directory / "server.log").read_text(errors="replace")
 
-    def post(self, name: str, config: Config) -> None:
-        def settled() -> tuple[int, Any] | None:
-            response = self.worker.request("PUT", f"/connectors/{name}/config", {**config, "name": name})
-            return None if response[0] == 409 else response  # 409 during a rebalance
-
-        status, body = wait_for(settled, "the end of the rebalance", interval=0.3)
-        assert status in (200, 201), body
-
-    def is_running(self, name: str) -> bool:
-        status, body = self.worker.request("GET", f"/connectors/{name}/status")
-        parts = [body["connector"], *body["tasks"]] if status == 200 else []
-        for part in parts:
-            assert part["state"] != "FAILED", part["trace"]
-        return len(parts) > 1 and all(part["state"] == "RUNNING" for part in parts)
-
-    def delete(self, name: str) -> None:
-        wait_for(lambda: self.worker.request("DELETE", f"/connectors/{name}")[0] in (204, 404), f"the deletion of {name}", interval=0.3)
-
 
 class Sluice(Stack):
-    """A daemon with a Kafka listener and a schema registry. `sluice import connect` gets the properties `worker`."""
+    """A daemon with a Kafka listener, a schema registry and Connect's API, which gets the properties `worker`."""
 
-    def __init__(self, build: Path, worker: Config = CONVERTERS, settings: str = "") -> None:
-        self.build, self.worker_settings, self.settings = build, {**CONVERTERS, **worker}, settings
+    def __init__(self, build: Path, worker: Config = CONVERTERS, settings: str = "", *, client: RemoteClient | None = None) -> None:
+        self.build, self.worker_settings, self.settings, self.client = build, {**CONVERTERS, **worker}, settings, client
         self.keys: dict[str, str] = {}  # Sluice's key for each Connect name
+        self.configs: dict[str, Config] = {}  # as they were posted; the API masks their secrets
 
     @property
     def bootstrap(self) -> str:
         return bootstrap(self.daemon)
 
+    @property
+    def rest_port(self) -> int:
+        return self.daemon.port("connect")
+
     def launch(self) -> None:
-        self.daemon = self.cleanup.enter_context(Daemon(self.build, settings=f"{self.settings}\n{LISTENER}{REGISTRY}"))
-        self.daemon.write("worker.properties", properties(self.worker_settings))
+        self.files = Path(self.cleanup.enter_context(tempfile.TemporaryDirectory(prefix="sluice-connect-files-")))
+        api = '[connect_api]\naddress = "0.0.0.0:0"\nanonymous_role = "admin"\n' if self.client else CONNECT_API
+        allowed = f'[definitions]\nallowed_paths = ["{self.files}"]\n'
+        self.daemon = self.cleanup.enter_context(Daemon(self.build, settings=f"{self.settings}\n{LISTENER}{REGISTRY}{api}{allowed}"))
+        self.daemon.prefix = ["env", *(f"CONNECT_{key.upper().replace('.', '_')}={value}" for key, value in self.worker_settings.items())]
         self.daemon.start()
 
     def log(self) -> str:
         return self.daemon.log()
 
+    def loaded_keys(self) -> set[str]:
+        return {row["key"] for row in self.daemon.get("connectors")["connectors"]}
+
     def post(self, name: str, config: Config) -> None:
-        self.daemon.write("submitted.json", json.dumps({"name": name, "config": {**config, "name": name}}))
-        folder = self.daemon.root / "connectors.d"
-        before = set(folder.iterdir())
-        self.daemon.command("import", "connect", self.daemon.root / "submitted.json", "--worker", self.daemon.root / "worker.properties")
-        (file,) = set(folder.iterdir()) - before
-        self.keys[name] = file.stem
-        self.daemon.command("reload")
+        before = self.loaded_keys()
+        super().post(name, config)
+        self.configs[name] = {**config, "name": name}
+        if name not in self.keys:
+            (self.keys[name],) = wait_for(lambda: self.loaded_keys() - before, f"the connector {name} to load")
 
     def status(self, name: str) -> Any:
         return self.daemon.status(self.keys[name])
@@ -252,5 +284,6 @@ class Sluice(Stack):
         return bool(status["state"] == "running")
 
     def delete(self, name: str) -> None:
-        (self.daemon.root / f"connectors.d/{self.keys.pop(name)}.toml").unlink()
-        self.daemon.command("reload")
+        super().delete(name)
+        key = self.keys.pop(name)
+        wait_for(lambda: key not in self.loaded_keys(), f"the connector {name} to end")

@@ -271,7 +271,7 @@ class S3Sink(unittest.TestCase):
         self.post(1, settings)
         self.wait_for_delivery(1)
         wait_for(lambda: "transform_failed" in self.daemon.run("dlq", "list", "job", "--json")[1], "a dead letter")
-        (self.daemon.root / "connectors.d/job.toml").unlink()
+        self.sluice.delete("job")
         self.post(1, settings | {"value.converter": STRING})
         wait_for(lambda: self.sluice.is_running("job"), "a running connector")
         self.daemon.command("dlq", "retry", "job")
@@ -280,6 +280,16 @@ class S3Sink(unittest.TestCase):
         ((key, body),) = objects.items()
         self.assertRegex(key, r"^topics/t/partition=0/t\+0\+0000000000-.+\.json$")
         self.assertEqual(body, b'"not json"\n')
+
+    def test_a_reset_writes_the_missing_objects_again(self):
+        self.produce(numbers(0, 1, 2, 3))
+        self.post(2, PLAIN)
+        self.wait_for_delivery(4)
+        self.sluice.stop("job")
+        self.server.s3.delete_object(Bucket=self.bucket, Key=name(2))
+        self.sluice.call("DELETE", "/connectors/job/offsets")
+        self.sluice.call("PUT", "/connectors/job/resume")
+        self.assertEqual(self.objects(2), {name(0): lines(0, 1), name(2): lines(2, 3)})
 
     def test_an_unsafe_template_is_refused(self):
         for template, problem in {"{kafka_topic}/{offset}": "{partition}", "{topic}+{partition}+{offset}": "{kafka_topic}",

@@ -8,7 +8,7 @@ import unittest
 from tests.servers.connect.rig import Sluice
 from tests.servers.connect.stock_mysql import StockMysql
 from tests.support.command_line import BUILD, main
-from tests.support.connect_api import CONNECT_API, await_state
+from tests.support.connect_api import await_state
 
 LIBRARY = """CREATE DATABASE library; USE library;
     CREATE TABLE readers (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(40) NOT NULL, card VARCHAR(9) NOT NULL UNIQUE) AUTO_INCREMENT = 71;
@@ -41,7 +41,7 @@ class Tutorial(unittest.TestCase):
         mysql = StockMysql.launch(self.addCleanup, "8.4", ["--performance-schema=OFF"])
         mysql.sql(LIBRARY)
         self.assertEqual(mysql.sql("SELECT @@gtid_mode, @@binlog_row_metadata"), [("OFF", "MINIMAL")])
-        self.stack, self.history = self.enterContext(Sluice(BUILD, settings=CONNECT_API)), []
+        self.stack, self.history = self.enterContext(Sluice(BUILD)), []
         daemon = self.stack.daemon
 
         self.assertIn("version", self.curl("/"))

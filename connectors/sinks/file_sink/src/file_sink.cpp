@@ -134,6 +134,10 @@ void FileSinkConfig::validate() const {
 }
 
 std::string FileSink::act_detached(const Config& config, Context& context, const ActionRequest& request) {
+  if (request.name == "forget_offsets") {
+    with_output_errors([&] { Output::forget_offsets(config.path); });
+    return "{}";
+  }
   if (config.export_format == ExportFormat::kNone) throw RecordError("file.export", "the connector does not have the setting `export`");
   JsonDocument arguments;
   return TableExport(config.path, config.export_format, config.csv, config.export_columns)

@@ -55,8 +55,9 @@ class FileSink final : public Sink {
                                           .own_positions = true,
                                           .node_local = true,
                                           .bulk = true};
-  static constexpr std::array<Action, 1> kActions{
-      {{"finish_export", "Completes the file of the setting `export`, for `sluice copy`", ActionKind::kDetached, true}}};
+  static constexpr std::array<Action, 2> kActions{
+      {{"finish_export", "Completes the file of the setting `export`, for `sluice copy`", ActionKind::kDetached, true},
+       {"forget_offsets", "Deletes a stopped sink's offsets in the position file", ActionKind::kDetached, true}}};
 
   FileSink(Config config, Context& context) : config_(std::move(config)), context_(context) {}
   static std::string act_detached(const Config& config, Context& context, const ActionRequest& request);

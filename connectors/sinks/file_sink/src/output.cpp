@@ -31,6 +31,19 @@ Output::Output(OutputOptions options, const std::string& cluster, const Context&
   }
 }
 
+void Output::forget_offsets(const std::string& path) {
+  const std::string position_file = path + ".position";
+  if (!status_of_path(position_file)) return;
+  const ActiveFile locked(path);
+  try {
+    Position position = decode_position(read_file(position_file, kPositionBytesMax).value_or(""));
+    position.partitions.clear();
+    replace_file(position_file, encode_position(position));
+  } catch (const CorruptPosition& e) {
+    throw OutputMismatch(fmt::format("{} cannot be used: {}", position_file, e.what()));
+  }
+}
+
 void Output::create(const std::string& cluster) {
   const std::optional<FileStatus> found = status_of_path(options_.path);
   if (found && found->size > 0) {

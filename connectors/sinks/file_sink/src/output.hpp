@@ -41,6 +41,8 @@ class Output {
  public:
   // Takes up what is there, or makes both files anew for that cluster.
   Output(OutputOptions options, const std::string& cluster, const Context& context);
+  // Makes the next Output of `path` append from the daemon's offsets. Throws while one is open.
+  static void forget_offsets(const std::string& path);
 
   // Positions as they will be with the next flush; the caller changes the partitions in it.
   [[nodiscard]] Position& position() { return position_; }

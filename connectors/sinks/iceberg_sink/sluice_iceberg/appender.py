@@ -124,8 +124,9 @@ class Appender(Target):
         if message.log not in self._checked_logs:
             self._check_restore(message)
         layout = self._layout
+        unknown = () if self.session.settings.ignore_unknown_fields else fields.keys() - self._format.fields.keys()
         if not layout or layout[:2] != (self.table.metadata.current_schema_id, header) or layout[2] is not self._described or any(
-                fields[name] is not None for name in fields.keys() - self._format.fields.keys()):
+                fields[name] is not None for name in unknown):
             self._followed = set()
             self._follow(header, source, fields, later)
         line, misfits = self._format.decode(message, later)
@@ -156,6 +157,7 @@ class Appender(Target):
     def _needs(self, header: bytes, source: TableSchema | None, fields: dict[str, Any], later: Later, misfits: Sequence[str] = ()) -> Needs:
         """A column keeps originals if a description has typed it. The type of any other is a guess, or its owner's choice."""
         is_native = has_native_types(self.table.properties) if self.exists() else self.session.settings.native_types
+        is_native = is_native and not self.session.settings.ignore_unknown_fields  # originals need columns
         described = described_types(source, is_native, self._key)
         closest = self._other_columns(source).closest_types() if is_native else {}
         described |= {name: kind_of(kind, has_database_text=True) for name, kind in closest.items()}

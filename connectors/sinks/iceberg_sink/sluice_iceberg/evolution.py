@@ -65,6 +65,8 @@ class Evolution:
 
     def follow(self, needs: Needs) -> None:
         target = self._target
+        if target.session.settings.ignore_unknown_fields:
+            return
         if self._may_alter:  # otherwise alter() only looks for a column that somebody has added
             schema, rewrites = self._plan(needs)
             for name, kind in rewrites.items():

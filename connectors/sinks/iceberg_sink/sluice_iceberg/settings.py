@@ -80,6 +80,7 @@ class Settings(sluice.Settings):
     table: str = setting("Name template of the table. Empty means `{topic}`, or `{field.source.table}` in `cdc` mode.", default="")
     mode: Literal["append", "upsert", "cdc"] = setting("Append each record as a row, replace the row with its key, or apply it as a change event.", default="append")
     create_tables: bool = setting("Create tables and alter their columns.", default=True)
+    ignore_unknown_fields: bool = setting("In `append` mode, keep the columns of an existing table as they are, and drop fields that have no column.", default=False)
     follow_migrations: bool = setting("In `cdc` mode, rename a table when the source renames it. Otherwise the old copy stays beside a new one.", default=False)
     native_types: bool = setting("In new tables, never store a described number or time as text, and keep a value that does not fit beside its column.",
                                  default=False)
@@ -114,6 +115,8 @@ class Settings(sluice.Settings):
         for name in self.tables:
             if not re.fullmatch(r"[\w-]+", name):
                 raise ConfigError("/tables", f"{name!r} is not the name of a table", hint="Use the name that `table` gives, without the namespace.")
+        if self.ignore_unknown_fields and (self.mode != "append" or self.native_types):
+            raise ConfigError("/ignore_unknown_fields", "`ignore_unknown_fields` needs `append` mode and `native_types = false`")
         _refuse_classes("/properties", self.properties)
         self.of_table("").validate()
         self.table_template()

@@ -14,7 +14,8 @@ class MysqlSink final : public sql::SqlSink {
   using Config = Settings;
   static constexpr Descriptor kDescriptor =
       describe("mysql_sink", "Inserts, upserts or applies change events in MySQL or MariaDB, exactly once.");
-  static constexpr auto kActions = cutover::with_action(cutover::with_action(cutover::kSinkActions, sql::kLoadTarget), sql::kLoadCommit);
+  static constexpr auto kActions = cutover::with_action(
+      cutover::with_action(cutover::with_action(cutover::kSinkActions, sql::kLoadTarget), sql::kLoadCommit), sql::kForgetOffsets);
 
   MysqlSink(const Config& config, Context& context) : SqlSink(std::type_identity<SinkSession>(), kDialect, config, context) {}
   static std::string act_detached(const Config& config, Context& context, const ActionRequest& request);

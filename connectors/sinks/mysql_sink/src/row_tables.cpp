@@ -7,13 +7,16 @@
 
 #include <sluice/change/fingerprint.hpp>
 #include <sluice/change/postgres_oids.hpp>
+#include <sluice/values/bytes.hpp>
 #include <sluice/values/numbers.hpp>
 #include <sluice/values/widening.hpp>
 
+#include "connectors/lib/sql/column_options.hpp"
 #include "connectors/lib/sql/column_widening.hpp"
 #include "schema_plan.hpp"
 #include "table_state.hpp"
 #include "type_map.hpp"
+#include "value.hpp"
 
 namespace sluice::mysql_sink {
 namespace {
@@ -100,6 +103,22 @@ std::string comment_for(const Type& type, std::string_view definition, bool has_
   return is_native ? sql::type_comment(is_array_text ? type : Type{.kind = TypeKind::kJson}) : "";
 }
 
+// `definition` is the column's type.
+std::string default_clause(const Connection& sql, const TableColumn& column, std::string_view definition, JsonValue value) {
+  if (!value.exists()) return "";
+  Column target{.name = column.name, .quoted = quote_name(column.name), .kind = column.type.kind};
+  if (target.kind == TypeKind::kBool) target.kind = TypeKind::kInt16;
+  if (definition.starts_with("datetime")) target.kind = TypeKind::kTimestamp;
+  std::string literal;
+  append_value(sql, {.has_postgres_text = true}, {.name = column.name, .value = value, .column = &target}, literal);
+  if (!definition.ends_with("text") && !definition.ends_with("blob") && definition != "json") return " DEFAULT " + literal;
+  // These types take only an expression. MySQL mangles the quotes and non-ASCII characters of a string inside one.
+  if (target.kind == TypeKind::kBinary || value.kind() != JsonKind::kString) return fmt::format(" DEFAULT ({})", literal);
+  std::string digits;
+  values::append_hex(value.text(), digits);
+  return fmt::format(" DEFAULT (CONVERT(UNHEX('{}') USING utf8mb4))", digits);
+}
+
 TableColumn new_column(const Field& field, const TableSchema* described, bool native_types) {
   const Type* const type = described_type(described, field.name, 0);
   return {.name = std::string(field.name), .type = type != nullptr ? *type : type_of_value(field.value, native_types)};
@@ -116,9 +135,11 @@ std::vector<std::string> RowTables::define_columns(const std::vector<TableColumn
   sources.reserve(columns.size());
   for (const TableColumn& column : columns) sources.push_back(as_source_column(column, has_database_text, is_native(column)));
   std::vector<std::string> definitions = map_types(sources, {.narrow_rows = true, .native_types = settings_.native_types});
+  const sql::ColumnOptions options(column_options_, described);
   for (std::size_t i = 0; i < columns.size(); ++i) {
     const std::string comment = comment_for(columns[i].type, definitions[i], has_database_text, is_native(columns[i]));
-    definitions[i] = quote_name(columns[i].name) + ' ' + define_type(definitions[i], columns[i].key, writer_.exact_collation());
+    const std::string fallback = default_clause(sql_, columns[i], definitions[i], options.find(columns[i].name, "default"));
+    definitions[i] = quote_name(columns[i].name) + ' ' + define_type(definitions[i], columns[i].key, writer_.exact_collation()) + fallback;
     if (!comment.empty()) definitions[i] += " COMMENT " + sql_.literal(comment);
   }
   return definitions;
@@ -230,6 +251,7 @@ const Table* RowTables::adapt(const Record& record, RowChange& change) {
   const TableSchema* const closest = described != nullptr && settings_.native_types ? schemas_.read_closest(record) : described;
   described = names_.rename(change, closest, {.is_possible = is_possible_name});
   description_ = described;
+  if (settings_.follow_description) column_options_ = header_or_empty(record, cdc::kColumnOptionsHeader);
   if (settings_.load.has_plan()) return &writer_.table(change.table);
   if (change.operation == ChangeOperation::kDelete)
     return settings_.may_create_table() && !exists(change.table) ? nullptr : &writer_.table(change.table);

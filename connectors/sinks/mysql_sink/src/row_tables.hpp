@@ -44,6 +44,7 @@ class RowTables {
   TableSchemaReader schemas_;
   sql::StoredNames names_;
   const TableSchema* description_ = nullptr;
+  std::string column_options_;                 // of the last adapted record
   std::set<std::string, std::less<>> tables_;  // that exist
 };
 

@@ -173,7 +173,7 @@ const ChangeWriter::Cached& ChangeWriter::statement(const RowChange& change, con
   finish();
   sets_.clear();
   TargetTable* target = &table(change.schema, change.table);
-  target->adapt(change, options.described);
+  target->adapt(change, options.described, /*may_lack_key=*/false, options.column_options);
   if (!staging.empty()) {
     TargetTable& staged = table("", staging);
     staged.adapt_like(*target, change);

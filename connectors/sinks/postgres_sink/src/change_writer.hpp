@@ -25,6 +25,7 @@ class ChangeWriter {
     bool locates = false;                    // use RowLocators; the caller calls drop_unused_locators regularly
     const TableSchema* described = nullptr;  // see TargetTable::adapt
     bool in_block = false;                   // many like rows follow
+    std::string_view column_options = {};    // see TargetTable::adapt
   };
 
   ChangeWriter(Connection& sql, const SinkConfig& config, const Context& context)

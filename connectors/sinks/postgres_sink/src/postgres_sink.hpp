@@ -16,7 +16,9 @@ class PostgresSink final : public sql::SqlSink {
   static constexpr Descriptor kDescriptor =
       describe("postgres_sink", "Inserts, upserts or applies change events in PostgreSQL, exactly once.");
   static constexpr auto kActions = cutover::with_action(
-      cutover::with_action(cutover::with_action(cutover::kSinkActions, sql::kLoadTarget), sql::kLoadCommit), pg_dump::kMove);
+      cutover::with_action(cutover::with_action(cutover::with_action(cutover::kSinkActions, sql::kLoadTarget), sql::kLoadCommit),
+                           pg_dump::kMove),
+      sql::kForgetOffsets);
 
   PostgresSink(const Config& config, Context& context)
       : SqlSink(std::type_identity<SinkSession>(), kDialect, config, context), config_(config), host_(context) {}

@@ -66,7 +66,7 @@ std::string SinkSession::literal(std::string_view text) const {
 }
 
 void SinkSession::check() {
-  if (config_.load.is_set) return;
+  if (config_.load.is_set || config_.store_offsets != sql::OffsetStorage::kAlways) return;
   const std::string offsets = quote(config_.offsets_table);
   const auto allowed = sql_.query(
       "SELECT coalesce(bool_and(has_table_privilege(to_regclass($1), p)), has_schema_privilege(current_schema(), 'CREATE')) "
@@ -204,7 +204,7 @@ void SinkSession::apply_described(const Record& record, RowChange& change) {
   for (const TableColumn& column : described->columns) {
     if (column.key && change.operation != ChangeOperation::kInsert) decoder_.add_key(record, column.name, /*is_whole_key=*/false);
   }
-  writer_.write(change, {.described = described});
+  writer_.write(change, {.described = described, .column_options = header_or_empty(record, cdc::kColumnOptionsHeader)});
 }
 
 const TableSchema* SinkSession::description_of(const Record& record, const RowChange& change) {

@@ -15,6 +15,7 @@
 #include "connectors/lib/sql/key_order.hpp"
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
 #include "enum_types.hpp"
+#include "statement.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -255,7 +256,19 @@ void TargetTable::widen(const TableSchema& described) {
   if (!actions.empty()) apply_definitions(fmt::format("ALTER TABLE {} {}", sql_name_, actions));
 }
 
-std::string TargetTable::define(const Field& field, const std::vector<ColumnDescription>& source_columns, const TableSchema* described) {
+std::string TargetTable::with_options(std::string_view name, std::string type, const sql::ColumnOptions& options) {
+  if (const auto id = options.find(name, "postgres_type").as_int64()) type = resolve_type(sql_, std::to_string(*id), "-1");
+  const JsonValue value = options.find(name, "default");
+  if (!value.exists()) return type;
+  std::string json;
+  value.append_json(json);
+  const Rows output = sql_.query("SELECT typoutput::text FROM pg_type WHERE oid = to_regtype($1)", {type});
+  const Column added{.name = std::string(name), .quoted = quote(name), .kind = kind_of(output.view(0, 0)), .base_type = type};
+  return fmt::format("{} DEFAULT {}", type, value_literal(json, added, config_));
+}
+
+std::string TargetTable::define(const Field& field, const std::vector<ColumnDescription>& source_columns, const TableSchema* described,
+                                const sql::ColumnOptions* options) {
   std::string type(field.name == config_.payload_column ? "jsonb" : inferred_type(field.value));
   const auto source = std::ranges::find(source_columns, field.name, &ColumnDescription::name);
   const TableColumn* const column = described != nullptr ? described->find(field.name) : nullptr;
@@ -268,11 +281,11 @@ std::string TargetTable::define(const Field& field, const std::vector<ColumnDesc
   } else if (described == nullptr && config_.mode != Mode::kCdc && source_columns.empty() && (type == "boolean" || type == "numeric")) {
     type = choose_type(field.name, {.kind = type == "boolean" ? TypeKind::kBool : TypeKind::kDecimal}, /*has_database_text=*/false);
   }
-  return fmt::format("{} {}", checked_name(field.name), type);
+  return fmt::format("{} {}", checked_name(field.name), options != nullptr ? with_options(field.name, type, *options) : type);
 }
 
 void TargetTable::create(const RowChange& change, const std::vector<ColumnDescription>& source_columns, const TableSchema* described,
-                         bool may_lack_key) {
+                         bool may_lack_key, const sql::ColumnOptions& options) {
   std::string columns;
   std::string key;
   for (const std::string& name : config_.key_columns) append_item(key, quote(name));
@@ -287,7 +300,7 @@ void TargetTable::create(const RowChange& change, const std::vector<ColumnDescri
       const auto in_key = std::ranges::find(change.match, name, &Field::name);
       append_item(columns, define(in_key != change.match.end() ? *in_key : Field{.name = name}, source_columns, described));
     }
-    for (const Field& field : change.values) append_item(columns, define(field, source_columns, described));
+    for (const Field& field : change.values) append_item(columns, define(field, source_columns, described, &options));
   } else if (!change.source_columns.empty() && !change.is_debezium) {
     for (const ColumnDescription& source : source_columns) append_item(columns, define({.name = source.name}, source_columns));
     for (const ColumnDescription& source : sql::ordered_key(source_columns)) {
@@ -311,14 +324,15 @@ void TargetTable::create(const RowChange& change, const std::vector<ColumnDescri
   apply_definitions(fmt::format("CREATE TABLE IF NOT EXISTS {} ({})", sql_name_, columns));
 }
 
-void TargetTable::adapt(const RowChange& change, const TableSchema* described, bool may_lack_key) {
+void TargetTable::adapt(const RowChange& change, const TableSchema* described, bool may_lack_key, std::string_view column_options) {
   const auto source_columns = describe_columns(change.source_columns);
   const auto missing = [this](const Field& field) { return column(field.name) == nullptr; };
   if (exists_ && std::ranges::none_of(change.values, missing) && std::ranges::none_of(change.match, missing)) return;
   // Workers that race to create a table would get a unique violation, which looks like a bad record.
   if (config_.create_tables) sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
   load();
-  if (!exists_ && config_.may_create_table()) create(change, source_columns, described, may_lack_key);
+  const sql::ColumnOptions options(column_options, described);
+  if (!exists_ && config_.may_create_table()) create(change, source_columns, described, may_lack_key, options);
   require_exists();
   std::vector<mirror::PlanColumn> wanted;
   std::vector<const Field*> sources;
@@ -343,7 +357,7 @@ void TargetTable::adapt(const RowChange& change, const TableSchema* described, b
       throw RecordError("postgres.record", text, detail);
     }
     const Field& field = *sources.at(static_cast<std::size_t>(step.wanted - wanted.data()));
-    append_item(actions, "ADD COLUMN IF NOT EXISTS " + define(field, source_columns, described));
+    append_item(actions, "ADD COLUMN IF NOT EXISTS " + define(field, source_columns, described, &options));
   }
   if (!actions.empty()) apply_definitions(fmt::format("ALTER TABLE {} {}", sql_name_, actions));
 }

@@ -10,6 +10,7 @@
 #include <sluice/mirror/column_plan.hpp>
 
 #include "connectors/lib/postgres/row_format.hpp"
+#include "connectors/lib/sql/column_options.hpp"
 #include "connectors/lib/sql/record_decoder.hpp"
 #include "sink_config.hpp"
 
@@ -42,8 +43,9 @@ class TargetTable {
   TargetTable(Connection& sql, const SinkConfig& config, std::string_view schema, std::string_view name);
 
   // Creates the table or its missing columns if the configuration allows. Throws if the change still does not fit.
-  // `described` takes precedence over the change's source columns.
-  void adapt(const RowChange& change, const TableSchema* described = nullptr, bool may_lack_key = false);
+  // `described` takes precedence over the change's source columns. `column_options` is the value of cdc::kColumnOptionsHeader.
+  void adapt(const RowChange& change, const TableSchema* described = nullptr, bool may_lack_key = false,
+             std::string_view column_options = {});
   // The columns whose type the sink has chosen and that are too narrow for the description, with their new types.
   [[nodiscard]] std::vector<TableColumn> wider_columns(const TableSchema& described) const;
   // Describes as text the fields whose value the server would convert to the type that the sink has chosen, as it makes 7 of "007".
@@ -87,12 +89,14 @@ class TargetTable {
   [[nodiscard]] bool has_unique_index(const std::string& name_literals);
   void add_source_key(const RowChange& change);
   void create(const RowChange& change, const std::vector<ColumnDescription>& source_columns, const TableSchema* described,
-              bool may_lack_key);
+              bool may_lack_key, const sql::ColumnOptions& options);
   // Runs DDL with the comments of the columns that define has chosen, and reloads the definition.
   void apply_definitions(const std::string& statement);
   [[nodiscard]] std::string choose_type(std::string_view name, const Type& type, bool has_database_text);
   [[nodiscard]] std::string define(const Field& field, const std::vector<ColumnDescription>& source_columns,
-                                   const TableSchema* described = nullptr);
+                                   const TableSchema* described = nullptr, const sql::ColumnOptions* options = nullptr);
+  // The column's type, followed by its DEFAULT clause.
+  [[nodiscard]] std::string with_options(std::string_view name, std::string type, const sql::ColumnOptions& options);
 
   Connection& sql_;
   const SinkConfig& config_;

@@ -21,6 +21,12 @@ S3Sink::S3Sink(Config settings, Context& context)
 std::string S3Sink::act_detached(const Config& settings, Context& context, const ActionRequest& request) {
   const S3Sink sink(settings, context);
   if (request.name == "check_files") return check_files(settings, *sink.store_, context.connector_key());
+  if (request.name == "forget_offsets") {
+    if (!settings.names_objects()) throw ConfigError("/object_template", "only a sink with `object_template` can forget its offsets");
+    const std::string states = settings.state_directory() + key_segment(context.connector_key()) + '/';
+    for (const std::string& key : sink.store_->list_table(states)) sink.store_->remove(key);
+    return "{}";
+  }
   if (auto* const staged = dynamic_cast<StagedStore*>(sink.store_.get()))
     request.name == "publish_files" ? staged->publish() : staged->discard();
   return "{}";

@@ -20,10 +20,11 @@ class S3Sink final : public Sink {
                                           .own_positions = true,
                                           .parallel = true,
                                           .writes_objects = true};
-  static constexpr std::array<Action, 3> kActions{
+  static constexpr std::array<Action, 4> kActions{
       {{"check_files", "Looks for written files that are gone, for `sluice copy`", ActionKind::kDetached, false},
        {"publish_files", "Moves the staged files to their tables, for `sluice copy`", ActionKind::kDetached, true},
-       {"discard_files", "Deletes the staged files, for `sluice copy`", ActionKind::kDetached, true}}};
+       {"discard_files", "Deletes the staged files, for `sluice copy`", ActionKind::kDetached, true},
+       {"forget_offsets", "Deletes a stopped sink's state objects", ActionKind::kDetached, true}}};
 
   S3Sink(Config settings, Context& context);
   static std::string act_detached(const Config& settings, Context& context, const ActionRequest& request);

@@ -17,6 +17,11 @@ constexpr Duration kListingSpacing{100};
 constexpr Duration kStatusInterval{1'000};
 constexpr unsigned kEventsPerClockRead = 64;
 
+// Debezium also takes a snapshot when it starts over, as it does under a new prefix.
+TableTracker::Cause cause_of_new_start(const Settings& settings) {
+  return settings.debezium.drop_in && settings.snapshot ? TableTracker::Cause::kRequest : TableTracker::Cause::kMigration;
+}
+
 }  // namespace
 
 Session::Session(const Settings& settings, const Context& context, Progress& progress, cdc::StatusBoard& board)
@@ -83,7 +88,7 @@ void Session::start_over() {
   capture.fork = 0;
   capture.prepared.clear();
   cdc::resolve_notice(context_, cdc::Notice::kUnlogged);
-  tracker_.reread_all("`generation` changed", TableTracker::Cause::kMigration);
+  tracker_.reread_all("`generation` changed", cause_of_new_start(settings_));
 }
 
 // After a crash, the log can have events past the stored position. The new server may give their numbers to other transactions.
@@ -114,7 +119,7 @@ void Session::start() {
   }
   const auto routing = static_cast<std::int64_t>(settings_.routing());
   if (std::exchange(state_.edit().routing, routing) != routing)
-    tracker_.reread_all("the settings of its topic changed", TableTracker::Cause::kMigration);
+    tracker_.reread_all("the settings of its topic changed", cause_of_new_start(settings_));
   // The epoch must be stored before any event carries it. A deposed instance cannot store state, so its snapshot events never follow its
   // successor's.
   ++state_.edit().epoch;

@@ -47,7 +47,8 @@ TableStatus& add_table(CaptureStatus& status, const CaptureParts& parts, const D
   } else if (!known.reason.empty()) {
     cdc::add_condition(status.conditions, label, {"mysql.snapshot", fmt::format("table {} gets a new snapshot: {}", label, known.reason)},
                        Severity::kInfo);
-  } else if (!table.cascades.empty() && parts.settings.cascades == CascadePolicy::kHold && !parts.settings.emits_bulk_changes()) {
+  } else if (!table.cascades.empty() && parts.settings.cascades == CascadePolicy::kHold && !parts.settings.emits_bulk_changes() &&
+             !parts.settings.debezium.drop_in) {
     cdc::add_condition(status.conditions, label,
                        {kCascadeCode, fmt::format("table {} has a cascading foreign key, whose changes the server does not log", label),
                         "The table is held when the key may have acted. Set `mirror_protocol = 3` for a Sluice mirror, or "

@@ -153,7 +153,7 @@ void TransactionReader::statement(const QueryEvent& event) {
     effect.is_opaque = effect.is_opaque || event.failed;
     parts_.history.forget(effect);
     tracker_.apply(effect, stamp);
-    if (may_truncate) tracker_.reread(effect.table, effect.rewrite, TableTracker::Cause::kMigration);
+    if (may_truncate) tracker_.follow_unlogged(effect.table, effect.rewrite);
     if (event.failed) tracker_.reread(effect.table, "a statement failed halfway", TableTracker::Cause::kMigration);
   }
   state_.index = stamp_.index;

@@ -12,6 +12,10 @@ namespace sluice::postgres {
 namespace {
 
 Problem omission(const TableState& table, const CdcConfig& config, const std::string& command) {
+  if (table.omitted == TableState::Omitted::kSnapshot) {
+    return {"debezium.no_events", fmt::format("table {} was added or migrated, so it may have rows without events", table.name.label()),
+            fmt::format("Debezium sends none either. If a consumer keeps a copy of the table, run {}.", command)};
+  }
   const bool has_extra_rows = table.omitted == TableState::Omitted::kPartition;
   return {"debezium.no_events",
           fmt::format("table {} {}, for which Debezium's envelope has no events", table.name.label(),

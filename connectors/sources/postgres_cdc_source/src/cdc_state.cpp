@@ -172,7 +172,7 @@ TableState decode_table(JsonValue entry) {
   table.truncated_by = static_cast<std::uint32_t>(entry["truncated_by"].as_int64().value_or(0));
   table.filled = state_numbers(entry["filled"]);
   table.removed = state_numbers(entry["removed"]);
-  table.omitted = static_cast<TableState::Omitted>(std::min<std::uint64_t>(optional_number(entry["omitted"]), 2));
+  table.omitted = static_cast<TableState::Omitted>(std::min<std::uint64_t>(optional_number(entry["omitted"]), 3));
   table.repeats = entry["repeats"].as_bool().value_or(false);
   table.swapped = entry["swapped"].as_bool().value_or(false);
   table.losses = debezium::Losses::decode(entry);

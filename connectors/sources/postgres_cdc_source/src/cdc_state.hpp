@@ -46,7 +46,7 @@ struct TableState {
   };
 
   // The most serious migration since the last snapshot for which Debezium's envelope has no event. The numbers are stored.
-  enum class Omitted : std::uint8_t { kNothing, kDefault, kPartition };
+  enum class Omitted : std::uint8_t { kNothing, kDefault, kPartition, kSnapshot };
 
   TableName name = {};
   std::string topic = {};

@@ -65,7 +65,7 @@ ChangeReader::Table* ChangeReader::begin_change(Oid relation, std::uint64_t lsn)
   if (stamp_.position <= state_.position || (known && stamp_.position.lsn < known->legacy_lsn)) return nullptr;
   // Untraced columns are acceptable only until the table's snapshot begins.
   const bool expired = table.mapping && table.mapping->layout && !table.mapping->layout->column_ids && known && parts_.config.snapshot &&
-                       known->step != TableState::Step::kWaiting && !known->trouble;
+                       !parts_.config.debezium.drop_in && known->step != TableState::Step::kWaiting && !known->trouble;
   if (!table.mapping || expired || table.shape != (known ? known->shape : nullptr)) {
     table.mapping = parts_.tracker.resolve(table.relation, {.xid = stamp_.xid, .commit_lsn = stamp_.position.lsn});
     known = state_.table(relation);

@@ -63,11 +63,12 @@ void TableTracker::mark_repeat(const TableState& known, const TableDefinition& t
 
 void TableTracker::start(Observation first, bool reloads) {
   reloads_ = reloads;
+  is_first_observation_ = state_.capture->epoch == 1;
   inherited_ = state_.latest->unseen;
   announces_fork_ = state_.capture->fork != 0;
   receive(std::move(first));
   waiting_ = latest_;
-  reloads_ = false;
+  reloads_ = is_first_observation_ = false;
   const auto tables = state_.capture->tables;
   for (const auto& [oid, table] : tables) {
     facts_[oid].required_revision = state_.capture->revision;
@@ -76,6 +77,8 @@ void TableTracker::start(Observation first, bool reloads) {
       state_.edit().tables.erase(oid);
     } else if (table->step == Step::kReading && table->shape->key.empty()) {
       restart_keyless(oid);
+    } else if (config_.debezium.drop_in && config_.snapshot && table->topic != table->name.topic(config_)) {
+      reread(oid, "its topic changed", /*requested=*/true);  // Debezium starts over under a new prefix
     }
   }
 }
@@ -125,12 +128,20 @@ void TableTracker::add_table(const std::shared_ptr<const TableDefinition>& table
   adopt(table, from);
   if (complete && config_.whole_transactions) reread(oid, "`whole_transactions` changed");
   if (complete || !config_.snapshot || (is_streamed && !reload)) return;
+  if (config_.debezium.drop_in && !is_first_observation_) return omit_snapshot(oid, "it is new to the connector");
   state_.update(oid, [&](TableState& t) {
     t.step = Step::kWaiting;
     t.reload = reload;
     t.drops = true;
   });
   facts_[oid].required_revision = state_.capture->revision;
+}
+
+void TableTracker::omit_snapshot(Oid table, std::string_view reason) {
+  const auto known = state_.table(table);
+  if (known->omitted >= TableState::Omitted::kPartition) return;
+  context_.log(LogLevel::kInfo, fmt::format("table {} gets no snapshot, as in Debezium, although {}", known->name.label(), reason));
+  state_.update(table, [](TableState& t) { t.omitted = TableState::Omitted::kSnapshot; });
 }
 
 void TableTracker::adopt(const std::shared_ptr<const TableDefinition>& table, const Observation& from) {
@@ -494,6 +505,8 @@ void TableTracker::reread(Oid table, const std::string& reason, bool requested, 
   const auto known = state_.table(table);
   if (known->repeats) state_.update(table, [](TableState& t) { t.repeats = false; });
   if (known->shape->filenode == 0 && !known->trouble) stale_roots_.insert(table);
+  if (config_.debezium.drop_in && !requested && known->step == Step::kStreaming)
+    return drops ? events_.report(known->name, "postgres.snapshot_needed", reason, "") : omit_snapshot(table, reason);
   if (!config_.snapshot && !requested && known->step == Step::kStreaming) {
     return events_.report(known->name, "postgres.snapshot_needed", reason + ", and `snapshot` is off", "");
   }

@@ -107,6 +107,8 @@ class TableTracker {
   void observe_again();
   // `is_streamed` means that the stream has every row that the table has ever had.
   void add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from, bool is_streamed);
+  // Shows in the status that `debezium.drop_in` has left out a snapshot.
+  void omit_snapshot(Oid table, std::string_view reason);
   void apply(const Observation& observation);
   void compare(const TableState& known, const std::shared_ptr<const TableDefinition>& table, const Observation& from);
   // Sets TableState::repeats if it applies. Call it after adopt() and reread(); `known` is the state before both.
@@ -139,6 +141,7 @@ class TableTracker {
   std::uint64_t compared_lsn_ = 0;
   bool wants_check_ = false;
   bool reloads_ = false;
+  bool is_first_observation_ = false;  // of the capture, not of the connection
   bool announces_fork_ = false;
 };
 

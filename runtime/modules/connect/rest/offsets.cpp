@@ -11,6 +11,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/config/kafka_topics.hpp"
 #include "runtime/definitions/errc.hpp"
+#include "runtime/modules/connect/rest/source_offsets.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/store/kafka/names.hpp"
 
@@ -48,6 +49,23 @@ Result<std::vector<pipeline::StoredProgress>> stored_progress(const store::Store
   auto found = pipeline::purge_connector(store, key, /*dry_run=*/true);
   if (!found && found.error().is(pipeline::Errc::kConnectorNotFound)) return std::vector<pipeline::StoredProgress>();
   return found;
+}
+
+// A source reads its state only from the topics of its definition, and not from those of a former topic.prefix.
+Result<std::string> newest_source_state(const store::Store& store, const StoredConnector& connector,
+                                        const std::vector<pipeline::StoredProgress>& progress) {
+  const json::value* const streams = connector.document.values.if_contains("streams");
+  client::SourceState newest;
+  for (const pipeline::StoredProgress& stored : progress) {
+    const auto names_topic = [&](const json::value& entry) {
+      const client::TopicName split{text_at(entry, "/stream"), text_at(entry, "/topic")};
+      return config::from_kafka_name(text_at(entry, "/kafka_topic")).value_or(split) == stored.topic;
+    };
+    if (streams != nullptr && std::ranges::none_of(streams->as_array(), names_topic)) continue;
+    SLUICE_TRY(auto state, store.states.source_state(stored.ref, connector.key));
+    if (state && state->sequence > newest.sequence) newest = *std::move(state);
+  }
+  return std::string(as_text(newest.bytes));
 }
 
 Result<client::PartitionInfo> find_partition(const store::Store& store, const client::TopicName& name, std::uint64_t index) {
@@ -95,6 +113,18 @@ Result<void> purge_progress(const Connectors& connectors, const std::string& key
   return purged || purged.error().is(pipeline::Errc::kConnectorNotFound) ? Result<void>() : fail(purged.error());
 }
 
+// A sink would otherwise continue from the offsets in its destination.
+Result<void> forget_destination_offsets(const Connectors& connectors, const StoredConnector& connector, const std::stop_token& stop) {
+  if (connector.document.text("plugin") == "iceberg_sink") {
+    SLUICE_TRY(const auto progress, stored_progress(connectors.store(), connector.key));
+    if (progress.empty()) return {};
+    return invalid_offsets("an Iceberg table keeps this sink's offsets; to write the records again, create a connector with a new name");
+  }
+  const ControlReply reply =
+      connectors.control().call("POST", {"api", "v1", "connectors", connector.key, "actions", "forget_offsets"}, stop);
+  return reply.ok() || reply.is("pipeline.no_such_action") ? Result<void>() : reply.failure();
+}
+
 // A source uses its start only while it has no stored position.
 Result<void> restart_source_at(Connectors& connectors, StoredConnector connector, json::object start) {
   if (connector.submitted.start != start) {
@@ -121,8 +151,7 @@ bool subscribes_to(const Properties& config, const client::TopicName& topic) {
 Result<void> check_source_partition(const StoredConnector& connector) {
   if (connector.document.text("plugin") != "mysql_cdc_source")
     return invalid_offsets("only the offset of a Debezium MySQL source can be set; send DELETE to make this source start over");
-  const Keys keys(connector.submitted.config);
-  const std::string server = keys.peek("topic.prefix").value_or(keys.peek("database.server.name").value_or(""));
+  const std::string server = debezium_server_name(connector.submitted.config);
   if (text_at(json::value(connector.submitted.start), "/partition/server") != trimmed(server))
     return invalid_offsets(fmt::format("the partition of the source's offset must be {{\"server\": \"{}\"}}", clean_text(server, 200)));
   return {};
@@ -147,7 +176,8 @@ Result<std::optional<json::array>> read_offsets(const Connectors& connectors, co
   SLUICE_TRY(const auto progress, stored_progress(connectors.store(), connector.key));
   json::array offsets;
   if (connector.submitted.is_source) {
-    if (!progress.empty()) return std::nullopt;
+    SLUICE_TRY(const std::string state, newest_source_state(connectors.store(), connector, progress));
+    if (!state.empty()) return source_offsets(connector.document.text("plugin"), connector.submitted.config, state);
     if (!connector.submitted.start.empty()) offsets.emplace_back(connector.submitted.start);
     return offsets;
   }
@@ -176,6 +206,7 @@ Result<void> alter_offsets(Connectors& connectors, StoredConnector connector, co
   for (const json::value& item : offsets) {
     SLUICE_TRY(changes.emplace_back(), sink_offset_change(store, item));
   }
+  SLUICE_CHECK(forget_destination_offsets(connectors, connector, stop));
   for (const auto& [partition, offset] : changes)
     SLUICE_CHECK(offset ? store.offsets.seek(partition, connector.key, *offset)
                         : store.connectors.forget_connector(partition, connector.key));
@@ -185,6 +216,7 @@ Result<void> alter_offsets(Connectors& connectors, StoredConnector connector, co
 Result<void> reset_offsets(Connectors& connectors, StoredConnector connector, const std::stop_token& stop) {
   SLUICE_CHECK(await_stopped(connectors, connector, stop));
   if (connector.submitted.is_source) return restart_source_at(connectors, std::move(connector), {});
+  SLUICE_CHECK(forget_destination_offsets(connectors, connector, stop));
   // A re-created sink would otherwise take the group's offsets over again.
   SLUICE_CHECK(delete_old_group(connectors, connector, stop));
   return purge_progress(connectors, connector.key);

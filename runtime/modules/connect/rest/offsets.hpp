@@ -15,7 +15,7 @@ using PartitionOffsets = std::vector<std::pair<client::PartitionRef, Offset>>;
 
 inline constexpr std::string_view kSinkGroupPrefix = "connect-";
 
-// Returns nothing for a source that has stored a position, which has no form in Connect.
+// Returns nothing for a source whose stored position has no form in Connect.
 [[nodiscard]] Result<std::optional<boost::json::array>> read_offsets(const Connectors& connectors, const StoredConnector& connector);
 // These two require a stopped connector, and wait until it has stopped. An invalid item changes nothing.
 [[nodiscard]] Result<void> alter_offsets(Connectors& connectors, StoredConnector connector, const boost::json::array& offsets,

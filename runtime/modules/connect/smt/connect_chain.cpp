@@ -16,6 +16,7 @@
 #include "runtime/changes/records.hpp"
 #include "runtime/modules/connect/smt/avro/avro_converter.hpp"
 #include "runtime/modules/connect/smt/converter.hpp"
+#include "runtime/modules/connect/smt/nested_row.hpp"
 #include "runtime/modules/connect/smt/smt.hpp"
 #include "runtime/modules/connect/smt/table_row.hpp"
 #include "runtime/modules/formats/framing.hpp"
@@ -232,9 +233,9 @@ class ConnectChain final : public Chain {
       value_out_ = read("output_format", value_in_);
       return;
     }
-    if (member(*output, "type").text() == kTableRowFormat) {
+    if (const std::string_view type = member(*output, "type").text(); type == kTableRowFormat || type == kNestedRowFormat) {
       Settings settings(*output, "/output_format", configuration_);
-      table_row_ = read_table_row_format(settings);
+      table_row_ = type == kTableRowFormat ? read_table_row_format(settings) : read_nested_row_format(settings);
       key_out_ = {};
       return;
     }

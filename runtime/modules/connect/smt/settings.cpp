@@ -96,7 +96,7 @@ void Settings::reject(std::string_view key, std::string_view problem) const {
 
 void Settings::finish() const {
   for (const auto& [name, entry] : entries_) {
-    if (std::ranges::count(asked_, name) == 0) reject(name, "is not supported; " + transform::suggest(name, asked_));
+    if (std::ranges::count(asked_, name) == 0) reject(name, std::string(kUnreadOptionText) + transform::suggest(name, asked_));
   }
 }
 

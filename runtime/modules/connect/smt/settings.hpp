@@ -14,6 +14,9 @@ struct SettingError : std::runtime_error {
   std::string pointer;
 };
 
+// In the message of Settings::finish(), this follows the option's name.
+inline constexpr std::string_view kUnreadOptionText = "is not supported; ";
+
 using Names = std::vector<std::string_view>;
 
 // Splits at each separator and trims the parts. Empty text has no parts.

@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <sluice/change/column_options.hpp>
+#include <sluice/change/postgres_oids.hpp>
 #include <sluice/change/table.hpp>
 
 #include "codec/binary/connect_types.hpp"
@@ -79,6 +81,18 @@ struct RowTypes {
     return std::string(type_name(schema.type));
   }
 
+  // An item of cdc::kColumnOptionsHeader.
+  [[nodiscard]] Value column_options(const RowField& field, Arena& arena) const {
+    const Schema& schema = *field.schema;
+    Value options = Value::object();
+    if (!field.is_key && !is_null(schema.fallback)) options.append(arena, "default", text_value(schema, schema.fallback, arena));
+    const std::string_view name = is_mysql ? "" : logical_name(schema);
+    if (name == "ZonedTime") options.append(arena, "postgres_type", Value::integer(arena, std::int64_t{oid::kTimeTz}));
+    if (name == "Xml") options.append(arena, "postgres_type", Value::integer(arena, std::int64_t{oid::kXml}));
+    if (name.ends_with("Duration")) options.append(arena, "postgres_type", Value::integer(arena, std::int64_t{oid::kInterval}));
+    return options;
+  }
+
   [[nodiscard]] Value text_value(const Schema& schema, const Value& value, Arena& arena) const {
     format::check_limits(0, arena);
     if (is_null(value) || schema.name == kDecimalName) return value;
@@ -148,6 +162,7 @@ class TableRowFormat {
     const auto json = [&](const Value& object) { return tagged(Type::kBytes, Value::bytes(message.arena.copy(format::to_json(object)))); };
     message.headers = {{cdc::kTableSchemaHeader, describe_table(table_name(message.topic, source), fields)},
                        {cdc::kValuesHeader, "postgres_text"}};
+    add_column_options(fields, message);
     message.key = {.value = key.fields().empty() ? Value() : json(key)};
     message.value = {.value = is_delete ? Value() : json(values)};
   }
@@ -168,6 +183,13 @@ class TableRowFormat {
     row = {&row.schema->require(image), row.get(image, false)};
     if (is_null(row.value) && !is_delete) throw DataError("the change event has no row in \"after\"");
     return true;
+  }
+
+  void add_column_options(const RowFields& fields, Message& message) const {
+    Value columns = Value::array();
+    for (const RowField& field : fields) columns.push(message.arena, types_.column_options(field, message.arena));
+    if (std::ranges::all_of(columns.items(), [](const Value& options) { return options.fields().empty(); })) return;
+    message.headers.emplace_back(cdc::kColumnOptionsHeader, message.arena.copy(format::to_json(columns)));
   }
 
   // An entry is FIELD or TOPIC:FIELD.

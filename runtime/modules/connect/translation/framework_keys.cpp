@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "runtime/config/kafka_topics.hpp"
 #include "runtime/modules/connect/translation/shared_keys.hpp"
 
 namespace sluice::connect {
@@ -73,6 +74,23 @@ void read_client_overrides(Job& job, Keys& worker, bool is_source, boost::json::
   }
 }
 
+void read_dead_letter_topic(Job& job, boost::json::object& failure) {
+  constexpr std::string_view kKey = "errors.deadletterqueue.topic.name";
+  constexpr std::string_view kHeadersKey = "errors.deadletterqueue.context.headers.enable";
+  Keys& keys = job.keys;
+  keys.harmless("errors.deadletterqueue.topic.replication.factor", "every node has a replica");
+  const std::string name = keys.take(kKey, "");
+  if (name.empty() || name == "dlq.dlq." + job.key) return keys.harmless(kHeadersKey, "a dead letter always has its cause in its headers");
+  if (stream_entry(keys, kKey, name).empty()) return;
+  if (name.starts_with("dlq.dlq.") || name.starts_with("dlq.secrets."))
+    keys.refuse(kKey, "Sluice's own topics begin with dlq.dlq. and dlq.secrets.; choose another name");
+  if (std::ranges::count(job.topics, name) > 0 || config::matches_kafka_regex(job.topics_regex, *config::from_kafka_name(name)))
+    keys.refuse(kKey, "a sink cannot read its own dead-letter topic, in Connect either");
+  boost::json::object& dead_letter = subtable(failure, "dead_letter");
+  dead_letter["kafka_topic"] = name;
+  if (keys.take_bool(kHeadersKey, false)) dead_letter["connect_name"] = job.name;
+}
+
 void read_error_keys(Job& job, bool is_source, boost::json::object& settings) {
   Keys& keys = job.keys;
   job.tolerates_errors = keys.take_choice("errors.tolerance", {"none", "all"}) == "all";
@@ -82,13 +100,7 @@ void read_error_keys(Job& job, bool is_source, boost::json::object& settings) {
   for (const char* key : {"errors.retry.timeout", "errors.retry.delay.max.ms"})
     keys.harmless(key, "Sluice retries an outage until it ends");
   for (const char* key : {"errors.log.enable", "errors.log.include.messages"}) keys.harmless(key, "Sluice reports every failed record");
-  if (is_source) return;
-  keys.only("errors.deadletterqueue.topic.name", {"", "dlq.dlq." + job.key},
-            fmt::format("Sluice keeps this sink's failed records in the Kafka topic dlq.dlq.{}; remove the key, and read them there or "
-                        "with `sluice dlq`",
-                        job.key));
-  keys.harmless("errors.deadletterqueue.topic.replication.factor", "every node has a replica");
-  keys.harmless("errors.deadletterqueue.context.headers.enable", "a dead letter always has its cause in its headers");
+  if (!is_source) read_dead_letter_topic(job, failure);
 }
 
 boost::json::object created_topic_options(Keys& keys) {

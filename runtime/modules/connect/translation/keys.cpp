@@ -128,6 +128,12 @@ void Keys::harmless(std::string_view pattern, std::string_view reason) {
   for (const std::string& key : matching(pattern)) record(key, Use::kHarmless, reason);
 }
 
+void Keys::ignore(std::string_view pattern, std::string_view reason) {
+  for (const std::string& key : matching(pattern)) {
+    if (!is_refused(key)) results_[key] = {key, Use::kUnknown, fmt::format("Connect ignores this key too: {}", reason)};
+  }
+}
+
 void Keys::only(std::string_view key, const std::vector<std::string_view>& values, std::string_view reason) {
   const auto value = peek(key);
   if (!value) return;

@@ -54,6 +54,8 @@ class Keys {
 
   // Records and destinations are the same without the keys that match.
   void harmless(std::string_view pattern, std::string_view reason);
+  // The original ignores the keys that match. They are unknown, even if they were taken or match the class's known keys.
+  void ignore(std::string_view pattern, std::string_view reason);
   // The key is harmless with one of these values, ignoring case, and refused for `reason` with another.
   void only(std::string_view key, const std::vector<std::string_view>& values, std::string_view reason);
   // A key without `*` is refused even if it is missing, which suits an unsupported default.

@@ -1,18 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <algorithm>
+#include <array>
 
 #include <fmt/format.h>
 #include <boost/json/serialize.hpp>
 
 #include "runtime/base/text.hpp"
 #include "runtime/modules/connect/smt/connect_chain.hpp"
+#include "runtime/modules/connect/smt/settings.hpp"
 #include "runtime/modules/connect/translation/shared_keys.hpp"
 
 namespace sluice::connect {
 namespace {
 
 constexpr std::size_t kTransformsMax = 100;
-constexpr int kRefusedBuildsMax = 10;  // of all steps, because compiling a regular expression can be slow
+constexpr int kRefusedBuildsMax = 30;  // of all steps, because compiling a regular expression can be slow
 constexpr std::size_t kShownProblemBytesMax = 400;
 
 std::vector<std::string> distinct_aliases(Keys& keys, std::string_view key) {
@@ -43,8 +45,26 @@ boost::json::object take_step_options(Keys& keys, std::string_view group, const 
   return table;
 }
 
-// Builds the step as the daemon will, and refuses each key that it rejects.
-void check_step(Keys& keys, boost::json::object step, const std::string& prefix, const std::string& predicate_prefix, bool is_source,
+// Whether some version of the original class has this option, which Sluice's class lacks. Sluice has all options of Kafka's classes.
+bool is_original_option(std::string_view type, std::string_view option) {
+  constexpr std::array kOfUnwrap{"drop.fields.*", "drop.deletes", "add.source.fields", "operation.header"};
+  constexpr std::array kOfOutbox{"tracing.*", "debezium.*", "table.field.event.payload.id", "table.fields.additional.error.on.missing"};
+  const auto matches = [&](const char* pattern) { return matches_pattern(pattern, option); };
+  if (type.ends_with("EventRouter")) return std::ranges::any_of(kOfOutbox, matches);
+  return (type.ends_with("ExtractNewRecordState") || type.ends_with("UnwrapFromEnvelope")) && std::ranges::any_of(kOfUnwrap, matches);
+}
+
+// Removes the option that `problem` is about from a transform or predicate, if the original ignores it.
+bool drop_ignored_option(Keys& keys, boost::json::object& table, const std::string& prefix, std::string_view option,
+                         std::string_view problem) {
+  const std::string start = fmt::format("\"{}\" {}", option, smt::kUnreadOptionText);
+  if (!problem.starts_with(start) || is_original_option(table.at("type").as_string(), option) || table.erase(option) == 0) return false;
+  keys.ignore(prefix + std::string(option), fmt::format("the class has no such option; {}", problem.substr(start.size())));
+  return true;
+}
+
+// Builds the step as the daemon will. Each option that it rejects is refused, or removed if the original ignores it.
+void check_step(Keys& keys, boost::json::object& step, const std::string& prefix, const std::string& predicate_prefix, bool is_source,
                 int& refused_builds) {
   for (int round = 0; refused_builds < kRefusedBuildsMax && !keys.is_refused(prefix + "type"); ++round) {
     const boost::json::object config{{"input_format", "JsonConverter"}, {"transforms", boost::json::array(1, step)}};
@@ -55,14 +75,16 @@ void check_step(Keys& keys, boost::json::object step, const std::string& prefix,
     option.remove_prefix(std::min(option.size(), std::string_view("/transforms/0/").size()));
     const std::string problem = clean_text(chain.error().message, kShownProblemBytesMax);
     if (option == "predicate" || option.starts_with("predicate/")) {
-      const std::string key = predicate_prefix + std::string(option.substr(option.find('/') + 1));
+      option.remove_prefix(option.find('/') + 1);
+      if (drop_ignored_option(keys, subtable(step, "predicate"), predicate_prefix, option, problem)) continue;
+      const std::string key = predicate_prefix + std::string(option);
       keys.refuse(keys.has(key) ? key : predicate_prefix + "type", problem);
       step.erase("predicate");
       step.erase("negate");
     } else if (option == "type") {
       keys.refuse(prefix + "type", fmt::format("Sluice does not have the transform {}, and cannot load Java classes",
                                                clean_text(step.at("type").as_string(), kShownProblemBytesMax)));
-    } else {
+    } else if (!drop_ignored_option(keys, step, prefix, option, problem)) {
       const std::string key = prefix + std::string(option);
       // A missing option has no key of its own, and may be missing only because an earlier round removed it.
       if (!keys.has(key)) return round == 0 ? keys.refuse(prefix + "type", problem) : void();
@@ -99,8 +121,12 @@ void read_transforms(Job& job, bool is_source) {
     if (!keys.is_used(key))
       job.warnings.push_back(fmt::format("{} has no effect, as in Connect, because `transforms` does not list that transform", key));
   }
-  keys.harmless("transforms.*", "Connect ignores a transform that `transforms` does not list");
-  keys.harmless("predicates.*", "no transform uses this predicate");
+  for (const std::string& key : keys.matching("transforms.*")) {
+    if (!keys.is_used(key)) keys.harmless(key, "Connect ignores a transform that `transforms` does not list");
+  }
+  for (const std::string& key : keys.matching("predicates.*")) {
+    if (!keys.is_used(key)) keys.harmless(key, "no transform uses this predicate");
+  }
 }
 
 }  // namespace sluice::connect

@@ -27,7 +27,7 @@ constexpr auto kMissingClasses = std::to_array<MissingClass>({
     {"*BigQuery*", "Sluice has no BigQuery connector"},
     {"*Snowflake*", "Sluice has no Snowflake connector"},
     {"*Mqtt*", "Sluice translates only Confluent's MQTT connectors and Lenses' source; its own are mqtt_source and mqtt_sink"},
-    {"*ClickHouse*", "Sluice does not translate this class; its own connector is clickhouse_sink"},
+    {"*ClickHouse*", "Sluice translates only ClickHouse's own sink connector"},
     {"*Redis*", "Sluice does not translate this class; its own connectors are redis_source and redis_sink"},
     {"*Http*", "Sluice does not translate this class; its own connectors are http_source and http_sink"},
     {"*Mirror*Connector", "Sluice does not translate this class; `sluice import kafka --follow` copies a Kafka cluster"},
@@ -38,12 +38,6 @@ constexpr auto kMissingClasses = std::to_array<MissingClass>({
 
 std::string unsupported_class_reason(std::string_view name) {
   const std::string shown = clean_text(name, kShownClassBytesMax);
-  if (name.contains("IcebergSink")) {
-    return fmt::format(
-        "{} is not supported, and a Connect worker cannot run it against Sluice, because it needs Kafka transactions. Configure Sluice's "
-        "own iceberg_sink instead",
-        shown);
-  }
   const auto* known = kMissingClasses.begin();
   while (!matches_pattern(known->pattern, name)) ++known;
   return fmt::format(

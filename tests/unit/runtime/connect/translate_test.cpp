@@ -119,7 +119,12 @@ TEST(ConnectTransforms, AreRefusedByTheKeyThatIsWrong) {
 TEST(ConnectFramework, StopsAtAnErrorUnlessItIsTolerated) {
   EXPECT_EQ(Translated(plain_file_sink()).at("/failure/record"), "stop");
   EXPECT_EQ(Translated(plain_file_sink(), {{"errors.tolerance", "ALL"}}).at("/failure/record"), "dead_letter");
-  EXPECT_THAT(Translated(plain_file_sink(), {{"errors.deadletterqueue.topic.name", "failed"}}).refusals(), HasSubstr("dlq.dlq.job"));
+  EXPECT_THAT(Translated(plain_file_sink(), {{"errors.deadletterqueue.topic.name", "dlq.secrets.a"}}).refusals(),
+              HasSubstr("another name"));
+  EXPECT_EQ(Translated(plain_file_sink(), {{"errors.deadletterqueue.topic.name", "failed"}}).at("/failure/dead_letter/kafka_topic"),
+            "failed");
+  EXPECT_THAT(Translated(plain_file_sink(), {{"topics", "a"}, {"errors.deadletterqueue.topic.name", "a"}}).refusals(),
+              HasSubstr("its own"));
 }
 
 TEST(ConnectFramework, MapsTopicsAndOverrides) {

@@ -90,7 +90,8 @@ void TableTracker::create(const Effect& effect, Stamp& stamp) {
   if (const auto known = state_.table(name); known && (known->vacated || !effect.may_exist)) release(name, stamp);
   // MySQL logs the statement even if the table exists.
   if (effect.may_exist) {
-    if (!state_.table(name) && captures(name, origin)) reread(name, "it may have existed before CREATE TABLE IF NOT EXISTS");
+    if (!state_.table(name) && captures(name, origin))
+      follow_unlogged(name, "it may have existed before CREATE TABLE IF NOT EXISTS", Cause::kMissedChanges);
   } else {
     const auto model = state_.table(effect.like);
     add(name, Step::kCreated, stamp.commit, origin);
@@ -100,7 +101,7 @@ void TableTracker::create(const Effect& effect, Stamp& stamp) {
       if (!origin && !parts_.selection.has_exclusions({.name = name})) t.excluded.clear();
     });
   }
-  if (!effect.rewrite.empty()) reread(name, effect.rewrite);
+  if (!effect.rewrite.empty()) follow_unlogged(name, effect.rewrite, Cause::kMissedChanges);
 }
 
 void TableTracker::follow_columns(const Effect& effect, const Migration& migration, const Stamp& stamp) {
@@ -155,7 +156,7 @@ void TableTracker::update_rows(const Effect& effect, const Migration& migration,
     reason = "the order of its key may have changed";
   if (reason.empty() && (!effect.columns.empty() || effect.change.converts) && (known->step == Step::kReading || !known->keys.empty()))
     reason = "its columns changed during its snapshot";
-  if (!reason.empty()) reread(name, reason, Cause::kMigration);
+  if (!reason.empty()) follow_unlogged(name, reason);
 }
 
 bool TableTracker::send_bulk_changes(const TableName& name, const Migration& migration, Stamp& stamp) {

@@ -145,7 +145,7 @@ void TableTracker::move(const Effect& effect, const ExclusionTracker::Pointer& o
   } else {
     add(to, Step::kStreaming, stamp.commit + stamp.index, origin);
   }
-  reread(to, "it was renamed from " + parts_.selection.label(effect.table), Cause::kMigration);
+  follow_unlogged(to, "it was renamed from " + parts_.selection.label(effect.table));
 }
 
 // The table keeps its id, so sinks go on applying its changes.
@@ -173,7 +173,7 @@ void TableTracker::replace(const Effect& rename, const ExclusionTracker::Pointer
   if (migration.rewrite.empty() && (!has_bulk || send_bulk_changes(name, migration, stamp))) return;
   const std::string reason = migration.rewrite.empty() ? "it was replaced by " + parts_.selection.label(rename.table) : migration.rewrite;
   if (parts_.settings.is_debezium() && !known->has_work()) return events_.note_unsent(name, reason);
-  reread(name, reason, known->has_work() ? Cause::kMigration : Cause::kMissedChanges);
+  follow_unlogged(name, reason, known->has_work() ? Cause::kMigration : Cause::kMissedChanges);
 }
 
 }  // namespace sluice::mysql_cdc

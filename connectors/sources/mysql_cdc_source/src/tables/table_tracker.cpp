@@ -22,10 +22,15 @@ void TableTracker::start() {
     const auto table = state_.table(name);
     if (table->step == Step::kReading && table->cursor.empty()) reread(name, table->reason);
     // It is released only after the backlog, and could be selected again before that.
-    if (!parts_.selection.selects(name)) reread(name, "it was excluded");
+    if (!parts_.selection.selects(name)) follow_unlogged(name, "it was excluded", Cause::kMissedChanges);
     parts_.definitions.invalidate(name);
   }
   parts_.definitions.list();
+  // The first stored state must name the tables of the initial snapshot, because a later table gets none.
+  if (!parts_.settings.debezium.drop_in || !parts_.settings.snapshot || parts_.progress.stored.capture) return;
+  for (const auto& [name, entry] : parts_.definitions.entries()) {
+    if (entry.latest->is_table && !state_.table(name)) add(name, Step::kWaiting, 0, nullptr);
+  }
 }
 
 // A replay must choose the same id.
@@ -41,7 +46,9 @@ bool TableTracker::captures(const TableName& name, const ExclusionTracker::Point
   if (!parts_.selection.selects(name)) return false;
   if (state_.table(name)) return true;
   if (parts_.definitions.latest(name)->is_sequence) return false;
-  add(name, parts_.settings.snapshot ? Step::kWaiting : Step::kStreaming, 0, origin);
+  const bool omits_snapshot = parts_.settings.debezium.drop_in && !parts_.settings.debezium.snapshot_always;
+  add(name, parts_.settings.snapshot && !omits_snapshot ? Step::kWaiting : Step::kStreaming, 0, origin);
+  if (parts_.settings.snapshot && omits_snapshot) events_.note_unsent(name, "it is new to the connector");
   return true;
 }
 
@@ -107,7 +114,7 @@ void TableTracker::adopt(const Definition& table) {
   // A dump that is restored with sql_log_bin = 0 drops the table and creates it again.
   const std::int64_t created = state_.table(table.name)->created;
   if (created != 0 && table.created != 0 && created != table.created && !parts_.server.touched_files_at(table.created))
-    reread(table.name, "it was created again or rebuilt without a logged statement", Cause::kMigration);
+    follow_unlogged(table.name, "it was created again or rebuilt without a logged statement");
   Shape shape = catalog_shape(table.columns, table.statement, parts_.server.is_mariadb());
   shape.has_primary_key = shape.has_primary_key || table.key_index == "PRIMARY";
   state_.update(table.name, [&](TableState& t) {
@@ -127,11 +134,11 @@ void TableTracker::adopt(const Definition& table) {
 void TableTracker::compare(const Layout& layout) {
   const auto known = state_.table(layout.name);
   if (known->vacated) {
-    reread(layout.name, "it was replaced without a logged statement", Cause::kMigration);
+    follow_unlogged(layout.name, "it was replaced without a logged statement");
   } else if (known->key_signature != 0 && known->key_signature != layout.key_signature) {
-    reread(layout.name, "its key changed", Cause::kMigration);
+    follow_unlogged(layout.name, "its key changed");
   } else if (known->signature != 0 && known->signature != layout.signature) {
-    reread(layout.name, "its columns changed without a logged statement", Cause::kMigration);
+    follow_unlogged(layout.name, "its columns changed without a logged statement");
   }
   state_.update(layout.name, [&](TableState& t) {
     t.vacated = false;
@@ -189,6 +196,8 @@ void TableTracker::reread(const TableName& name, const std::string& reason, Caus
   if (!known) return;
   ++facts_[name].attempt;
   if (cause != Cause::kRequest && !known->in_snapshot()) {
+    if (parts_.settings.debezium.drop_in && known->trouble.code != kCascadeCode)
+      return events_.report(name, "mysql.snapshot_needed", reason, "");
     if (!parts_.settings.snapshot) return events_.report(name, "mysql.snapshot_needed", reason + ", and `snapshot` is off", "");
     if (!parts_.settings.emits_truncates() && is_keyless(*known)) {
       return events_.report(name, "mysql.snapshot_needed", reason + ", and a snapshot without a truncate event would repeat its rows",
@@ -207,6 +216,12 @@ void TableTracker::reread(const TableName& name, const std::string& reason, Caus
     t.keys.clear();
   });
   facts_[name].required_revision = state_.capture->revision;
+}
+
+void TableTracker::follow_unlogged(const TableName& name, const std::string& reason, Cause cause) {
+  const auto known = state_.table(name);
+  if (parts_.settings.debezium.drop_in && known && !known->in_snapshot()) return events_.note_unsent(name, reason);
+  reread(name, reason, cause);
 }
 
 void TableTracker::follow(const debezium::Signal& signal) {
@@ -228,6 +243,8 @@ void TableTracker::saw_cascade(const TableName& child, const TableName& parent) 
   const auto known = state_.table(child);
   if (known->step == Step::kWaiting) ++facts_[child].attempt;
   if (known->trouble || known->step == Step::kWaiting || known->step == Step::kCreated) return;
+  if (parts_.settings.debezium.drop_in && parts_.settings.cascades == CascadePolicy::kHold)
+    return events_.note_unsent(child, "a foreign key may have cascaded changes to it");
   events_.report(
       child, kCascadeCode,
       fmt::format("a change of table {} may have cascaded to it, which the server does not log", parts_.selection.label(parent)),

@@ -42,6 +42,8 @@ class TableTracker {
 
   // Schedules a snapshot, or reports the need for one if `snapshot` is off.
   void reread(const TableName& name, const std::string& reason, Cause cause = Cause::kMissedChanges);
+  // Like reread(), for a change that Debezium has no events for either. With `debezium.drop_in`, only the status mentions it.
+  void follow_unlogged(const TableName& name, const std::string& reason, Cause cause = Cause::kMigration);
   void reread_all(const std::string& reason, Cause cause = Cause::kMissedChanges);
   // Schedules the snapshots that the signal requests.
   void follow(const debezium::Signal& signal);

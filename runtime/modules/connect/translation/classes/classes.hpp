@@ -6,9 +6,11 @@
 
 namespace sluice::connect {
 
+[[nodiscard]] std::vector<ConnectorClass> clickhouse_classes();
 [[nodiscard]] std::vector<ConnectorClass> debezium_classes();
 [[nodiscard]] std::vector<ConnectorClass> elasticsearch_classes();
 [[nodiscard]] std::vector<ConnectorClass> file_classes();
+[[nodiscard]] std::vector<ConnectorClass> iceberg_classes();
 [[nodiscard]] std::vector<ConnectorClass> jdbc_classes();
 [[nodiscard]] std::vector<ConnectorClass> lenses_classes();
 [[nodiscard]] std::vector<ConnectorClass> mongodb_classes();

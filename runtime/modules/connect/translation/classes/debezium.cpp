@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 // Debezium's connectors for PostgreSQL and MySQL, on postgres_cdc_source and mysql_cdc_source.
-#include <algorithm>
-
 #include <fmt/format.h>
 
 #include "runtime/modules/connect/translation/classes/classes.hpp"
@@ -54,10 +52,11 @@ void translate_debezium_postgres_connection(Job& job) {
   }
   job.plugin_config["connection"] = connection;
   translate_debezium_login(job);
-  for (const char* key : {"database.include.list", "database.whitelist"}) {
-    if (std::ranges::count(keys.take_list(key), database) == 0)
-      keys.refuse_if_set(key, "a PostgreSQL connector captures the database in database.dbname; remove this key");
-  }
+  for (const char* key : {"database.include.list", "database.exclude.list", "database.whitelist", "database.blacklist"})
+    keys.ignore(key, "a PostgreSQL connector captures the database in database.dbname");
+  for (const char* key : {"binlog.*", "gtid.*", "connect.keep.alive*", "connect.timeout.ms", "include.query", "enable.time.adjuster",
+                          "database.allowPublicKeyRetrieval", "database.serverTimezone", "database.connectionTimeZone"})
+    keys.ignore(key, "it is for MySQL");
 }
 
 void translate_debezium_publication(Job& job) {
@@ -146,6 +145,9 @@ void translate_debezium_mysql(Job& job) {
        {"connect.keep.alive*", "connect.timeout.ms", "binlog.*", "min.row.count.to.stream.results", "use.nongraceful.disconnect",
         "database.allowPublicKeyRetrieval", "driver.allowPublicKeyRetrieval", "database.protocol", "database.jdbc.driver"})
     keys.harmless(key, "it tunes Debezium's own connections");
+  for (const char* key : {"schema.include.list", "schema.exclude.list", "schema.whitelist", "schema.blacklist", "schema.refresh.mode",
+                          "slot.*", "publication.*", "lsn.*", "flush.lsn.source", "xmin.fetch.interval.ms"})
+    keys.ignore(key, "it is for PostgreSQL");
   keys.only("database.useSSL", {"false"}, "set database.ssl.mode instead");
   keys.only("include.query", {"false"}, "source.query is always null");
 }

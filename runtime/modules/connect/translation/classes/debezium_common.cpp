@@ -251,6 +251,7 @@ void refuse_debezium_features(Keys& keys) {
 void translate_debezium_capture(Job& job, std::string_view container) {
   Keys& keys = job.keys;
   job.plugin_config["envelope"] = "debezium";
+  debezium_options(job)["drop_in"] = true;
   const std::string prefix = take_debezium_prefix(job);
   translate_debezium_topics(job, prefix);
   translate_debezium_heartbeats(job, prefix);

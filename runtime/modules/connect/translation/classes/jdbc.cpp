@@ -27,6 +27,7 @@ JdbcDatabase read_confluent_jdbc(Job& job) {
   require_jdbc_utc(keys, "db.timezone");
   keys.only("date.calendar.system", {"PROLEPTIC_GREGORIAN"}, "Sluice uses the Gregorian calendar for all dates");
   for (const char* const key : {"connection.attempts", "connection.backoff.ms"}) keys.harmless(key, "Sluice reconnects until it succeeds");
+  keys.ignore("connection.username", "the key for the user is connection.user");
   keys.harmless("connection.ds.*", "Sluice keeps one connection for each worker");
   return database;
 }
@@ -48,6 +49,8 @@ void finish_jdbc_sink(Job& job, const JdbcDatabase& database, boost::json::objec
   job.plugin = database.is_mysql ? "mysql_sink" : "postgres_sink";
   job.plugin_config["mode"] = mode;
   job.plugin_config["follow_description"] = true;
+  // Only an insert changes the table when it is repeated.
+  job.plugin_config["store_offsets"] = mode == "insert" ? "if_allowed" : "never";
   if (!database.is_mysql) job.plugin_config["allow_rounding"] = true;
   if (row["key"] == "record_key") job.key_format = kByteArrayConverter;  // table_row has written the key
   row["dialect"] = database.is_mysql ? "mysql" : "postgres";

@@ -53,7 +53,7 @@ std::string jdbc_url_decoded(std::string_view text) {
   return out;
 }
 
-// //HOST[:PORT][,...]/DATABASE[?NAME=VALUE[&...]]
+// //HOST[:PORT][,...][/DATABASE][?NAME=VALUE[&...]]
 class JdbcUrl {
  public:
   struct Host {
@@ -63,14 +63,13 @@ class JdbcUrl {
 
   JdbcUrl(std::string_view text, std::uint16_t default_port) {
     const std::string_view path = text.substr(0, text.find('?'));
-    const std::size_t slash = path.find('/', 2);
-    if (!path.starts_with("//") || slash == std::string_view::npos || slash == 2 || slash + 1 == path.size())
-      throw JdbcUrlError("write the URL as jdbc:DRIVER://HOST:PORT/DATABASE");
+    const std::size_t slash = std::min(path.find('/', 2), path.size());
+    if (!path.starts_with("//") || slash == 2) throw JdbcUrlError("write the URL as jdbc:DRIVER://HOST:PORT/DATABASE");
     for (const std::string_view host : jdbc_url_parts(path.substr(2, slash - 2), ',')) add_host(host, default_port);
     if (hosts.empty()) throw JdbcUrlError("the URL has no host");
     if (path.find_first_of(";&=@", slash) != std::string_view::npos)
       throw JdbcUrlError("the URL's database has one of ;&=@ without a % escape; write parameters as ?NAME=VALUE&NAME=VALUE");
-    database = jdbc_url_decoded(path.substr(slash + 1));
+    database = jdbc_url_decoded(path.substr(std::min(slash + 1, path.size())));
     bool follows_password = false;
     for (const std::string_view item : jdbc_url_parts(text.substr(std::min(text.size(), path.size() + 1)), '&')) {
       const std::size_t equals = std::min(item.find('='), item.size());
@@ -152,7 +151,8 @@ void map_postgres_url(Job& job, JdbcUrl& url) {
   std::string connection;
   add_libpq_option(connection, "host", hosts);
   add_libpq_option(connection, "port", ports);
-  add_libpq_option(connection, "dbname", url.database);
+  // Both drivers default to the user's name.
+  if (!url.database.empty()) add_libpq_option(connection, "dbname", url.database);
   const bool asks_for_tls = url.take_word("ssl", "false") != "false";
   const std::string mode = url.take_word("sslmode", asks_for_tls ? "verify-full" : "");
   if (!mode.empty()) add_libpq_option(connection, "sslmode", mode);
@@ -200,6 +200,19 @@ void map_mysql_tls(Job& job, JdbcUrl& url) {
   subtable(job.plugin_config, "tls")["enabled"] = true;
 }
 
+// Without a database in the URL, the tables' names must have one.
+std::string mysql_database_of_tables(const Keys& keys) {
+  if (std::string catalog = keys.peek("catalog.pattern").value_or(""); !catalog.empty() && !catalog.contains('%')) return catalog;
+  for (const char* const key : {"collection.name.format", "table.name.format", "table.whitelist"}) {
+    std::string name = keys.peek(key).value_or("");
+    std::erase(name, '`');
+    const std::size_t end = name.find_first_of(".,$");
+    if (end != std::string::npos && end > 0 && name[end] == '.') return name.substr(0, end);
+  }
+  if (keys.has("query")) return "information_schema";  // every user may enter it
+  throw JdbcUrlError("name a database in the URL, or before the table's name as in DATABASE.TABLE; a connector uses one MySQL database");
+}
+
 // Returns whether zero dates are null.
 bool map_mysql_url(Job& job, JdbcUrl& url) {
   if (url.hosts.size() > 1) throw JdbcUrlError("a MySQL URL can have only one host");
@@ -239,6 +252,7 @@ JdbcDatabase read_jdbc_connection(Job& job, std::string_view user_key) {
                       clean_text(driver, 20)));
     }
     JdbcUrl url(std::string_view(text).substr(kScheme.size() + driver.size() + 1), database.is_mysql ? 3306 : 5432);
+    if (database.is_mysql && url.database.empty()) url.database = mysql_database_of_tables(keys);
     database.name = url.database;
     if (database.is_mysql) {
       database.zero_dates_as_null = map_mysql_url(job, url);
