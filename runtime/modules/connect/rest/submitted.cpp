@@ -24,7 +24,8 @@ bool is_secret_config_key(std::string_view key) {
                                  "*userinfo", "*private.key", "*store.key",  "*.license", "*.customer.key", "*.sslkey",     "*.salt"};
   std::string lower(key);
   for (char& c : lower) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return is_secret_name(key) || std::ranges::any_of(kPatterns, [&](const char* pattern) { return matches_pattern(pattern, lower); });
+  return is_secret_name(key) || lower.ends_with(".credential") ||
+         std::ranges::any_of(kPatterns, [&](const char* pattern) { return matches_pattern(pattern, lower); });
 }
 
 bool is_one_provider_reference(std::string_view value) {
