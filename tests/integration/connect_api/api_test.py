@@ -223,7 +223,8 @@ class Groups(ConnectTest):
     def test_a_regex_sink_inherits_only_the_offsets_of_its_topics(self):
         self.start_source()
         self.daemon.post("groups/connect-out/reset", topic="kafka/lines", offset=1)
-        for regex, expected in ("other.*", {"offsets": []}), ("l.*", sink_offsets("lines", 1)):
+        (self.files / "regex").write_text("l.*")
+        for regex, expected in ("other.*", {"offsets": []}), (f"${{dir:{self.files}:regex}}", sink_offsets("lines", 1)):
             self.create("out", {**self.sink, "topics": "", "topics.regex": regex}, "STOPPED")
             self.assertEqual(self.call("GET /connectors/out/offsets"), expected)
             self.call("DELETE /connectors/out")

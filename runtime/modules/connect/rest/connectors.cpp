@@ -48,6 +48,12 @@ bool is_unplaced(const ControlReply& reply) {
 
 }  // namespace
 
+Properties StoredConnector::effective_config() const {
+  Properties config = provided;
+  config.insert(submitted.config.begin(), submitted.config.end());
+  return config;
+}
+
 bool StoredConnector::is_stopped() const {
   const boost::json::value* enabled = document.values.if_contains("enabled");
   return enabled != nullptr && *enabled == false;
@@ -96,6 +102,8 @@ Result<std::vector<StoredConnector>> Connectors::list() const {
 Result<std::optional<StoredConnector>> Connectors::find(const std::string& name) const {
   SLUICE_TRY(auto connector, read(connector_key(name)));
   if (connector && connector->submitted.name != name) connector.reset();
+  if (connector && connector->document.values.contains(config::kDeferredTable))
+    connector->provided = draft(connector->submitted.config, "").translation.provided;
   return connector;
 }
 
@@ -136,6 +144,7 @@ Result<void> Connectors::configure(StoredConnector& connector, Properties config
   connector.document = std::move(drafted.document);
   connector.set_stopped(was_stopped);
   connector.key = translation.key;
+  connector.provided = translation.provided;
   connector.submitted.name = config["name"];
   connector.submitted.is_source = translation.connector_class->is_source;
   connector.submitted.config = std::move(config);

@@ -23,7 +23,10 @@ struct StoredConnector {
   Submitted submitted{};
   definitions::Document document{};
   std::uint64_t version = 0;  // 0 until it is stored
+  Properties provided{};      // see Translation::provided; never stored
 
+  // The submitted configuration, with the values that the translation read from config providers.
+  [[nodiscard]] Properties effective_config() const;
   // A stopped connector is a disabled one.
   [[nodiscard]] bool is_stopped() const;
   void set_stopped(bool stopped);

@@ -151,7 +151,7 @@ bool subscribes_to(const Properties& config, const client::TopicName& topic) {
 Result<void> check_source_partition(const StoredConnector& connector) {
   if (connector.document.text("plugin") != "mysql_cdc_source")
     return invalid_offsets("only the offset of a Debezium MySQL source can be set; send DELETE to make this source start over");
-  const std::string server = debezium_server_name(connector.submitted.config);
+  const std::string server = debezium_server_name(connector.effective_config());
   if (text_at(json::value(connector.submitted.start), "/partition/server") != trimmed(server))
     return invalid_offsets(fmt::format("the partition of the source's offset must be {{\"server\": \"{}\"}}", clean_text(server, 200)));
   return {};
@@ -177,7 +177,7 @@ Result<std::optional<json::array>> read_offsets(const Connectors& connectors, co
   json::array offsets;
   if (connector.submitted.is_source) {
     SLUICE_TRY(const std::string state, newest_source_state(connectors.store(), connector, progress));
-    if (!state.empty()) return source_offsets(connector.document.text("plugin"), connector.submitted.config, state);
+    if (!state.empty()) return source_offsets(connector.document.text("plugin"), connector.effective_config(), state);
     if (!connector.submitted.start.empty()) offsets.emplace_back(connector.submitted.start);
     return offsets;
   }
@@ -236,7 +236,7 @@ Result<PartitionOffsets> offsets_of_old_group(const Connectors& connectors, cons
   for (const json::value& row : group.body.at("partitions").as_array()) {
     SLUICE_TRY(const client::TopicName topic, client::parse_topic_name(text_at(row, "/topic")));
     const auto committed = number_at(row, "/committed_offset");
-    if (!committed || !subscribes_to(connector.submitted.config, topic)) continue;
+    if (!committed || !subscribes_to(connector.effective_config(), topic)) continue;
     SLUICE_TRY(const auto partition, find_partition(connectors.store(), topic, number_at(row, "/partition").value_or(0)));
     SLUICE_TRY(const auto own, connectors.store().offsets.position(partition.ref, connector.key));
     // Connect's consumer also starts at the beginning if its offset is out of range.
@@ -262,7 +262,7 @@ Result<void> apply_source_start(StoredConnector& connector) {
   };
   if ((is_set("snapshot") && !is_set("snapshot_completed")) || is_set("incremental_snapshot_collections"))
     return invalid_offsets("the offset is from an unfinished snapshot; let the old connector finish it, or start without an offset");
-  if (Keys(connector.submitted.config).take_choice("snapshot.mode", {"initial", "always"}) == "always") return {};
+  if (Keys(connector.effective_config()).take_choice("snapshot.mode", {"initial", "always"}) == "always") return {};
   json::object& settings = subtable(connector.document.values, "plugin_config");
   settings["start_position"] = gtids.empty() ? fmt::format("{}:{}", file, *position) : gtids;
   settings["snapshot"] = false;

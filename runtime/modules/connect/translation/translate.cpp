@@ -97,6 +97,7 @@ void check_mapped_values(Keys& keys, const Providers& providers, bool is_complet
 struct MarkedValues {
   Properties values{};
   Properties problems{};
+  Properties provided{};
   Keys keys{Properties()};  // of the latest round
 
   // Resolves the values that the latest round read and refused. Returns whether there were any.
@@ -107,7 +108,7 @@ struct MarkedValues {
       if (!is_needed || problems.contains(key) || key == "name" || key == "connector.class") continue;
       found = true;
       if (auto resolved = providers.resolved(value, resolve)) {
-        value = *std::move(resolved);
+        provided[key] = value = *std::move(resolved);
       } else {
         problems[key] = std::move(resolved).error();
       }
@@ -192,6 +193,7 @@ Translation translate(const Properties& config, const Properties& worker, const 
   for (bool has_resolved = false;; has_resolved = true) {
     Translation out = translate_marked(own, inherited, providers, worker);
     out.has_resolved_values = has_resolved;
+    out.provided = own.provided;
     if (!resolve || (!own.resolve_needed(providers, resolve) && !inherited.resolve_needed(providers, resolve))) return out;
   }
 }

@@ -20,6 +20,7 @@ struct Translation {
   std::vector<KeyResult> keys{};
   std::vector<std::string> warnings{};
   bool has_resolved_values = false;  // the definition holds values from config providers, so it must not be stored
+  Properties provided{};             // those of them that belong to the connector, by key
   Properties used_worker{};          // the worker's properties that the result depends on
 
   [[nodiscard]] bool accepted() const { return !definition.empty(); }
