@@ -34,7 +34,6 @@ class Iceberg(unittest.TestCase):
         self.addCleanup(self.sluice.delete, name)
         wait_for(lambda: self.sluice.is_running(name) and len(table.rows()) >= sum(map(bool, values)), "the rows", 300, 0.3, tolerate=(LookupError,))
         self.assertEqual(self.sluice.status(name)["conditions"], [])
-        self.assertNotIn(own["s3.secret_access_key"], str(self.sluice.call("GET", f"/connectors/{name}/config")))
         return table
 
     def test_a_schema_gives_the_columns_of_a_partitioned_table(self):
@@ -47,6 +46,13 @@ class Iceberg(unittest.TestCase):
         self.sluice.stop("typed")
         self.assertEqual(self.sluice.request("DELETE", "/connectors/typed/offsets")[0], 400)
 
+    def test_the_logins_are_masked(self):
+        secrets = {f"iceberg.catalog.{key}": "id:hidden" for key in ("credential", "token", "s3.secret-access-key")}
+        config = {"connector.class": "IcebergSink", "topics": "t", "iceberg.tables": "db.t", "iceberg.catalog.type": "rest",
+                  "iceberg.catalog.uri": shared_catalog().settings("db")["url"], "iceberg.catalog.s3.access-key-id": "id", **secrets}
+        self.sluice.call("POST", "/connectors", {"name": "masked", "config": config, "initial_state": "STOPPED"})
+        self.assertNotIn("hidden", str(self.sluice.call("GET", "/connectors/masked/config")))
+
     def test_plain_json_evolves_the_table(self):
         values = [b'{"id": 1, "place": {"x": 1.5}, "tags": []}', b'{"id": 2, "place": {"x": 2, "city": "Oslo"}, "tags": ["a"]}']
         table = self.deliver("evolving", values, PLAIN | CREATE | {"iceberg.tables.evolve-schema-enabled": "true"})
@@ -56,7 +62,8 @@ class Iceberg(unittest.TestCase):
     def test_without_evolution_a_field_without_a_column_is_dropped(self):
         LakeTable("fixed", "t").create([{"id": 1, "name": "id", "type": "long", "required": True}])
         self.assertEqual(self.deliver("fixed", [b'{"id": 1, "extra": "x"}'], PLAIN).rows(), [{"id": 1}])
-        self.assertCountEqual(self.deliver("created", [b'{"id": 1}', b'{"id": 2, "extra": "x"}'], PLAIN | CREATE).rows(), [{"id": 1}, {"id": 2}])
+        self.assertCountEqual(self.deliver("created", [b'{"a": {"b": 1}}', b'{"a": {"b": 2, "c": 3}, "extra": "x"}'], PLAIN | CREATE).rows(),
+                              [{"a": {"b": 1}}, {"a": {"b": 2}}])
 
 
 if __name__ == "__main__":

@@ -94,7 +94,7 @@ class Cases:
         self.assertEqual(self.rows("SELECT next_offset FROM sluice_offsets"), ["2"])
         for method, body, expected in ("DELETE", None, ["1", "2"]), ("PATCH", sink_offsets(self.name, 1), ["2"]):
             self.sluice.stop(self.name)
-            self.db.sql("DELETE FROM t")
+            self.db.sql("TRUNCATE t")
             self.sluice.call(method, f"/connectors/{self.name}/offsets", body)
             self.sluice.call("PUT", f"/connectors/{self.name}/resume")
             self.expect_rows("t", expected)
@@ -218,6 +218,11 @@ class Postgres(Cases, unittest.TestCase):
                                   field("labels", "map", keys={"type": "string"}, values={"type": "string"})],
                                  {"orderId": uuid, "tags": [1, 2], "doc": '{"a":1}', "labels": {"b": "c"}})))
         self.assertEqual(self.rows("SELECT * FROM sales.orders"), [uuid + '|{1,2}|{"a": 1}|{"b": "c"}'])
+
+    def test_a_url_without_a_database_selects_that_of_the_user(self):
+        self.start(SOURCE, connection_url=self.url().replace(f"/{self.db.name}?", "/?"), mode="bulk", topic_prefix=self.name,
+                   query="SELECT current_database()::text AS name")
+        self.assertEqual(self.sluice.records(self.name, 1)[0].json()[1]["payload"], {"name": "postgres"})
 
 
 class Mysql(Cases, unittest.TestCase):

@@ -155,9 +155,15 @@ Server::Server(const Settings& settings, const Context& context, std::stop_token
 void Server::negotiate() {
   // The query carries the user's settings, so that an invalid value fails here and is not taken for a bad row.
   dialect_.url = settings_.endpoint("/");
-  for (const auto& [name, value] : settings_.settings) append_query_parameter(dialect_.url, name, value);
+  for (const auto& [name, value] : settings_.settings) {
+    if (name != kRawNumberSetting || value != "1") append_query_parameter(dialect_.url, name, value);
+  }
   std::map<std::string, std::string> known;
   for (const JsonValue row : select("SELECT name, value FROM system.settings")) known.emplace(row["name"].text(), row["value"].text());
+  // A server without this setting always behaves as if it were on.
+  const auto raw = settings_.settings.find(kRawNumberSetting);
+  if (raw != settings_.settings.end() && raw->second == "1" && known.contains(kRawNumberSetting))
+    append_query_parameter(dialect_.url, kRawNumberSetting, known[kRawNumberSetting] = "1");
   dialect_.supports_tokens = known.contains(kTokenSetting);
   dialect_.reads_numbers_as_seconds = known.contains(kRawNumberSetting) && known.at(kRawNumberSetting) == "0";
   dialect_.replaces_nulls = known.contains(kNullSetting) && known.at(kNullSetting) == "1" && !settings_.settings.contains(kNullSetting);

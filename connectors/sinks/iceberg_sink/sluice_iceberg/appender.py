@@ -130,7 +130,9 @@ class Appender(Target):
             self._followed = set()
             self._follow(header, source, fields, later)
         line, misfits = self._format.decode(message, later)
-        if misfits and source and (names := [misfit.column for misfit in misfits if self._may_widen(misfit)]):
+        if misfits and self.session.settings.ignore_unknown_fields:
+            line, misfits = self._format.decode_known(message)
+        elif misfits and source and (names := [misfit.column for misfit in misfits if self._may_widen(misfit)]):
             self._follow(header, source, fields, later, names)
             self._followed |= set(names) - self._format.strict
             line, misfits = self._format.decode(message, later)

@@ -2,6 +2,7 @@
 """Decodes the records of `append` and `upsert` mode for one schema, many at a time."""
 import re
 from collections.abc import Sequence
+from typing import Any
 
 import pyarrow as pa
 from pyiceberg.schema import Schema
@@ -12,7 +13,7 @@ from .bulk import BulkReader
 from .column_types import CHOSEN
 from .json_value import to_text
 from .message import Later, Message
-from .values import Column, misfit_error, stored_column
+from .values import Column, known_part, misfit_error, stored_column
 
 _HINT = "Convert the field with a transform, or give the column another type in `columns` and run `sluice dlq retry`."
 # The texts that a column gives back unchanged, as in <sluice/values/spelling.hpp>.
@@ -52,13 +53,20 @@ class RowFormat:
         if message.decoded[0] is not self:
             self._decode_all([message, *later(None)])
         if not message.decoded[1]:  # it is nested too deeply, or has half a surrogate pair
-            members = (b"%s:%s" % (to_text(name).encode(), Column(self.fields[name]).encode(value))
-                       for name, value in message.fields.items() if name in self.fields)
-            [line], misfits = self._decoder.decode([b"{%s}" % b",".join(members)])
-            if not line:
-                raise RecordError("iceberg.value", "a value is nested too deeply for its column", hint=_HINT)
-            return line, misfits.get(0, ())
+            return self._decode_fields(message.fields)
         return message.decoded[1:]
+
+    def decode_known(self, message: Message) -> tuple[bytes, Sequence[Misfit]]:
+        """Like decode, without the nested fields that have no column."""
+        return self._decode_fields(known_part(self.schema.as_struct(), message.fields))
+
+    def _decode_fields(self, fields: dict[str, Any]) -> tuple[bytes, Sequence[Misfit]]:
+        members = (b"%s:%s" % (to_text(name).encode(), Column(self.fields[name]).encode(value))
+                   for name, value in fields.items() if name in self.fields)
+        [line], misfits = self._decoder.decode([b"{%s}" % b",".join(members)])
+        if not line:
+            raise RecordError("iceberg.value", "a value is nested too deeply for its column", hint=_HINT)
+        return line, misfits.get(0, ())
 
     def decode_block(self, rows: BlockRows) -> dict[int, pa.Array] | None:
         """Returns None if a row may need more than decoding."""

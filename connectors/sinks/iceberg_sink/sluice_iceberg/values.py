@@ -108,6 +108,17 @@ class Column:
             raise misfit_error(self.field, value) from None
 
 
+def known_part(kind: types.IcebergType, value: Any) -> Any:
+    """Leaves out the members that the structs in `kind` lack."""
+    if isinstance(kind, types.StructType) and isinstance(value, dict):
+        return {field.name: known_part(field.field_type, value[field.name]) for field in kind.fields if field.name in value}
+    if isinstance(kind, types.MapType) and isinstance(value, dict):
+        return {key: known_part(kind.value_type, item) for key, item in value.items()}
+    if isinstance(kind, types.ListType) and isinstance(value, list):
+        return [known_part(kind.element_type, item) for item in value]
+    return value
+
+
 def fits(kind: types.IcebergType, value: Any) -> bool:
     try:
         Column(types.NestedField(1, "value", kind)).convert(value)

@@ -129,9 +129,10 @@ void ChangeWriter::find_columns(const Table& table, std::vector<Field>& fields) 
     field.column = field.is_payload ? &table.require(field.name) : table.find(field.name);
     if (field.column != nullptr || settings_.ignore_unknown_fields) continue;
     const std::string text = fmt::format("table {} has no column {}", table.quoted(), quote_name(field.name));
+    const ErrorDetail detail{.hint = "Add the column, or set `ignore_unknown_fields`."};
     // A column that was added at the source is in every later event, so a mirror waits.
-    if (settings_.mode != Mode::kCdc) reject_record(text);
-    throw ConnectorError("mysql.setup", text, {.hint = "Add the column, or set `ignore_unknown_fields`."});
+    if (settings_.mode != Mode::kCdc) throw RecordError("mysql.record", text, detail);
+    throw ConnectorError("mysql.setup", text, detail);
   }
   std::erase_if(fields, [](const Field& field) { return field.column == nullptr || (field.column->generated && !field.is_payload); });
 }

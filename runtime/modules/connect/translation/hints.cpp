@@ -57,6 +57,12 @@ constexpr auto kHintTerms = std::to_array<HintTerm>({
     {kDebeziumSinkClass, "`ignore_unknown_fields`", "`schema.evolution=basic`"},
     {kDebeziumSinkClass, "`create_tables`", "`schema.evolution`"},
     {kDebeziumSinkClass, "`key_columns`", "`primary.key.fields`"},
+    {"*S3Sink*", "skip_tombstones = true", "`behavior.on.null.values=ignore`"},
+    {"*S3Sink*", "aws.access_key_id and aws.secret_access_key", "`aws.access.key.id` and `aws.secret.access.key`"},
+    {"*searchSink*", "check that url is", "check that `connection.url` is"},
+    {"*MongoSink*", "`topic_collections`", "`topic.override.TOPIC.collection`"},
+    {"*ClickHouseSink*", ", or set create_tables", ""},
+    {"*IcebergSink*", " in `columns` and run `sluice dlq retry`", ""},
     {"*IcebergSink*", "`create_tables`", "`iceberg.tables.auto-create-enabled`"},
 });
 

@@ -104,13 +104,14 @@ TEST(ConnectTransforms, AreRefusedByTheKeyThatIsWrong) {
                                            {"transforms.own.type", "com.example.Own"},
                                            {"transforms.mask.type", "MaskField$Value"},
                                            {"transforms.mask.fields", "email"},
-                                           {"transforms.mask.salt", "hunter2"},
+                                           {"transforms.mask.replace.null.with.default", "hunter2"},
                                            {"transforms.drop.type", "Filter"},
                                            {"transforms.drop.predicate", "p"},
                                            {"predicates", "p"},
                                            {"predicates.p.type", "TopicNameMatches"},
                                            {"predicates.p.pattern", "(?!a).*"}});
-  for (const char* key : {"transforms.own.type", "transforms.mask.salt", "predicates.p.pattern", "transforms.lost.type"})
+  for (const char* key :
+       {"transforms.own.type", "transforms.mask.replace.null.with.default", "predicates.p.pattern", "transforms.lost.type"})
     EXPECT_EQ(job.use(key), "refused") << key;
   EXPECT_EQ(job.use("transforms.mask.fields"), "mapped");
   EXPECT_THAT(job.refusals(), testing::AllOf(HasSubstr("com.example.Own"), testing::Not(HasSubstr("hunter2"))));

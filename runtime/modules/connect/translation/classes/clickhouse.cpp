@@ -58,6 +58,8 @@ void translate_clickhouse_settings(Job& job) {
   // As in the original, the server stores a default for a null, and cuts a time to its column's precision.
   boost::json::object settings;
   settings["input_format_null_as_default"] = "1";
+  // The original writes a struct in RowBinary, where a number counts the ticks of a DateTime64.
+  if (job.value_converter.has_schema) settings["input_format_read_datetime_number_as_raw_value"] = "1";
   job.plugin_config["truncate_times"] = true;
   job.plugin_config["truncate_decimals"] = true;
   for (const auto& [name, value] : take_clickhouse_pairs(job.keys, "clickhouseSettings")) {
