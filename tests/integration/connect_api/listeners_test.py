@@ -5,6 +5,7 @@ import http.client
 import ssl
 import unittest
 
+from tests.support import access
 from tests.support.access import ADMIN, TLS, WRITER, WRONG, add_http, add_limited_keys, edit_config, make_certificate, make_keys, plain, send
 from tests.support.command_line import BUILD, main
 from tests.support.connect_api import CONNECT_API, call, file_sink, file_source
@@ -88,4 +89,5 @@ class Listeners(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    access.set_up_private_network()
     main()
