@@ -271,6 +271,8 @@ class ConnectorReader {
     std::vector<std::string> masked = secrets_.values;
     std::erase_if(masked,
                   [](const std::string& secret) { return secret.size() < kMaskedBytesMin && secret.find(':') == std::string::npos; });
+    // A reference that could not be resolved is still in its secret key, and the message must be able to name it.
+    std::erase_if(masked, is_one_reference);
     for (Finding& finding : reading_.findings) finding.message = clean_text(finding.message, kFindingBytesMax, masked);
   }
 

@@ -132,6 +132,11 @@ class ReferenceText {
 
 }  // namespace
 
+bool is_one_reference(std::string_view text) {
+  return (text.starts_with("${env:") || text.starts_with("${file:") || text.starts_with("${properties:")) &&
+         text.find('}') == text.size() - 1;
+}
+
 void resolve_references(Tree& tree, const Environment& environment, std::vector<Finding>& findings, const AllowList* allowed) {
   if (auto* table = tree.get<Tree::Table>()) {
     for (TreeMember& member : *table) resolve_references(member.value, environment, findings, allowed);

@@ -8,6 +8,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/base/url_secrets.hpp"
 #include "runtime/config/json_schema.hpp"
+#include "runtime/config/references.hpp"
 #include "runtime/config/restrictions/restrictions.hpp"
 #include "runtime/config/schemas.hpp"
 #include "runtime/config/validate.hpp"
@@ -61,11 +62,6 @@ bool hides_scalar(const Schema& schema) {
   return schema.is_secret || schema.kind == Kind::kTable || schema.kind == Kind::kMap || schema.kind == Kind::kArray;
 }
 
-bool is_one_reference(std::string_view text) {
-  return (text.starts_with("${env:") || text.starts_with("${file:") || text.starts_with("${properties:")) &&
-         text.find('}') == text.size() - 1;
-}
-
 json::value masked(json::value value, const Schema& schema) {
   if (auto* object = value.if_object()) {
     for (auto& member : *object) member.value() = masked(std::move(member.value()), member_schema(schema, member.key()));
@@ -73,7 +69,7 @@ json::value masked(json::value value, const Schema& schema) {
     for (json::value& item : *items) item = masked(std::move(item), item_schema(schema));
   } else if (value.is_string() && !hides_scalar(schema)) {
     value = mask_urls(value.get_string());
-  } else if (hides_scalar(schema) && value != "" && !(value.is_string() && is_one_reference(value.get_string()))) {
+  } else if (hides_scalar(schema) && value != "" && !(value.is_string() && config::is_one_reference(value.get_string()))) {
     value = kSecretMask;
   }
   return value;

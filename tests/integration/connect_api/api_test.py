@@ -318,6 +318,8 @@ class Access(ConnectTest):
         self.refused(400, f'add "{other}" to `definitions.allowed_paths`', "PUT /connectors/out/config", file_sink(other / "out.txt", "lines"))
         self.refused(400, 'add "SHOP_PASSWORD" to `definitions.allowed_env`', "POST /connectors",
                      {"name": "shop", "config": {**MYSQL, "database.password": "${env:SHOP_PASSWORD}"}, "initial_state": "STOPPED"})
+        self.refused(400, "`${env:SHOP_PASSWORD}` cannot be used", "POST /connectors",
+                     {"name": "shop", "config": {**MYSQL, "database.password": "${env:SHOP_PASSWORD}"}, "initial_state": "STOPPED"})
         result = self.call("PUT /connector-plugins/FileStreamSink/config/validate", {**file_sink(other / "out.txt", "lines"), "name": "out"})
         self.assertEqual([item["value"]["name"] for item in result["configs"] if item["value"]["errors"]], ["file"])
         other.mkdir()
