@@ -186,6 +186,8 @@ class TableRowFormat {
   }
 
   void add_column_options(const RowFields& fields, Message& message) const {
+    const auto is_plain = [](const RowField& field) { return is_null(field.schema->fallback) && !field.schema->name; };
+    if (std::ranges::all_of(fields, is_plain)) return;
     Value columns = Value::array();
     for (const RowField& field : fields) columns.push(message.arena, types_.column_options(field, message.arena));
     if (std::ranges::all_of(columns.items(), [](const Value& options) { return options.fields().empty(); })) return;

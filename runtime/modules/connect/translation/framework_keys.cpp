@@ -3,8 +3,8 @@
 #include <array>
 
 #include <fmt/format.h>
+#include <re2/re2.h>
 
-#include "runtime/config/kafka_topics.hpp"
 #include "runtime/modules/connect/translation/shared_keys.hpp"
 
 namespace sluice::connect {
@@ -84,7 +84,8 @@ void read_dead_letter_topic(Job& job, boost::json::object& failure) {
   if (stream_entry(keys, kKey, name).empty()) return;
   if (name.starts_with("dlq.dlq.") || name.starts_with("dlq.secrets."))
     keys.refuse(kKey, "Sluice's own topics begin with dlq.dlq. and dlq.secrets.; choose another name");
-  if (std::ranges::count(job.topics, name) > 0 || config::matches_kafka_regex(job.topics_regex, *config::from_kafka_name(name)))
+  const auto pattern = re2_pattern(keys, "topics.regex", job.topics_regex);
+  if (std::ranges::count(job.topics, name) > 0 || (pattern && RE2::FullMatch(name, RE2(*pattern, RE2::Quiet))))
     keys.refuse(kKey, "a sink cannot read its own dead-letter topic, in Connect either");
   boost::json::object& dead_letter = subtable(failure, "dead_letter");
   dead_letter["kafka_topic"] = name;
