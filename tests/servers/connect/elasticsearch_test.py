@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Configurations of the Elasticsearch and OpenSearch sinks on Sluice and a real OpenSearch. The expectations follow the originals' source."""
 import json
+import shutil
 import tempfile
 import time
 import unittest
@@ -124,8 +125,8 @@ class SearchSinks(unittest.TestCase):
         self.start(CONFLUENT, "secure", {
             "connection.url": f"https://127.0.0.1:{self.server.proxy.tls_port}", "connection.username": account["username"],
             "connection.password": account["password"], "elastic.security.protocol": "SSL", "connection.compression": "true",
-            "elastic.https.ssl.truststore.type": "PEM", "elastic.https.ssl.truststore.location": tls.ca,
-            "elastic.https.ssl.keystore.type": "PEM", "elastic.https.ssl.keystore.location": tls.client_cert_and_key})
+            "elastic.https.ssl.truststore.type": "PEM", "elastic.https.ssl.truststore.location": shutil.copy(tls.ca, self.stack.files),
+            "elastic.https.ssl.keystore.type": "PEM", "elastic.https.ssl.keystore.location": shutil.copy(tls.client_cert_and_key, self.stack.files)})
         self.expect("secure", {"a": {}})
 
 

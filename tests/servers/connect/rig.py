@@ -285,5 +285,5 @@ class Sluice(Stack):
 
     def delete(self, name: str) -> None:
         super().delete(name)
-        key = self.keys.pop(name)
+        key = self.keys.pop(name, None)
         wait_for(lambda: key not in self.loaded_keys(), f"the connector {name} to end")
