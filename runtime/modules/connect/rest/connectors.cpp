@@ -122,6 +122,8 @@ Result<std::vector<KeyResult>> Connectors::validate(Properties config) const {
 }
 
 Result<bool> Connectors::needs_worker(const Properties& config) const {
+  // The Java sink commits through Kafka transactions, which Sluice refuses.
+  if (Keys(config).take("connector.class", "").contains("IcebergSink")) return false;
   const Draft drafted = draft(config, "");
   const auto is_bad_name = [](const KeyResult& result) { return result.key == "name" && result.use == Use::kRefused; };
   if (drafted.lacks_access || std::ranges::any_of(drafted.translation.keys, is_bad_name)) return false;

@@ -24,6 +24,7 @@ class RouterTest : public testing::Test {
   Result<const Route*> admit(Head head, const std::string& target, Role role = Role::kAdmin) {
     request_ = Request{};
     request_.role = role;
+    if (role != Role::kAnonymous) request_.key_name = "key";
     request_.method = head.method;
     if (auto parsed = parse_target(target, request_); !parsed) return fail(parsed.error());
     return router_.admit(head, request_);
