@@ -5,6 +5,7 @@
 #include <re2/re2.h>
 
 #include "runtime/base/host_port.hpp"
+#include "runtime/config/judges.hpp"
 #include "runtime/config/keys/http_schema.hpp"
 #include "runtime/config/validate.hpp"
 
