@@ -223,7 +223,8 @@ class Groups(ConnectTest):
     def test_a_regex_sink_inherits_only_the_offsets_of_its_topics(self):
         self.start_source()
         self.daemon.post("groups/connect-out/reset", topic="kafka/lines", offset=1)
-        for regex, expected in ("other.*", {"offsets": []}), ("l.*", sink_offsets("lines", 1)):
+        (self.files / "regex").write_text("l.*")
+        for regex, expected in ("other.*", {"offsets": []}), (f"${{dir:{self.files}:regex}}", sink_offsets("lines", 1)):
             self.create("out", {**self.sink, "topics": "", "topics.regex": regex}, "STOPPED")
             self.assertEqual(self.call("GET /connectors/out/offsets"), expected)
             self.call("DELETE /connectors/out")
@@ -316,6 +317,8 @@ class Access(ConnectTest):
         other = self.daemon.root / "other"
         self.refused(400, f'add "{other}" to `definitions.allowed_paths`', "PUT /connectors/out/config", file_sink(other / "out.txt", "lines"))
         self.refused(400, 'add "SHOP_PASSWORD" to `definitions.allowed_env`', "POST /connectors",
+                     {"name": "shop", "config": {**MYSQL, "database.password": "${env:SHOP_PASSWORD}"}, "initial_state": "STOPPED"})
+        self.refused(400, "`${env:SHOP_PASSWORD}` cannot be used", "POST /connectors",
                      {"name": "shop", "config": {**MYSQL, "database.password": "${env:SHOP_PASSWORD}"}, "initial_state": "STOPPED"})
         result = self.call("PUT /connector-plugins/FileStreamSink/config/validate", {**file_sink(other / "out.txt", "lines"), "name": "out"})
         self.assertEqual([item["value"]["name"] for item in result["configs"] if item["value"]["errors"]], ["file"])
