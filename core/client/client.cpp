@@ -72,7 +72,9 @@ Result<ReadResult> Client::read(PartitionRef partition, const ReadRequest& reque
 }
 
 Result<Offset> Client::offset_for_time(PartitionRef partition, TimestampUs at) {
-  return Answer<Offset>::wait(kOperationDeadline, [&](auto done) { impl_->node.offset_for_time(partition.group, at, std::move(done)); });
+  const auto search = [&](auto done) { impl_->node.offset_for_time(partition.group, at, std::move(done)); };
+  SLUICE_TRY(const Offset appended, Answer<Offset>::wait(kOperationDeadline, search));
+  return impl_->imported_times.skip_older(*this, impl_->node, partition, appended, at);
 }
 
 Result<GroupPosition> Client::begin_assignment(PartitionRef partition, const std::string& group, Offset start, Epoch placement) {

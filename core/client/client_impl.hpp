@@ -8,6 +8,7 @@
 
 #include "core/client/batch_decoder.hpp"
 #include "core/client/client.hpp"
+#include "core/client/imported_records.hpp"
 #include "core/client/op_sessions.hpp"
 #include "core/node/node.hpp"
 
@@ -29,6 +30,7 @@ struct Client::Impl {
 
   node::Node& node;
   std::shared_ptr<BatchDecoder> decoder = std::make_shared<BatchDecoder>();  // shared with reads that outlive the client
+  ImportedTimes imported_times;
 
  private:
   [[nodiscard]] std::shared_ptr<OpSessions> sessions_of(PartitionRef partition);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "core/client/leader_client.hpp"
 
+#include <algorithm>
+#include <array>
 #include <utility>
 
 #include "core/client/batch_decoder.hpp"
@@ -16,6 +18,16 @@ node::Completion<node::PartitionView> with_bounds(Completion<OffsetBounds> done)
     if (!view) return done(fail(std::move(view).error()));
     done(node::bounds_of(*view));
   };
+}
+
+KafkaCodec main_producer_codec(const node::ReadOutcome& outcome) {
+  std::array<std::size_t, std::to_underlying(KafkaCodec::kZstd) + 1> bytes{};
+  for (const entry::SharedEntry& stored : outcome.entries) {
+    const entry::EntryHeader& header = stored.header();
+    const auto codec = static_cast<std::size_t>(header.flags & entry::flag::kProducerCodec) >> entry::flag::kProducerCodecShift;
+    if (header.kind == entry::EntryKind::kMessages && codec < bytes.size()) bytes[codec] += header.inflated_bytes();
+  }
+  return static_cast<KafkaCodec>(std::ranges::max_element(bytes) - bytes.begin());
 }
 
 }  // namespace
@@ -54,16 +66,22 @@ void LeaderClient::topics(std::optional<Op> known, Completion<CatalogTopics> don
 }
 
 void LeaderClient::append(PartitionRef partition, std::optional<View> view, AppendBatch batch, std::optional<ProducerSequence> producer,
-                          Completion<LeaderAppend> done) {
+                          KafkaCodec producer_codec, Completion<LeaderAppend> done) {
   auto draft = std::move(batch).release().records.finish(std::nullopt, node_.compression(partition.group));
   if (!draft) return done(fail(std::move(draft).error()));
   if (producer) draft->set_producer(*producer);
+  if (feature_level() >= metadata::FeatureLevel::kRowBlocks) draft->set_producer_codec(std::to_underlying(producer_codec));
   node_.append_as_leader(partition.group, view, {*std::move(draft)}, std::move(done));
 }
 
-void LeaderClient::read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<UndecodedRead> done) {
-  node_.read_as_leader(partition.group, view, {request.from, request.bytes_max, request.wait_max},
-                       decode_later(request, decoder_, std::move(done)));
+void LeaderClient::read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<LeaderRead> done) {
+  auto on_read = [request, decoder = decoder_, done = std::move(done)](Result<node::ReadOutcome> outcome) mutable {
+    if (!outcome) return done(fail(std::move(outcome).error()));
+    const KafkaCodec codec = main_producer_codec(*outcome);
+    auto decode = [request, decoder, found = *std::move(outcome)]() mutable { return to_read_result(request, std::move(found), *decoder); };
+    done(LeaderRead{std::move(decode), codec});
+  };
+  node_.read_as_leader(partition.group, view, {request.from, request.bytes_max, request.wait_max}, std::move(on_read));
 }
 
 void LeaderClient::watch(PartitionRef partition, std::optional<View> view, Offset from, std::weak_ptr<const Watcher> watcher,

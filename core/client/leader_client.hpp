@@ -35,6 +35,14 @@ struct CatalogTopics {
   std::optional<std::vector<metadata::Topic>> topics{};
 };
 
+// Kafka's compression codecs, with their numbers in its protocol.
+enum class KafkaCodec : std::uint8_t { kNone, kGzip, kSnappy, kLz4, kZstd };
+
+struct LeaderRead {
+  UndecodedRead decode;
+  KafkaCodec producer_codec = KafkaCodec::kNone;  // that of most of the bytes
+};
+
 // The API for a server whose own clients find each partition's primary, as Kafka clients do. No call blocks or is forwarded.
 // Thread-safe. Destroy it before its Node.
 //
@@ -54,11 +62,11 @@ class LeaderClient {
   void topics(std::optional<Op> known, Completion<CatalogTopics> done);
 
   // Appends a batch that has only records. Calls for one partition apply in call order. With `producer`, which needs feature level 2, a
-  // repeated batch is stored once.
+  // repeated batch is stored once. From feature level 4, reads report `producer_codec` until the batch is compacted.
   void append(PartitionRef partition, std::optional<View> view, AppendBatch batch, std::optional<ProducerSequence> producer,
-              Completion<LeaderAppend> done);
+              KafkaCodec producer_codec, Completion<LeaderAppend> done);
   // A primary that has just been replaced may still return committed records with an old high watermark.
-  void read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<UndecodedRead> done);
+  void read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<LeaderRead> done);
   // Returns the bounds, which can be stale like those of read(). If no record follows `from`, the watcher runs at the next commit.
   void watch(PartitionRef partition, std::optional<View> view, Offset from, std::weak_ptr<const Watcher> watcher,
              Completion<OffsetBounds> done);

@@ -311,6 +311,10 @@ void EntryDraft::set_producer(ProducerSequence producer) {
   header_.flags |= flag::kHasProducer;
 }
 
+void EntryDraft::set_producer_codec(std::uint8_t codec) {
+  header_.flags |= static_cast<std::uint16_t>((codec << flag::kProducerCodecShift) & flag::kProducerCodec);
+}
+
 SharedEntry EntryDraft::stamp(const EntryStamp& stamp) && {
   SLUICE_ASSERT(stamp.op.value() != 0 && stamp.commit < stamp.op, "op {} commit {}", stamp.op, stamp.commit);
   header_.group = stamp.group;

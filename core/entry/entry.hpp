@@ -37,7 +37,11 @@ inline constexpr std::uint16_t kImported = 1u << 4;    // the writer chose the o
 inline constexpr std::uint16_t kOriginTime = 1u << 5;  // readers get each record's origin timestamp as its log timestamp
 // Needs feature level 4. The batch holds row blocks instead of frames.
 inline constexpr std::uint16_t kRowBlocks = 1u << 6;
-inline constexpr std::uint16_t kAll = kMustSync | kFirstOfSegment | kHasClient | kHasProducer | kImported | kOriginTime | kRowBlocks;
+// Needs feature level 4. These bits hold Kafka's number of the codec that the batch's producer used.
+inline constexpr unsigned kProducerCodecShift = 7;
+inline constexpr std::uint16_t kProducerCodec = 7u << kProducerCodecShift;
+inline constexpr std::uint16_t kAll =
+    kMustSync | kFirstOfSegment | kHasClient | kHasProducer | kImported | kOriginTime | kRowBlocks | kProducerCodec;
 }  // namespace flag
 
 // Identifies a batch of an idempotent Kafka producer. No field is negative.
@@ -158,6 +162,8 @@ class EntryDraft {
   void set_request(ClientId client, RequestNumber request);
   // For a batch without set_request().
   void set_producer(ProducerSequence producer);
+  // See flag::kProducerCodec.
+  void set_producer_codec(std::uint8_t codec);
 
   // What stamp() gives is not set yet.
   [[nodiscard]] const EntryHeader& header() const { return header_; }

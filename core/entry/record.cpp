@@ -20,10 +20,8 @@ bool is_short_ascii_name(std::string_view name) {
 }
 
 Result<void> check_header_name(std::string_view name) {
-  if (name.empty() || name.size() > entry::kHeaderNameBytesMax) {
-    return fail(entry::Errc::kBadRecord,
-                fmt::format("a header name has {} bytes; 1 to {} are allowed", name.size(), entry::kHeaderNameBytesMax));
-  }
+  if (name.size() > UINT16_MAX)
+    return fail(entry::Errc::kBadRecord, fmt::format("a header name has {} bytes; at most {} are allowed", name.size(), UINT16_MAX));
   if (!is_utf8(name)) return fail(entry::Errc::kBadRecord, "a header name is not valid UTF-8");
   return {};
 }
@@ -52,6 +50,22 @@ std::optional<Bytes> HeadersView::find(std::string_view name) const {
     if (header.name == name) return header.value;
   }
   return std::nullopt;
+}
+
+bool is_extended_header_name(std::string_view name) {
+  return name.empty() || name.size() > entry::kHeaderNameBytesMax;
+}
+
+Result<void> Headers::add(std::string_view name, Bytes value) {
+  return add_derived(name, value, {});
+}
+
+Result<void> Headers::add_derived(std::string_view name, Bytes value, HeadersView source) {
+  if (is_extended_header_name(name) && !source.find(name)) {
+    return fail(entry::Errc::kBadRecord,
+                fmt::format("a header name has {} bytes; 1 to {} are allowed", name.size(), entry::kHeaderNameBytesMax));
+  }
+  return add(HeaderView{name, value});
 }
 
 Result<void> Headers::add(const HeaderView& header) {

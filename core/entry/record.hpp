@@ -79,12 +79,18 @@ class HeadersView {
   Bytes encoded_;
 };
 
+// Whether the name is empty or longer than entry::kHeaderNameBytesMax. Kafka allows that, and storing it needs feature level 4.
+[[nodiscard]] bool is_extended_header_name(std::string_view name);
+
 // Owning headers. add() keeps order and duplicates.
 class Headers {
  public:
   // Errors: entry.bad_record (name empty, longer than its limit or not UTF-8; too many headers; value beyond the record limit).
-  [[nodiscard]] Result<void> add(std::string_view name, Bytes value) { return add(HeaderView{name, value}); }
+  [[nodiscard]] Result<void> add(std::string_view name, Bytes value);
+  // For a header that is stored already, or that comes from Kafka. It also accepts an extended name.
   [[nodiscard]] Result<void> add(const HeaderView& header);
+  // For a record that is made from one with the headers `source`. It accepts an extended name only if `source` has it.
+  [[nodiscard]] Result<void> add_derived(std::string_view name, Bytes value, HeadersView source);
   [[nodiscard]] static Headers copy_of(HeadersView view);
   [[nodiscard]] HeadersView view() const { return HeadersView::from_checked(encoded_); }
   void clear() {

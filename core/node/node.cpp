@@ -187,6 +187,10 @@ const DiskRoom& Node::room() const {
   return impl_->room;
 }
 
+storage::FileCache& Node::files() const {
+  return *impl_->files;
+}
+
 void Node::append(GroupId group, AppendRequest request, ProposeDone done) {
   const std::uint64_t bytes = request.draft.stored_bytes();
   impl_->with_pending<Proposed>(

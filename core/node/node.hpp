@@ -23,6 +23,10 @@
 #include "core/partition/op.hpp"
 #include "core/storage/posix_storage.hpp"
 
+namespace sluice::storage {
+class FileCache;
+}
+
 namespace sluice::node {
 
 inline constexpr std::size_t kShardsMax = 64;
@@ -109,6 +113,8 @@ class Node {
   [[nodiscard]] std::uint64_t warnings() const;
   // What may be written to the disk, as it was seen last.
   [[nodiscard]] const DiskRoom& room() const;
+  // A listener takes the descriptors of its sockets from it.
+  [[nodiscard]] storage::FileCache& files() const;
 
   // Partitions. Errors beside those of the partition: node.partition_not_found, node.stopped, node.busy, and whatever refused it.
   void append(GroupId group, AppendRequest request, ProposeDone done);

@@ -7,7 +7,15 @@ namespace sluice::node {
 OffsetBounds bounds_of(const PartitionView& view) {
   OffsetBounds bounds{view.first_offset, view.state->next_offset(), std::max(view.first_offset, view.state->records_end())};
   for (const partition::OffsetRange& gap : view.state->gaps()) {
-    if (gap.from < bounds.first || gap.to - gap.from >= kLongGapOffsets) bounds.gaps.push_back(gap);
+    const bool is_marker = gap.to - gap.from < kLongGapOffsets;
+    // A long gap before a marker is an aborted transaction. Kafka does not move a committed offset over it.
+    if (is_marker && !bounds.gaps.empty() && bounds.gaps.back().to == gap.from && bounds.gaps.back().from >= bounds.first)
+      bounds.gaps.pop_back();
+    if (gap.from < bounds.first || !is_marker) bounds.gaps.push_back(gap);
+    if (is_marker && gap.to > bounds.end) {
+      bounds.end = gap.to;
+      bounds.ends_with_marker = true;
+    }
   }
   return bounds;
 }

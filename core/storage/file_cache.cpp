@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <shared_mutex>
 #include <utility>
 
 #include <fmt/format.h>
@@ -20,6 +21,9 @@ std::size_t files_open_max() {
 }
 
 namespace {
+
+// A log syncs its index only when the segment is complete, so each sync of a log can leave one more unsynced file behind.
+constexpr std::size_t kSurplusSyncsPerSync = 2;
 
 bool none_left(const Error& error) {
   return std::ranges::any_of(
@@ -61,7 +65,7 @@ class FileCache::Lease {
   std::uint64_t writes_;
 };
 
-class FileCache::CachedFile final : public File {
+class FileCache::CachedFile final : public File, public std::enable_shared_from_this<CachedFile> {
  public:
   CachedFile(FileCache& cache, const std::string& path, OpenMode reopen_mode, FilePtr opened)
       : place(path), reopen(reopen_mode), open(std::move(opened)), cache_(cache), path_(path) {}
@@ -81,6 +85,26 @@ class FileCache::CachedFile final : public File {
     return lease->read(position, out);
   }
   Result<void> sync() override {
+    std::shared_lock lock(syncing_);
+    if (auto error = take_sync_error()) return fail(*std::move(error));
+    SLUICE_CHECK(sync_descriptor());
+    lock.unlock();
+    cache_.sync_surplus(kSurplusSyncsPerSync);
+    return {};
+  }
+  // The system reports a write-back error only once, so a sync by the owner must not overlap this one.
+  void sync_for_cache() {
+    const std::unique_lock lock(syncing_, std::try_to_lock);
+    if (!lock) return;
+    auto outcome = sync_descriptor();
+    const std::lock_guard guard(cache_.mutex_);
+    if (!outcome) sync_error_ = std::move(outcome).error();
+  }
+  std::optional<Error> take_sync_error() {
+    const std::lock_guard lock(cache_.mutex_);
+    return std::exchange(sync_error_, std::nullopt);
+  }
+  Result<void> sync_descriptor() {
     if (cache_.is_closed(*this)) return {};  // what has no descriptor is wholly synced
     SLUICE_TRY(Lease lease, cache_.borrow(*this));
     auto outcome = lease->sync();
@@ -113,10 +137,13 @@ class FileCache::CachedFile final : public File {
   std::uint64_t synced = 0;  // how many of them are durable
   bool kept = false;         // it could not be opened by its name again, or not with the same contents
   std::optional<std::list<CachedFile*>::iterator> idle;
+  std::optional<std::list<CachedFile*>::iterator> unsynced;
 
  private:
   FileCache& cache_;
   const std::string path_;  // as it was opened
+  std::shared_mutex syncing_;
+  std::optional<Error> sync_error_;  // of sync_for_cache(); under the cache's mutex
 };
 
 FileCache::FileCache(Storage& below, std::size_t open_max) : below_(below), open_max_(open_max) {}
@@ -124,6 +151,34 @@ FileCache::FileCache(Storage& below, std::size_t open_max) : below_(below), open
 std::size_t FileCache::open_files() const {
   const std::lock_guard lock(mutex_);
   return open_;
+}
+
+std::size_t FileCache::sockets_max() const {
+  return open_max_ - std::max(open_max_ / 8, std::min(open_max_ / 2, kFilesOpenMin));
+}
+
+bool FileCache::leave_to_sockets(std::size_t count) {
+  std::vector<FilePtr> surplus;  // closed after the mutex is free
+  const std::lock_guard lock(mutex_);
+  sockets_ = std::min(count, sockets_max());
+  surplus = take_surplus(open_max_ - sockets_);
+  return open_ + sockets_ <= open_max_ || unsynced_.empty();
+}
+
+void FileCache::sync_surplus(std::size_t count) {
+  for (; count > 0; --count) {
+    const FileRef file = take_unsynced();
+    if (!file) return;
+    file->sync_for_cache();
+  }
+}
+
+FileCache::FileRef FileCache::take_unsynced() {
+  const std::lock_guard lock(mutex_);
+  if (open_ + sockets_ <= open_max_ || unsynced_.empty()) return nullptr;
+  CachedFile& oldest = *unsynced_.front();
+  unsynced_.splice(unsynced_.end(), unsynced_, unsynced_.begin());  // another thread takes the next one
+  return oldest.weak_from_this().lock();
 }
 
 // Others may have taken descriptors that this cache counts on: then it makes do with fewer.
@@ -167,6 +222,7 @@ Result<FileCache::Lease> FileCache::borrow(CachedFile& file) {
     const std::lock_guard lock(mutex_);
     ++file.users;
     if (file.idle) idle_.erase(*std::exchange(file.idle, std::nullopt));
+    if (file.unsynced) unsynced_.erase(*std::exchange(file.unsynced, std::nullopt));
     if (file.open) return Lease(*this, file, file.open, file.writes);
     place = file.place;
   }
@@ -198,7 +254,9 @@ void FileCache::give_back(CachedFile& file, const Use& use) {
   if (--file.users > 0) return;
   if (file.open && !file.kept && (file.synced == file.writes || SLUICE_MUTATED(kFreshDescriptor)))
     file.idle = idle_.insert(idle_.end(), &file);
-  surplus = take_surplus(open_max_);
+  else if (file.open && !file.kept)
+    file.unsynced = unsynced_.insert(unsynced_.end(), &file);
+  surplus = take_surplus(open_max_ - sockets_);
 }
 
 // The descriptors of idle files until no more than `keep` are open, or none is idle.
@@ -218,6 +276,7 @@ std::vector<FilePtr> FileCache::take_surplus(std::size_t keep) {
 void FileCache::forget(CachedFile& file) {
   const std::lock_guard lock(mutex_);
   if (file.idle) idle_.erase(*file.idle);
+  if (file.unsynced) unsynced_.erase(*file.unsynced);
   if (file.open) --open_;
   const auto [begin, end] = places_.equal_range(file.place);
   // Of the entries of this name, its own is the one that has expired; which of several makes no difference.

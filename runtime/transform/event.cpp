@@ -13,13 +13,13 @@
 namespace sluice::transform {
 namespace {
 
-Result<HeadersView> encode_headers(const Value& value, Arena& arena) {
+Result<HeadersView> encode_headers(const Value& value, HeadersView source, Arena& arena) {
   if (!value.is(Kind::kObject) && !value.is(Kind::kNull)) return fail(Errc::kDecode, "$headers must be an object");
   Headers headers;
   for (const Field& field : value.fields()) {
     if (field.value.is(Kind::kNull)) continue;
     SLUICE_TRY(const auto text, to_text(field.value, arena));
-    SLUICE_CHECK(headers.add(field.name, as_bytes(text)));
+    SLUICE_CHECK(headers.add_derived(field.name, as_bytes(text), source));
   }
   return HeadersView::from_checked(as_bytes(arena.copy(as_text(headers.view().encoded()))));
 }
@@ -62,7 +62,7 @@ Result<void> Event::store_metadata(Output& output, Arena& arena) const {
       SLUICE_TRY(const auto key, to_text(item, arena));
       output.record.key = as_bytes(key);
     } else if (name == "headers") {
-      SLUICE_TRY(output.record.headers, encode_headers(item, arena));
+      SLUICE_TRY(output.record.headers, encode_headers(item, source->headers, arena));
     } else if (name == "timestamp") {
       const auto time = item.to_int64();
       if (!time) return fail(Errc::kDecode, "$timestamp must be an integer in microseconds; set it with a timestamp transform");

@@ -4,7 +4,8 @@
 Needs a release build and tests/servers/kafka/install.sh. Sluice has its default settings, so it syncs every write. The cases:
 
   zstd        produce to three partitions with zstd
-  consume     read those records
+  consume     read those records, which both servers send with zstd
+  plain       read records that were produced without compression
   partitions  produce keyed records to 100 partitions in batches of at most ten
 
 The first round warms both servers up. The result is the median of the others."""
@@ -28,7 +29,7 @@ from tests.support.daemon import Daemon
 from tests.support.kafka_broker import PARTITIONS, Broker
 from tests.support.kafka_listener import LISTENER, bootstrap, kcat
 
-CASES = ("zstd", "consume", "partitions")
+CASES = ("zstd", "consume", "plain", "partitions")
 MANY_PARTITIONS = 100
 AIM_MIB = 128
 
@@ -70,6 +71,11 @@ def run_round(server: Server, topic: str, directory: Path, options: argparse.Nam
         assert server.count(topic, PARTITIONS) == options.records
     if "consume" in options.cases:
         server.measure("consume", options.records, output, "-C", "-t", topic, "-o", "beginning", "-c", str(options.records))
+        assert unordered_digest([output]) == unordered_digest([lines])
+    if "plain" in options.cases:
+        kcat(server.address, "-P", "-t", f"{topic}-plain", "-l", lines)
+        os.sync()
+        server.measure("plain", options.records, output, "-C", "-t", f"{topic}-plain", "-o", "beginning", "-c", str(options.records))
         assert unordered_digest([output]) == unordered_digest([lines])
     if "partitions" in options.cases:
         before = server.count("many", MANY_PARTITIONS)

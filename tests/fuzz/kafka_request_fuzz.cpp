@@ -104,7 +104,9 @@ void check_batch(Bytes input) {
   auto batch = decode_batch(bytes, {});
   if (!batch) return;
   const ByteVector fetched = refetch(*std::move(batch));
-  if (refetch(decode_batch(fetched, {}).value()) != fetched) std::abort();
+  ByteVector compressed = fetched;
+  compress_batches(compressed, static_cast<KafkaCodec>(input.size() % 5));
+  if (refetch(decode_batch(compressed, {}).value()) != fetched) std::abort();
 }
 
 }  // namespace

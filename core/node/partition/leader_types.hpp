@@ -22,15 +22,16 @@ struct Leadership {
   bool is_local = false;  // this node is the primary and has a quorum
 };
 
-// A power loss or a restore leaves a longer gap than this. The transaction markers of an imported topic leave shorter ones.
+// A power loss or a restore leaves a longer gap than this. A shorter one ends with a transaction marker of an imported topic.
 inline constexpr std::uint64_t kLongGapOffsets = 1024;
 
 // first <= end <= next.
 struct OffsetBounds {
   Offset first{};
   Offset next{};                               // the next record gets this offset
-  Offset end{};                                // one past the last record, or `first` if there is none
+  Offset end{};                                // one past the last record or transaction marker, or `first` if there is none
   std::vector<partition::OffsetRange> gaps{};  // the long ones, and those that begin below `first`
+  bool ends_with_marker = false;
 
   // True if a reader at `position` is in range and has nothing to read.
   [[nodiscard]] bool is_at_end(Offset position) const { return end <= position && position <= next; }

@@ -13,11 +13,12 @@
 namespace sluice::app {
 namespace {
 
-http::ApiKeys api_keys_of(const config::HttpConfig& settings) {
+http::ApiKeys api_keys_of(const config::HttpConfig& settings, bool serves_kafka) {
   http::ApiKeys keys;
   for (const config::ApiKeyConfig& key : settings.api_keys) {
     logging::add_secrets({key.key});
     keys.add(key.name, http::parse_role(key.role), key.key, key.streams);
+    if (serves_kafka) keys.add_scram(key.key);
   }
   return keys;
 }
@@ -33,7 +34,7 @@ CredentialReloader::CredentialReloader(config::DaemonConfig running) : running_(
 }
 
 Result<http::Credentials> CredentialReloader::load() {
-  if (!running_.http.api_keys.empty()) current_.keys = api_keys_of(running_.http);
+  if (!running_.http.api_keys.empty()) current_.keys = api_keys_of(running_.http, running_.kafka_api.has_value());
   if (tls_files_) SLUICE_CHECK(load_certificate());
   return current_;
 }
@@ -73,7 +74,7 @@ CredentialReloader::Report CredentialReloader::reload_locked(bool dry_run) {
     }
   }
   if (dry_run) return report;
-  if (current_.keys || !next->http.api_keys.empty()) current_.keys = api_keys_of(next->http);
+  if (current_.keys || !next->http.api_keys.empty()) current_.keys = api_keys_of(next->http, running_.kafka_api.has_value());
   apply_(current_);
   if (current_.keys) logging::Logger().info("loaded {} API key(s)", next->http.api_keys.size());
   return report;

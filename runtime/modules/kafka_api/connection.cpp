@@ -13,6 +13,7 @@ namespace sluice::kafka_api {
 namespace {
 
 constexpr std::chrono::milliseconds kMemoryPoll{2};
+constexpr std::size_t kInputBytes = 32U << 10;
 constexpr std::size_t kWriteBuffersMax = 64;
 constexpr std::byte kTlsHandshakeRecord{0x16};
 
@@ -53,8 +54,10 @@ class Connection::Handle final : public Exchange {
 
   void finish(ByteVector frame) override {
     is_finished_ = true;
-    post(
-        [connection = connection_, number = number_, frame = std::move(frame)]() mutable { connection->finish(number, std::move(frame)); });
+    MemoryCharge charge(connection_->context_->response_memory, frame.capacity());
+    post([connection = connection_, number = number_, frame = std::move(frame), charge = std::move(charge)]() mutable {
+      connection->finish(number, std::move(frame), std::move(charge));
+    });
   }
 
   void close(std::string reason) override {
@@ -89,6 +92,8 @@ class Connection::Handle final : public Exchange {
     });
   }
 
+  FetchSession& fetch_session() override { return connection_->fetch_session_; }
+
  private:
   const std::shared_ptr<Connection> connection_;
   const std::uint64_t number_;
@@ -103,7 +108,8 @@ Connection::Connection(std::shared_ptr<EventLoop> loop, std::shared_ptr<Connecti
       transport_(std::move(socket)),
       request_timer_(loop_->io()),
       memory_timer_(loop_->io()),
-      caller_(std::make_shared<const Caller>(std::move(caller))) {}
+      caller_(std::make_shared<const Caller>(std::move(caller))),
+      fetch_session_(context_->session_memory) {}
 
 void Connection::start() {
   position_ = loop_->add(shared_from_this());
@@ -156,19 +162,27 @@ void Connection::check_key() {
   const auto credentials = context_->credentials();
   if (!credentials->keys || !is_logged_in()) return;
   if (caller_->key.name.empty() && caller_->port->anonymous_role != http::Role::kAnonymous) return;
-  const http::ApiKeys::Key* key = sasl_.find_again(*credentials->keys);
-  if (key == nullptr || key->role != caller_->key.role || key->streams != caller_->key.streams) close("its API key was changed or revoked");
+  const http::ApiKeys::Key* key = credentials->keys->find_by_name(caller_->key.name);
+  if (key == nullptr || key->digest != caller_->key.digest || key->role != caller_->key.role || key->streams != caller_->key.streams)
+    close("its API key was changed or revoked");
 }
 
 void Connection::read_into(MutableBytes buffer, void (Connection::*then)()) {
   if (!position_) return;
+  const std::size_t buffered = std::min(buffer.size(), unread_.size());
+  std::copy_n(unread_.begin(), buffered, buffer.begin());
+  unread_ = unread_.subspan(buffered);
+  buffer = buffer.subspan(buffered);
   if (buffer.empty()) return (this->*then)();
-  transport_.async_read_some(boost::asio::buffer(buffer.data(), buffer.size()),
-                             [self = shared_from_this(), buffer, then](boost::system::error_code error, std::size_t bytes) {
-                               if (error) return self->close();
-                               self->active_at_ = std::chrono::steady_clock::now();
-                               self->read_into(buffer.subspan(bytes), then);
-                             });
+  const bool reads_ahead = input_ && buffer.size() < kInputBytes;
+  const auto done = [self = shared_from_this(), buffer, then, reads_ahead](boost::system::error_code error, std::size_t bytes) {
+    if (error) return self->close();
+    self->active_at_ = std::chrono::steady_clock::now();
+    if (reads_ahead) self->unread_ = {self->input_.get(), bytes};
+    self->read_into(buffer.subspan(reads_ahead ? 0 : bytes), then);
+  };
+  transport_.async_read_some(
+      reads_ahead ? boost::asio::buffer(input_.get(), kInputBytes) : boost::asio::buffer(buffer.data(), buffer.size()), done);
 }
 
 void Connection::read_size() {
@@ -203,6 +217,7 @@ void Connection::dispatch_if_possible() {
     if (!is_produce || !has_space || !slots_.back().allows_next) return;
   }
   if (is_produce && !context_->produce_memory.try_reserve(frame_size_)) return retry_dispatch_later();
+  if (!input_ && !slots_.empty() && frame_size_ < kInputBytes) input_ = std::make_unique_for_overwrite<std::byte[]>(kInputBytes);
   frame_is_complete_ = false;
   const std::shared_ptr<const std::byte[]> frame = std::move(frame_);
   // A producer with acks=0 may disconnect right after its request. Reading on would close the connection before the batch is queued.
@@ -239,7 +254,7 @@ void Connection::dispatch(const std::shared_ptr<const std::byte[]>& frame, Bytes
     const auto credentials = context_->credentials();
     return apply(sasl_.handle(std::move(call), credentials->keys && caller_->port->accepts_login ? &*credentials->keys : nullptr));
   }
-  if (!is_logged_in()) return close("it did not log in; configure SASL with the mechanism PLAIN and an API key");
+  if (!is_logged_in()) return close("it did not log in; configure SASL with the mechanism PLAIN or SCRAM and an API key");
   context_->dispatcher.dispatch(std::move(call));
 }
 
@@ -252,10 +267,11 @@ Connection::Slot* Connection::find_slot(std::uint64_t number) {
   return number < first_slot_ ? nullptr : &slots_[number - first_slot_];
 }
 
-void Connection::finish(std::uint64_t number, ByteVector response) {
+void Connection::finish(std::uint64_t number, ByteVector response, MemoryCharge charge) {
   Slot* slot = find_slot(number);
   if (slot == nullptr || slot->is_finished) return;
   slot->response = std::move(response);
+  slot->charge.emplace(std::move(charge));
   slot->is_finished = true;
   request_timer_.cancel();
   resume_reading(number);

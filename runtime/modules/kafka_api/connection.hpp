@@ -6,6 +6,7 @@
 
 #include "runtime/api/http/access/credentials.hpp"
 #include "runtime/api/http/access/transport.hpp"
+#include "runtime/modules/kafka_api/broker/fetch_session.hpp"
 #include "runtime/modules/kafka_api/counters.hpp"
 #include "runtime/modules/kafka_api/event_loop.hpp"
 #include "runtime/modules/kafka_api/produce_memory.hpp"
@@ -15,7 +16,8 @@ namespace sluice::kafka_api {
 
 inline constexpr std::size_t kLoginFrameBytesMax = 16U << 10;  // before a client has logged in
 inline constexpr std::size_t kConnectionBytesInFlightMax = 8U << 20;
-inline constexpr std::size_t kConnectionRequestsInFlightMax = 256;
+// librdkafka sends a request for each partition. The more of them wait together, the more share one sync.
+inline constexpr std::size_t kConnectionRequestsInFlightMax = 2048;
 inline constexpr std::chrono::seconds kLoginTimeout{30};
 inline constexpr std::chrono::seconds kTransferTimeout{60};  // without progress in the middle of a request or response
 inline constexpr std::chrono::minutes kIdleTimeout{10};
@@ -26,6 +28,8 @@ class ConnectionContext {
   Dispatcher dispatcher;  // constant while connections are open
   std::shared_ptr<Counters> counters = std::make_shared<Counters>();
   ProduceMemory produce_memory;
+  MemoryAccount response_memory;  // from the first read of a fetch until its response is written
+  MemoryAccount session_memory;
 
   [[nodiscard]] std::shared_ptr<const http::Credentials> credentials() const {
     const std::lock_guard lock(mutex_);
@@ -60,6 +64,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   class Handle;
   struct Slot {
     ByteVector response{};
+    std::optional<MemoryCharge> charge{};
     std::size_t bytes = 0;
     bool allows_next = false;
     bool is_finished = false;
@@ -77,7 +82,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void resume_reading(std::uint64_t number);
   void apply(const SaslSession::Step& step);
   [[nodiscard]] Slot* find_slot(std::uint64_t number);
-  void finish(std::uint64_t number, ByteVector response);
+  void finish(std::uint64_t number, ByteVector response, MemoryCharge charge);
   void write_finished();
   void on_written(std::size_t bytes);
 
@@ -89,8 +94,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::optional<EventLoop::Connections::iterator> position_;  // absent once closed
   std::shared_ptr<const Caller> caller_;
   SaslSession sasl_;
+  FetchSession fetch_session_;
   std::string failure_;  // the connection closes after its last response
 
+  std::unique_ptr<std::byte[]> input_;  // only once small Produce requests overlap, so that one system call reads many
+  Bytes unread_;                        // of input_
   std::array<std::byte, sizeof(std::int32_t)> size_bytes_{};
   std::shared_ptr<std::byte[]> frame_;  // being read, or waiting for its turn
   std::size_t frame_size_ = 0;

@@ -110,6 +110,7 @@ Result<std::uint16_t> KafkaService::start(http::Api& /*api*/, http::Router& rout
   const config::KafkaApiConfig& api = *config.kafka_api;
   const std::lock_guard lock(mutex_);
   kafka_api::Listener::Options options{.connections_max = api.connections_max,
+                                       .files = &context_.log->node.files(),
                                        .threads = std::min<std::size_t>(usable_cpus(), kKafkaThreadsMax),
                                        .broker = {.auto_create_topics = api.auto_create_topics,
                                                   .default_partitions = api.default_partitions,

@@ -19,6 +19,7 @@ namespace {
 using Socket = boost::asio::generic::stream_protocol::socket;
 
 constexpr std::size_t kBlockingThreads = 4;
+constexpr std::size_t kOpeningMax = 64;  // accepted sockets that wait for their thread
 constexpr std::chrono::seconds kProduceDrainTimeout{1};
 constexpr std::chrono::milliseconds kAcceptRetry{100};
 constexpr std::string_view kNeedsUpgrade = "Kafka clients are refused until the feature level is raised; run `sluice cluster upgrade`";
@@ -37,15 +38,22 @@ class Listener::Impl {
   Impl(Options options, client::Client& client, client::LeaderClient& log, GroupCoordinator& groups)
       : needs_upgrade_(std::move(options.needs_upgrade)),
         sink_groups_(std::move(options.sink_groups)),
-        connections_max_(options.connections_max),
+        files_(*options.files),
+        connections_max_(std::min(options.connections_max, files_.sockets_max())),
+        limit_name_(connections_max_ == options.connections_max
+                        ? "`kafka_api.max_connections`"
+                        : fmt::format("the maximum of {} connections that the limit of open files (ulimit -n) allows", connections_max_)),
         broker_{.client = client,
                 .log = log,
                 .topics = std::make_shared<Topics>(log),
                 .options = options.broker,
                 .run_blocking = [this](Task task) { run_blocking(std::move(task)); },
+                .run_parallel = [this](Task task) { compressors_->run(std::move(task)); },
                 .stop = stop_.get_token()},
         admin_(std::move(options.router), stop_.get_token()),
-        search_(client, stop_.get_token()) {
+        search_(client, stop_.get_token()),
+        compressors_(std::in_place, options.threads) {
+    if (connections_max_ < options.connections_max) logging::Logger().info("Kafka clients are served up to {}", limit_name_);
     context_->set_credentials(std::move(options.credentials));
     add_handlers(context_->dispatcher);
     add_group_handlers(context_->dispatcher, broker_, groups, sink_groups_);
@@ -68,6 +76,7 @@ class Listener::Impl {
     });
     for (const auto& loop : loops_) loop->stop();
     workers_.reset();
+    compressors_.reset();
     context_->dispatcher = {};
   }
 
@@ -116,7 +125,7 @@ class Listener::Impl {
   void add_handlers(Dispatcher& dispatcher) {
     add_produce(dispatcher, broker_, context_->counters);
     add_init_producer_id(dispatcher);
-    add_fetch(dispatcher, broker_);
+    add_fetch(dispatcher, broker_, context_->response_memory);
     add_list_offsets(dispatcher, broker_, search_);
     add_offset_for_leader_epoch(dispatcher, broker_);
     add_metadata(dispatcher, broker_);
@@ -148,14 +157,33 @@ class Listener::Impl {
     const auto accepted = [this, loop, &port](boost::system::error_code error, Socket socket) {
       if (stop_.stop_requested()) return;
       if (!error) {
-        loop->post([this, loop, &port, socket = std::move(socket)]() mutable { open(loop, port.options, std::move(socket)); });
-        return accept(port);
+        ++opening_;
+        loop->post([this, loop, &port, socket = std::move(socket)]() mutable {
+          open(loop, port.options, std::move(socket));
+          --opening_;
+        });
+        return free_descriptor_and_accept(port);
       }
       logging::Logger().warn("cannot accept a connection of a Kafka client: {}", error.message());
-      port.retry_timer.expires_after(kAcceptRetry);
-      port.retry_timer.async_wait([this, &port](boost::system::error_code) { accept(port); });
+      accept_after(port, kAcceptRetry);
     };
     port.acceptor.async_accept(boost::asio::any_io_executor(loop->io().get_executor()), accepted);
+  }
+
+  void accept_after(BoundPort& port, std::chrono::milliseconds delay) {
+    port.retry_timer.expires_after(delay);
+    port.retry_timer.async_wait([this, &port](boost::system::error_code) { accept(port); });
+  }
+
+  // Neither cached files nor sockets that are about to be refused may use up the descriptors of the HTTP API.
+  void free_descriptor_and_accept(BoundPort& port) {
+    const std::size_t opening = opening_;
+    if (files_.leave_to_sockets(opening + context_->counters->connections))
+      return opening < kOpeningMax ? accept(port) : accept_after(port, kAcceptRetry);
+    run_blocking([this, &port] {
+      files_.sync_surplus(storage::kGiveWay);
+      loops_.front()->post([this, &port] { accept(port); });
+    });
   }
 
   void open(const std::shared_ptr<EventLoop>& loop, const std::shared_ptr<const Port>& port, Socket socket) {
@@ -169,7 +197,7 @@ class Listener::Impl {
       return logging::Logger().info("Kafka clients are refused until this node has the cluster's catalog");
     }
     if (context_->counters->connections >= connections_max_ && !evict_anonymous(*loop))
-      return reject("a Kafka client was refused because `kafka_api.max_connections` is reached");
+      return reject(fmt::format("a Kafka client was refused because {} is reached", limit_name_));
     std::make_shared<Connection>(loop, context_, std::move(socket), std::move(caller))->start();
   }
 
@@ -178,21 +206,25 @@ class Listener::Impl {
     logging::Logger().warn("{}", why);
   }
 
-  static bool evict_anonymous(EventLoop& loop) {
+  bool evict_anonymous(EventLoop& loop) const {
     const EventLoop::Connections connections = loop.connections();
     const auto oldest = std::ranges::find(connections, false, &Connection::is_logged_in);
-    if (oldest != connections.end()) (*oldest)->close("it had not logged in when `kafka_api.max_connections` was reached");
+    if (oldest != connections.end()) (*oldest)->close(fmt::format("it had not logged in when {} was reached", limit_name_));
     return oldest != connections.end();
   }
 
   const std::function<bool()> needs_upgrade_;
   const SinkGroups sink_groups_;
+  storage::FileCache& files_;
   const std::size_t connections_max_;
+  const std::string limit_name_;
+  std::atomic<std::size_t> opening_{0};
   std::stop_source stop_;
   Broker broker_;
   const TopicAdmin admin_;
   TimeSearch search_;
   std::optional<storage::IoThreads> workers_{std::in_place, kBlockingThreads};
+  std::optional<storage::IoThreads> compressors_;
   const std::shared_ptr<ConnectionContext> context_ = std::make_shared<ConnectionContext>();
   std::vector<std::shared_ptr<EventLoop>> loops_;
   std::deque<BoundPort> ports_;

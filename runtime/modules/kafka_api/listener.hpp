@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "core/storage/file_cache.hpp"
 #include "runtime/api/http/access/credentials.hpp"
 #include "runtime/api/http/router.hpp"
 #include "runtime/modules/kafka_api/broker/broker.hpp"
@@ -20,6 +21,7 @@ class Listener {
   struct Options {
     std::vector<Port> ports{};
     std::size_t connections_max = 0;
+    storage::FileCache* files = nullptr;  // required; gives its descriptors to the connections, and outlives the listener
     std::size_t threads = 1;
     BrokerOptions broker{};
     http::Credentials credentials{};  // a port with TLS requires the certificate

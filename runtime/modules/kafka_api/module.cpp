@@ -6,6 +6,7 @@
 #include "core/backup/offset_gap.hpp"
 #include "core/storage/posix_storage.hpp"
 #include "runtime/app/commands/cli_commands.hpp"
+#include "runtime/app/commands/topic_argument.hpp"
 #include "runtime/app/error_catalog.hpp"
 #include "runtime/modules/kafka_api/group_commands.hpp"
 #include "runtime/modules/kafka_api/groups/admin/errc.hpp"
@@ -36,11 +37,16 @@ void add_consumer_group_commands(CLI::App& app, CommandLine& line) {
   CLI::App* removal = add("delete", group_delete, "Delete a group that has no members; a dry run without --yes");
   for (CLI::App* command : {show, reset, removal}) command->add_option("GROUP", options.name, "The consumers' group.id")->required();
   CLI::Option* offset = reset->add_option("--offset", options.target.offset, "Target offset: a number, earliest or latest");
-  reset->add_option("--time", options.target.time, "The first record appended at or after this RFC 3339 time")->excludes(offset);
-  reset->add_option("--topic", options.target.topic, "Reset this topic; default all partitions that have an offset");
+  reset
+      ->add_option("--time", options.target.time,
+                   "The first record appended at or after this RFC 3339 time; imported records keep their own time")
+      ->excludes(offset);
+  reset->add_option("--topic", options.target.topic, "Reset this topic; default all partitions that have an offset")
+      ->transform(topic_argument);
   reset->add_option("--partition", options.target.partition, "Reset only this partition; default all");
   reset->add_flag("--yes", options.confirmed, "Confirm the reset");
   removal->add_option("--topic", options.target.topic, "Delete only the offsets of this topic, which no member may subscribe to")
+      ->transform(topic_argument)
       ->check([](const std::string& topic) { return topic.empty() ? "the topic name is empty" : ""; });
   removal->add_flag("--yes", options.confirmed, "Confirm the deletion");
 }

@@ -169,7 +169,7 @@ class Init(unittest.TestCase):
 
     def test_mistakes_write_nothing(self):
         self.assertRegex(self.init("null_sink", "null", code=1), "not an installed source plugin; choose one of .*file_source")
-        self.assertIn("no_slash", self.init("file", "null", "--topic", "no_slash", code=1))
+        self.assertIn("no name", self.init("file", "null", "--topic", "no name", code=1))
         existing = self.root / "connectors.d/null_sink.toml"
         existing.parent.mkdir()
         existing.write_text("mine")

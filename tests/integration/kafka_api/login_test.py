@@ -1,5 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """TLS, SASL and the limits of API keys on the Kafka listener."""
+import base64
+import hashlib
+import hmac
 import secrets
 import struct
 import unittest
@@ -44,6 +47,63 @@ class Login(unittest.TestCase):
         wire = self.enterContext(Wire(self.daemon.port("kafka")))
         self.assertEqual(wire.call(17, 1, string("PLAIN")).take("h"), (0,))
         return wire, wire.call(36, 0, sized(f"\0{name}\0{secret}".encode())).take("h")[0]
+
+    def scram(self, name, secret, *, version=1, header="n,,", extension="", final="c={binding},r={nonce}"):
+        """Returns the connection, or None if the login is refused."""
+        wire = self.enterContext(Wire(self.daemon.port("kafka")))
+        self.assertEqual(wire.call(17, version, string("SCRAM-SHA-512")).take("h"), (0,))
+
+        def exchange(token):
+            if version == 0:
+                wire.socket.sendall(sized(token.encode()))
+                return wire.read(int.from_bytes(wire.read(4))).decode()
+            response = wire.call(36, 0, sized(token.encode()))
+            if error := response.take("h")[0]:
+                self.assertEqual((error, wire.is_closed()), (KafkaError.SASL_AUTHENTICATION_FAILED, True))
+            response.string()
+            return response.rest[4:].decode()
+        first = f"n={name},r=client{extension}"
+        if not (challenge := exchange(header + first)):
+            return None
+        fields = dict(field.split("=") for field in challenge.split(","))
+        salted = hashlib.pbkdf2_hmac("sha512", secret.encode(), base64.b64decode(fields["s"]), int(fields["i"]))
+        final = final.format(binding=base64.b64encode(header.encode()).decode(), nonce=fields["r"])
+        transcript, key = f"{first},{challenge},{final}".encode(), hmac.digest(salted, b"Client Key", "sha512")
+        proof = bytes(a ^ b for a, b in zip(key, hmac.digest(hashlib.sha512(key).digest(), transcript, "sha512"), strict=True))
+        if not (reply := exchange(f"{final},p={base64.b64encode(proof).decode()}")):
+            return None
+        self.assertEqual(base64.b64decode(reply[2:]), hmac.digest(hmac.digest(salted, b"Server Key", "sha512"), transcript, "sha512"))
+        return wire
+
+    def test_a_client_logs_in_with_scram(self):
+        self.start(KEYS + TLS)
+        self.assertIsNone(self.produce("ops", "hr.pay"))
+        for mechanism in "SCRAM-SHA-256", "SCRAM-SHA-512":
+            options = [f"-X{key}={value}" for key, value in (self.settings("viewer") | {"sasl.mechanism": mechanism}).items()]
+            self.assertEqual(kcat(bootstrap(self.daemon), "-C", "-e", "-t", "hr.pay", *options), "v\n")
+
+    def test_scram_takes_the_variants_of_clients_and_checks_every_field(self):
+        self.start(KEYS)
+        for variant in ({"version": 0}, {"header": "y,,"}, {"header": "n,a=ops,"}, {"extension": ",tokenauth=false"},
+                        {"final": "c={binding},r=client{nonce}"}):
+            self.assertEqual(self.scram("ops", SECRETS["ops"], **variant).call(3, 1, struct.pack(">i", -1)).take("i"), (1,), variant)
+        for variant in ({"header": "p=tls-unique,,"}, {"header": "n,a=shop,"}, {"header": "n,,m=required,"}, {"final": "c={binding},r=client"},
+                        {"final": "c=eSws,r={nonce}"}):
+            self.assertIsNone(self.scram("ops", SECRETS["ops"], **variant), variant)
+        for name in "shop", "nobody", "":
+            self.assertIsNone(self.scram(name, SECRETS["ops"]), name)
+
+    def test_scram_follows_a_changed_key_and_its_streams(self):
+        self.start(KEYS)
+        limited, admin = (self.scram(name, SECRETS[name]) for name in ("shop", "ops"))
+        changed = "with,commas=and=2C-" + secrets.token_hex(8)
+        edit_config(self.daemon, SECRETS["shop"], changed)
+        self.daemon.post("reload")
+        self.assertTrue(limited.is_closed())
+        self.assertIsNone(self.scram("shop", SECRETS["shop"]))
+        for wire, error in (self.scram("shop", changed), KafkaError.TOPIC_AUTHORIZATION_FAILED), (admin, KafkaError.UNKNOWN_TOPIC_OR_PART):
+            wire.send_fetch("hr.pay", 0)
+            self.assertEqual(wire.receive_fetch()[0], error)
 
     def test_roles_and_streams_apply_over_tls(self):
         self.start(KEYS + TLS)

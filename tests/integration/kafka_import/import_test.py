@@ -10,8 +10,10 @@ from tests.support.connector_files import connector
 from tests.support.daemon import Daemon
 from tests.support.imported_holes import import_holes
 from tests.support.kafka_listener import LISTENER, bootstrap
+from tests.support.kafka_wire import Wire
 from tests.support.waiting import wait_for
 
+MARKER_BYTES, CONTROL_BATCH = 78, 0x30
 FOREVER = {"retention.ms": "-1"}
 ODD_RECORDS = [
     {"key": None, "value": None, "timestamp": 5},
@@ -70,6 +72,9 @@ stamped               1        3  verified
 GROUP       OFFSETS  RESULT
 bill/ing ü        1  verified
 
+topic _schemas: Sluice's built-in schema registry does not read this topic. \
+To use that registry, run `sluice import registry --from URL` before the clients switch
+
 Imported and verified 4 topics and 1 group. Clients can switch to Sluice.
 """)
         self.assertEqual(self.daemon.run_json(*words)["copied_records"], 0)
@@ -86,6 +91,52 @@ Imported and verified 4 topics and 1 group. Clients can switch to Sluice.
         self.new.configure("stamped", {"message.timestamp.type": "LogAppendTime", "retention.ms": "999999999"})
         self.daemon.command(*words)
         self.assertEqual(self.new.config("stamped", "retention.ms"), "999999999")
+
+    def test_keeps_empty_and_long_header_names(self):
+        headers = [("", b"empty"), ("n" * 5000, b"long")]
+        self.old.produce("events", [{"value": "{}", "headers": headers}])
+        self.assertEqual(run_import(self.daemon, self.old)[0], 0)
+        self.assertEqual(self.new.records("events")[0][5], headers)
+        self.daemon.deploy("drain", connector("drain", "null_sink", "kafka/events"))
+        self.daemon.command("reload")
+        wait_for(lambda: self.daemon.delivered("drain") == 1, "the sink")
+
+    def test_commands_take_kafka_names_and_the_times_of_imported_records(self):
+        def on_day(day):
+            return {"value": f"day {day}", "timestamp": (day - 1) * 86_400_000 + 1}
+        self.old.produce("shop.orders", map(on_day, (1, 2, 5, 3, 7)))
+        self.assertEqual(run_import(self.daemon, self.old)[0], 0)
+        self.new.produce("shop.orders", [on_day(1)])  # counts from its arrival
+        for day, offset in (3, 2), (6, 4), (9, 5), (1, 0), (2, 1), (10, 5):
+            self.daemon.command("group", "reset", "billing", "--topic", "shop.orders", "--time", f"1970-01-{day:02}T00:00:00Z", "--yes")
+            self.assertEqual(self.new.committed("billing", "shop.orders")[0], offset, day)
+        self.assertIn("day 7", self.daemon.command("consume", "shop.orders"))
+        self.daemon.command("group", "delete", "billing", "--topic", "shop.orders", "--yes")
+        self.daemon.command("topic", "create", "_events")
+        self.assertIn("kafka/_events", self.daemon.command("topic", "describe", "_events"))
+
+    def test_a_topic_ends_after_its_markers_also_after_a_power_loss(self):
+        ends = {"committed": 3, "aborted": 5000}
+        for topic in ends:
+            self.old.produce(topic, "ab")
+        self.assertEqual(run_import(self.daemon, self.old)[0], 0)
+        for topic, end in ends.items():
+            write = {"name": topic, "incarnation": self.daemon.get(f"import/topics/{topic}")["incarnation"], "partition": 0, "offset": 2}
+            self.assertEqual(self.daemon.post("import/records", writes=[write | {"next_offset": end}])["errors"], [None])
+        self.daemon.kill()
+        shutil.rmtree(self.daemon.root / "run")
+        new = Side(bootstrap(self.daemon.start()))
+        wire = self.enterContext(Wire(self.daemon.port("kafka")))
+        for topic, end in ends.items():
+            self.assertEqual((new.bounds(topic), [record[4] for record in new.records(topic)]), ((0, end), [b"a", b"b"]))
+            for offset in 0, 2, end - 1, end:
+                new.commit("readers", topic, offset)
+                self.assertEqual(new.committed("readers", topic)[0], offset)
+                wire.send_fetch(topic, offset)
+                error, high_watermark, data = wire.receive_fetch()
+                marker = data[-MARKER_BYTES:]
+                self.assertEqual((error, high_watermark), (0, end))
+                self.assertEqual(marker and (int.from_bytes(marker[:8]), marker[22]), (end - 1, CONTROL_BATCH) if offset < end else b"")
 
     def test_follows_changes_and_resumes_after_kills(self):
         self.old.create("events", 1, FOREVER)

@@ -2,5 +2,5 @@
 sluice_python_test(KafkaClients.tools clients_test.py PYTHON /usr/bin/python3)
 sluice_python_test(KafkaClients.admin_calls admin_calls_test.py PYTHON /usr/bin/python3)
 sluice_python_test(KafkaClients.move move_test.py PYTHON /usr/bin/python3)
-sluice_python_test(KafkaClients.differential differential_test.py)
+sluice_python_test(KafkaClients.differential differential_test.py PYTHON /usr/bin/python3)
 sluice_python_test(KafkaClients.import import_test.py PYTHON /usr/bin/python3)

@@ -86,6 +86,9 @@ class ImportFromKafka(unittest.TestCase):
             code, report = follower.finish()
         self.assertEqual((code, report["paid"]["records"]), (0, 11), report)
         self.assertEqual(self.new.records("paid"), self.old.records("paid"))
+        for partition in 0, 1:
+            self.assertEqual(self.new.bounds("paid", partition), self.old.bounds("paid", partition))
+        self.assertEqual(self.new.committed("payers", "paid")[0], 34)
 
         # The group committed after the markers, and must get the next record.
         self.new.produce("paid", ["next"])

@@ -28,6 +28,17 @@ void ApiKeys::add(std::string name, Role role, std::string_view secret, std::vec
   keys_.push_back({.name = std::move(name), .role = role, .digest = digest_of(secret), .streams = std::move(streams)});
 }
 
+void ApiKeys::add_scram(std::string_view secret) {
+  Key& key = keys_.back();
+  for (const ScramHash hash : {ScramHash::kSha256, ScramHash::kSha512})
+    key.scram[std::to_underlying(hash)] = ScramCredential::derive(hash, key.name, secret);
+}
+
+const ApiKeys::Key* ApiKeys::find_by_name(std::string_view name) const {
+  const auto found = std::ranges::find(keys_, name, &Key::name);
+  return found == keys_.end() ? nullptr : &*found;
+}
+
 const ApiKeys::Key* ApiKeys::authenticate(std::string_view authorization) const {
   constexpr std::string_view kScheme = "Bearer ";
   const std::size_t start = authorization.find_first_not_of(' ', kScheme.size());

@@ -11,6 +11,7 @@
 #include "runtime/app/commands/install/plugin_install.hpp"
 #include "runtime/app/commands/offline/backup.hpp"
 #include "runtime/app/commands/offline/offline.hpp"
+#include "runtime/app/commands/topic_argument.hpp"
 #include "runtime/app/commands/transforms/transform_commands.hpp"
 #include "runtime/app/daemon/daemon.hpp"
 
@@ -79,7 +80,8 @@ void add_init_command(CLI::App& app, CommandLine& line) {
                                   [&init](const Console& console) { return init_job(console, init); });
   command->add_option("--source", init.source, "Source plugin, such as file or kafka_source; see `sluice plugin list`")->required();
   command->add_option("--sink", init.sink, "Sink plugin, such as stdout or postgres_sink")->required();
-  CLI::Option* topic = command->add_option("--topic", init.topic, "The stream/topic between them")->capture_default_str();
+  CLI::Option* topic =
+      command->add_option("--topic", init.topic, "The stream/topic between them")->transform(topic_argument)->capture_default_str();
   command->add_option("--job", init.job, "Write one job file with this name, instead of sluice.toml and two connector files")
       ->excludes(topic);
   command->add_option("--edition", init.edition, "The edition of the defaults")
@@ -134,7 +136,8 @@ void add_transform_commands(CLI::App& app, CommandLine& line) {
   show->add_option("KEY", options.key, "Connector key")->required();
   CLI::Option* input = show->add_option("--input", options.input, "File with one payload per line, or - for standard input");
   show->add_flag("--records", options.records, "The input lines are JSON records, as `consume` prints them")->needs(input);
-  show->add_option("--topic", options.topic, "STREAM/TOPIC to read from the daemon; the default is a sink's first topic");
+  show->add_option("--topic", options.topic, "STREAM/TOPIC to read from the daemon; the default is a sink's first topic")
+      ->transform(topic_argument);
   show->add_option("--limit", options.limit, "Maximum number of records")->capture_default_str()->check(CLI::Range(1, 1000));
 
   auto& files = line.make<std::vector<std::string>>();

@@ -16,6 +16,7 @@
 #include "runtime/app/commands/status/status.hpp"
 #include "runtime/app/commands/top/activity.hpp"
 #include "runtime/app/commands/top/top.hpp"
+#include "runtime/app/commands/topic_argument.hpp"
 
 namespace sluice::app {
 
@@ -85,7 +86,7 @@ std::string with_millisecond_unit(const std::string& text) {
 }
 
 void add_retention_options(CLI::App& command, TopicRetention& retention) {
-  command.add_option("TOPIC", retention.name, "stream/topic")->required();
+  command.add_option("TOPIC", retention.name, kTopicHelp)->transform(topic_argument)->required();
   command.add_option("--bytes,--retention-bytes", retention.bytes, "Retention size per partition, such as 10GiB, or unlimited");
   CLI::Option* age = command.add_option("--age", retention.age, "Retention time, such as 7d, or unlimited");
   command.add_option("--retention-age-ms", retention.age, kAgeInMillisecondsHelp)->transform(with_millisecond_unit)->excludes(age);
@@ -118,7 +119,7 @@ void add_topic_change_commands(CLI::App& group, CommandLine& line) {
   auto& add = line.make<TopicAddPartitions>();
   command = add_remote_command(group, line, "add-partitions", "Raise the number of partitions; a dry run without --yes",
                                [&](const Console& c) { return topic_add_partitions(c, line.server, add); });
-  command->add_option("TOPIC", add.name, "stream/topic")->required();
+  command->add_option("TOPIC", add.name, kTopicHelp)->transform(topic_argument)->required();
   command->add_option("--total", add.total, "Number of partitions afterwards, at most 4096")->required();
   command->add_flag("--yes", add.confirmed, "Confirm the change, which cannot be undone");
 }
@@ -128,7 +129,7 @@ void add_topic_commands(CLI::App& app, CommandLine& line) {
   auto& create = line.make<TopicCreate>();
   CLI::App* command =
       add_remote_command(group, line, "create", "Create a topic", [&](const Console& c) { return topic_create(c, line.server, create); });
-  command->add_option("TOPIC", create.name, "stream/topic")->required();
+  command->add_option("TOPIC", create.name, kTopicHelp)->transform(topic_argument)->required();
   command->add_option("--partitions", create.partitions, "Number of partitions, 1 to 4096; default 1");
   command->add_flag("--no-fsync", create.no_fsync, "Acknowledge records before fsync; a power failure can lose them");
   command->add_flag("--index-sync", create.index_sync, "Fsync the index concurrently with every fsync of the log");
@@ -152,7 +153,8 @@ void add_topic_commands(CLI::App& app, CommandLine& line) {
   auto& name = line.make<std::string>();
   add_remote_command(group, line, "describe", "Show a topic's options and partitions",
                      [&](const Console& c) { return topic_describe(c, line.server, name); })
-      ->add_option("TOPIC", name, "stream/topic")
+      ->add_option("TOPIC", name, kTopicHelp)
+      ->transform(topic_argument)
       ->required();
   auto& retention = line.make<TopicRetention>();
   command = add_remote_command(group, line, "retention", "Change a topic's retention; omitted settings are kept",
@@ -162,12 +164,12 @@ void add_topic_commands(CLI::App& app, CommandLine& line) {
   auto& purge = line.make<TopicRemoval>();
   command = add_remote_command(group, line, "purge", "Delete all records of a topic; a dry run without --yes",
                                [&](const Console& c) { return topic_purge(c, line.server, purge); });
-  command->add_option("TOPIC", purge.name, "stream/topic")->required();
+  command->add_option("TOPIC", purge.name, kTopicHelp)->transform(topic_argument)->required();
   command->add_flag("--yes", purge.carry_out, "Confirm the deletion");
   auto& removal = line.make<TopicRemoval>();
   command = add_remote_command(group, line, "delete", "Delete a topic with its records and offsets; a dry run without --yes",
                                [&](const Console& c) { return topic_delete(c, line.server, removal); });
-  command->add_option("TOPIC", removal.name, "stream/topic")->required();
+  command->add_option("TOPIC", removal.name, kTopicHelp)->transform(topic_argument)->required();
   command->add_flag("--yes", removal.carry_out, "Confirm the deletion");
 }
 
@@ -175,7 +177,7 @@ void add_record_commands(CLI::App& app, CommandLine& line) {
   auto& out = line.make<Produce>();
   CLI::App* command = add_remote_command(app, line, "produce", "Append records, one JSON object per line",
                                          [&](const Console& c) { return produce(c, line.server, out); });
-  command->add_option("TOPIC", out.topic, "stream/topic")->required();
+  command->add_option("TOPIC", out.topic, kTopicHelp)->transform(topic_argument)->required();
   command->add_option("FILE", out.file, "File of records; - for standard input")->capture_default_str();
   CLI::Option* lines = command->add_flag("--lines", out.lines, "Send each line as a payload instead of parsing it as a JSON record");
   command->add_option("--encoding", out.encoding, "Input encoding: auto (UTF-8, -16 or -32), binary, or a name such as windows-1252")
@@ -186,7 +188,7 @@ void add_record_commands(CLI::App& app, CommandLine& line) {
   auto& in = line.make<Consume>();
   command = add_remote_command(app, line, "consume", "Print records, one JSON object per line",
                                [&](const Console& c) { return consume(c, line.server, in); });
-  command->add_option("TOPIC", in.topic, "stream/topic")->required();
+  command->add_option("TOPIC", in.topic, kTopicHelp)->transform(topic_argument)->required();
   command->add_option("--partition", in.partition, "Read only this partition; default all");
   CLI::Option* offset = command->add_option("--offset", in.offset, "Start offset: a number, earliest (default) or latest");
   command->add_option("--time", in.time, "Start at the first record at or after this RFC 3339 time")->excludes(offset);
@@ -221,7 +223,7 @@ void add_connector_commands(CLI::App& app, CommandLine& line) {
   command->add_option("KEY", seek.connector, "The connector's key")->required();
   CLI::Option* offset = command->add_option("--offset", seek.offset, "Target offset: a number, earliest or latest");
   command->add_option("--time", seek.time, "The first record at or after this RFC 3339 time")->excludes(offset);
-  command->add_option("--topic", seek.topic, "Reset only this topic; default all");
+  command->add_option("--topic", seek.topic, "Reset only this topic; default all")->transform(topic_argument);
   command->add_option("--partition", seek.partition, "Reset only this partition; default all");
   auto& tables = line.make<std::vector<std::string>>();
   command = add_remote_command(group, line, "snapshot", "Make a source read tables again",

@@ -321,7 +321,8 @@ class ConnectChain final : public Chain {
     }
     Headers headers;
     for (const auto& [name, value] : message.headers) {
-      if (const auto added = headers.add(name, as_bytes(value)); !added) throw DataError(std::string(added.error().message()));
+      if (const auto added = headers.add_derived(name, as_bytes(value), record.headers); !added)
+        throw DataError(std::string(added.error().message()));
     }
     record.headers = HeadersView::from_checked(as_bytes(arena_.copy(as_text(headers.view().encoded()))));
     const std::size_t size =

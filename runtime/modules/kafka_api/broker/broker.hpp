@@ -25,6 +25,8 @@ struct Broker {
   BrokerOptions options;
   // Runs the task on a small pool, or never if the listener stops.
   std::function<void(Task)> run_blocking;
+  // The same for a task that only computes. [connection's thread]
+  std::function<void(Task)> run_parallel;
   std::stop_token stop{};
 
   // Where the caller reaches a member, on the kind of port that it used for this node.

@@ -11,6 +11,8 @@
 
 namespace sluice::kafka_api {
 
+class FetchSession;
+
 using Task = std::move_only_function<void()>;
 
 struct Endpoint {
@@ -60,6 +62,8 @@ class Exchange {
   virtual void post(Task task) = 0;
   // The same after a delay, unless the request is finished first. Replaces the previous one. [connection's thread]
   virtual void after(std::chrono::milliseconds delay, Task task) = 0;
+  // [connection's thread]
+  [[nodiscard]] virtual FetchSession& fetch_session() = 0;
 };
 
 // A decoded request. It owns the frame that its `Bytes` fields point into, and may move to any thread.

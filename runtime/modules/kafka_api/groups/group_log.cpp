@@ -55,8 +55,8 @@ Result<GroupSnapshots> GroupLog::load(const Term& term) {
   client::ReadRequest request{.from = bounds.first, .records_max = 100'000, .whole_entries = true};
   const auto ask_records = [&](auto done) { leader_.read(term.partition, term.view, request, std::move(done)); };
   while (request.from < end) {
-    SLUICE_TRY(client::UndecodedRead decode, client::Answer<client::UndecodedRead>::wait(kGroupLogTimeout, ask_records));
-    SLUICE_TRY(const client::ReadResult read, decode());
+    SLUICE_TRY(client::LeaderRead stored, client::Answer<client::LeaderRead>::wait(kGroupLogTimeout, ask_records));
+    SLUICE_TRY(const client::ReadResult read, stored.decode());
     for (const client::LogRecord& found : read.records) {
       if (auto applied = replay_group_record(found.record.key.value_or(Bytes()), found.record.payload, groups); !applied) {
         return fail(std::move(applied).error().with("offset", std::to_string(found.offset.value())));
@@ -77,7 +77,9 @@ Result<Offset> GroupLog::append(const Term& term, const std::vector<GroupRecord>
       const std::optional<Bytes> value = next->value ? std::optional<Bytes>(*next->value) : std::nullopt;
       SLUICE_CHECK(batch.add({.id = {}, .key = Bytes(next->key), .payload = value, .origin_timestamp = now, .headers = {}}));
     }
-    const auto send = [&](auto done) { leader_.append(term.partition, term.view, std::move(batch), std::nullopt, std::move(done)); };
+    const auto send = [&](auto done) {
+      leader_.append(term.partition, term.view, std::move(batch), std::nullopt, client::KafkaCodec::kNone, std::move(done));
+    };
     SLUICE_TRY(const client::LeaderAppend stored, client::Answer<client::LeaderAppend>::wait(kGroupLogTimeout, send));
     end = stored.next_offset;
   }

@@ -4,6 +4,7 @@
 #include "core/base/random.hpp"
 #include "core/entry/message.hpp"
 #include "runtime/modules/kafka_api/broker/existing_topic.hpp"
+#include "runtime/modules/kafka_api/broker/fetch_session.hpp"
 #include "runtime/modules/kafka_api/handlers/handlers.hpp"
 #include "runtime/modules/kafka_api/protocol/messages/fetch.hpp"
 #include "runtime/modules/kafka_api/protocol/record_batch.hpp"
@@ -11,7 +12,14 @@
 namespace sluice::kafka_api {
 namespace {
 
-constexpr std::size_t kFetchBytesMax = 8U << 20;  // of one response, unless its only record is larger
+constexpr std::size_t kFetchBytesMax = 8U << 20;              // of one response, unless its only record is larger
+constexpr std::size_t kFirstBatchBytesMax = (1U << 20) + 12;  // Kafka's default max.message.bytes. A connector's batches can be far larger.
+constexpr std::size_t kFetchShareMin = 64U << 10;
+// Of all responses. They shrink on the way to the first limit, so that slow consumers leave memory for others. Fetches wait at the second.
+constexpr std::size_t kResponsesBytesTarget = 128U << 20;
+constexpr std::size_t kResponsesBytesMax = 192U << 20;
+constexpr std::chrono::milliseconds kResponseMemoryPoll{20};
+constexpr std::int16_t kZstdFetchVersion = 10;
 constexpr std::int8_t kReadCommitted = 1;
 constexpr std::chrono::milliseconds kFetchWaitMax = std::chrono::minutes(1);
 // On a batch without records, kafka-python 2.0 (version 4) throws, and kafka-go (version 10) restarts at offset 1.
@@ -27,6 +35,19 @@ bool has_fetched_partitions(const TopicSet& topics, const FetchRequest& request)
 
 std::size_t fetch_limit(std::int32_t bytes) {
   return std::min<std::size_t>(static_cast<std::size_t>(std::max(bytes, 0)), kFetchBytesMax);
+}
+
+// The size of one more response, while the others hold `used` bytes.
+std::size_t fetch_share(std::size_t used) {
+  return std::clamp((kResponsesBytesTarget - std::min(used, kResponsesBytesTarget)) / 8, kFetchShareMin, kFetchBytesMax);
+}
+
+// Returns nothing if the topic leaves the choice to its producers.
+std::optional<KafkaCodec> configured_codec(const client::TopicOptions& options) {
+  constexpr std::array<std::string_view, 5> kNames{"uncompressed", "gzip", "snappy", "lz4", "zstd"};
+  const auto config = options.kafka_configs.find("compression.type");
+  const auto* name = config == options.kafka_configs.end() ? kNames.end() : std::ranges::find(kNames, config->second);
+  return name == kNames.end() ? std::nullopt : std::optional(static_cast<KafkaCodec>(name - kNames.begin()));
 }
 
 // A thread's large record buffers between fetches. The allocator would return them to the system, and each fetch would fault them in again.
@@ -66,8 +87,8 @@ class SpareFetchBuffers {
 // stays near the response's limit. Between rounds it waits for a commit. Runs on the connection's thread.
 class Fetch : public std::enable_shared_from_this<Fetch> {
  public:
-  Fetch(Broker& broker, Call<FetchRequest> call)
-      : broker_(broker), call_(std::move(call)), bytes_max_(fetch_limit(call_.request.max_bytes)) {}
+  Fetch(Broker& broker, const MemoryAccount& responses, Call<FetchRequest> call)
+      : broker_(broker), call_(std::move(call)), charge_(responses) {}
 
   void start(const TopicSet& topics) {
     response_.responses.reserve(call_.request.topics.size());
@@ -75,35 +96,34 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     // A client that lists its partitions in a fixed order must not starve the last ones.
     if (!parts_.empty()) std::ranges::rotate(parts_, parts_.begin() + static_cast<std::ptrdiff_t>(rotation() % parts_.size()));
     is_due_ = is_due_ || call_.request.max_wait_ms <= 0;
-    if (!is_due_) {
-      call_.exchange->after(std::min(std::chrono::milliseconds(call_.request.max_wait_ms), kFetchWaitMax), [self = shared_from_this()] {
-        self->is_due_ = true;
-        if (!self->in_round_) self->end_round();
-      });
-    }
+    deadline_ = Clock::now() + std::min(std::chrono::milliseconds(call_.request.max_wait_ms), kFetchWaitMax);
+    if (!is_due_) set_timer(deadline_);
     start_round();
   }
 
  private:
+  using Clock = std::chrono::steady_clock;
   using PartitionData = FetchResponse::FetchableTopicResponse::PartitionData;
   struct Part {
     PartitionData* out;
     client::PartitionRef ref;
     View view;
     bool log_append_time = false;
+    std::optional<KafkaCodec> codec{};
     Offset from;
     std::size_t bytes_max = 0;
     ByteVector records{};
     bool skipped_gap = false;  // `from` has moved past offsets without records
     // A shard writes these two.
     Result<client::OffsetBounds> bounds{};
-    std::optional<Result<client::UndecodedRead>> read{};
+    std::optional<Result<client::LeaderRead>> read{};
   };
 
   // A client that sets a limit within the listener's own keeps its order.
   [[nodiscard]] std::size_t rotation() const {
     thread_local SeededRandom random(0);
-    return std::cmp_greater(call_.request.max_bytes, kFetchBytesMax) ? random.next() : 0;
+    const bool has_order = !FetchSession::is_incremental(call_.request);
+    return has_order && std::cmp_less_equal(call_.request.max_bytes, fetch_share(charge_.others())) ? 0 : random.next();
   }
 
   void add_topic(const TopicSet& topics, const FetchRequest::FetchTopic& wanted) {
@@ -123,6 +143,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
                         .ref = led->ref,
                         .view = led->view,
                         .log_append_time = led->topic->stored.options.timestamp_type == metadata::TimestampType::kLogAppendTime,
+                        .codec = configured_codec(led->topic->stored.options),
                         .from = Offset(static_cast<std::uint64_t>(partition.fetch_offset)),
                         .bytes_max = fetch_limit(partition.partition_max_bytes)});
     }
@@ -146,6 +167,19 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
       call_.exchange->post([self = shared_from_this(), step] { ((*self).*step)(); });
   }
 
+  // A time before the deadline starts another round.
+  void set_timer(Clock::time_point at) {
+    call_.exchange->after(std::chrono::ceil<std::chrono::milliseconds>(at - Clock::now()), [self = shared_from_this(), at] {
+      if (!self->watcher_) return;
+      if (at < self->deadline_) {
+        self->set_timer(self->deadline_);
+        return self->on_commit();
+      }
+      self->is_due_ = true;
+      if (!self->in_round_) self->end_round();
+    });
+  }
+
   void start_round() {
     in_round_ = true;
     has_news_ = false;
@@ -159,15 +193,29 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     for (Part& part : parts_) {
       broker_.log.watch(part.ref, part.view, part.from, watcher_, [self = shared_from_this(), &part](Result<client::OffsetBounds> bounds) {
         part.bounds = std::move(bounds);
-        self->arrive(&Fetch::read_some);
+        self->arrive(&Fetch::start_reads);
       });
     }
-    arrive(&Fetch::read_some);
+    arrive(&Fetch::start_reads);
   }
 
   void on_commit() {
     has_news_ = true;
     if (!in_round_ && watcher_) start_round();
+  }
+
+  // A fetch that waits for records holds no share.
+  void start_reads() {
+    const std::size_t others = charge_.others();
+    if (others >= kResponsesBytesMax && bytes_ == 0) {
+      if (!is_due_) set_timer(std::min(deadline_, Clock::now() + kResponseMemoryPoll));
+      return end_round();
+    }
+    share_ = fetch_share(others);
+    bytes_max_ = std::min(fetch_limit(call_.request.max_bytes), share_);
+    is_due_ = is_due_ || (bytes_ != 0 && bytes_ >= bytes_max_);
+    charge_.set(std::max(bytes_, bytes_max_));
+    read_some();
   }
 
   // An offset outside the bounds is read too: only the read's error is confirmed by a quorum.
@@ -184,7 +232,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
       planned += std::max(bytes, bytes_max_ / kReadsAtOnceMax);
       ++in_flight_;
       const client::ReadRequest request{.from = part.from, .records_max = UINT32_MAX, .bytes_max = bytes, .whole_entries = true};
-      broker_.log.read(part.ref, part.view, request, [self = shared_from_this(), &part](Result<client::UndecodedRead> read) {
+      broker_.log.read(part.ref, part.view, request, [self = shared_from_this(), &part](Result<client::LeaderRead> read) {
         part.read = std::move(read);
         self->arrive(&Fetch::encode_reads);
       });
@@ -197,9 +245,13 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
       Part& part = parts_[i];
       if (is_full_ || i > next_part_) part.read.reset();
       if (!part.read) continue;
-      Result<client::ReadResult> read = *part.read ? (**part.read)() : fail(part.read->error());
+      Result<client::ReadResult> read = *part.read ? (*part.read)->decode() : fail(part.read->error());
+      if (read && !read->records.empty() && !part.codec) part.codec = (*part.read)->producer_codec;
       part.read.reset();
-      if (read && read->records.empty() && read->next > part.from) {
+      const bool reaches_marker = read && ends_on_marker(part, *read);
+      if (reaches_marker && read->records.empty()) {
+        add_marker(part);
+      } else if (read && read->records.empty() && read->next > part.from) {
         skip_gap(part, *read);
         // Read again from this part on: some clients cross a gap only if the response has a record after it.
         if (part.from < part.bounds->end) next_part_ = i;
@@ -207,11 +259,26 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
         // A consumer that crossed a gap after the last record would commit an offset beyond the reported end.
         if (!read->records.empty()) read->next = read->records.back().offset.next();
         encode(part, *read);
+        if (reaches_marker && part.from == read->next) add_marker(part);
       } else if (part.records.empty()) {
         set_error(*part.out, to_refusal(read.error()).code);
       }
     }
     read_some();
+  }
+
+  static bool ends_on_marker(const Part& part, const client::ReadResult& read) {
+    const Offset records_end = read.records.empty() ? part.from : read.records.back().offset.next();
+    return part.bounds->ends_with_marker && records_end < part.bounds->end && read.next >= part.bounds->end;
+  }
+
+  // Kafka Streams, Connect and Spark wait until their position reaches the end offset.
+  void add_marker(Part& part) {
+    const std::size_t before = part.records.size();
+    encode_marker(part.records, part.bounds->end - 1, leader_epoch(part.view));
+    bytes_ += part.records.size() - before;
+    part.from = part.bounds->end;
+    has_news_ = true;
   }
 
   // A consumer below the first offset has missed nothing if only a gap was deleted.
@@ -240,6 +307,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     const std::size_t before = part.records.size();
     const EncodeOptions options{.bytes_max = std::min(part.bytes_max, before + left_of(bytes_max_, bytes_)),
                                 .at_least_one = bytes_ == 0,
+                                .first_batch_bytes_max = bytes_ == 0 ? std::min(share_, kFirstBatchBytesMax) : 0,
                                 .log_append_time = part.log_append_time,
                                 .leader_epoch = leader_epoch(part.view)};
     std::size_t decoded = 0;
@@ -248,7 +316,10 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     const Offset next = encode_batches(part.records, part.from, read, options);
     bytes_ += part.records.size() - before;
     part.bounds->next = std::max(part.bounds->next, read.high_watermark);
-    if (!read.records.empty()) part.bounds->end = std::max(part.bounds->end, read.next);
+    if (!read.records.empty() && read.next > part.bounds->end) {
+      part.bounds->end = read.next;
+      part.bounds->ends_with_marker = false;
+    }
     has_news_ = has_news_ || next != part.from;
     decoded_bytes_ += decoded;
     const bool was_cut = next < read.next;
@@ -259,6 +330,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
 
   void end_round() {
     in_round_ = false;
+    charge_.set(bytes_);
     for (Part& part : parts_) {
       if (!part.bounds) {
         set_error(*part.out, part.records.empty() ? to_refusal(part.bounds.error()).code : ErrorCode::kNone);
@@ -276,23 +348,52 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
 
   void respond() {
     if (!std::exchange(watcher_, nullptr)) return;
+    in_flight_ = 1;
     for (Part& part : parts_) {
       encode_gap(part);
+      compress(part);
+    }
+    if (in_flight_.fetch_sub(1, std::memory_order_acq_rel) == 1) send();
+  }
+
+  // A large part would hold up the thread's other connections.
+  void compress(Part& part) {
+    const KafkaCodec codec = part.codec.value_or(KafkaCodec::kNone);
+    if (codec == KafkaCodec::kNone || (codec == KafkaCodec::kZstd && call_.version < kZstdFetchVersion)) return;
+    if (part.records.size() < kParallelBytesMin) return compress_batches(part.records, codec);
+    ++in_flight_;
+    broker_.run_parallel([self = shared_from_this(), &part, codec] {
+      compress_batches(part.records, codec);
+      self->arrive(&Fetch::send);
+    });
+  }
+
+  void send() {
+    std::size_t size = 0;
+    for (Part& part : parts_) {
+      size += part.records.size();
       part.out->records = part.records;
     }
-    call_.respond(response_, bytes_ + parts_.size() * kBytesPerPartition);
+    call_.exchange->fetch_session().finish(call_.request, response_);
+    for (const auto& topic : response_.responses) size += topic.topic.size() + (1 + topic.partitions.size()) * kBytesPerPartition;
+    call_.respond(response_, size);
+    charge_.set(0);
     for (Part& part : parts_) SpareFetchBuffers::of_this_thread().keep(std::move(part.records));
   }
 
   static std::size_t left_of(std::size_t limit, std::size_t used) { return limit - std::min(limit, used); }
 
   static constexpr std::size_t kDecodedBytesMax = 8 * kFetchBytesMax;  // small partition limits discard most of each entry
+  static constexpr std::size_t kParallelBytesMin = 32U << 10;
   static constexpr std::size_t kReadsAtOnceMax = 16;
-  static constexpr std::size_t kBytesPerPartition = 300;  // of the response, with a topic name
+  static constexpr std::size_t kBytesPerPartition = 48;  // of the response
 
   Broker& broker_;
   const Call<FetchRequest> call_;
-  const std::size_t bytes_max_;
+  MemoryCharge charge_;
+  Clock::time_point deadline_;
+  std::size_t share_ = 0;  // of the memory for responses, in this round
+  std::size_t bytes_max_ = 0;
   FetchResponse response_;
   std::vector<Part> parts_;
   std::shared_ptr<const client::Watcher> watcher_;  // null once the response is sent
@@ -309,12 +410,14 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
 
 }  // namespace
 
-void add_fetch(Dispatcher& dispatcher, Broker& broker) {
-  dispatcher.add<FetchRequest>([&broker](Call<FetchRequest> call) {
-    if (call.request.session_id != 0) return call.respond({.error_code = ErrorCode::kFetchSessionIdNotFound});
-    with_recent_topics(broker, std::move(call), has_fetched_partitions, [&broker](Call<FetchRequest> ready, const TopicSetPtr& topics) {
-      std::make_shared<Fetch>(broker, std::move(ready))->start(*topics);
-    });
+void add_fetch(Dispatcher& dispatcher, Broker& broker, const MemoryAccount& responses) {
+  const auto fetch = [&broker, &responses](Call<FetchRequest> call, const TopicSetPtr& topics) {
+    std::make_shared<Fetch>(broker, responses, std::move(call))->start(*topics);
+  };
+  dispatcher.add<FetchRequest>([&broker, fetch](Call<FetchRequest> call) {
+    const ErrorCode error = call.exchange->fetch_session().begin(call.request);
+    if (error != ErrorCode::kNone) return call.respond({.error_code = error});
+    with_recent_topics(broker, std::move(call), has_fetched_partitions, fetch);
   });
 }
 

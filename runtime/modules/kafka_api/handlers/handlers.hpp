@@ -7,6 +7,7 @@
 namespace sluice::kafka_api {
 
 struct Counters;
+class MemoryAccount;
 class TimeSearch;
 class TopicAdmin;
 
@@ -14,7 +15,7 @@ inline constexpr std::int16_t kProduceKey = 0;
 
 void add_produce(Dispatcher& dispatcher, Broker& broker, std::shared_ptr<Counters> counters);
 void add_init_producer_id(Dispatcher& dispatcher);
-void add_fetch(Dispatcher& dispatcher, Broker& broker);
+void add_fetch(Dispatcher& dispatcher, Broker& broker, const MemoryAccount& responses);
 void add_list_offsets(Dispatcher& dispatcher, Broker& broker, TimeSearch& search);
 void add_offset_for_leader_epoch(Dispatcher& dispatcher, Broker& broker);
 void add_metadata(Dispatcher& dispatcher, Broker& broker);

@@ -115,6 +115,7 @@ class Production {
                                         .before_max = limits.timestamp_before,
                                         .after_max = limits.timestamp_after,
                                         .allows_zstd = pending_->call.version >= kZstdProduceVersion,
+                                        .allows_extended_names = broker_.log.feature_level() >= metadata::FeatureLevel::kRowBlocks,
                                         .refused_records = &refused_records_});
     if (batch) bytes_ += batch->records.size_bytes();
     return batch;
@@ -132,7 +133,7 @@ class Production {
       counters->produced_records += stored->next_offset - stored->base_offset;
       if (log_time) result.log_append_time_ms = to_millis(*stored->timestamp);
     };
-    broker_.log.append(led.ref, led.view, std::move(batch.records), batch.producer, std::move(done));
+    broker_.log.append(led.ref, led.view, std::move(batch.records), batch.producer, batch.codec, std::move(done));
   }
 
   Broker& broker_;

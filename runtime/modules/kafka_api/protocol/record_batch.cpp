@@ -2,6 +2,7 @@
 #include "runtime/modules/kafka_api/protocol/record_batch.hpp"
 
 #include <bit>
+#include <cstring>
 
 #include <fmt/format.h>
 #include <isa-l/crc.h>
@@ -66,15 +67,18 @@ std::optional<Bytes> read_nullable(Reader& reader) {
   return reader.take(static_cast<std::size_t>(size));
 }
 
-Outcome<void> read_headers(Reader& reader, Headers& headers) {
+Outcome<void> read_headers(Reader& reader, Headers& headers, bool allows_extended_names) {
   headers.clear();
   const std::int64_t count = reader.zigzag();
   if (count < 0) reader.fail();
   for (std::int64_t i = 0; i < count && !reader.failed(); ++i) {
     const auto name = read_nullable(reader);
     const auto value = read_nullable(reader);
+    if (!name) reader.fail();
     if (reader.failed()) break;
-    const auto added = headers.add({as_text(name.value_or(Bytes())), value.value_or(Bytes()), !value});
+    if (!allows_extended_names && is_extended_header_name(as_text(*name)))
+      return invalid_batch(fmt::format("a header name of {} bytes needs feature level 4; run `sluice cluster upgrade`", name->size()));
+    const auto added = headers.add({as_text(*name), value.value_or(Bytes()), !value});
     if (!added) return invalid_batch(added.error().message());
   }
   return {};
@@ -112,7 +116,7 @@ Outcome<void> add_records(client::AppendBatch& out, Bytes records, std::uint32_t
     const std::int64_t offset_delta = reader.zigzag();
     const auto key = read_nullable(reader);
     const auto value = read_nullable(reader);
-    if (auto read = read_headers(reader, headers); !read) return read;
+    if (auto read = read_headers(reader, headers, options.allows_extended_names); !read) return read;
     if (reader.failed() || !reader.rest().empty() || offset_delta != i) return invalid_batch(fmt::format("record {} is malformed", i));
     if (!time) return refuse(ErrorCode::kInvalidTimestamp, fmt::format("the timestamp of record {} is out of range; use milliseconds", i));
     Outcome<void> allowed = check_record_time(i, *time, options);
@@ -242,6 +246,7 @@ Outcome<ProducedBatch> decode_batch(Bytes bytes, const DecodeOptions& options) {
     if (options.inflated_bytes != nullptr) *options.inflated_bytes += inflated ? inflated->size() : kInflatedBytesMax;
     if (!inflated) return std::unexpected(std::move(inflated).error());
     records = as_bytes(*inflated);
+    out.codec = static_cast<KafkaCodec>(codec);
   }
   const auto first_time = load_be<std::int64_t>(&bytes[batch_at::kFirstTimestamp]);
   auto added = add_records(out.records, records, static_cast<std::uint32_t>(count), first_time, options);
@@ -260,7 +265,9 @@ Offset encode_batches(ByteVector& out, Offset from, const client::ReadResult& re
       const std::int64_t time = time_of(record);
       // With the log's time, clients give every record of a batch the same timestamp.
       if (!batch.can_cover(record.offset) || (options.log_append_time && time != batch.first_time())) break;
-      if (!batch.add(record, time, i == 0 && options.at_least_one ? SIZE_MAX : options.bytes_max)) {
+      const bool is_in_first_batch = record.timestamp == read.records.front().timestamp;
+      const std::size_t bytes_max = std::max(options.bytes_max, is_in_first_batch ? options.first_batch_bytes_max : 0);
+      if (!batch.add(record, time, i == 0 && options.at_least_one ? SIZE_MAX : bytes_max)) {
         i == first ? batch.discard() : batch.finish(next, options);
         return next;
       }
@@ -271,6 +278,47 @@ Offset encode_batches(ByteVector& out, Offset from, const client::ReadResult& re
   }
   if (next < read.next) OpenBatch(out, read.next - 1, kNoTimestamp).finish(read.next, options);
   return read.next;
+}
+
+void encode_marker(ByteVector& out, Offset offset, std::int32_t leader_epoch) {
+  constexpr std::array<std::byte, 4> kCommitKey{std::byte{0}, std::byte{0}, std::byte{0}, std::byte{1}};  // a version and the type
+  constexpr std::array<std::byte, 6> kValue{};  // a version and the coordinator's epoch
+  client::LogRecord marker{};
+  marker.offset = offset;
+  marker.record.key = kCommitKey;
+  marker.record.payload = kValue;
+  const std::size_t start = out.size();
+  OpenBatch batch(out, offset, kNoTimestamp);
+  batch.add(marker, kNoTimestamp, SIZE_MAX);
+  batch.finish(offset.next(), {.leader_epoch = leader_epoch});
+  store_be(&out[start + batch_at::kAttributes], std::int16_t{kTransactionBits});
+  store_be(&out[start + batch_at::kProducerId], std::int64_t{0});
+  store_be(&out[start + batch_at::kProducerEpoch], std::int16_t{0});
+  store_be(&out[start + batch_at::kCrc], batch_crc(Bytes(out).subspan(start)));
+}
+
+void compress_batches(ByteVector& batches, KafkaCodec codec) {
+  if (codec == KafkaCodec::kNone) return;
+  std::byte* to = batches.data();
+  for (Bytes rest = batches; !rest.empty();) {
+    const Bytes batch = rest.first(batch_at::kLeaderEpoch + load_be<std::uint32_t>(&rest[batch_at::kLength]));
+    rest = rest.subspan(batch.size());
+    const Bytes records = batch.subspan(batch_at::kRecords);
+    const std::string packed = records.size() < entry::kCompressBytesMin ? std::string() : compress_records(codec, records);
+    if (packed.empty() || packed.size() > records.size() - records.size() / 16) {
+      std::memmove(to, batch.data(), batch.size());
+      to += batch.size();
+      continue;
+    }
+    const std::size_t size = batch_at::kRecords + packed.size();
+    std::memmove(to, batch.data(), batch_at::kRecords);
+    std::memcpy(to + batch_at::kRecords, as_bytes(packed).data(), packed.size());
+    store_be(to + batch_at::kLength, narrow<std::int32_t>(size - batch_at::kLeaderEpoch));
+    to[batch_at::kAttributes + 1] |= static_cast<std::byte>(codec);
+    store_be(to + batch_at::kCrc, batch_crc({to, size}));
+    to += size;
+  }
+  batches.resize(static_cast<std::size_t>(to - batches.data()));
 }
 
 }  // namespace sluice::kafka_api

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "core/client/types.hpp"
+#include "runtime/modules/kafka_api/protocol/compress.hpp"
 #include "runtime/modules/kafka_api/protocol/types.hpp"
 
 namespace sluice::kafka_api {
@@ -34,24 +35,31 @@ struct DecodeOptions {
   std::optional<std::chrono::milliseconds> before_max{};
   std::optional<std::chrono::milliseconds> after_max{};
   bool allows_zstd = true;
+  bool allows_extended_names = true;  // of headers
   // If set, receives the indexes of the records that lack a key or are outside the time limits. It stops growing at 10,000.
   std::vector<std::int32_t>* refused_records = nullptr;
 };
 struct ProducedBatch {
   client::AppendBatch records{};
   std::optional<entry::ProducerSequence> producer{};
+  KafkaCodec codec = KafkaCodec::kNone;
 };
 // Validates and converts one partition's records of a Produce request, which must be exactly one batch.
 [[nodiscard]] Outcome<ProducedBatch> decode_batch(Bytes bytes, const DecodeOptions& options);
 
 struct EncodeOptions {
-  std::size_t bytes_max = 0;  // of `out`
-  bool at_least_one = true;   // write the first record even if it exceeds the limit
+  std::size_t bytes_max = 0;              // of `out`
+  bool at_least_one = true;               // write the first record even if it exceeds the limit
+  std::size_t first_batch_bytes_max = 0;  // a higher limit for the records that were appended together with the first one
   bool log_append_time = false;
   std::int32_t leader_epoch = 0;
 };
 // Appends uncompressed batches with the result of a read at `from`, and returns the first offset that they do not cover. The last batch
 // also covers a gap after its records, so that the consumer moves past it.
 [[nodiscard]] Offset encode_batches(ByteVector& out, Offset from, const client::ReadResult& read, const EncodeOptions& options);
+// Appends a control batch that commits a transaction at `offset`. Consumers move past it without returning a record.
+void encode_marker(ByteVector& out, Offset offset, std::int32_t leader_epoch);
+// Compresses the result of the two functions above in place. A batch that is small or would hardly shrink stays as it is.
+void compress_batches(ByteVector& batches, KafkaCodec codec);
 
 }  // namespace sluice::kafka_api

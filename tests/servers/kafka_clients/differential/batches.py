@@ -1,10 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Record batches in every codec. Snappy, LZ4 and zstd frames hold one uncompressed block, which needs no library."""
+"""Record batches in every codec. The Snappy, LZ4 and zstd frames that it writes hold one uncompressed block."""
 import gzip
 import io
 import struct
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
+
+import lz4.frame
+import snappy
+import zstandard
 
 from tests.servers.kafka_clients.differential.codec import Message, read_unsigned, unsigned
 from tests.support.kafka_wire import crc32c, sized, varint
@@ -12,6 +16,7 @@ from tests.support.kafka_wire import crc32c, sized, varint
 NONE, GZIP, SNAPPY, LZ4, ZSTD = range(5)
 LOG_APPEND_TIME, CONTROL = 0x08, 0x20
 HEADER = struct.Struct(">qiibIhiqqqhii")
+XERIAL_START = b"\x82SNAPPY\0" + struct.pack(">ii", 1, 1)
 LZ4_START, ZSTD_START = bytes.fromhex("04224d18604082"), bytes.fromhex("28b52ffd0058")
 
 
@@ -33,9 +38,11 @@ def compress(codec: int, data: bytes) -> bytes:
 
 
 def decompress(codec: int, data: bytes) -> bytes:
-    if codec == SNAPPY:
-        return data[-read_unsigned(io.BytesIO(data)):]
-    return gzip.decompress(data) if codec == GZIP else {NONE: data, LZ4: data[len(LZ4_START) + 4:-4], ZSTD: data[len(ZSTD_START) + 3:]}[codec]
+    if codec == SNAPPY and data.startswith(XERIAL_START):
+        source = io.BytesIO(data[len(XERIAL_START):])
+        return b"".join(snappy.uncompress(source.read(int.from_bytes(size))) for size in iter(lambda: source.read(4), b""))
+    decoders = (bytes, gzip.decompress, snappy.uncompress, lz4.frame.decompress, zstandard.ZstdDecompressor().decompressobj().decompress)
+    return bytes(decoders[codec](data))
 
 
 def nullable(data: bytes | None) -> bytes:

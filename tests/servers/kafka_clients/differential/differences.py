@@ -51,7 +51,7 @@ def differs_in_retries(m: Mismatch) -> bool:
 
 
 def differs_in_versions(m: Mismatch) -> bool:
-    return m.at("ApiVersions.ApiKeys[*") or m.at("ApiVersions.*Features*") or (m.at("Fetch.SessionId") and m.sluice == 0)
+    return m.at("ApiVersions.ApiKeys[*") or m.at("ApiVersions.*Features*")
 
 
 DIFFERENCES: dict[str, Callable[[Mismatch], bool]] = {

@@ -84,6 +84,8 @@ class Server:
             return f"<{name}>"
         if name in ("MemberId", "Leader") and "-" in value:  # a member id starts with the instance id or the client id
             return self.symbol(value, value.partition("-")[0])
+        if name == "SessionId":
+            return value != 0
         if name == "TopicId" and value != NO_UUID:
             return self.symbol(value, f"id of {owner['Name']}") if owner.get("Name") else self.symbols.get(value, value)
         return self.symbol(value, "producer") if name == "ProducerId" and value > 0 else value

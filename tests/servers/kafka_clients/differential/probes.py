@@ -51,7 +51,7 @@ def limits(world: World) -> None:
     create(world)
     world.observe_topics()
     with world.pair.expecting("Limits", "Produce*.ErrorCode", "Produce*.BaseOffset"):
-        produce(world, encode_batch([Record(1, None, b"", [(b"", b"a header without a name")])]))
+        produce(world, encode_batch([Record(1, None, b"", [(b"one of too many", b"")] * 1025)]))
 
 
 def timestamps(world: World) -> None:

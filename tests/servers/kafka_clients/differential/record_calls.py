@@ -33,7 +33,7 @@ class RecordCalls:
     def record(self) -> Record:
         def data() -> bytes | None:
             return self.world.mostly(self.rng.randbytes(self.rng.randint(1, 20)), None, b"", probability=0.2)
-        headers = [(self.rng.choice((b"trace", b"type", "größe".encode())), data()) for _ in range(self.rng.choice((0, 0, 1, 3)))]
+        headers = [(self.rng.choice((b"trace", b"", "größe".encode())), data()) for _ in range(self.rng.choice((0, 0, 1, 3)))]
         timestamp = self.world.mostly(self.timestamp(), self.past - 2 * DAY_MS, self.past + 3 * DAY_MS, probability=0.03)
         return Record(timestamp, self.world.mostly(b"key %d" % next(self.keys), None), data(), headers)
 
@@ -110,7 +110,7 @@ class RecordCalls:
         limits = self.rng.sample((limit, 4 * MEBIBYTE), 2)
         topics = [{"Topic": name, "Partitions": [{"Partition": index, "FetchOffset": offset, "CurrentLeaderEpoch": self.leader_epoch(),
                                                   "PartitionMaxBytes": limits[0]} for index, offset in offsets.items()]} for name, offsets in wanted.items()]
-        session = self.world.mostly({}, {"SessionId": 12345, "SessionEpoch": 1}, {"SessionEpoch": 0})
+        session = self.world.mostly({}, {"SessionId": self.rng.choice((-1, 0, 12345)), "SessionEpoch": self.rng.choice((-2, -1, 0, 1))}, probability=0.2)
 
         def align(*responses: Message) -> None:
             """Kafka sends whole batches. A consumer skips the records before its position, and fetches again after a size limit."""

@@ -123,7 +123,7 @@ TEST(Entry, RefusesFieldsThatDoNotBelongTogetherEvenWithARightChecksum) {
       {164, 1, 1, "entry.newer_release"},
       {162, 8, 2, "entry.bad_shape"},   // a producer in an operation
       {162, 64, 2, "entry.bad_shape"},  // row blocks in an operation
-      {162, 128, 2, "entry.newer_release"},
+      {162, 1024, 2, "entry.newer_release"},
       {191, 1, 1, "entry.newer_release"},
   };
   for (const Forgery& forgery : forgeries) {

@@ -140,6 +140,34 @@ TEST_F(FileCacheTest, AFileWithUnsyncedBytesKeepsItsDescriptor) {
   EXPECT_EQ(below_.opened, opened);
 }
 
+TEST_F(FileCacheTest, IdleAndUnsyncedFilesGiveWayToSockets) {
+  const std::vector<FilePtr> files{create_synced("idle"), create("a"), create("b"), create("c")};
+  EXPECT_TRUE(cache_.leave_to_sockets(1));
+  EXPECT_EQ(cache_.open_files(), 3U);
+  EXPECT_FALSE(cache_.leave_to_sockets(2));
+  cache_.sync_surplus(kGiveWay);
+  EXPECT_EQ(cache_.open_files(), 2U);
+  EXPECT_TRUE(cache_.leave_to_sockets(1000)) << "the files keep a share";
+}
+
+TEST_F(FileCacheTest, FilesThatTheirOwnersNeverSyncDoNotPileUp) {
+  std::vector<FilePtr> indexes;
+  for (int i = 0; i < 20; ++i) {
+    indexes.push_back(create("index" + std::to_string(i)));
+    others_.push_back(create_synced("log" + std::to_string(i)));
+    EXPECT_LE(cache_.open_files(), kOpenMax);
+  }
+}
+
+TEST_F(FileCacheTest, TheOwnerLearnsThatASyncByTheCacheFailed) {
+  const std::vector<FilePtr> files{create("a"), create("b"), create("c"), create("d"), create("e")};
+  below_.on_sync = [] { return Result<void>(fail(sluice::Errc::kIo, "sync")); };
+  cache_.sync_surplus(1);
+  below_.on_sync = [] { return Result<void>(); };
+  EXPECT_TRUE(files[1]->sync().has_value());
+  EXPECT_FALSE(files[0]->sync().has_value());
+}
+
 // What a fresh descriptor would not be told of.
 TEST(FileCache, AWritebackThatFailsWhileOthersAreUsedReachesTheSync) {
   sim::SimStorage machine;

@@ -10,6 +10,10 @@ namespace sluice::app {
 namespace json = boost::json;
 namespace {
 
+constexpr const char* kSchemasAdvice =
+    "Sluice's built-in schema registry does not read this topic. To use that registry, run `sluice import registry --from URL` before "
+    "the clients switch";
+
 std::string import_count(std::size_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
@@ -44,6 +48,10 @@ class ImportReport {
     json::object row{{"name", topic.name}, {"partitions", topic.old_partitions}, {"records", records}};
     const std::string result =
         describe("topic " + topic.name, topic, topic.is_deleted ? "deleted" : "verified", topic_import_notes(topic), row);
+    if (topic.name == "_schemas" && !topic.is_deleted) {
+      lines_ += fmt::format("topic {}: {}\n", topic.name, kSchemasAdvice);
+      row["notes"].get_array().emplace_back(kSchemasAdvice);
+    }
     topic_table_.add({printable(topic.name), std::to_string(topic.old_partitions), std::to_string(records), result});
     topics_.push_back(std::move(row));
     if (!topic.is_deleted) ++topic_count_;

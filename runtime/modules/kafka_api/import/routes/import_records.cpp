@@ -5,6 +5,8 @@
 #include <sluice/base64.hpp>
 
 #include "core/client/answer.hpp"
+#include "core/client/imported_records.hpp"
+#include "core/metadata/errc.hpp"
 #include "core/node/node.hpp"
 #include "core/partition/compacted_block.hpp"
 #include "runtime/api/http/errc.hpp"
@@ -26,7 +28,7 @@ class ImportedEntries {
   Result<void> add(const entry::PositionedRecord& found) {
     if (found.offset >= next_ && found.offset - base_ >= INT32_MAX) SLUICE_CHECK(skip_to(found.offset));
     RecordView record = found.record;
-    record.id = partition_.record_id(found.offset, record.origin_timestamp, source_);
+    record.id = client::ImportedIds(partition_.topic->name, partition_.index).make(found.offset, record.origin_timestamp, source_);
     SLUICE_CHECK(batch_.add_at(found.offset, record));
     next_ = found.offset.next();
     return {};
@@ -39,7 +41,9 @@ class ImportedEntries {
       SLUICE_TRY(entry::EntryDraft draft, std::move(batch_).finish(std::nullopt, partition_.topic->options.compression));
       drafts_.push_back(std::move(draft));
     }
-    if (offset > next_) drafts_.push_back(entry::EntryDraft::imported_gap(next_, offset));
+    // The last offset has its own gap, whose size tells it from a power loss.
+    if (offset > next_.next()) drafts_.push_back(entry::EntryDraft::imported_gap(next_, offset - 1));
+    if (offset > next_) drafts_.push_back(entry::EntryDraft::imported_gap(offset - 1, offset));
     next_ = offset;
     start_batch();
     return {};
@@ -86,7 +90,7 @@ struct ImportWrite {
   }
 };
 
-Result<void> add_imported_block(ImportedEntries& entries, const std::string& encoded, std::size_t& inflated) {
+Result<void> add_imported_block(ImportedEntries& entries, const std::string& encoded, metadata::FeatureLevel level, std::size_t& inflated) {
   const std::optional<std::string> body = base64_decode(encoded);
   const auto block = partition::decode_block(body ? as_bytes(*body) : Bytes());
   if (!block) return fail(http::Errc::kBadRequest, "the field 'records' is not a base64 block of records: " + block.error().message());
@@ -94,6 +98,12 @@ Result<void> add_imported_block(ImportedEntries& entries, const std::string& enc
     inflated += partition::block_bytes(found.record);
     if (inflated > kImportInflatedBytesMax)
       return fail(http::Errc::kBadRequest, fmt::format("the request decompresses to more than {} bytes", kImportInflatedBytesMax));
+    if (level < metadata::FeatureLevel::kRowBlocks &&
+        std::ranges::any_of(found.record.headers, is_extended_header_name, &HeaderView::name)) {
+      return fail(
+          metadata::Errc::kFeatureLevel,
+          fmt::format("an empty or long header name, at offset {}, needs feature level 4. Run `sluice cluster upgrade`", found.offset));
+    }
     SLUICE_CHECK(entries.add(found));
   }
   return {};
@@ -108,7 +118,7 @@ Result<void> start_import_write(node::Node& node, const kafka_api::TopicSet& top
   SLUICE_TRY(const auto records, http::string_field(fields, "records"));
   SLUICE_TRY(const auto source, http::number_field(fields, "source", 1, UINT32_MAX));
   ImportedEntries entries(partition, Offset(at), narrow<std::uint32_t>(source.value_or(1)));
-  if (records) SLUICE_CHECK(add_imported_block(entries, *records, inflated));
+  if (records) SLUICE_CHECK(add_imported_block(entries, *records, node.feature_level(), inflated));
   SLUICE_CHECK(entries.skip_to(Offset(next)));
   write.group = partition.group();
   write.first = Offset(first.value_or(0));

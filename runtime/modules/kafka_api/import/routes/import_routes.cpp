@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/modules/kafka_api/import/routes/import_routes.hpp"
 
-#include "core/base/checksum.hpp"
 #include "core/client/answer.hpp"
 #include "core/metadata/errc.hpp"
 #include "core/node/node.hpp"
@@ -33,17 +32,6 @@ Result<ImportPartition> ImportPartition::find(const kafka_api::TopicSet& topics,
   if (topic == nullptr || topic->stored.incarnation.value() != incarnation || index >= topic->stored.groups.size())
     return fail(client::Errc::kPartitionNotFound, "the partition does not exist in Sluice, or its topic was deleted");
   return ImportPartition{&topic->stored, narrow<std::uint32_t>(index)};
-}
-
-U128 ImportPartition::record_id(Offset offset, TimestampUs origin, std::uint32_t source) const {
-  const std::uint64_t place = xxh3_64(as_bytes(topic->name.topic)) + 3 * xxh3_64(as_bytes(topic->name.stream));
-  std::array<std::byte, 28> seed{};
-  store_le(seed.data(), place);
-  store_le(seed.data() + 8, offset.value());
-  store_le(seed.data() + 16, origin.value());
-  store_le(seed.data() + 24, index);
-  const U128 hash = xxh3_128(seed);
-  return {hash.low, (std::uint64_t{source} << 32) | (hash.high & UINT32_MAX)};
 }
 
 Result<std::uint64_t> import_number(const boost::json::object& fields, std::string_view name) {

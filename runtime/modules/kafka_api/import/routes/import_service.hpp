@@ -27,9 +27,6 @@ struct ImportPartition {
 
   [[nodiscard]] static Result<ImportPartition> find(const kafka_api::TopicSet& topics, const boost::json::object& fields);
   [[nodiscard]] GroupId group() const { return topic->groups.at(index); }
-  // An imported record has this id, which tells it from the records of other writers, also after compaction. The top 32 bits are
-  // `source`.
-  [[nodiscard]] U128 record_id(Offset offset, TimestampUs origin, std::uint32_t source) const;
 };
 
 // These fail with http.bad_request if the field is missing or has another type.

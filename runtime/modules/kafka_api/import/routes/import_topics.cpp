@@ -2,6 +2,7 @@
 // Creates the topics of an import, and describes their records.
 #include "core/base/parse_number.hpp"
 #include "core/client/answer.hpp"
+#include "core/client/imported_records.hpp"
 #include "core/metadata/kafka_configs.hpp"
 #include "core/node/node.hpp"
 #include "runtime/api/http/errc.hpp"
@@ -47,8 +48,7 @@ RecordDigest stored_digest(const ImportPartition& partition, const client::LogRe
   const bool log_time = partition.topic->options.timestamp_type == metadata::TimestampType::kLogAppendTime;
   const std::int64_t millis = kafka_api::client_millis(stored, log_time);
   RecordDigest digest = RecordDigest::of(static_cast<std::int64_t>(stored.offset.value()), millis, stored.record);
-  const auto source = static_cast<std::uint32_t>(stored.record.id.high >> 32);
-  if (stored.record.id == partition.record_id(stored.offset, stored.record.origin_timestamp, source)) digest.source = source;
+  if (const auto source = client::ImportedIds(partition.topic->name, partition.index).source_of(stored)) digest.source = *source;
   return digest;
 }
 
