@@ -65,7 +65,7 @@ Result<Offset> ImportedTimes::skip_older(Client& client, node::Node& node, Parti
     const ReadRequest request{.from = next, .records_max = UINT32_MAX, .bytes_max = ids ? kImportedScanBytes : 1, .whole_entries = true};
     const Result<ReadResult> read = client.read(partition, request);
     if (!read && read.error().is(Errc::kOutOfRange))
-      return fail(sluice::Errc::kTimeout, "retention overtook the search by time; try again");
+      return has_skipped ? fail(sluice::Errc::kTimeout, "retention overtook the search by time; try again") : Result<Offset>(from);
     if (!read) return fail(read.error());
     for (const LogRecord& stored : read->records) {
       const bool is_older = stored.record.origin_timestamp < at;

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Fetch sessions, batches and codecs, and the connections' share of memory and descriptors."""
 import contextlib
+import gzip
 import hashlib
 import resource
 import socket
@@ -85,6 +86,9 @@ class Fetch(unittest.TestCase):
             self.produce(*[b"value"] * 10, partition=partition)
         for limit, offset, count in (0, 0, 10), (100, 0, 10), (1, 4, 6):
             self.assertEqual([data.count(b"value") for data in self.fetch({0: offset, 1: 0}, limit=limit)[2].values()], [count, 0])
+        for index, (offset, size) in enumerate([(20, 1 << 20), (10, 100)]):
+            self.wire.produce("t", batch(gzip.compress(records([bytes(size)] * 3)), 3, attributes=1), index)
+            self.assertEqual(gzip.decompress(self.fetch({index: offset}, limit=1)[2][index][61:]), records([bytes(size)] * 3))
 
     def test_consumers_get_the_codec_of_the_producer_or_the_topic(self):
         self.start(len(CODECS))

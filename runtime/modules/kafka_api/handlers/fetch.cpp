@@ -96,13 +96,13 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     // A client that lists its partitions in a fixed order must not starve the last ones.
     if (!parts_.empty()) std::ranges::rotate(parts_, parts_.begin() + static_cast<std::ptrdiff_t>(rotation() % parts_.size()));
     is_due_ = is_due_ || call_.request.max_wait_ms <= 0;
-    deadline_ = Clock::now() + std::min(std::chrono::milliseconds(call_.request.max_wait_ms), kFetchWaitMax);
+    deadline_ = SteadyClock::now() + std::min(std::chrono::milliseconds(call_.request.max_wait_ms), kFetchWaitMax);
     if (!is_due_) set_timer(deadline_);
     start_round();
   }
 
  private:
-  using Clock = std::chrono::steady_clock;
+  using SteadyClock = std::chrono::steady_clock;
   using PartitionData = FetchResponse::FetchableTopicResponse::PartitionData;
   struct Part {
     PartitionData* out;
@@ -168,8 +168,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   }
 
   // A time before the deadline starts another round.
-  void set_timer(Clock::time_point at) {
-    call_.exchange->after(std::chrono::ceil<std::chrono::milliseconds>(at - Clock::now()), [self = shared_from_this(), at] {
+  void set_timer(SteadyClock::time_point at) {
+    call_.exchange->after(std::chrono::ceil<std::chrono::milliseconds>(at - SteadyClock::now()), [self = shared_from_this(), at] {
       if (!self->watcher_) return;
       if (at < self->deadline_) {
         self->set_timer(self->deadline_);
@@ -208,7 +208,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   void start_reads() {
     const std::size_t others = charge_.others();
     if (others >= kResponsesBytesMax && bytes_ == 0) {
-      if (!is_due_) set_timer(std::min(deadline_, Clock::now() + kResponseMemoryPoll));
+      if (!is_due_) set_timer(std::min(deadline_, SteadyClock::now() + kResponseMemoryPoll));
       return end_round();
     }
     share_ = fetch_share(others);
@@ -305,9 +305,11 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
 
   void encode(Part& part, const client::ReadResult& read) {
     const std::size_t before = part.records.size();
+    const bool is_compressed = part.codec.value_or(KafkaCodec::kNone) != KafkaCodec::kNone;
+    const std::size_t first_batch_max = is_compressed ? share_ : std::min(share_, kFirstBatchBytesMax);
     const EncodeOptions options{.bytes_max = std::min(part.bytes_max, before + left_of(bytes_max_, bytes_)),
                                 .at_least_one = bytes_ == 0,
-                                .first_batch_bytes_max = bytes_ == 0 ? std::min(share_, kFirstBatchBytesMax) : 0,
+                                .first_batch_bytes_max = bytes_ == 0 ? first_batch_max : 0,
                                 .log_append_time = part.log_append_time,
                                 .leader_epoch = leader_epoch(part.view)};
     std::size_t decoded = 0;
@@ -391,7 +393,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   Broker& broker_;
   const Call<FetchRequest> call_;
   MemoryCharge charge_;
-  Clock::time_point deadline_;
+  SteadyClock::time_point deadline_;
   std::size_t share_ = 0;  // of the memory for responses, in this round
   std::size_t bytes_max_ = 0;
   FetchResponse response_;

@@ -35,6 +35,7 @@ constexpr std::int8_t kBatchMagic = 2;
 constexpr int kCodecMask = 0x07;
 constexpr int kZstdBatchCodec = 4;
 constexpr std::size_t kRefusedRecordsMax = 10'000;
+constexpr std::size_t kCompressedRecordsBytesMin = 128;  // above the size of a marker, which must stay uncompressed
 constexpr std::int16_t kLogAppendTimeBit = 0x08;
 constexpr int kTransactionBits = 0x30;
 constexpr std::int64_t kNoTimestamp = -1;
@@ -304,7 +305,7 @@ void compress_batches(ByteVector& batches, KafkaCodec codec) {
     const Bytes batch = rest.first(batch_at::kLeaderEpoch + load_be<std::uint32_t>(&rest[batch_at::kLength]));
     rest = rest.subspan(batch.size());
     const Bytes records = batch.subspan(batch_at::kRecords);
-    const std::string packed = records.size() < entry::kCompressBytesMin ? std::string() : compress_records(codec, records);
+    const std::string packed = records.size() < kCompressedRecordsBytesMin ? std::string() : compress_records(codec, records);
     if (packed.empty() || packed.size() > records.size() - records.size() / 16) {
       std::memmove(to, batch.data(), batch.size());
       to += batch.size();

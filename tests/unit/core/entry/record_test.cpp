@@ -61,5 +61,15 @@ TEST(Record, TellsAbsentFromEmpty) {
   EXPECT_TRUE(copy.payload.has_value() && copy.payload->empty());
 }
 
+TEST(Headers, AnExtendedNameIsCopiedButNotInvented) {
+  Headers stored;
+  ASSERT_TRUE(stored.add(HeaderView{"", {}}).has_value());
+  EXPECT_FALSE(stored.add(HeaderView{std::string(UINT16_MAX + 1, 'n'), {}}).has_value());
+  EXPECT_TRUE(HeadersView::parse(stored.view().encoded()).has_value());
+  Headers derived;
+  EXPECT_TRUE(derived.add_derived("", {}, stored.view()).has_value());
+  EXPECT_FALSE(derived.add_derived(std::string(entry::kHeaderNameBytesMax + 1, 'n'), {}, stored.view()).has_value());
+}
+
 }  // namespace
 }  // namespace sluice
