@@ -9,6 +9,7 @@ import struct
 import unittest
 from pathlib import Path
 
+from tests.compat.sample import extract
 from tests.support.command_line import BUILD, main
 from tests.support.daemon import Daemon
 from tests.support.kafka_configs import SET, alter
@@ -16,7 +17,7 @@ from tests.support.kafka_listener import LISTENER, bootstrap, kcat
 from tests.support.kafka_wire import Wire, batch, records, string
 from tests.support.waiting import wait_for
 
-OUT_OF_RANGE, NO_SESSION, WRONG_EPOCH = 1, 70, 71
+OUT_OF_RANGE, NO_SESSION, WRONG_EPOCH, INVALID = 1, 70, 71, 87
 CODECS = ("none", "gzip", "snappy", "lz4", "zstd")
 
 
@@ -33,8 +34,10 @@ def codec_of(batches):
 
 
 class Fetch(unittest.TestCase):
-    def start(self, partitions, prefix=()):
+    def start(self, partitions, prefix=(), sample=None):
         self.daemon = self.enterContext(Daemon(BUILD, settings="shards = 2\n" + LISTENER))
+        if sample:
+            extract(Path(__file__).parents[2] / f"compat/{sample}/data-clean.tar.xz", self.daemon.root, "--exclude=connectors.d")
         self.daemon.prefix = list(prefix)
         self.daemon.start().post("topics", name="kafka/t", partitions=partitions)
         self.wire = self.connect()
@@ -109,6 +112,15 @@ class Fetch(unittest.TestCase):
         self.produce(noise := hashlib.shake_128().digest(5000))
         data = self.fetch({0: 500})[2][0]
         self.assertEqual((codec_of(data), noise in data), ("none", True))
+
+    def test_codecs_and_empty_header_names_are_stored_from_feature_level_four(self):
+        self.start(2, sample="055c8a1a")
+        with_empty_name = batch(b"\x10\0\0\0\x01\x01\x02\0\0", 1)
+        for partition, expected in enumerate([("none", INVALID), ("gzip", 0)]):
+            if partition:
+                self.daemon.cli("cluster", "upgrade", "--yes")
+            self.wire.produce("t", batch(gzip.compress(records([bytes(1000)])), 1, attributes=1), partition)
+            self.assertEqual((codec_of(self.fetch({partition: 0})[2][partition]), self.wire.produce("t", with_empty_name)[0]), expected)
 
     def test_stalled_consumers_share_a_budget_and_leave_some_for_others(self):
         self.start(1)

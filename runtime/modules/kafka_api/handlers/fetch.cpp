@@ -214,7 +214,9 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     share_ = fetch_share(others);
     bytes_max_ = std::min(fetch_limit(call_.request.max_bytes), share_);
     is_due_ = is_due_ || (bytes_ != 0 && bytes_ >= bytes_max_);
-    charge_.set(std::max(bytes_, bytes_max_));
+    // A read from disk loads whole entries, however small the share is. Later rounds find new records, which are in memory.
+    charge_.set(std::max(bytes_, bytes_max_) + (has_read_ ? 0 : kDiskReadBytes));
+    has_read_ = true;
     read_some();
   }
 
@@ -387,6 +389,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
 
   static constexpr std::size_t kDecodedBytesMax = 8 * kFetchBytesMax;  // small partition limits discard most of each entry
   static constexpr std::size_t kParallelBytesMin = 32U << 10;
+  static constexpr std::size_t kDiskReadBytes = 2U << 20;
   static constexpr std::size_t kReadsAtOnceMax = 16;
   static constexpr std::size_t kBytesPerPartition = 48;  // of the response
 
@@ -405,6 +408,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
   std::size_t bytes_ = 0;
   std::size_t decoded_bytes_ = 0;
   bool is_full_ = false;  // read no more partitions
+  bool has_read_ = false;
   bool in_round_ = false;
   bool has_news_ = false;  // another round may find more
   bool is_due_ = false;    // respond after this round, whatever min_bytes says
