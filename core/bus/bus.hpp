@@ -22,8 +22,8 @@ inline constexpr std::size_t kFrameBytesMax = (64U << 20) + (64U << 10);  // hea
 inline constexpr std::size_t kHelloBytesMax = 4096;
 inline constexpr std::size_t kSecretBytesMin = 16;
 
-// Frames keep their order within a lane. Queued control frames are written before queued bulk frames.
-enum class Lane : std::uint8_t { kControl, kBulk };
+// Frames keep their order within a lane. The queued frames of a lane are written before those of the next.
+enum class Lane : std::uint8_t { kHeartbeat, kControl, kBulk };
 
 struct Member {
   std::string name{};

@@ -6,6 +6,8 @@
 namespace sluice::bus {
 namespace {
 
+constexpr std::size_t kHeartbeatQueueBytes = 64U << 10;
+
 // Includes the bookkeeping, so that empty frames also fill a queue.
 std::size_t queue_cost(const OutboundFrame& frame) {
   return sizeof(frame) + frame.size();
@@ -13,7 +15,9 @@ std::size_t queue_cost(const OutboundFrame& frame) {
 
 }  // namespace
 
-Link::Link(const Options& options) : queues_{Queue{.limit = options.control_queue_bytes}, Queue{.limit = options.bulk_queue_bytes}} {}
+Link::Link(const Options& options)
+    : queues_{Queue{.limit = kHeartbeatQueueBytes}, Queue{.limit = options.control_queue_bytes}, Queue{.limit = options.bulk_queue_bytes}} {
+}
 
 Link::Push Link::push(Lane lane, OutboundFrame frame) {
   const std::scoped_lock lock(mutex_);

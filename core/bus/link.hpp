@@ -19,7 +19,7 @@ class Link {
 
   // Returns kWakeWriter for the first frame after take_batch() found the queues empty.
   [[nodiscard]] Push push(Lane lane, OutboundFrame frame);
-  // Removes about kWriteBatchBytes of frames, control first. The writer must keep calling until the result is empty.
+  // Removes about kWriteBatchBytes of frames, in the order of the lanes. The writer must keep calling until the result is empty.
   [[nodiscard]] std::vector<OutboundFrame> take_batch();
 
   void set_up();
@@ -39,7 +39,7 @@ class Link {
   };
 
   mutable std::mutex mutex_;
-  std::array<Queue, 2> queues_;  // indexed by Lane
+  std::array<Queue, 3> queues_;  // indexed by Lane
   bool writer_awake_ = false;
   PeerStats stats_;
 };

@@ -29,8 +29,11 @@ U128 LeaderClient::cluster_id() const {
 Members LeaderClient::members() const {
   if (node_.cluster() == nullptr) return {};
   const node::ClusterStatus status = node_.cluster()->status();
-  Members out{.self = status.self, .has_quorum = status.has_quorum, .reachable = {}};
-  for (const node::MemberStatus& member : status.members) out.reachable.push_back(member.reachable);
+  Members out{.self = status.self, .has_quorum = status.has_quorum, .reachable = {}, .in_sync = {}};
+  for (const node::MemberStatus& member : status.members) {
+    out.reachable.push_back(member.reachable);
+    out.in_sync.push_back(member.in_sync);
+  }
   return out;
 }
 

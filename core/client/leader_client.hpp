@@ -28,6 +28,7 @@ struct Members {
   std::uint8_t self = 0;
   bool has_quorum = true;
   std::vector<bool> reachable{true};  // by member
+  std::vector<bool> in_sync{true};    // by member: it is reachable, and none of its replicas is catching up
 };
 
 struct CatalogTopics {

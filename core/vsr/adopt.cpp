@@ -10,7 +10,7 @@ namespace sluice::vsr {
 void Replica::meet_newer_view(ReplicaIndex from) {
   if (stuck_ && stuck_->cause == StandstillCause::kEntriesLost) stuck_.reset();  // they were found
   if (now_ < ask_at_) return;
-  ask_at_ = now_ + config_.timing.heartbeat;
+  ask_at_ = now_ + paced(config_.timing.heartbeat);
   send(from, question());
 }
 

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <chrono>
+#include <cstdint>
 #include <variant>
 
 #include "core/vsr/effects.hpp"
@@ -8,8 +10,15 @@
 
 namespace sluice::vsr {
 
-// Time has come; see Replica::next_deadline().
-struct Tick {};
+// Time has come; see Replica::next_deadline(). A host that knows the load and health of the nodes adapts the replica's Timing with these
+// fields, which hold until the next tick. Safety depends on none of them.
+struct Tick {
+  std::uint32_t slowdown = 1;                // multiplies the intervals of heartbeats and repeated requests
+  std::uint32_t commit_patience = 1;         // multiplies the time for which a primary leads without committing
+  std::uint32_t disk_patience = 1;           // multiplies the time for which it leads while its own disk lags
+  std::chrono::milliseconds entry_resend{};  // a primary repeats entries only after this long without a commit or a repetition
+  bool may_vote = true;                      // once the election timeout has passed
+};
 // An entry that the host stamped as Replica::next_stamp() says.
 struct Proposed {
   Header header;

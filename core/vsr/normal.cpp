@@ -119,7 +119,7 @@ void Replica::count_acknowledgements() {
 }
 
 void Replica::send_heartbeats() {
-  heartbeat_at_ = now_ + config_.timing.heartbeat;
+  heartbeat_at_ = now_ + paced(config_.timing.heartbeat);
   watch_own_disk();
   abdicating_ = abdicates();
   if (abdicating_) return;
@@ -137,13 +137,14 @@ void Replica::watch_own_disk() {
 bool Replica::abdicates() const {
   if (config_.quorums.count() == 1) return false;
   const auto patience = 2 * config_.timing.election;
-  if (held_ > commit_ && now_ - progress_at_ > patience && !SLUICE_MUTATED(kVsrStuckLeads)) return true;
-  if (durable_ < own_goal_ && now_ - own_goal_at_ > patience && !SLUICE_MUTATED(kVsrSlowDiskLeads)) return true;
+  if (held_ > commit_ && now_ - progress_at_ > patience * pace_.commit_patience && !SLUICE_MUTATED(kVsrStuckLeads)) return true;
+  if (durable_ < own_goal_ && now_ - own_goal_at_ > patience * pace_.disk_patience && !SLUICE_MUTATED(kVsrSlowDiskLeads)) return true;
   return !fit_ && !SLUICE_MUTATED(kVsrUnfitLeads);
 }
 
 void Replica::send_unacknowledged() {
-  if (abdicating_) return;
+  if (abdicating_ || now_ - std::max(progress_at_, entries_resent_at_) < pace_.entry_resend) return;
+  entries_resent_at_ = now_;
   for (std::uint8_t i = 0; i < config_.quorums.count(); ++i) {
     if (ReplicaIndex(i) == config_.self) continue;
     Op op = std::max(acknowledged_[i], commit_).next();

@@ -48,7 +48,7 @@ void Replica::request_missing(Op exists) {
     repair_from_ = ReplicaIndex(static_cast<std::uint8_t>((config_.self.value() + 1) % config_.quorums.count()));
   }
   if (repair_from_ == config_.self) return;
-  request_at_ = now_ + config_.timing.heartbeat;
+  request_at_ = now_ + paced(config_.timing.heartbeat);
   requested_to_ = first + (kRepairedEntriesMax - 1);
   // With a commit beyond its head that start would be of no use.
   if (missed_) requested_to_ = std::min(requested_to_, missed_->commit);

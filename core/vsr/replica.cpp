@@ -110,7 +110,7 @@ void Replica::start(Instant now, Effects& effects) {
   now_ = now;
   record_changed_ = true;
   heartbeat_at_ = now;
-  resend_at_ = now + config_.timing.resend;
+  resend_at_ = now + paced(config_.timing.resend);
   election_at_ = election_deadline();
   // A single replica has nobody to ask, and what it prepared in its last view may be lost: it begins the next one. The others ask with the
   // first tick, or as soon as they hear a primary.
@@ -125,7 +125,7 @@ void Replica::step(Instant now, const Event& event, Effects& effects) {
   effects_ = &effects;
   now_ = now;
   std::visit(
-      Overload{[this](const Tick&) { on_tick(); },  //
+      Overload{[this](const Tick& tick) { on_tick(tick); },  //
                [this](const Message& message) { on_message(message); }, [this](const Proposed& proposed) { on_proposed(proposed.header); },
                [this](const EntryDurable& durable) { on_durable(durable.entry, durable.epoch); },
                [this](const Truncated& truncated) { on_truncated(truncated); }, [this](const Checkpointed& done) { on_checkpointed(done); },
@@ -193,10 +193,14 @@ void Replica::on_message(const Message& message) {
       message.body);
 }
 
-void Replica::on_tick() {
+void Replica::on_tick(const Tick& tick) {
+  if (tick.may_vote && !pace_.may_vote) resend_at_ = now_;
+  pace_ = tick;
+  heartbeat_at_ = std::min(heartbeat_at_, now_ + paced(config_.timing.heartbeat));
+  resend_at_ = std::min(resend_at_, now_ + paced(config_.timing.resend));
   if (status_ == Status::kNormal && is_primary() && now_ >= heartbeat_at_) send_heartbeats();
   if (now_ >= resend_at_) {
-    resend_at_ = now_ + config_.timing.resend;
+    resend_at_ = now_ + paced(config_.timing.resend);
     resend();
   }
 }
@@ -208,7 +212,7 @@ void Replica::resend() {
   const bool lets_another_lead = abdicating_ && !SLUICE_MUTATED(kVsrAbdicatesMutely);
   if (leads) send_unacknowledged();
   // The wish of a primary that abdicates may be the one that is missing.
-  if (leads ? lets_another_lead : now_ >= election_at_ && status_ != Status::kAmnesiac) want_view_change();
+  if (leads ? lets_another_lead : pace_.may_vote && now_ >= election_at_ && status_ != Status::kAmnesiac) want_view_change();
   if (status_ == Status::kRecovering || status_ == Status::kAmnesiac) send_to_others(question(), {.view = view_});
   if (status_ == Status::kViewChange) {
     if (is_primary()) {
@@ -218,7 +222,7 @@ void Replica::resend() {
       send(primary(), DoViewChange{own_report()});
     }
   }
-  if (transfer_ && now_ - transfer_->progress_at >= config_.timing.heartbeat) request_chunks();
+  if (transfer_ && now_ - transfer_->progress_at >= paced(config_.timing.heartbeat)) request_chunks();
   if (!SLUICE_MUTATED(kVsrRepairsOnce)) request_missing();
 }
 

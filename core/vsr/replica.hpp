@@ -87,6 +87,10 @@ class Replica {
   void step(Instant now, const Event& event, Effects& effects);
   // When a Tick is due. It may move with every step.
   [[nodiscard]] Instant next_deadline() const;
+  // When the election timeout of a replica that does not lead passes.
+  [[nodiscard]] Instant election_at() const { return election_at_; }
+  // When a primary last committed, or had nothing to commit.
+  [[nodiscard]] Instant progress_at() const { return progress_at_; }
 
   [[nodiscard]] Status status() const { return status_; }
   [[nodiscard]] View view() const { return view_; }
@@ -151,7 +155,8 @@ class Replica {
 
   // replica.cpp
   void on_message(const Message& message);
-  void on_tick();
+  void on_tick(const Tick& tick);
+  [[nodiscard]] Instant paced(Instant interval) const { return interval * pace_.slowdown; }
   void resend();
   void on_truncated(const Truncated& truncated);
   void go_on_after_rewrite();
@@ -274,6 +279,8 @@ class Replica {
 
   Instant now_{};
   Effects* effects_ = nullptr;  // of the step under way
+  Tick pace_;
+  Instant entries_resent_at_{};
   Instant heartbeat_at_{};
   Instant election_at_{};
   Instant resend_at_{};

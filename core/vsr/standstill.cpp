@@ -16,7 +16,7 @@ std::optional<Standstill> Replica::standstill() const {
 
 void Replica::hear_of_loss(ReplicaIndex from) {
   std::optional<Loss>& loss = losses_[from.value()];
-  if (!loss || now_ - loss->heard > 3 * config_.timing.resend) loss = Loss{.since = now_};
+  if (!loss || now_ - loss->heard > 3 * paced(config_.timing.resend)) loss = Loss{.since = now_};
   loss->heard = now_;
 }
 
@@ -25,8 +25,8 @@ void Replica::hear_of_loss(ReplicaIndex from) {
 bool Replica::has_lost(std::size_t replica) const {
   if (replica == config_.self.value()) return status_ == Status::kAmnesiac;
   const std::optional<Loss>& loss = losses_.at(replica);
-  if (!loss || now_ - loss->heard > 3 * config_.timing.resend) return false;
-  return loss->heard - loss->since >= 3 * config_.timing.election || SLUICE_MUTATED(kVsrLossBelievedAtOnce);
+  if (!loss || now_ - loss->heard > 3 * paced(config_.timing.resend)) return false;
+  return loss->heard - loss->since >= 3 * paced(config_.timing.election) || SLUICE_MUTATED(kVsrLossBelievedAtOnce);
 }
 
 // With a replication quorum of the others one of them has whatever was committed; with fewer nobody ever tells those who have lost it.

@@ -18,7 +18,7 @@ void Replica::on_checkpointed(const Checkpointed& done) {
 
 // Nothing came for so long that another replica has to help. When all is here it is the host's disk that takes its time.
 bool Replica::transfer_stands_still() const {
-  return transfer_->next < transfer_->target.chunks && now_ - transfer_->progress_at > config_.timing.election &&
+  return transfer_->next < transfer_->target.chunks && now_ - transfer_->progress_at > paced(config_.timing.election) &&
          !SLUICE_MUTATED(kVsrTransferNotGivenUp);
 }
 

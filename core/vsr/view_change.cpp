@@ -37,7 +37,7 @@ void Replica::count_wanted() {
   std::array<View, kReplicasMax> views{};
   for (std::size_t i = 0; i < config_.quorums.count(); ++i) {
     // A wish is repeated as long as it is held: an old one counts no more.
-    if (now_ - wanted_[i].since <= 3 * config_.timing.resend) views[i] = wanted_[i].view;
+    if (now_ - wanted_[i].since <= 3 * paced(config_.timing.resend)) views[i] = wanted_[i].view;
   }
   const auto end = views.begin() + config_.quorums.count();
   std::sort(views.begin(), end, std::greater<>());
@@ -139,7 +139,7 @@ void Replica::become_primary() {
   abdicating_ = false;
   acknowledged_.fill(Op(0));
   send_to_others(StartView{.commit = commit_, .headers = suffix()}, normal_gate());
-  heartbeat_at_ = now_ + config_.timing.heartbeat;
+  heartbeat_at_ = now_ + paced(config_.timing.heartbeat);
   progress_at_ = own_goal_at_ = now_;
   own_goal_ = commit_;
   count_acknowledgements();

@@ -137,14 +137,22 @@ void Cluster::post_to(GroupId group, std::move_only_function<void(ReplicaAgent*)
 }
 
 void Cluster::send(bus::PeerIndex peer, FrameType type, ByteVector frame) {
-  bus_->send(peer, bus::Lane::kControl, static_cast<std::uint8_t>(type), std::move(frame));
+  const bool is_first = type == FrameType::kHeartbeat || type == FrameType::kWelcome;
+  bus_->send(peer, is_first ? bus::Lane::kHeartbeat : bus::Lane::kControl, static_cast<std::uint8_t>(type), std::move(frame));
 }
 
 void Cluster::heartbeat() {
   Heartbeat own{.has_space = host_.room.level() == RoomLevel::kEnough,
                 .draining = draining_,
-                .caught_up = !joining_ && std::ranges::all_of(shards_, [](const auto& shard) { return shard->summary().caught_up; }),
+                .caught_up = !joining_,
                 .levels = {metadata::kNewestFeatureLevel, membership_->required_level()}};
+  for (const auto& shard : shards_) {
+    const ShardReplicas::Summary summary = shard->summary();
+    own.caught_up = own.caught_up && summary.caught_up;
+    own.in_sync = own.in_sync && summary.in_sync;
+    own.replicas += summary.replicas;
+  }
+  own.slowdown = load_.sample(std::max(probe_shards(), watch_links()), host_.clock.monotonic());
   if (const storage::Space space = host_.room.space(); space.total != 0) own.free_bytes = space.free;
   const ClusterHealth health = peers_.evaluate(own);
   watch_members(own);
@@ -158,6 +166,34 @@ void Cluster::heartbeat() {
     joining_ = false;
     if (auto stored = membership_->complete_join(*head); !stored) host_.on_warning(std::move(stored).error());
   }
+}
+
+// Returns the longest time that a task has waited for its shard. The probes also deliver the cluster's slowdown.
+Clock::Monotonic Cluster::probe_shards() {
+  const Clock::Monotonic now = host_.clock.monotonic();
+  Clock::Monotonic longest{};
+  for (const auto& shard : shards_) {
+    longest = std::max(longest, shard->probe().delay(now));
+    if (!shard->probe().begin(now)) continue;
+    shard->peers().shard.post([this, replicas = shard.get()] {
+      replicas->probe().finish(host_.clock.monotonic());
+      replicas->set_slowdown(peers_.slowdown());
+    });
+  }
+  return longest;
+}
+
+// Reports traffic to the failure detector. Returns the longest time that a busy link needs to send its queue at its current rate.
+Clock::Monotonic Cluster::watch_links() {
+  const std::vector<bus::PeerStats> before = std::exchange(links_, bus_->stats());
+  Clock::Monotonic longest{};
+  for (std::size_t peer = 0; peer < before.size(); ++peer) {
+    if (links_[peer].inbound_bytes != before[peer].inbound_bytes) peers_.on_traffic(narrow<bus::PeerIndex>(peer));
+    const std::uint64_t sent = links_[peer].outbound_bytes - before[peer].outbound_bytes;
+    const std::uint64_t backlog = std::min(links_[peer].queued_bytes, before[peer].queued_bytes);
+    if (sent != 0) longest = std::max<Clock::Monotonic>(longest, kHeartbeatInterval * narrow<std::int64_t>(backlog / sent));
+  }
+  return longest;
 }
 
 void Cluster::watch_members(const Heartbeat& own) {
@@ -216,6 +252,7 @@ ClusterStatus Cluster::status() const {
         {member.name, member.address, peer.reachable, peer.has_space, peer.draining, peer.caught_up, links[i], peer.levels});
     out.members.back().has_cut_link = peer.has_cut_link && host_.clock.monotonic() - links_whole_at_ > kCutLinkReportDelay;
     out.members.back().readings = watch_.readings(i);
+    out.members.back().in_sync = peer.in_sync;
   }
   return out;
 }

@@ -64,6 +64,8 @@ class Cluster {
   void post_to(GroupId group, std::move_only_function<void(ReplicaAgent*)> task);
   void send(bus::PeerIndex peer, FrameType type, ByteVector frame);
   void heartbeat();
+  [[nodiscard]] Clock::Monotonic probe_shards();
+  [[nodiscard]] Clock::Monotonic watch_links();
   void watch_members(const Heartbeat& own);
   void follow_levels(const ClusterHealth& health);
   void require_or_warn(metadata::FeatureLevel level);
@@ -79,6 +81,8 @@ class Cluster {
   std::unique_ptr<PeerCalls> calls_;
   std::atomic<bool> draining_{false};
   bool joining_;                              // heartbeat thread only
+  LoadGauge load_;                            // heartbeat thread only
+  std::vector<bus::PeerStats> links_;         // heartbeat thread only
   Clock::Monotonic next_level_write_at_{};    // heartbeat thread only
   Clock::Monotonic next_frame_warning_at_{};  // bus thread only
 

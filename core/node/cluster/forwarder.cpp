@@ -46,9 +46,9 @@ void Forwarder::on_reply(PrimaryReply reply) {
   }
   const Error& error = reply.result.error();
   if (error.is(Errc::kNotPrimary) || overtook_predecessor(*call, error)) {
-    retry_at_ = peers_.clock.monotonic() + kForwardRetryPause;
+    retry_at_ = peers_.clock.monotonic() + kForwardRetryPause * peers_.slowdown.highest;
   } else if (error.is(Errc::kUndecided) || error.is(Errc::kStopped) || error.is(Errc::kFatal)) {
-    retry_at_ = peers_.clock.monotonic() + kForwardRetryPause;
+    retry_at_ = peers_.clock.monotonic() + kForwardRetryPause * peers_.slowdown.highest;
     lose_attempt(*call);
   } else if (call->uses_session && !call->maybe_applied && error.is(partition::Errc::kProducerUnknown)) {
     restart_session();  // other clients have evicted the idle session

@@ -17,17 +17,36 @@ void PeerTable::on_link_change(bus::PeerIndex peer) {
   const std::lock_guard lock(mutex_);
   peers_.at(peer).heard_at.reset();
   ++peers_.at(peer).link;
+  peers_.at(peer).timed_out = false;
 }
 
-ClusterHealth PeerTable::evaluate(Heartbeat& own) const {
+void PeerTable::on_traffic(bus::PeerIndex peer) {
+  const std::lock_guard lock(mutex_);
+  // The bytes arrived at some time since the last evaluation.
+  if (auto& heard_at = peers_.at(peer).heard_at) heard_at = std::max(*heard_at, evaluated_at_);
+}
+
+// The time for which this node did not run is no evidence against its peers.
+void PeerTable::check_timeouts(Clock::Monotonic now) {
+  const Clock::Monotonic paused = std::max(now - std::exchange(evaluated_at_, now) - 2 * kHeartbeatInterval, Clock::Monotonic{});
+  for (Peer& peer : peers_) {
+    if (!peer.heard_at) continue;
+    peer.heard_at = std::min(*peer.heard_at + paused, now);
+    const bool timed_out = now - *peer.heard_at >= kPeerTimeout * peer.false_alarms.at(now);
+    if (std::exchange(peer.timed_out, timed_out) && !timed_out) peer.false_alarms.raise(now);
+  }
+}
+
+ClusterHealth PeerTable::evaluate(Heartbeat& own) {
   const std::lock_guard lock(mutex_);
   const Clock::Monotonic now = clock_.monotonic();
+  check_timeouts(now);
   own.wall = clock_.wall();
   ClusterHealth health;
   std::size_t reachable = 0;
   for (bus::PeerIndex i = 0; i < quorums_.count(); ++i) {
     const Peer& peer = peers_.at(i);
-    const bool heard = i == self_ || (peer.heard_at && now - *peer.heard_at < kPeerTimeout);
+    const bool heard = i == self_ || (peer.heard_at && !peer.timed_out);
     if (heard) own.hears = static_cast<std::uint8_t>(own.hears | 1U << i);
     const Heartbeat& last = i == self_ ? own : peer.last;
     health.members.at(i) = {
@@ -38,7 +57,34 @@ ClusterHealth PeerTable::evaluate(Heartbeat& own) const {
   health.should_lead = conditions_.should_lead(own.has_space, quorums_, now);
   health.quorum_has_space = conditions_.takes_messages(true, quorums_, now);
   find_cut_links(health);
+  rank_slowdowns(health, own);
+  check_in_sync(health, own);
   return health;
+}
+
+void PeerTable::rank_slowdowns(const ClusterHealth& health, const Heartbeat& own) {
+  std::vector<std::uint32_t> ranked{own.slowdown};
+  for (bus::PeerIndex i = 0; i < quorums_.count(); ++i) {
+    if (i != self_ && health.members.at(i).reachable)
+      ranked.push_back(std::clamp<std::uint32_t>(peers_.at(i).last.slowdown, 1, kSlowdownMax));
+  }
+  std::ranges::sort(ranked);
+  slowdown_ = {own.slowdown, ranked.at(std::min<std::size_t>(quorums_.replication(), ranked.size()) - 1), ranked.back()};
+}
+
+ClusterSlowdown PeerTable::slowdown() const {
+  const std::lock_guard lock(mutex_);
+  return slowdown_;
+}
+
+// A returning node must first open the partitions that it has missed. A node that is in sync stays so while it opens a new topic.
+void PeerTable::check_in_sync(ClusterHealth& health, Heartbeat& own) {
+  for (bus::PeerIndex i = 0; i < quorums_.count(); ++i) {
+    if (i == self_ || !health.members.at(i).reachable) continue;
+    health.members.at(i).in_sync = peers_.at(i).last.in_sync;
+    if (!was_in_sync_ && own.replicas < peers_.at(i).last.replicas) own.in_sync = false;
+  }
+  was_in_sync_ = health.members.at(self_).in_sync = own.in_sync;
 }
 
 // A member counts as running if this node reaches it, or if a reachable peer hears it.

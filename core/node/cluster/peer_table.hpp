@@ -4,11 +4,14 @@
 #include <array>
 #include <chrono>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <vector>
 
 #include "core/base/clock.hpp"
+#include "core/node/cluster/election_slots.hpp"
+#include "core/node/cluster/load_gauge.hpp"
 #include "core/node/cluster/wire.hpp"
 #include "core/vsr/peer_conditions.hpp"
 
@@ -16,6 +19,9 @@ namespace sluice::node {
 
 inline constexpr std::chrono::milliseconds kHeartbeatInterval{50};
 inline constexpr std::chrono::milliseconds kPeerTimeout{400};
+// The timeout doubles when a peer that had timed out is heard again on the same connection.
+inline constexpr std::uint32_t kPeerTimeoutFactorMax = 8;
+inline constexpr std::chrono::seconds kPeerTimeoutHalfLife{30};
 
 struct PeerHealth {
   bool reachable = false;  // heartbeats flow in both directions
@@ -25,6 +31,7 @@ struct PeerHealth {
   std::uint64_t link = 0;  // changes whenever frames to or from the peer may have been lost
   MemberLevels levels{};
   bool has_cut_link = false;  // it is reachable, but it lacks a link to another running member
+  bool in_sync = false;       // it is reachable, has every replica, and none of them is catching up
 
   [[nodiscard]] bool can_lead() const { return reachable && has_space && !draining; }
   friend bool operator==(const PeerHealth&, const PeerHealth&) = default;
@@ -39,6 +46,13 @@ struct ClusterHealth {
   friend bool operator==(const ClusterHealth&, const ClusterHealth&) = default;
 };
 
+// The slowdowns of the reachable members. See LoadGauge.
+struct ClusterSlowdown {
+  std::uint32_t own = 1;
+  std::uint32_t of_quorum = 1;  // the highest within the fastest quorum
+  std::uint32_t highest = 1;
+};
+
 // The failure detector: turns heartbeats and link events into a ClusterHealth. Thread-safe.
 class PeerTable {
  public:
@@ -46,16 +60,25 @@ class PeerTable {
 
   void on_heartbeat(bus::PeerIndex peer, const Heartbeat& heartbeat);
   void on_link_change(bus::PeerIndex peer);
-  // `own` describes this node. The call fills in its `wall` and `hears`.
-  [[nodiscard]] ClusterHealth evaluate(Heartbeat& own) const;
+  // Bytes have arrived from the peer. They count as a repetition of its last heartbeat, because the next one may be behind them.
+  void on_traffic(bus::PeerIndex peer);
+  // Call every kHeartbeatInterval. `own` describes this node. The call fills in its `wall` and `hears`, and can clear `in_sync`.
+  [[nodiscard]] ClusterHealth evaluate(Heartbeat& own);
+  // As of the last evaluate().
+  [[nodiscard]] ClusterSlowdown slowdown() const;
 
  private:
   struct Peer {
     Heartbeat last{};
     std::optional<Clock::Monotonic> heard_at{};
     std::uint64_t link = 0;
+    bool timed_out = false;
+    TimeoutFactor false_alarms{kPeerTimeoutFactorMax, kPeerTimeoutHalfLife};
   };
 
+  void check_timeouts(Clock::Monotonic now);
+  void rank_slowdowns(const ClusterHealth& health, const Heartbeat& own);
+  void check_in_sync(ClusterHealth& health, Heartbeat& own);
   void find_cut_links(ClusterHealth& health) const;
 
   const bus::PeerIndex self_;
@@ -64,6 +87,9 @@ class PeerTable {
   mutable std::mutex mutex_;
   std::array<Peer, vsr::kReplicasMax> peers_{};  // NOLINT(bugprone-invalid-enum-default-initialization): fields have defaults
   vsr::PeerConditions conditions_;
+  Clock::Monotonic evaluated_at_ = clock_.monotonic();
+  ClusterSlowdown slowdown_;
+  bool was_in_sync_ = false;
 };
 
 // One shard's access to the other nodes. Used on that shard's thread only.
@@ -76,6 +102,9 @@ struct ShardPeers {
   ClusterHealth health{};
   Clock::Monotonic quorum_lost_at = clock.monotonic();
   Clock::Monotonic cut_links_changed_at{};
+  ClusterSlowdown slowdown{};
+  Clock::Monotonic disk_slow_until{};  // the shard takes no group back before this time
+  std::unique_ptr<ElectionSlots> elections = std::make_unique<ElectionSlots>();
 
   // Returns the previous health.
   ClusterHealth set_health(const ClusterHealth& now);

@@ -13,6 +13,7 @@ namespace {
 constexpr std::chrono::milliseconds kForwardPoll{10};
 constexpr std::chrono::seconds kRebalanceDelay{3};  // the cluster is unchanged for this long before leadership moves back
 constexpr std::chrono::seconds kRebalanceRetry{15};
+constexpr std::uint32_t kTakeoverDoublingsMax = 5;
 // Links also differ for a moment whenever a node starts or stops.
 constexpr std::chrono::milliseconds kCutLinkDelay{400};
 constexpr std::chrono::seconds kCutLinkRetry{1};
@@ -63,11 +64,14 @@ ReplicaAgent::ReplicaAgent(GroupDirectory group, std::string name, const ShardPe
 void ReplicaAgent::attach(GroupHost& host, Execute execute) {
   host_ = &host;
   execute_ = std::move(execute);
+  pacer_ = std::make_shared<ElectionPacer>(host.replica(), peers_, group_.group == kMetadataGroup, [this] { post_tick(); });
+  in_sync_ = replica().status() == vsr::Status::kNormal;  // the group is new
   rebalance_at_ = peers_.clock.monotonic() + kRebalanceDelay;
   if (!peers_.health.should_lead) host.set_fitness(false);
 }
 
 void ReplicaAgent::detach(const Error& cause) {
+  if (const auto pacer = std::exchange(pacer_, nullptr)) pacer->release_slot();
   host_ = nullptr;
   publish_leadership();
   detached_ = cause;
@@ -142,6 +146,7 @@ void ReplicaAgent::deliver(PrimaryReply reply) {
 // The work is posted because the host calls this from inside its own methods.
 void ReplicaAgent::on_progress() {
   publish_leadership();
+  if (pacer_) pacer_->review();
   if (host_ == nullptr || advance_posted_) return;
   if (forwarder_.empty() && !(replica().leads() && replica().commit() > announced_commit_)) return;
   advance_posted_ = true;
@@ -151,13 +156,23 @@ void ReplicaAgent::on_progress() {
   });
 }
 
+vsr::Tick ReplicaAgent::next_tick() {
+  return pacer_ ? pacer_->next_tick() : vsr::Tick{};
+}
+
+void ReplicaAgent::post_tick() {
+  peers_.shard.post([self = shared_from_this()] {
+    if (self->host_ != nullptr) self->host_->is_paused() ? self->pacer_->release_slot() : self->host_->tick();
+  });
+}
+
 void ReplicaAgent::advance() {
   if (host_ == nullptr) return;
   announce_commit();
   if (const auto stuck = host_->standstill()) return forwarder_.fail_all(*stuck);
   forwarder_.advance(host_->view(), host_->commit());
   if (forwarder_.empty() || std::exchange(timer_set_, true)) return;
-  host_->log().options().after(kForwardPoll, [self = shared_from_this()] {
+  host_->log().options().after(kForwardPoll * peers_.slowdown.highest, [self = shared_from_this()] {
     self->timer_set_ = false;
     self->advance();
   });
@@ -186,9 +201,11 @@ void ReplicaAgent::on_message(const bus::VsrEnvelope& envelope) {
   if (envelope.message.view != host_->view() || !is_probe_traffic(envelope.message)) wake();
   heard_commit_ = std::max(heard_commit_, stated_commit(envelope.message).value_or(Op(0)));
   host_->receive(envelope.message, {envelope.payload.bytes, envelope.payload.owner});
+  if (pacer_) pacer_->on_message(envelope.message);
 }
 
 void ReplicaAgent::sleep_if_idle() {
+  pacer_->review();
   publish_leadership();
   if (std::exchange(active_, false) || host_->is_paused() || !host_->leads() || !peers_.health.should_lead) return;
   if (host_->pause_if_idle()) peers_.broadcast(FrameType::kSleep, encode_frame(GroupMark{group_.group, host_->view(), host_->commit()}));
@@ -214,9 +231,13 @@ void ReplicaAgent::wake() {
 
 void ReplicaAgent::on_health_change(const ClusterHealth& before) {
   const ClusterHealth& now = peers_.health;
-  rebalance_at_ = peers_.clock.monotonic() + kRebalanceDelay;
+  const Clock::Monotonic stable_at = peers_.clock.monotonic() + kRebalanceDelay;
+  rebalance_at_ = std::max(rebalance_at_, stable_at);
   for (std::size_t i = 0; i < peers_.names.size(); ++i) {
     if (before.members[i].reachable == now.members[i].reachable && before.members[i].link == now.members[i].link) continue;
+    rebalance_at_ = stable_at;
+    if (before.members[i].link != now.members[i].link) pacer_->on_link_change();
+    if (i == replica().primary().value() && !now.members[i].reachable && !host_->is_paused()) post_tick();
     // A backup checks on its primary. A primary brings a returning backup up to date.
     if (replica().is_primary() ? now.members[i].reachable : i == replica().primary().value()) wake();
   }
@@ -227,54 +248,60 @@ void ReplicaAgent::on_health_change(const ClusterHealth& before) {
   on_progress();
 }
 
-bool ReplicaAgent::rebalance() {
+void ReplicaAgent::rebalance() {
   const ClusterHealth& health = peers_.health;
   const std::size_t count = peers_.names.size();
-  if (replica().status() != vsr::Status::kNormal || !health.has_quorum) return false;
+  if (replica().status() != vsr::Status::kNormal || !health.has_quorum) return;
   if (replica().is_primary()) {
+    if (takeovers_ != 0 && peers_.clock.monotonic() > rebalance_at_) takeovers_ = 0;
     for (std::size_t i = 0; health.members.at(peers_.self).draining && i < count; ++i) {
       const std::size_t successor = (group_.group.value() / count + i) % count;
       if (!health.members.at(successor).can_lead() || !health.members.at(successor).caught_up) continue;
       begin_view_led_by(successor);
-      return true;
+      return;
     }
-    return false;
+    return;
   }
-  if (health.members.at(peers_.self).has_cut_link) return false;
+  if (health.members.at(peers_.self).has_cut_link) return;
   if (health.members.at(replica().primary().value()).has_cut_link) return bridge_cut_link();
-  if (group_.group.value() % count != peers_.self || peers_.clock.monotonic() < rebalance_at_) return false;
+  if (group_.group.value() % count == peers_.self) take_back();
+}
+
+// A node that is slower than the others would soon lose the group again.
+void ReplicaAgent::take_back() {
+  const ClusterHealth& health = peers_.health;
+  const Clock::Monotonic now = peers_.clock.monotonic();
+  if (now < std::max(rebalance_at_, peers_.disk_slow_until) || peers_.slowdown.own > 2 * peers_.slowdown.of_quorum) return;
   const bool connected = health.members.at(replica().primary().value()).reachable;
-  if (!connected || !health.members.at(peers_.self).can_lead() || !health.should_lead || lag() > kTakeoverLagMax) return false;
-  rebalance_at_ = peers_.clock.monotonic() + kRebalanceRetry;
-  begin_view_led_by(peers_.self);
-  return true;
+  if (!connected || !health.members.at(peers_.self).can_lead() || !health.should_lead || lag() > kTakeoverLagMax) return;
+  if (begin_view_led_by(peers_.self)) rebalance_at_ = now + kRebalanceRetry * (1U << std::min(takeovers_++, kTakeoverDoublingsMax));
 }
 
 // Some node cannot reach the primary. The first member from the preferred one on that has all its links takes over.
-bool ReplicaAgent::bridge_cut_link() {
+void ReplicaAgent::bridge_cut_link() {
   const Clock::Monotonic now = peers_.clock.monotonic();
-  if (now < std::max(bridge_at_, peers_.cut_links_changed_at + kCutLinkDelay)) return false;
-  if (!peers_.health.should_lead || lag() > kCaughtUpLagMax) return false;
+  if (now < std::max(bridge_at_, peers_.cut_links_changed_at + kCutLinkDelay)) return;
+  if (!peers_.health.should_lead || lag() > kCaughtUpLagMax) return;
   const std::size_t count = peers_.names.size();
   for (std::size_t i = 0; i < count; ++i) {
     const std::size_t candidate = (group_.group.value() + i) % count;
     const PeerHealth& member = peers_.health.members.at(candidate);
     if (!member.can_lead() || member.has_cut_link) continue;
-    if (candidate != peers_.self) return false;
-    bridge_at_ = now + kCutLinkRetry;
-    begin_view_led_by(candidate);
-    return true;
+    if (candidate != peers_.self) return;
+    if (begin_view_led_by(candidate)) bridge_at_ = now + kCutLinkRetry;
+    return;
   }
-  return false;
 }
 
 // A replica that receives a request for view v + 1 follows its sender into view v. An ordinary view change then decides the log.
-void ReplicaAgent::begin_view_led_by(std::size_t member) {
+bool ReplicaAgent::begin_view_led_by(std::size_t member) {
+  if (!pacer_->try_take_slot()) return false;
   const std::size_t count = peers_.names.size();
   vsr::Message message{vsr::ReplicaIndex(peers_.self), next_congruent(host_->view().next(), member, count).next(), vsr::StartViewChange{}};
   peers_.broadcast(FrameType::kReplication, bus::encode_vsr(group_.group, group_.incarnation, message));
   message.from = vsr::ReplicaIndex(narrow<std::uint8_t>((peers_.self + 1U) % count));  // the replica ignores its own messages
   host_->receive(message, {});
+  return true;
 }
 
 std::uint64_t ReplicaAgent::lag() const {
@@ -284,6 +311,23 @@ std::uint64_t ReplicaAgent::lag() const {
 bool ReplicaAgent::note_joined() {
   joined_ = joined_ || (replica().status() == vsr::Status::kNormal && lag() <= kCaughtUpLagMax);
   return joined_;
+}
+
+bool ReplicaAgent::note_in_sync() {
+  const bool is_normal = replica().status() == vsr::Status::kNormal;
+  const bool takes_part = is_normal || replica().status() == vsr::Status::kViewChange;
+  if (!takes_part || !peers_.health.has_quorum || lag() > kCaughtUpLagMax || host_->lacks_space()) {
+    in_sync_ = false;
+    sync_goal_.reset();
+  } else if (is_normal && !in_sync_) {
+    // Under load a backup always lags a little, so the goal is the commit that it knew at the previous call.
+    in_sync_ = host_->commit() >= std::exchange(sync_goal_, heard_commit_).value_or(heard_commit_);
+  }
+  return in_sync_;
+}
+
+bool ReplicaAgent::note_slow_disk() {
+  return replica().durable() < std::exchange(disk_goal_, std::min(replica().commit(), replica().held()));
 }
 
 ReplicaStatus ReplicaAgent::status() const {

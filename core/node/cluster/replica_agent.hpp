@@ -7,6 +7,7 @@
 #include <string>
 
 #include "core/bus/vsr_codec.hpp"
+#include "core/node/cluster/election_pacer.hpp"
 #include "core/node/cluster/forwarder.hpp"
 #include "core/node/cluster/status.hpp"
 #include "core/node/group/group_host.hpp"
@@ -51,11 +52,15 @@ class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_t
   void wake();
   void on_health_change(const ClusterHealth& before);
 
-  // Called regularly. The first returns whether it began a view change.
-  bool rebalance();
+  // Called regularly.
+  void rebalance();
   void sleep_if_idle();
   // Returns whether this or an earlier call found the replica normal and caught up.
   bool note_joined();
+  // Returns whether the replica has applied all that it missed while it was down, cut off or far behind.
+  bool note_in_sync();
+  // Returns whether entries that were written and committed at the previous call are still not durable here.
+  bool note_slow_disk();
   [[nodiscard]] ReplicaStatus status() const;
   [[nodiscard]] bool quorum_has_space() const { return peers_.health.quorum_has_space; }
   [[nodiscard]] const vsr::Replica& replica() const { return host_->replica(); }
@@ -63,14 +68,18 @@ class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_t
  private:
   void send(vsr::ReplicaIndex to, const vsr::Message& message, const Cargo& cargo) override;
   void on_progress() override;
+  vsr::Tick next_tick() override;
 
   bool send_request(bus::PeerIndex primary, const PrimaryRequest& request);
   void deliver(PrimaryReply reply);
   void publish_leadership();
   void advance();
   void announce_commit();
-  bool bridge_cut_link();
-  void begin_view_led_by(std::size_t member);
+  void post_tick();
+  void take_back();
+  void bridge_cut_link();
+  // Returns false if the shard has too many elections.
+  bool begin_view_led_by(std::size_t member);
   [[nodiscard]] std::uint64_t lag() const;
 
   const GroupDirectory group_;
@@ -80,6 +89,7 @@ class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_t
   Execute execute_;
   std::optional<Error> detached_;
   Forwarder forwarder_;
+  std::shared_ptr<ElectionPacer> pacer_;  // while a host is attached
   bool advance_posted_ = false;
   bool timer_set_ = false;
   std::atomic<std::uint64_t> leadership_{0};  // see publish_leadership()
@@ -89,6 +99,10 @@ class ReplicaAgent final : public ReplicaLinks, public std::enable_shared_from_t
   Op heard_commit_;
   bool active_ = true;  // since the last sleep_if_idle()
   bool joined_ = false;
+  bool in_sync_ = false;
+  std::optional<Op> sync_goal_;
+  Op disk_goal_;
+  std::uint32_t takeovers_ = 0;  // since this replica last kept the lead
   Clock::Monotonic rebalance_at_{};
   Clock::Monotonic bridge_at_{};
 };

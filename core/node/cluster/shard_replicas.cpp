@@ -6,12 +6,14 @@ namespace {
 
 constexpr std::chrono::milliseconds kSweepInterval{500};
 constexpr std::chrono::milliseconds kDrainSweepInterval{50};
-constexpr std::size_t kHandoversPerSweep = 128;
+constexpr std::chrono::seconds kSlowDiskMemory{10};
 
 }  // namespace
 
 void ShardReplicas::start() {
   sweep();
+  peers_.shard.cancel(timer_);
+  timer_ = peers_.shard.after(peers_.health.members.at(peers_.self).draining ? kDrainSweepInterval : kSweepInterval, [this] { start(); });
 }
 
 void ShardReplicas::add(GroupId group, std::shared_ptr<ReplicaAgent> agent) {
@@ -38,14 +40,13 @@ ReplicaAgent* ShardReplicas::find(GroupId group) const {
 void ShardReplicas::set_health(const ClusterHealth& health) {
   const ClusterHealth before = peers_.set_health(health);
   for (const auto& [group, agent] : agents_) agent->on_health_change(before);
-  if (health.members.at(peers_.self).draining) sweep();
+  if (health.members.at(peers_.self).draining) start();
 }
 
 void ShardReplicas::sweep() {
-  Summary summary{.caught_up = true, .joined = true};
+  Summary summary{.caught_up = true, .joined = true, .in_sync = true, .replicas = narrow<std::uint32_t>(agents_.size())};
   std::vector<ReplicaStatus> replicas;
   replicas.reserve(agents_.size());
-  std::size_t handovers = 0;
   for (const auto& [group, agent] : agents_) {
     const ReplicaStatus& status = replicas.emplace_back(agent->status());
     const bool normal = agent->replica().status() == vsr::Status::kNormal;
@@ -55,11 +56,11 @@ void ShardReplicas::sweep() {
     if (group == kMetadataGroup) summary.catalog_problem = status.problem;
     summary.primaries += agent->replica().is_primary() ? 1 : 0;
     if (group == kMetadataGroup && normal) summary.catalog_head = agent->replica().head().op;
-    if (handovers < kHandoversPerSweep && agent->rebalance()) ++handovers;
+    summary.in_sync = (agent->note_in_sync() || status.problem) && summary.in_sync;
+    if (agent->note_slow_disk()) peers_.disk_slow_until = peers_.clock.monotonic() + kSlowDiskMemory;
+    agent->rebalance();
     agent->sleep_if_idle();
   }
-  peers_.shard.cancel(timer_);
-  timer_ = peers_.shard.after(peers_.health.members.at(peers_.self).draining ? kDrainSweepInterval : kSweepInterval, [this] { sweep(); });
   const std::lock_guard lock(mutex_);
   summary_ = summary;
   replicas_.swap(replicas);

@@ -53,6 +53,7 @@ struct MemberStatus {
   MemberLevels levels{};      // current only while the member is reachable
   bool has_cut_link = false;  // for some seconds; see PeerHealth
   MemberReadings readings{};
+  bool in_sync = false;  // see PeerHealth
 };
 
 struct ClusterStatus {

@@ -69,6 +69,9 @@ ByteVector encode_frame(const Heartbeat& heartbeat) {
   writer.put(std::to_underlying(heartbeat.levels.supported));
   writer.put(std::to_underlying(heartbeat.levels.required));
   writer.put(heartbeat.free_bytes.value_or(kFreeBytesUnknown));
+  writer.put(heartbeat.slowdown);
+  put_flag(writer, heartbeat.in_sync);
+  writer.put(heartbeat.replicas);
   return out;
 }
 
@@ -78,6 +81,11 @@ Result<Heartbeat> decode_heartbeat(Bytes frame) {
   if (!in.finished()) out.levels = {in.level(), in.level()};
   if (!in.finished()) out.free_bytes = in.u64();
   if (out.free_bytes == kFreeBytesUnknown) out.free_bytes.reset();
+  if (!in.finished()) {
+    out.slowdown = in.u8();
+    out.in_sync = in.flag();
+    out.replicas = in.u32();
+  }
   return in.finish(out);
 }
 

@@ -23,6 +23,9 @@ struct Heartbeat {
   std::uint8_t hears = 0;  // bit i: it receives the heartbeats of member i
   MemberLevels levels{};
   std::optional<std::uint64_t> free_bytes{};  // on the file system of the data directory
+  std::uint8_t slowdown = 1;                  // see LoadGauge
+  bool in_sync = caught_up;                   // see ReplicaAgent::note_in_sync; earlier releases report only `caught_up`
+  std::uint32_t replicas = 0;                 // that are open
 };
 
 // The body of kSleep and kWake.

@@ -32,6 +32,8 @@ class ReplicaLinks {
   virtual void send(vsr::ReplicaIndex to, const vsr::Message& message, const Cargo& cargo) = 0;
   // Called when the view or the applied op may have changed. Must not modify the host.
   virtual void on_progress() {}
+  // Returns the tick that the replica is about to get. Must not modify the host.
+  virtual vsr::Tick next_tick() { return {}; }
 };
 
 // What a start has found of a replica that has others, beside its log: see open_replica().

@@ -70,7 +70,7 @@ void PeerReplication::receive(const vsr::Message& message, const Cargo& cargo) {
 
 void PeerReplication::tick() {
   if (driver_.is_silent()) return;
-  driver_.step(vsr::Tick{});
+  driver_.step(links_.next_tick());
   repair_.advance();
   probe_for_trims();
   driver_.drain();

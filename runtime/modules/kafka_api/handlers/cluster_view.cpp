@@ -45,7 +45,11 @@ ClusterView::Placement ClusterView::place(GroupId partition) {
     const std::size_t member = (partition.value() + i) % count;
     const auto id = narrow<std::int32_t>(member);
     out.replicas.push_back(id);
-    (members_.reachable[member] || id == out.leader ? out.in_sync : out.offline).push_back(id);
+    if (members_.in_sync[member] || id == out.leader) {
+      out.in_sync.push_back(id);
+    } else if (!members_.reachable[member]) {
+      out.offline.push_back(id);
+    }
   }
   return out;
 }
