@@ -19,7 +19,7 @@ RoutedWorld::RoutedWorld(std::size_t nodes, std::uint64_t seed) : random_(seed) 
       Link& link = links_.at(from).at(to);
       if (!link.cut) link.frames.push_back({clock_.monotonic() + std::chrono::milliseconds(1 + random_.below(4)), type, std::move(bytes)});
     };
-    nodes_.push_back(std::make_unique<RoutedNode>(narrow<bus::PeerIndex>(from), nodes, level, clock_, transport));
+    nodes_.push_back(std::make_unique<RoutedNode>(narrow<bus::PeerIndex>(from), nodes, RoutedOptions{.level = level}, clock_, transport));
     nodes_.back()->start();
   }
 }

@@ -11,5 +11,6 @@ target_link_libraries(sluice-sim PRIVATE sluice::sim_vsr sluice::sim_node CLI11:
 sluice_use_pch(sluice-sim sluice_pch)
 # A few seeds of the program itself: its exit code also says whether enough happened.
 add_test(NAME simulation_vsr.sluice_sim COMMAND sluice-sim --first-seed 1 --seeds 50)
-set_tests_properties(simulation_vsr.sluice_sim PROPERTIES LABELS sweep TIMEOUT 900)
+add_test(NAME simulation_vsr.overload COMMAND sluice-sim --overload --first-seed 1 --seeds 50)
+set_tests_properties(simulation_vsr.sluice_sim simulation_vsr.overload PROPERTIES LABELS sweep TIMEOUT 900)
 set_property(GLOBAL APPEND PROPERTY SLUICE_SWEEPS sluice-sim)

@@ -6,6 +6,7 @@
 //     sluice-sim --first-seed N --seeds K              a range; ends at the first seed in which something is wrong
 //     sluice-sim --seed N [--until-event E]            one, with a line per event
 //     ... --hashes                                     a line per seed with the hash of its events
+//     sluice-sim --overload [--fixed-timeouts] ...     a range of clusters on which work takes time; reports every seed that fails
 //
 // Exit codes: 0 all is well, 1 something was wrong, 2 usage, 3 nothing was wrong and too little happened for that to mean anything.
 #include <CLI/CLI.hpp>
@@ -22,6 +23,7 @@
 #include <unistd.h>
 
 #include "tests/simulation/node/group_run.hpp"
+#include "tests/simulation/node/overload_world.hpp"
 #include "tests/simulation/vsr/world_chaos.hpp"
 
 namespace sluice::vsr {
@@ -218,6 +220,18 @@ int run_range(std::uint64_t first, std::uint64_t seeds, std::size_t nodes, bool 
   return judge(totals, seeds, nodes);
 }
 
+int run_overloads(std::uint64_t first, std::uint64_t seeds, bool fixed_timeouts) {
+  std::uint64_t failed = 0;
+  for (g_seed = first; g_seed < first + seeds; ++g_seed) {
+    const std::string wrong = sim::run_overload(static_cast<sim::OverloadKind>(g_seed % sim::kOverloadKinds), g_seed, fixed_timeouts);
+    if (wrong.empty()) continue;
+    ++failed;
+    fmt::print("seed {}: {}\n", g_seed, wrong);
+  }
+  fmt::print("{} of {} seeds failed\n", failed, seeds);
+  return failed == 0 ? kWell : kWrong;
+}
+
 int run(int argc, char** argv) {
   CLI::App app{"Groups of replicas under simulated faults, from seeds"};
   std::uint64_t first = 1;
@@ -226,18 +240,24 @@ int run(int argc, char** argv) {
   std::size_t until_event = 0;  // they are counted from 1
   std::size_t replicas = 0;
   bool hashes = false;
+  bool overloads = false;
+  bool fixed_timeouts = false;
   app.add_option("--first-seed", first, "The first of a range")->capture_default_str();
   app.add_option("--seeds", seeds, "How many")->capture_default_str();
   app.add_option("--replicas", replicas, "1, 3 or 5; without it the seed decides")->check(CLI::IsMember({1, 3, 5}));
   app.add_flag("--hashes", hashes, "Print the hash of each seed");
   const auto* one = app.add_option("--seed", seed, "This one, with a line per event");
   app.add_option("--until-event", until_event, "End before the line with that number; with --seed")->needs("--seed");
+  auto* overload = app.add_flag("--overload", overloads, "Run clusters that are short of CPU or disk speed")
+                       ->excludes("--seed", "--replicas", "--hashes");
+  app.add_flag("--fixed-timeouts", fixed_timeouts, "Ignore the load in timeouts, which must fail")->needs(overload);
   try {
     app.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? kWell : kUsage;
   }
   std::signal(SIGABRT, on_abort);
+  if (overloads) return run_overloads(first, seeds, fixed_timeouts);
   if (one->count() == 0) return run_range(first, seeds, replicas, hashes);
   return replay(seed, replicas, until_event);
 }
