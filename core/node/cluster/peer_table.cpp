@@ -17,7 +17,7 @@ void PeerTable::on_link_change(bus::PeerIndex peer) {
   const std::lock_guard lock(mutex_);
   peers_.at(peer).heard_at.reset();
   ++peers_.at(peer).link;
-  peers_.at(peer).timed_out = false;
+  peers_.at(peer).is_late = false;
 }
 
 void PeerTable::on_traffic(bus::PeerIndex peer) {
@@ -32,8 +32,11 @@ void PeerTable::check_timeouts(Clock::Monotonic now) {
   for (Peer& peer : peers_) {
     if (!peer.heard_at) continue;
     peer.heard_at = std::min(*peer.heard_at + paused, now);
-    const bool timed_out = now - *peer.heard_at >= kPeerTimeout * peer.false_alarms.at(now);
-    if (std::exchange(peer.timed_out, timed_out) && !timed_out) peer.false_alarms.raise(now);
+    const Clock::Monotonic silence = now - *peer.heard_at;
+    const bool is_late = 2 * silence >= kPeerTimeout * peer.false_alarms.at(now);
+    if (std::exchange(peer.is_late, is_late) && !is_late) peer.false_alarms.raise(now);
+    const std::uint32_t factor = std::clamp<std::uint32_t>(peer.last.slowdown, peer.false_alarms.at(now), kPeerTimeoutFactorMax);
+    peer.timed_out = silence >= kPeerTimeout * factor;
   }
 }
 

@@ -19,7 +19,7 @@ namespace sluice::node {
 
 inline constexpr std::chrono::milliseconds kHeartbeatInterval{50};
 inline constexpr std::chrono::milliseconds kPeerTimeout{400};
-// The timeout doubles when a peer that had timed out is heard again on the same connection.
+// The timeout doubles when a peer is heard again on the same connection after half of it or more.
 inline constexpr std::uint32_t kPeerTimeoutFactorMax = 8;
 inline constexpr std::chrono::seconds kPeerTimeoutHalfLife{30};
 
@@ -72,6 +72,7 @@ class PeerTable {
     Heartbeat last{};
     std::optional<Clock::Monotonic> heard_at{};
     std::uint64_t link = 0;
+    bool is_late = false;
     bool timed_out = false;
     TimeoutFactor false_alarms{kPeerTimeoutFactorMax, kPeerTimeoutHalfLife};
   };

@@ -40,6 +40,21 @@ TEST_F(FailureDetector, WaitsLongerAfterAFalseAlarmAndThenForgetsIt) {
   EXPECT_EQ(time_until_unreachable(), kPeerTimeout);
 }
 
+TEST_F(FailureDetector, WaitsLongerAfterANearMiss) {
+  for (int round = 0; round < 5; ++round) {
+    clock_.advance(kHeartbeatInterval);
+    evaluate();
+  }
+  hear();
+  EXPECT_EQ(time_until_unreachable(), 2 * kPeerTimeout);
+}
+
+TEST_F(FailureDetector, WaitsLongerForABusyPeer) {
+  peer_.slowdown = 4;
+  hear();
+  EXPECT_EQ(time_until_unreachable(), 4 * kPeerTimeout);
+}
+
 TEST_F(FailureDetector, TakesAClosedConnectionForARealFailure) {
   table_.on_link_change(1);
   EXPECT_FALSE(evaluate().members[1].reachable);
