@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <future>
 
 #include <fmt/format.h>
 
@@ -13,6 +14,7 @@ namespace {
 
 constexpr int kClusterWindowMs = 4000;
 constexpr std::size_t kFailovers = 3;
+constexpr int kFailoverWriters = 16;
 
 double monotonic_seconds() {
   return std::chrono::duration<double>(std::chrono::steady_clock::now().time_since_epoch()).count();
@@ -77,6 +79,37 @@ Result<void> measure_failover(LocalCluster::Options options, std::vector<Figure>
   return {};
 }
 
+// The time from a kill until every partition has acknowledged a write.
+Result<double> measure_node_failover(const LocalCluster::Options& options, int partitions) {
+  LocalCluster cluster(options);
+  SLUICE_CHECK(cluster.start());
+  SLUICE_CHECK(cluster.request(0, "/api/v1/topics", fmt::format(R"({{"name": "bench/wide", "partitions": {}}})", partitions)));
+  const auto write_to_all = [&](std::size_t node) -> Result<void> {
+    const auto write_share = [&](int first) -> Result<void> {
+      for (int index = first; index < partitions; index += kFailoverWriters) {
+        SLUICE_CHECK(cluster.request(node, fmt::format("/api/v1/topics/bench/wide/records?partition={}", index), R"({"payload": "x"})"));
+      }
+      return {};
+    };
+    std::array<std::future<Result<void>>, kFailoverWriters> writers;
+    for (int i = 0; i < kFailoverWriters; ++i) writers.at(i) = std::async(std::launch::async, write_share, i);
+    for (auto& writer : writers) SLUICE_CHECK(writer.get());
+    return {};
+  };
+  double worst_s = 0;
+  for (std::size_t victim = 0; victim < kFailovers; ++victim) {
+    SLUICE_CHECK(poll_until("the primaries to spread", 500,
+                            [&] { return 3 * cluster.metric(victim, "sluice_replica_primary{group=\"bench/wide/") > partitions - 3; }));
+    SLUICE_CHECK(write_to_all(victim));
+    const double begin = monotonic_seconds();
+    cluster.kill(victim);
+    SLUICE_CHECK(write_to_all((victim + 1) % 3));
+    worst_s = std::max(worst_s, monotonic_seconds() - begin);
+    SLUICE_CHECK(cluster.start());
+  }
+  return worst_s;
+}
+
 struct ClusterLoad {
   double records_per_s = 0;
   double frames_per_read = 0;
@@ -126,6 +159,10 @@ Result<double> measure_idle(const LocalCluster::Options& options) {
 Result<std::vector<Figure>> run_cluster_bench(const LocalCluster::Options& options) {
   std::vector<Figure> figures;
   SLUICE_CHECK(measure_failover(options, figures));
+  for (const int partitions : {10, 1000}) {
+    SLUICE_TRY(const double seconds, measure_node_failover(options, partitions));
+    figures.push_back({fmt::format("{} partitions written after a node dies", partitions), "seconds", seconds, {}, {}, Better::kLower});
+  }
   SLUICE_TRY(const ClusterLoad one, measure_load(options, 1, 1, 0, true));
   SLUICE_TRY(const ClusterLoad three, measure_load(options, 3, 1, 0, true));
   figures.push_back({"three nodes against one", "records_per_s", three.records_per_s, one.records_per_s, 0.25});
