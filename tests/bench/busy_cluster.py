@@ -9,7 +9,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 
-from confluent_kafka import Producer
+from confluent_kafka import Producer  # type: ignore[import-not-found]
 
 from tests.support.cluster import Node, eventually
 from tests.support.kafka_listener import KafkaCluster
@@ -38,13 +38,15 @@ class Throttle:
     """Lets a node run for a share of every 100 ms, as a container's CPU limit does."""
 
     def __init__(self, node: Node, share: float) -> None:
-        self.node, self.share, self.stalls = node, share, []
+        assert node.process is not None
+        self.process, self.share = node.process, share
+        self.stalls: list[float] = []
 
     def step(self) -> None:
         if pause := 0.1 * (1 - self.share) + (self.stalls.pop() if self.stalls else 0):
-            self.node.process.send_signal(signal.SIGSTOP)
+            self.process.send_signal(signal.SIGSTOP)
             time.sleep(pause)
-            self.node.process.send_signal(signal.SIGCONT)
+            self.process.send_signal(signal.SIGCONT)
         time.sleep(0.1 * self.share)
 
 
@@ -101,7 +103,7 @@ def measure(cluster: KafkaCluster, options: argparse.Namespace, stack: contextli
     probe.send(options.partitions)
     probe.producer.flush(200)
     print(f"{probe.acknowledged} partitions took a write in {time.monotonic() - begin:.1f} s; views rose by {views(first) - seen}")
-    return probe.acknowledged == options.partitions and seen - before <= options.partitions // 10
+    return bool(probe.acknowledged == options.partitions and seen - before <= options.partitions // 10)
 
 
 def main() -> int:
