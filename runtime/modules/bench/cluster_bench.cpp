@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <future>
 
 #include <fmt/format.h>
 
@@ -14,7 +13,6 @@ namespace {
 
 constexpr int kClusterWindowMs = 4000;
 constexpr std::size_t kFailovers = 3;
-constexpr int kFailoverWriters = 16;
 
 double monotonic_seconds() {
   return std::chrono::duration<double>(std::chrono::steady_clock::now().time_since_epoch()).count();
@@ -84,18 +82,9 @@ Result<double> measure_node_failover(const LocalCluster::Options& options, int p
   LocalCluster cluster(options);
   SLUICE_CHECK(cluster.start());
   SLUICE_CHECK(cluster.request(0, "/api/v1/topics", fmt::format(R"({{"name": "bench/wide", "partitions": {}}})", partitions)));
-  const auto write_to_all = [&](std::size_t node) -> Result<void> {
-    const auto write_share = [&](int first) -> Result<void> {
-      for (int index = first; index < partitions; index += kFailoverWriters) {
-        SLUICE_CHECK(cluster.request(node, fmt::format("/api/v1/topics/bench/wide/records?partition={}", index), R"({"payload": "x"})"));
-      }
-      return {};
-    };
-    std::array<std::future<Result<void>>, kFailoverWriters> writers;
-    for (int i = 0; i < kFailoverWriters; ++i) writers.at(i) = std::async(std::launch::async, write_share, i);
-    for (auto& writer : writers) SLUICE_CHECK(writer.get());
-    return {};
-  };
+  std::string records;
+  for (int index = 0; index < partitions; ++index) records += fmt::format("{{\"payload\": \"x\", \"partition\": {}}}\n", index);
+  const auto write_to_all = [&](std::size_t node) { return cluster.request(node, "/api/v1/topics/bench/wide/records", records); };
   double worst_s = 0;
   for (std::size_t victim = 0; victim < kFailovers; ++victim) {
     SLUICE_CHECK(poll_until("the primaries to spread", 500,
