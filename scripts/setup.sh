@@ -86,6 +86,7 @@ case $system in
   debian-12 | debian-13) ;;
   ubuntu-24.04) echo "setup: Ubuntu 24.04 is untested; trying the packages of Debian 13" >&2 ;;
   *)
+    [ "$mode" != --check ] || { echo "setup: the wheel can be built only on Debian. Run scripts/package.sh on Debian 12, and install its wheel here." >&2; exit 1; }
     echo "setup: only Debian 12 and 13 are supported (found ${PRETTY_NAME:-unknown}); install the equivalents of these packages: ${packages[*]}" >&2
     exit 1
     ;;

@@ -15,9 +15,9 @@ AVOIDABLE_VERSIONS = {
 
 
 def run(*command: str | Path, **environment: str) -> str:
-    # pip's build isolation sets PYTHONPATH to hide the installed packages, including pip itself.
+    # The scripts download with Debian's pip. A wheel's build environment can hide it through PATH and PYTHONPATH.
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("LD_") and name != "PYTHONPATH"}
-    return subprocess.check_output(command, text=True, env=inherited | {"LC_ALL": "C"} | environment)
+    return subprocess.check_output(command, text=True, env=inherited | {"LC_ALL": "C", "PATH": f"/usr/bin:{os.environ['PATH']}"} | environment)
 
 
 def programs(root: Path) -> list[Path]:

@@ -68,9 +68,19 @@ class Reported(PreparedCase):
     def test_new_expression_of_a_column_that_the_target_computes(self):
         job = self.prepared(COMPUTED)
         job.start().converges("items")
+        job.target("ALTER TABLE items ALTER g SET EXPRESSION AS (id*2)")
         job.source("ALTER TABLE items ALTER g SET EXPRESSION AS (id * 3)")
         job.holds("items", 'expression of the generated column "g"', "same migration")
         job.target(RECREATE.format("id * 3"))
+        job.converges("items")
+
+    @since(18)
+    def test_new_expression_under_a_new_name(self):
+        job = self.prepared(COMPUTED)
+        job.start().converges("items")
+        job.source("ALTER TABLE items RENAME g TO h; ALTER TABLE items ALTER h SET EXPRESSION AS (id + id)")
+        job.holds("items", 'expression of the generated column "h"', "ordinary column")
+        job.target("ALTER TABLE items ALTER g DROP EXPRESSION")
         job.converges("items")
 
     def test_a_computed_column_that_is_added_again(self):

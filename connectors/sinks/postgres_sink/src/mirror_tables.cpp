@@ -10,6 +10,7 @@
 
 #include "block_writer.hpp"
 #include "bulk_writer.hpp"
+#include "connectors/lib/postgres/expression_digest.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/postgres/table_case.hpp"
 #include "cures.hpp"
@@ -216,10 +217,10 @@ std::vector<std::string> MirrorTables::missing_generated(const TargetName& targe
 std::string MirrorTables::expression_version(const TargetName& target, const std::string& column) {
   const Column* const present = table(target).column_in_any_case(column);
   if (present == nullptr || !present->generated) return "";
-  return query(
-             "SELECT max(d.oid) FROM pg_attrdef d JOIN pg_attribute ON attrelid = adrelid AND attnum = adnum "
-             "WHERE adrelid = to_regclass($1) AND attname = $2",
-             {qualified(target), present->name})
+  return query(fmt::format("SELECT max({}) FROM pg_attrdef JOIN pg_attribute ON attrelid = adrelid AND attnum = adnum "
+                           "WHERE adrelid = to_regclass($1) AND attname = $2",
+                           kExpressionDigest),
+               {qualified(target), present->name})
       .text(0, 0);
 }
 

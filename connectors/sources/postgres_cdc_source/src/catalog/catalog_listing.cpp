@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/postgres/expression_digest.hpp"
+
 namespace sluice::postgres {
 namespace {
 
@@ -139,18 +141,18 @@ std::vector<const ListedTable*> CatalogListing::partitions(const ListedTable& ta
 
 // A partitioned table has no rows, so its partitions keep the default for their old ones.
 std::map<Oid, std::vector<ListedColumn>> CatalogListing::columns(Connection& sql, const std::vector<Oid>& tables) {
-  const Rows rows = sql.query(R"(
+  const Rows rows = sql.query(fmt::format(R"(
       WITH RECURSIVE tree AS (
         SELECT t AS root, t AS oid FROM unnest($1::oid[]) t
         UNION ALL SELECT root, inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid
         WHERE relispartition),
       missing AS (SELECT DISTINCT root, attname AS name FROM tree JOIN pg_attribute ON attrelid = oid WHERE atthasmissing)
       SELECT attrelid, attnum, attname, atttypid, atttypmod, attisdropped, attgenerated, root IS NOT NULL,
-        has_column_privilege(attrelid, attnum, 'SELECT'), attcollation, a.xmin, attnotnull, coalesce(d.oid, 0),
-        coalesce(hashtext(regexp_replace(adbin::text, ':(location|list_start|list_end) -?[0-9]+', '', 'g'))::oid, 0)
+        has_column_privilege(attrelid, attnum, 'SELECT'), attcollation, a.xmin, attnotnull, coalesce(d.oid, 0), coalesce({}, 0)
       FROM pg_attribute a LEFT JOIN missing ON root = attrelid AND name = attname
         LEFT JOIN pg_attrdef d ON attgenerated <> '' AND adrelid = attrelid AND adnum = attnum
       WHERE attrelid = ANY ($1::oid[]) AND attnum > 0 ORDER BY 1, 2)",
+                                          kExpressionDigest),
                               {oid_array(tables)});
   std::map<Oid, std::vector<ListedColumn>> found;
   for (int i = 0; i < rows.size(); ++i) {
