@@ -272,8 +272,7 @@ void PartitionState::forget_connector(const std::string& key) {
 
 void PartitionState::add_gap(OffsetRange gap) {
   if (gap.from >= gap.to) return;
-  const auto is_marker = [](OffsetRange range) { return range.to - range.from == 1; };  // of an imported transaction
-  if (gaps_.size() == kGapsMax && gaps_.back().to == gap.from && !is_marker(gap) && !is_marker(gaps_.back())) {
+  if (gaps_.size() == kGapsMax && gaps_.back().to == gap.from) {
     gaps_.back().to = gap.to;  // a crash loop must not evict the gap that follows the last record
     return;
   }

@@ -145,6 +145,7 @@ void Connection::close(std::string_view reason) {
   }
   --context_->counters->connections;
   transport_.close();
+  context_->on_close();
   request_timer_.cancel();
   memory_timer_.cancel();
   loop_->remove(*std::exchange(position_, std::nullopt));

@@ -27,6 +27,7 @@ class ConnectionContext {
  public:
   Dispatcher dispatcher;  // constant while connections are open
   std::shared_ptr<Counters> counters = std::make_shared<Counters>();
+  std::function<void()> on_close;  // of a connection; constant like the dispatcher
   ProduceMemory produce_memory;
   MemoryAccount response_memory;  // from the first read of a fetch until its response is written
   MemoryAccount session_memory;

@@ -19,7 +19,8 @@ namespace {
 using Socket = boost::asio::generic::stream_protocol::socket;
 
 constexpr std::size_t kBlockingThreads = 4;
-constexpr std::size_t kOpeningMax = 64;  // accepted sockets that wait for their thread
+constexpr std::size_t kOpeningMax = 64;     // accepted sockets that wait for their thread
+constexpr std::size_t kOverdraftMax = 128;  // sockets that use reserved descriptors while files are synced and closed
 constexpr std::chrono::seconds kProduceDrainTimeout{1};
 constexpr std::chrono::milliseconds kAcceptRetry{100};
 constexpr std::string_view kNeedsUpgrade = "Kafka clients are refused until the feature level is raised; run `sluice cluster upgrade`";
@@ -54,6 +55,7 @@ class Listener::Impl {
         search_(client, stop_.get_token()),
         compressors_(std::in_place, options.threads) {
     if (connections_max_ < options.connections_max) logging::Logger().info("Kafka clients are served up to {}", limit_name_);
+    context_->on_close = [this] { claim_descriptors(); };
     context_->set_credentials(std::move(options.credentials));
     add_handlers(context_->dispatcher);
     add_group_handlers(context_->dispatcher, broker_, groups, sink_groups_);
@@ -77,6 +79,7 @@ class Listener::Impl {
     for (const auto& loop : loops_) loop->stop();
     workers_.reset();
     compressors_.reset();
+    syncer_.reset();
     context_->dispatcher = {};
   }
 
@@ -165,25 +168,33 @@ class Listener::Impl {
         return free_descriptor_and_accept(port);
       }
       logging::Logger().warn("cannot accept a connection of a Kafka client: {}", error.message());
-      accept_after(port, kAcceptRetry);
+      accept_later(port);
     };
     port.acceptor.async_accept(boost::asio::any_io_executor(loop->io().get_executor()), accepted);
   }
 
-  void accept_after(BoundPort& port, std::chrono::milliseconds delay) {
-    port.retry_timer.expires_after(delay);
-    port.retry_timer.async_wait([this, &port](boost::system::error_code) { accept(port); });
+  void accept_later(BoundPort& port) {
+    port.retry_timer.expires_after(kAcceptRetry);
+    port.retry_timer.async_wait([this, &port](boost::system::error_code) { free_descriptor_and_accept(port); });
   }
+
+  // Returns whether the file cache has freed a descriptor for every socket.
+  bool claim_descriptors() { return files_.leave_to_sockets(opening_ + context_->counters->connections); }
 
   // Neither cached files nor sockets that are about to be refused may use up the descriptors of the HTTP API.
   void free_descriptor_and_accept(BoundPort& port) {
-    const std::size_t opening = opening_;
-    if (files_.leave_to_sockets(opening + context_->counters->connections))
-      return opening < kOpeningMax ? accept(port) : accept_after(port, kAcceptRetry);
-    run_blocking([this, &port] {
-      files_.sync_surplus(storage::kGiveWay);
-      loops_.front()->post([this, &port] { accept(port); });
-    });
+    if (stop_.stop_requested()) return;
+    const std::size_t sockets = opening_ + context_->counters->connections;
+    const bool is_covered = claim_descriptors();
+    if (is_covered || sockets < covered_sockets_) covered_sockets_ = sockets;
+    if (!is_covered && !is_syncing_.exchange(true)) {
+      syncer_->run([this, sockets] {
+        files_.sync_surplus(kOverdraftMax);
+        covered_sockets_ = sockets;
+        is_syncing_ = false;
+      });
+    }
+    opening_ < kOpeningMax&& sockets < covered_sockets_ + kOverdraftMax ? accept(port) : accept_later(port);
   }
 
   void open(const std::shared_ptr<EventLoop>& loop, const std::shared_ptr<const Port>& port, Socket socket) {
@@ -219,12 +230,15 @@ class Listener::Impl {
   const std::size_t connections_max_;
   const std::string limit_name_;
   std::atomic<std::size_t> opening_{0};
+  std::atomic<std::size_t> covered_sockets_{0};
+  std::atomic<bool> is_syncing_{false};
   std::stop_source stop_;
   Broker broker_;
   const TopicAdmin admin_;
   TimeSearch search_;
   std::optional<storage::IoThreads> workers_{std::in_place, kBlockingThreads};
   std::optional<storage::IoThreads> compressors_;
+  std::optional<storage::IoThreads> syncer_{std::in_place, std::size_t{1}};
   const std::shared_ptr<ConnectionContext> context_ = std::make_shared<ConnectionContext>();
   std::vector<std::shared_ptr<EventLoop>> loops_;
   std::deque<BoundPort> ports_;

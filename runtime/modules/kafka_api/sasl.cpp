@@ -18,6 +18,17 @@ const http::ApiKeys::Key* key_of_plain_login(std::string_view token, const http:
   return first == 0 || token.substr(0, first) == name ? keys.authenticate(name, token.substr(second + 1)) : nullptr;
 }
 
+// Every SCRAM proof differs, so a client that repeats an old password looks like a guesser. Its failures therefore count against
+// its user name, and only once against its address. Names share a fixed number of throttles, whether they exist or not.
+http::LoginThrottle::Decision check_scram_throttle(std::string_view address, const std::string& user, std::string_view proof,
+                                                   bool is_correct) {
+  static auto* const kByUser = new std::array<http::LoginThrottle, 64>;  // never destroyed, like the shared one
+  const auto now = system_clock().monotonic();
+  const auto decision = (*kByUser)[http::ApiKeys::digest_of(user).front() % kByUser->size()].check(address, proof, is_correct, now);
+  if (decision == http::LoginThrottle::Decision::kThrottled) return decision;
+  return http::shared_login_throttle().check(address, "SCRAM " + user, is_correct, now);
+}
+
 }  // namespace
 
 bool SaslSession::is_sasl_request(std::int16_t key) {
@@ -76,12 +87,15 @@ SaslSession::Step SaslSession::handle_raw_token(Bytes token, const Caller& calle
 
 SaslSession::Step SaslSession::log_in(Bytes token, const Caller& caller, const http::ApiKeys& keys) {
   const std::string_view text = as_text(token);
+  const std::string user = scram_ ? scram_->user() : std::string();
   Step step = scram_hash_ ? continue_scram(text, keys) : Step{.key = key_of_plain_login(text, keys)};
   if (scram_) return step;
   state_ = State::kDone;
   if (!step.failure.empty()) return step;
   using Decision = http::LoginThrottle::Decision;
-  const Decision decision = http::shared_login_throttle().check(caller.peer.host, text, step.key != nullptr, system_clock().monotonic());
+  const Decision decision =
+      scram_hash_ ? check_scram_throttle(caller.peer.host, user, text, step.key != nullptr)
+                  : http::shared_login_throttle().check(caller.peer.host, text, step.key != nullptr, system_clock().monotonic());
   if (decision == Decision::kAccepted) return step;
   is_throttled_ = decision == Decision::kThrottled;
   // The name is not logged, because users swap it with the secret.

@@ -93,6 +93,14 @@ class Login(unittest.TestCase):
         for name in "shop", "nobody", "":
             self.assertIsNone(self.scram(name, SECRETS["ops"]), name)
 
+    def test_scram_guesses_are_throttled_without_locking_out_other_users(self):
+        self.start(KEYS)
+        with self.assertRaises(ConnectionError):
+            for guess in range(200):
+                self.scram("shop", str(guess))
+        self.assertIsNotNone(self.scram("ops", SECRETS["ops"]))
+        self.assertEqual(self.log_in("viewer", SECRETS["viewer"])[1], 0)
+
     def test_scram_follows_a_changed_key_and_its_streams(self):
         self.start(KEYS)
         limited, admin = (self.scram(name, SECRETS[name]) for name in ("shop", "ops"))

@@ -112,6 +112,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     std::optional<KafkaCodec> codec{};
     Offset from;
     std::size_t bytes_max = 0;
+    KafkaCodec producer_codec = KafkaCodec::kNone;
     ByteVector records{};
     bool skipped_gap = false;  // `from` has moved past offsets without records
     // A shard writes these two.
@@ -130,6 +131,8 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     const auto topic = find_existing_topic(topics, *call_.caller, http::Role::kReadOnly, wanted.topic);
     auto& results = response_.responses.emplace_back(wanted.topic).partitions;
     results.reserve(wanted.partitions.size());
+    // A consumer may lack the codec, so a new binary alone does not change what it receives.
+    const bool compresses = broker_.log.feature_level() >= metadata::FeatureLevel::kRowBlocks;
     for (const auto& partition : wanted.partitions) {
       results.push_back({.partition_index = partition.partition, .high_watermark = -1, .records = Bytes()});
       const auto led = find_led_partition(broker_, topic, partition.partition, partition.current_leader_epoch);
@@ -143,7 +146,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
                         .ref = led->ref,
                         .view = led->view,
                         .log_append_time = led->topic->stored.options.timestamp_type == metadata::TimestampType::kLogAppendTime,
-                        .codec = configured_codec(led->topic->stored.options),
+                        .codec = compresses ? configured_codec(led->topic->stored.options) : KafkaCodec::kNone,
                         .from = Offset(static_cast<std::uint64_t>(partition.fetch_offset)),
                         .bytes_max = fetch_limit(partition.partition_max_bytes)});
     }
@@ -167,11 +170,14 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
       call_.exchange->post([self = shared_from_this(), step] { ((*self).*step)(); });
   }
 
-  // A time before the deadline starts another round.
+  void wait_for_memory() { set_timer(std::min(deadline_, SteadyClock::now() + kResponseMemoryPoll)); }
+
+  // A time before the deadline starts another round if there is memory for it.
   void set_timer(SteadyClock::time_point at) {
     call_.exchange->after(std::chrono::ceil<std::chrono::milliseconds>(at - SteadyClock::now()), [self = shared_from_this(), at] {
       if (!self->watcher_) return;
       if (at < self->deadline_) {
+        if (self->charge_.others() >= kResponsesBytesMax) return self->wait_for_memory();
         self->set_timer(self->deadline_);
         return self->on_commit();
       }
@@ -206,9 +212,14 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
 
   // A fetch that waits for records holds no share.
   void start_reads() {
+    const auto is_idle = [](const Part& part) { return !part.bounds || part.bounds->is_at_end(part.from); };
+    if (std::ranges::all_of(parts_, is_idle)) {
+      has_read_ = true;
+      return end_round();
+    }
     const std::size_t others = charge_.others();
     if (others >= kResponsesBytesMax && bytes_ == 0) {
-      if (!is_due_) set_timer(std::min(deadline_, SteadyClock::now() + kResponseMemoryPoll));
+      if (!is_due_) wait_for_memory();
       return end_round();
     }
     share_ = fetch_share(others);
@@ -248,7 +259,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
       if (is_full_ || i > next_part_) part.read.reset();
       if (!part.read) continue;
       Result<client::ReadResult> read = *part.read ? (*part.read)->decode() : fail(part.read->error());
-      if (read && !read->records.empty() && !part.codec) part.codec = (*part.read)->producer_codec;
+      if (read && !read->records.empty() && part.records.empty()) part.producer_codec = (*part.read)->producer_codec;
       part.read.reset();
       const bool reaches_marker = read && ends_on_marker(part, *read);
       if (reaches_marker && read->records.empty()) {
@@ -307,7 +318,7 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
 
   void encode(Part& part, const client::ReadResult& read) {
     const std::size_t before = part.records.size();
-    const bool is_compressed = part.codec.value_or(KafkaCodec::kNone) != KafkaCodec::kNone;
+    const bool is_compressed = part.producer_codec != KafkaCodec::kNone && sent_codec(part) != KafkaCodec::kNone;
     const std::size_t first_batch_max = is_compressed ? share_ : std::min(share_, kFirstBatchBytesMax);
     const EncodeOptions options{.bytes_max = std::min(part.bytes_max, before + left_of(bytes_max_, bytes_)),
                                 .at_least_one = bytes_ == 0,
@@ -360,10 +371,15 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     if (in_flight_.fetch_sub(1, std::memory_order_acq_rel) == 1) send();
   }
 
+  [[nodiscard]] KafkaCodec sent_codec(const Part& part) const {
+    const KafkaCodec codec = part.codec.value_or(part.producer_codec);
+    return codec == KafkaCodec::kZstd && call_.version < kZstdFetchVersion ? KafkaCodec::kNone : codec;
+  }
+
   // A large part would hold up the thread's other connections.
   void compress(Part& part) {
-    const KafkaCodec codec = part.codec.value_or(KafkaCodec::kNone);
-    if (codec == KafkaCodec::kNone || (codec == KafkaCodec::kZstd && call_.version < kZstdFetchVersion)) return;
+    const KafkaCodec codec = sent_codec(part);
+    if (codec == KafkaCodec::kNone) return;
     if (part.records.size() < kParallelBytesMin) return compress_batches(part.records, codec);
     ++in_flight_;
     broker_.run_parallel([self = shared_from_this(), &part, codec] {
