@@ -11,6 +11,7 @@ namespace sluice::node {
 namespace {
 
 constexpr std::chrono::seconds kLevelWriteInterval{3};
+constexpr std::chrono::seconds kSummaryAgeMax{5};
 constexpr std::chrono::seconds kCutLinkReportDelay{3};  // a starting node connects to its peers one by one
 
 }  // namespace
@@ -152,7 +153,9 @@ void Cluster::heartbeat() {
     own.in_sync = own.in_sync && summary.in_sync;
     own.replicas += summary.replicas;
   }
-  own.slowdown = load_.sample(std::max(probe_shards(), watch_links()), host_.clock.monotonic());
+  const Clock::Monotonic shard_delay = probe_shards();
+  own.in_sync = own.in_sync && shard_delay < kSummaryAgeMax;
+  own.slowdown = load_.sample(std::max(shard_delay, watch_links()), host_.clock.monotonic());
   if (const storage::Space space = host_.room.space(); space.total != 0) own.free_bytes = space.free;
   const ClusterHealth health = peers_.evaluate(own);
   watch_members(own);
@@ -183,17 +186,18 @@ Clock::Monotonic Cluster::probe_shards() {
   return longest;
 }
 
-// Reports traffic to the failure detector. Returns the longest time that a busy link needs to send its queue at its current rate.
+// Reports traffic to the failure detector. Returns the time that the links to the fastest quorum need to send their queues.
 Clock::Monotonic Cluster::watch_links() {
   const std::vector<bus::PeerStats> before = std::exchange(links_, bus_->stats());
-  Clock::Monotonic longest{};
+  std::vector<Clock::Monotonic> delays(1);  // this node needs no link
   for (std::size_t peer = 0; peer < before.size(); ++peer) {
     if (links_[peer].inbound_bytes != before[peer].inbound_bytes) peers_.on_traffic(narrow<bus::PeerIndex>(peer));
     const std::uint64_t sent = links_[peer].outbound_bytes - before[peer].outbound_bytes;
     const std::uint64_t backlog = std::min(links_[peer].queued_bytes, before[peer].queued_bytes);
-    if (sent != 0) longest = std::max<Clock::Monotonic>(longest, kHeartbeatInterval * narrow<std::int64_t>(backlog / sent));
+    if (links_[peer].up) delays.emplace_back(kHeartbeatInterval * narrow<std::int64_t>(sent == 0 ? 0 : backlog / sent));
   }
-  return longest;
+  std::ranges::sort(delays);
+  return delays.at(std::min<std::size_t>(quorums_.replication(), delays.size()) - 1);
 }
 
 void Cluster::watch_members(const Heartbeat& own) {

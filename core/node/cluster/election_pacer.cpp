@@ -48,6 +48,7 @@ vsr::Tick ElectionPacer::next_tick() {
 }
 
 void ElectionPacer::on_message(const vsr::Message& message) {
+  if (std::holds_alternative<vsr::Commit>(message.body) && message.view == view_) primary_voted_at_.reset();  // it leads again
   if (!std::holds_alternative<vsr::StartViewChange>(message.body) || message.view != replica_.view().next()) return;
   // A handover is a request for the view after the wanted one, and is no vote against the wanted primary.
   if (replica_.status() == vsr::Status::kViewChange && !is_overdue()) return;

@@ -73,6 +73,13 @@ void PeerTable::rank_slowdowns(const ClusterHealth& health, const Heartbeat& own
   }
   std::ranges::sort(ranked);
   slowdown_ = {own.slowdown, ranked.at(std::min<std::size_t>(quorums_.replication(), ranked.size()) - 1), ranked.back()};
+  // Earlier releases vote after 300 ms without a group's heartbeat.
+  constexpr std::uint32_t kMixedSlowdownMax = 4;
+  for (bus::PeerIndex i = 0; i < quorums_.count(); ++i) {
+    const PeerHealth& member = health.members.at(i);
+    if (i == self_ || !member.reachable || member.levels.supported >= metadata::FeatureLevel::kRowBlocks) continue;
+    slowdown_.highest = std::min(slowdown_.highest, kMixedSlowdownMax);
+  }
 }
 
 ClusterSlowdown PeerTable::slowdown() const {

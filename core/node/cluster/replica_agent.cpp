@@ -65,7 +65,7 @@ void ReplicaAgent::attach(GroupHost& host, Execute execute) {
   host_ = &host;
   execute_ = std::move(execute);
   pacer_ = std::make_shared<ElectionPacer>(host.replica(), peers_, group_.group == kMetadataGroup, [this] { post_tick(); });
-  in_sync_ = replica().status() == vsr::Status::kNormal;  // the group is new
+  in_sync_ = replica().status() == vsr::Status::kNormal && peers_.health.members.at(peers_.self).in_sync;  // a new group
   rebalance_at_ = peers_.clock.monotonic() + kRebalanceDelay;
   if (!peers_.health.should_lead) host.set_fitness(false);
 }
@@ -199,13 +199,15 @@ void ReplicaAgent::send(vsr::ReplicaIndex to, const vsr::Message& message, const
 void ReplicaAgent::on_message(const bus::VsrEnvelope& envelope) {
   if (envelope.incarnation != group_.incarnation) return;
   if (envelope.message.view != host_->view() || !is_probe_traffic(envelope.message)) wake();
-  heard_commit_ = std::max(heard_commit_, stated_commit(envelope.message).value_or(Op(0)));
+  if (const auto commit = stated_commit(envelope.message)) {
+    heard_commit_ = std::max(heard_commit_, *commit);
+    if (!sync_goal_ || envelope.message.view > host_->view()) sync_goal_ = heard_commit_;
+  }
   host_->receive(envelope.message, {envelope.payload.bytes, envelope.payload.owner});
   if (pacer_) pacer_->on_message(envelope.message);
 }
 
 void ReplicaAgent::sleep_if_idle() {
-  pacer_->review();
   publish_leadership();
   if (std::exchange(active_, false) || host_->is_paused() || !host_->leads() || !peers_.health.should_lead) return;
   if (host_->pause_if_idle()) peers_.broadcast(FrameType::kSleep, encode_frame(GroupMark{group_.group, host_->view(), host_->commit()}));
@@ -215,7 +217,7 @@ void ReplicaAgent::on_sleep(const GroupMark& mark) {
   const bus::PeerIndex primary = narrow<bus::PeerIndex>(mark.view.value() % peers_.names.size());
   const bool current = mark.view == host_->view() && mark.commit == host_->commit();
   // A backup sleeps only while the failure detector can wake it.
-  if (current && peers_.health.members.at(primary).reachable && host_->pause_if_idle()) return;
+  if (current && peers_.health.members.at(primary).reachable && host_->pause_if_idle()) return pacer_->release_slot();
   peers_.send(primary, FrameType::kWake, encode_frame(mark));
 }
 
@@ -314,14 +316,22 @@ bool ReplicaAgent::note_joined() {
 }
 
 bool ReplicaAgent::note_in_sync() {
+  if (in_sync_ && peers_.health.has_quorum && host_->is_paused()) return true;
   const bool is_normal = replica().status() == vsr::Status::kNormal;
   const bool takes_part = is_normal || replica().status() == vsr::Status::kViewChange;
   if (!takes_part || !peers_.health.has_quorum || lag() > kCaughtUpLagMax || host_->lacks_space()) {
     in_sync_ = false;
     sync_goal_.reset();
   } else if (is_normal && !in_sync_) {
-    // Under load a backup always lags a little, so the goal is the commit that it knew at the previous call.
-    in_sync_ = host_->commit() >= std::exchange(sync_goal_, heard_commit_).value_or(heard_commit_);
+    // Under load a backup always lags a little, so the goal is the first commit that it hears.
+    if (sync_goal_) {
+      in_sync_ = host_->commit() >= *sync_goal_;
+    } else if (replica().is_primary()) {
+      sync_goal_ = replica().head().op;
+      wake();  // a successor responds to its heartbeat
+    } else {
+      peers_.send(replica().primary().value(), FrameType::kWake, encode_frame(GroupMark{.group = group_.group}));
+    }
   }
   return in_sync_;
 }

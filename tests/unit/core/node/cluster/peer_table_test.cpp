@@ -27,7 +27,7 @@ class FailureDetector : public testing::Test {
   ManualClock clock_;
   PeerTable table_{0, *vsr::Quorums::of(3), clock_};
   Heartbeat own_;
-  Heartbeat peer_{.hears = 7};
+  Heartbeat peer_{.hears = 7, .levels = {.supported = metadata::kNewestFeatureLevel}};
 };
 
 TEST_F(FailureDetector, WaitsLongerAfterAFalseAlarmAndThenForgetsIt) {
@@ -76,10 +76,17 @@ TEST_F(FailureDetector, TakesAnyTrafficForAHeartbeat) {
 }
 
 TEST_F(FailureDetector, LeavesOneSlowNodeOutOfTheQuorumsSlowdown) {
-  table_.on_heartbeat(2, {.hears = 7, .slowdown = 255});
+  table_.on_heartbeat(2, {.hears = 7, .levels = peer_.levels, .slowdown = 255});
   evaluate();
   EXPECT_EQ(table_.slowdown().highest, kSlowdownMax);
   EXPECT_EQ(table_.slowdown().of_quorum, 1U);
+}
+
+TEST_F(FailureDetector, KeepsHeartbeatsWithinTheTimeoutOfAnEarlierRelease) {
+  own_.slowdown = kSlowdownMax;
+  table_.on_heartbeat(2, {.hears = 7});
+  evaluate();
+  EXPECT_LT(vsr::Timing{}.heartbeat * table_.slowdown().highest, vsr::Timing{}.election);
 }
 
 TEST_F(FailureDetector, CallsANodeInSyncOnceItHasOpenedEveryPartition) {
