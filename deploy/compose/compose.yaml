@@ -24,7 +24,8 @@ services:
       SLUICE__CONNECT_API__ANONYMOUS_ROLE: admin
       SLUICE__REGISTRY_API__ADDRESS: 0.0.0.0:8081
       SLUICE__REGISTRY_API__ANONYMOUS_ROLE: admin
-      # For Java plugins, add a Connect worker whose bootstrap.servers is sluice:9092, and name it here.
+      # For Java plugins, add a Connect worker whose bootstrap.servers is sluice:9092, and name it here. Only requests with an admin key
+      # are forwarded, so also set http.api_keys and http.tls, and post over HTTPS. Without a key, post Java connectors to the worker itself.
       # SLUICE__CONNECT_API__WORKER: http://worker:8083
     networks:
       default:

@@ -207,7 +207,7 @@ class Session {
     request.peer = peer_;
     request.stop = shared_.stop;
     const Result<void> login = authenticate(message, request);
-    place_->anonymous = request.role == Role::kAnonymous;
+    place_->anonymous = request.key_name.empty() && request.role != Role::kAdmin;
     const bool has_body = parser.content_length().value_or(0) > 0 || message.chunked();
     HttpRequestHead head(message.target(), message.version());
     for (const auto& field : message) head.add_header(field.name_string(), field.value());

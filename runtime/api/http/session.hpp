@@ -40,7 +40,7 @@ struct SessionShared {
   // Closes the socket of each live session; a session adds itself and takes itself out.
   struct Live {
     Listener listener = Listener::kApi;
-    bool anonymous = true;  // the latest request had no role, or there was none yet
+    bool anonymous = true;  // the latest request had neither a key nor the admin role, or there was none yet
     bool busy = false;
     bool evicted = false;  // closed to make room; the session has yet to notice
     std::function<void()> close;

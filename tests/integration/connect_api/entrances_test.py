@@ -85,6 +85,18 @@ class Entrances(unittest.TestCase):
         self.assertIn("cannot be resolved", self.daemon.output("reload"))
         self.assertIn("cannot be resolved", call(self.daemon, "GET /connectors/posted/status")["connector"]["trace"])
 
+    def test_a_source_has_no_offset_from_a_formerly_provided_topic(self):
+        (self.files / "in").write_text("a\n")
+        call(self.daemon, "PUT /connectors/in/config", file_source(self.files / "in", self.provided("topic", "old")))
+        route = "GET /connectors/in/offsets"
+        wait_for(lambda: request(self.daemon.port("connect"), route)[0] == 501, "a position, which has no form in Connect")
+        call(self.daemon, "PUT /connectors/in/stop")
+        wait_for(lambda: not self.daemon.status("in")["enabled"], "the stop")
+        self.provided("topic", "new")
+        self.assertEqual(call(self.daemon, route), {"offsets": []})
+        (self.files / "topic").unlink()
+        self.assertEqual(request(self.daemon.port("connect"), route)[0], 503)
+
     def test_a_url_password_with_a_space_is_masked(self):
         shown = self.submit("a", JDBC | {"connection.url": f"jdbc:postgresql://127.0.0.1:1/shop?password=two {SECRET}"})
         self.assertEqual(shown[1], 201)

@@ -2,6 +2,7 @@
 """The access rule that Connect's API, the registry and Sluice's own API share."""
 import contextlib
 import http.client
+import socket
 import ssl
 import unittest
 
@@ -43,6 +44,15 @@ class Listeners(unittest.TestCase):
         self.daemon.start()
         for listener in ROUTES:
             self.assertEqual([self.statuses(listener, key) for key in (None, WRONG, ADMIN)], [[200, 401], [401, 401], [200, 404]], listener)
+
+    def test_busy_clients_without_a_login_cannot_lock_out_a_key(self):
+        add_http(daemon := self.create(CONNECT_API + READ_ONLY), make_keys(daemon))
+        port = daemon.start().port("connect")
+        for _ in range(128):  # the listener's limit
+            client = self.enterContext(socket.create_connection(("127.0.0.1", port), timeout=60))
+            client.sendall(b"GET /connectors HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n")
+            self.assertIn(b"100 Continue", client.recv(100))
+        self.assertEqual(self.statuses("connect", ADMIN), [200, 404])
 
     def test_an_open_listener_opens_no_other_and_takes_no_key_in_plaintext(self):
         daemon = self.create(CONNECT_API.replace("127.0.0.1", "0.0.0.0") + READ_ONLY + REGISTRY)

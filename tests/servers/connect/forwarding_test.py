@@ -3,7 +3,7 @@
 import unittest
 
 from tests.servers.connect.rig import CONVERTERS, WorkerProcess, properties
-from tests.support.access import VIEWER, WRITER, add_http, add_limited_keys, edit_config, make_keys
+from tests.support.access import ADMIN, VIEWER, WRITER, add_http, add_limited_keys, edit_config, make_keys
 from tests.support.command_line import BUILD, main
 from tests.support.connect_api import CONNECT_API, file_sink, file_source, request
 from tests.support.daemon import Daemon
@@ -28,7 +28,7 @@ def start_worker(worker, daemon, settings):
 
 
 class Forwarding(unittest.TestCase):
-    def ask(self, route, body=None, key=None):
+    def ask(self, route, body=None, key=ADMIN):
         def settled():
             response = request(self.daemon.port("connect"), route, body, {"Authorization": f"Bearer {key}"} if key else {})
             return None if response[0] >= 409 and any(word in str(response[1]).lower() for word in ("rebalance", "stale")) else response
@@ -56,7 +56,7 @@ class Forwarding(unittest.TestCase):
         self.assertEqual(self.ask("GET /")[0], 200)
 
         self.source = file_source(self.daemon.root / "files/in.txt", "lines")
-        self.sink = file_sink(self.daemon.root / "worker/out.txt", "lines") | ONLY_IN_JAVA | {"my.password": SECRET, "keyfile": "private"}
+        self.sink = file_sink(self.daemon.root / "files/out.txt", "lines") | ONLY_IN_JAVA | {"my.password": SECRET, "keyfile": "private"}
         self.check_refusals()
         self.check_creation()
         self.check_plugins()
@@ -69,6 +69,7 @@ class Forwarding(unittest.TestCase):
         self.assertNotIn(SECRET, self.daemon.log())
 
     def check_refusals(self):
+        self.assertIn("admin key", self.ask(f"PUT {ONE}/config", self.sink, None)[1]["message"])
         self.assertEqual(self.ask(f"PUT {ONE}/config", self.sink, WRITER)[0], 403)
         for change in {"file": str(self.daemon.root / "outside")}, {"topic": "${env:TOPIC}"}, {"topic": "${env:TOPIC}", **ONLY_IN_JAVA}:
             status, body = self.ask(f"PUT {ONE}/config", self.source | change)
@@ -84,7 +85,7 @@ class Forwarding(unittest.TestCase):
             for name, config in zip(("in", "In Java"), configs, strict=True):
                 self.assertEqual(self.ask("POST /connectors", {"name": name, "config": config})[0], status)
             self.await_task("RUNNING")
-        wait_for(lambda: self.daemon.read("worker/out.txt").startswith("a\n"), "the line", seconds=300, tolerate=(OSError,))
+        wait_for(lambda: self.daemon.read("files/out.txt").startswith("a\n"), "the line", seconds=300, tolerate=(OSError,))
         self.assertEqual(self.ask("PUT /connectors/in/config", self.source | ONLY_IN_JAVA)[0], 400)
         self.assertEqual(self.ask("GET /connectors"), (200, ["in", "In Java"]))
         rows = self.ask("GET /connectors?expand=status&expand=info", key=VIEWER)[1]

@@ -8,10 +8,12 @@
 
 #include "runtime/api/http/errc.hpp"
 #include "runtime/base/logging.hpp"
+#include "runtime/base/text.hpp"
 #include "runtime/config/reading.hpp"
 #include "runtime/config/validate.hpp"
 #include "runtime/definitions/end_probe.hpp"
 #include "runtime/definitions/errc.hpp"
+#include "runtime/modules/connect/rest/messages.hpp"
 #include "runtime/modules/connect/rest/offsets.hpp"
 
 namespace sluice::connect {
@@ -44,6 +46,42 @@ bool is_rejected_login(const plugin::Outcome& failure) {
 
 bool is_unplaced(const ControlReply& reply) {
   return reply.is("pipeline.connector_not_found") || reply.is("pipeline.disabled") || reply.is("http.not_ready");
+}
+
+bool names_allow_list(std::string_view problem) {
+  return problem.contains("definitions.allow");
+}
+
+// An allowed reference need not be readable here, because its value may exist only on the worker.
+Result<void> check_references_allowed(const Properties& values, const Properties& worker, const config::AllowList& allowed) {
+  const config::Environment environment = config::process_environment();
+  config::ReferenceReader references{environment, &allowed};
+  const auto check = [&](const std::string& reference) -> std::expected<std::string, std::string> {
+    auto value = references(reference);
+    if (!value && value.error().contains("` cannot be used: ")) return value;
+    return "";
+  };
+  Providers providers(worker);
+  Properties unsupported;
+  for (const auto& [key, marked] : providers.mark(values, unsupported)) {
+    if (const auto checked = providers.resolved(marked, check); !checked)
+      return invalid_configuration(fmt::format("{}: {}", clean_text(key, kNameInProblemBytesMax), checked.error()));
+  }
+  return {};
+}
+
+// Checks the access to the host of a translation that has refused keys.
+Result<void> check_incomplete_access(const boost::json::object& incomplete, const definitions::Service& service) {
+  definitions::Document document;
+  document.values = incomplete;
+  const std::string plugin = document.text("plugin");
+  if (plugin.empty()) return {};
+  // Only the plugin knows which of its settings are paths.
+  if (const auto loaded = service.schemas()(plugin, ""); !loaded) return invalid_configuration(loaded.error().message());
+  auto reading = config::read_definition(document.tree(), service.loaded()->daemon, service.schemas(), config::ReadFor::kValidation);
+  if (!reading.lacks_access) return {};
+  const auto denial = std::ranges::find_if(reading.findings, names_allow_list, &config::Finding::message);
+  return invalid_configuration(denial == reading.findings.end() ? config::joined(reading.findings) : denial->message);
 }
 
 }  // namespace
@@ -102,8 +140,11 @@ Result<std::vector<StoredConnector>> Connectors::list() const {
 Result<std::optional<StoredConnector>> Connectors::find(const std::string& name) const {
   SLUICE_TRY(auto connector, read(connector_key(name)));
   if (connector && connector->submitted.name != name) connector.reset();
-  if (connector && connector->document.values.contains(config::kDeferredTable))
-    connector->provided = draft(connector->submitted.config, "").translation.provided;
+  if (connector && connector->document.values.contains(config::kDeferredTable)) {
+    Translation translation = draft(connector->submitted.config, "").translation;
+    connector->provided = std::move(translation.provided);
+    connector->deferred_streams = std::move(translation.definition["streams"]);
+  }
   return connector;
 }
 
@@ -122,17 +163,30 @@ Result<std::vector<KeyResult>> Connectors::validate(Properties config) const {
 }
 
 Result<bool> Connectors::needs_worker(const Properties& config) const {
+  const std::string class_name = Keys(config).take("connector.class", "");
   // The Java sink commits through Kafka transactions, which Sluice refuses.
-  if (Keys(config).take("connector.class", "").contains("IcebergSink")) return false;
+  if (class_name.contains("IcebergSink")) return false;
   const Draft drafted = draft(config, "");
-  const auto is_bad_name = [](const KeyResult& result) { return result.key == "name" && result.use == Use::kRefused; };
-  if (drafted.lacks_access || std::ranges::any_of(drafted.translation.keys, is_bad_name)) return false;
-  if (!drafted.translation.accepted()) return true;
+  const auto is_final = [](const KeyResult& result) {
+    return result.use == Use::kRefused && (result.key == "name" || result.key == "config" || result.key == "worker");
+  };
+  if (drafted.lacks_access || std::ranges::any_of(drafted.translation.keys, is_final)) return false;
+  if (!drafted.translation.accepted()) {
+    SLUICE_CHECK(check_references_allowed(config, worker_, definitions_.loaded()->daemon.definitions.allowed));
+    // The translation treats an unsupported database as PostgreSQL, whose rules for credentials do not apply to it.
+    const Properties& urls = drafted.translation.provided.contains("connection.url") ? drafted.translation.provided : config;
+    const std::string url = Keys(urls).take("connection.url", "");
+    const bool is_guess = class_name.contains("Jdbc") && url.starts_with("jdbc:") && !url.contains("postgresql") &&
+                          !url.contains("mysql") && !url.contains("mariadb");
+    if (!is_guess) SLUICE_CHECK(check_incomplete_access(drafted.translation.incomplete, definitions_));
+    return true;
+  }
+  if (!definitions_.schemas()(drafted.document.text("plugin"), "")) return false;
   const auto reading =
       config::read_definition(drafted.document.tree(), definitions_.loaded()->daemon, definitions_.schemas(), config::ReadFor::kValidation);
-  if (reading.lacks_access) return false;
-  SLUICE_TRY(const auto findings, reading.config ? definitions_.validate(drafted.document) : reading.findings);
-  return config::has_errors(findings) && !config::is_plugin_timeout(config::joined(findings));
+  if (reading.config || reading.lacks_access || config::is_plugin_timeout(config::joined(reading.findings))) return false;
+  SLUICE_CHECK(check_references_allowed(config, worker_, definitions_.loaded()->daemon.definitions.allowed));
+  return true;
 }
 
 Result<void> Connectors::configure(StoredConnector& connector, Properties config) const {

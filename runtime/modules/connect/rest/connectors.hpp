@@ -22,8 +22,9 @@ struct StoredConnector {
   std::string key{};
   Submitted submitted{};
   definitions::Document document{};
-  std::uint64_t version = 0;  // 0 until it is stored
-  Properties provided{};      // see Translation::provided; never stored
+  std::uint64_t version = 0;              // 0 until it is stored
+  Properties provided{};                  // see Translation::provided; never stored
+  boost::json::value deferred_streams{};  // the `streams` of a definition that is translated at load; null if that fails
 
   // The submitted configuration, with the values that the translation read from config providers.
   [[nodiscard]] Properties effective_config() const;
@@ -57,7 +58,8 @@ class Connectors {
   [[nodiscard]] Result<std::optional<StoredConnector>> find(const std::string& name) const;
   // Returns the result of each key. A problem that the daemon finds in the translation counts as a refusal.
   [[nodiscard]] Result<std::vector<KeyResult>> validate(Properties config) const;
-  // Whether Sluice cannot run a new connector, for another reason than its name, the allow-list or an unreadable reference.
+  // Whether a new connector has a class or a setting that Sluice does not support, and no problem with its name, its size, its plugin
+  // or its access to the host. Fails with http.bad_request for such a problem if another refusal would hide it.
   [[nodiscard]] Result<bool> needs_worker(const Properties& config) const;
 
   // Hold this lock from find() to the change. A change on another node makes the methods below fail with definition.version_conflict.

@@ -4,12 +4,15 @@
 #include <algorithm>
 #include <atomic>
 #include <memory>
+#include <mutex>
+#include <set>
 
 #include <fmt/format.h>
 
 #include "runtime/api/http/api_json.hpp"
 #include "runtime/base/logging.hpp"
 #include "runtime/base/text.hpp"
+#include "runtime/modules/connect/rest/offsets.hpp"
 #include "runtime/modules/connect/rest/routes.hpp"
 #include "runtime/modules/connect/rest/worker_client.hpp"
 
@@ -76,12 +79,11 @@ class Forwarding {
     SLUICE_TRY(const json::object body, request_object(request));
     SLUICE_TRY(Properties config, request.method == "POST" ? posted_config(body) : named_config(body, request.parameters.at("connector")));
     const std::string name = config.at("name");
-    std::unique_lock lock(creation_mutex_, std::defer_lock);
     SLUICE_TRY(auto own, connectors_.find(name));
-    if (!own) {
-      lock.lock();
-      SLUICE_TRY(own, connectors_.find(name));
-    }
+    if (own) return local(request);
+    const auto claim = claim_name(name);
+    if (!claim) return connect_error(409, "another request is creating or changing this connector; retry");
+    SLUICE_TRY(own, connectors_.find(name));
     if (own) return local(request);
     SLUICE_TRY(const bool exists, is_on_worker(name, request));
     if (exists) return request.method == "POST" ? worker_.forward(request) : forward_unmasked(name, request);
@@ -90,6 +92,8 @@ class Forwarding {
     SLUICE_TRY(const bool needs_worker, response.status == 400 ? connectors_.needs_worker(config) : false);
     if (!needs_worker) return response;
     const std::string reason = connect_error_message(response);
+    if (!has_admin_key(request)) return connect_error(400, fmt::format("{}\nNot forwarded: {}.", reason, kForwardingNeedsKey));
+    if (request.method != "POST" || initial_state(body) != TargetState::kStopped) SLUICE_CHECK(check_no_offsets(name, reason));
     SLUICE_TRY(response, worker_.forward(request));
     if (response.status >= 400) {
       return connect_error(response.status, fmt::format("{}\nThat is the worker's response. Sluice cannot run the connector either: {}",
@@ -126,11 +130,31 @@ class Forwarding {
     if (own) return local(request);
     SLUICE_TRY(const bool exists, is_on_worker(name, request));
     if (exists) return forward_unmasked(name, request);
-    SLUICE_TRY(const bool needs_worker, connectors_.needs_worker(config));
+    const bool needs_worker = has_admin_key(request) && connectors_.needs_worker(config).value_or(false);
     return needs_worker ? worker_.forward(request) : local(request);
   }
 
  private:
+  // Keeps two requests to this node from creating one name on both sides. Null if the name is claimed. `name` outlives the claim.
+  std::shared_ptr<const std::string> claim_name(const std::string& name) {
+    if (const std::scoped_lock lock(claims_mutex_); !claimed_names_.insert(name).second) return nullptr;
+    const auto release = [this](const std::string* claimed) {
+      const std::scoped_lock lock(claims_mutex_);
+      claimed_names_.erase(*claimed);
+    };
+    return {&name, release};
+  }
+
+  Result<void> check_no_offsets(const std::string& name, std::string_view reason) const {
+    const std::string key = connector_key(name);
+    SLUICE_TRY(const bool has_offsets, has_stored_offsets(connectors_, key));
+    if (!has_offsets) return {};
+    return bad_connect_request(fmt::format(
+        "{}\nNot forwarded: Sluice has offsets for this name, and the worker would start from the beginning. To keep them, POST "
+        "the connector with `initial_state` STOPPED and PATCH its offsets. To start over, run `sluice connector purge {} --yes`.",
+        reason, key));
+  }
+
   Result<bool> is_on_worker(const std::string& name, const http::Request& request) {
     SLUICE_TRY(const json::value names, worker_.get({"connectors"}, json::kind::array, request.stop));
     has_seen_worker_ = true;
@@ -151,7 +175,8 @@ class Forwarding {
 
   Connectors& connectors_;
   const WorkerClient worker_;
-  std::mutex creation_mutex_;  // keeps two requests to this node from creating one name on both sides
+  std::mutex claims_mutex_;
+  std::set<std::string> claimed_names_;
   std::atomic<bool> has_seen_worker_ = false;
 };
 

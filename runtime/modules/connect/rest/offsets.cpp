@@ -54,7 +54,10 @@ Result<std::vector<pipeline::StoredProgress>> stored_progress(const store::Store
 // A source reads its state only from the topics of its definition, and not from those of a former topic.prefix.
 Result<std::string> newest_source_state(const store::Store& store, const StoredConnector& connector,
                                         const std::vector<pipeline::StoredProgress>& progress) {
-  const json::value* const streams = connector.document.values.if_contains("streams");
+  const bool is_deferred = connector.document.values.contains(config::kDeferredTable);
+  if (is_deferred && !connector.deferred_streams.is_array())
+    return fail(http::Errc::kNotReady, "the source's topics are unknown, because a value from a config provider is unreadable or invalid");
+  const json::value* const streams = is_deferred ? &connector.deferred_streams : connector.document.values.if_contains("streams");
   client::SourceState newest;
   for (const pipeline::StoredProgress& stored : progress) {
     const auto names_topic = [&](const json::value& entry) {
@@ -171,6 +174,11 @@ Result<std::vector<client::TopicName>> listed_topics(const Connectors& connector
 }
 
 }  // namespace
+
+Result<bool> has_stored_offsets(const Connectors& connectors, const std::string& key) {
+  SLUICE_TRY(const auto progress, stored_progress(connectors.store(), key));
+  return !progress.empty();
+}
 
 Result<std::optional<json::array>> read_offsets(const Connectors& connectors, const StoredConnector& connector) {
   SLUICE_TRY(const auto progress, stored_progress(connectors.store(), connector.key));

@@ -15,6 +15,8 @@ using PartitionOffsets = std::vector<std::pair<client::PartitionRef, Offset>>;
 
 inline constexpr std::string_view kSinkGroupPrefix = "connect-";
 
+// A deleted connector keeps its offsets.
+[[nodiscard]] Result<bool> has_stored_offsets(const Connectors& connectors, const std::string& key);
 // Returns nothing for a source whose stored position has no form in Connect.
 [[nodiscard]] Result<std::optional<boost::json::array>> read_offsets(const Connectors& connectors, const StoredConnector& connector);
 // These two require a stopped connector, and wait until it has stopped. An invalid item changes nothing.

@@ -43,16 +43,6 @@ bool query_flag(const http::Request& request, const std::string& name) {
   return request.query.contains(name) && equals_lowered(request.query.at(name), "true");
 }
 
-Result<TargetState> initial_state(const json::object& body) {
-  const json::value* given = body.if_contains("initial_state");
-  if (given == nullptr || given->is_null()) return TargetState::kRunning;
-  const std::string state = text_at(*given, "");
-  if (equals_lowered(state, "running")) return TargetState::kRunning;
-  if (equals_lowered(state, "paused")) return TargetState::kPaused;
-  if (equals_lowered(state, "stopped")) return TargetState::kStopped;
-  return bad_connect_request("`initial_state` must be RUNNING, PAUSED or STOPPED");
-}
-
 json::object task_id_json(const StoredConnector& connector) {
   return {{"connector", connector.submitted.name}, {"task", 0}};
 }
@@ -335,6 +325,16 @@ class ConnectRoutes {
 };
 
 }  // namespace
+
+Result<TargetState> initial_state(const json::object& body) {
+  const json::value* given = body.if_contains("initial_state");
+  if (given == nullptr || given->is_null()) return TargetState::kRunning;
+  const std::string state = text_at(*given, "");
+  if (equals_lowered(state, "running")) return TargetState::kRunning;
+  if (equals_lowered(state, "paused")) return TargetState::kPaused;
+  if (equals_lowered(state, "stopped")) return TargetState::kStopped;
+  return bad_connect_request("`initial_state` must be RUNNING, PAUSED or STOPPED");
+}
 
 http::Router make_router(Connectors& connectors, WorkerInfo worker) {
   const auto routes = std::make_shared<ConnectRoutes>(connectors, std::move(worker));

@@ -23,4 +23,7 @@ struct WorkerInfo {
 // Turns a problem document into Connect's {error_code, message}.
 [[nodiscard]] http::Response translate_problem(http::Response response);
 
+// Reads it from the body of POST /connectors.
+[[nodiscard]] Result<TargetState> initial_state(const boost::json::object& body);
+
 }  // namespace sluice::connect

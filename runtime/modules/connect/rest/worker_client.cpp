@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <array>
+#include <memory>
 
 #include <fmt/format.h>
 #include <sluice/http_client.hpp>
@@ -18,6 +19,9 @@ namespace sluice::connect {
 namespace json = boost::json;
 namespace {
 
+constexpr std::size_t kWorkerCallsMax = 5;  // of the listener's 8 threads
+constexpr std::chrono::seconds kWorkerStallTime{2};
+constexpr std::chrono::seconds kWorkerNamesTimeout{10};
 constexpr std::chrono::seconds kWorkerReadTimeout{30};
 constexpr std::chrono::seconds kWorkerWriteTimeout{100};  // Connect gives up after 90 seconds
 constexpr Size kWorkerResponseMax = 16 * kMiB;
@@ -69,10 +73,34 @@ void mask_worker_secrets(json::value& value, std::string_view key, bool is_in_co
 
 }  // namespace
 
+Result<void> WorkerClient::begin_call() const {
+  std::unique_lock lock(mutex_);
+  // A burst waits for a worker that makes progress. Once the worker has stalled, nobody waits.
+  while (calls_ >= kWorkerCallsMax) {
+    const auto deadline = latest_call_ + kWorkerStallTime;
+    if (std::chrono::steady_clock::now() >= deadline) return worker_unavailable("too many requests are waiting for it; retry");
+    call_ended_.wait_until(lock, deadline);
+  }
+  calls_ += 1;
+  latest_call_ = std::chrono::steady_clock::now();
+  return {};
+}
+
+void WorkerClient::end_call() const {
+  const std::scoped_lock lock(mutex_);
+  calls_ -= 1;
+  call_ended_.notify_all();
+}
+
 Result<WorkerClient::Answer> WorkerClient::call(const http::Request& request) const {
   SLUICE_TRY(const std::string target, worker_target(request));
   const std::string url = url_ + target;
   const bool reads = request.method == "GET" || request.method == "HEAD";
+  if (!reads && !has_admin_key(request)) return fail(http::Errc::kUnauthorized, std::string(kForwardingNeedsKey));
+  SLUICE_CHECK(begin_call());
+  const auto end = [](const WorkerClient* client) { client->end_call(); };
+  const std::unique_ptr<const WorkerClient, decltype(end)> slot(this, end);
+  const auto read_timeout = target == "/connectors" ? kWorkerNamesTimeout : kWorkerReadTimeout;
   // Connect ignores the last header and Sluice refuses it, so a URL that leads back to Sluice cannot start a loop.
   const std::vector<HttpHeader> headers{{"Accept", http::kJson}, {"Content-Type", http::kJson}, {"Sec-Fetch-Site", "cross-site"}};
   HttpRequest sent{.url = url, .headers = headers};
@@ -81,7 +109,7 @@ Result<WorkerClient::Answer> WorkerClient::call(const http::Request& request) co
     sent.body = request.body;
   }
   const HttpResult result = http_perform_once({.connect_timeout = http::kConnectTimeout,
-                                               .total_timeout = reads ? kWorkerReadTimeout : kWorkerWriteTimeout,
+                                               .total_timeout = reads ? read_timeout : kWorkerWriteTimeout,
                                                .max_body = kWorkerResponseMax},
                                               sent, request.stop);
   if (result.body_cut) return worker_unavailable("its response is larger than 16 MiB");
@@ -103,7 +131,7 @@ Reply WorkerClient::forward(const http::Request& request) const {
   if (answer.body.is_null()) return http::Response{.status = answer.status, .content_type = ""};
   const std::vector<std::string>& path = request.segments;
   const bool is_config = answer.status == 200 && path.size() == 3 && path[0] == "connectors" && path[2] == "config";
-  mask_worker_secrets(answer.body, is_config ? "config" : "", /*is_in_config=*/false, request.role == http::Role::kAdmin);
+  mask_worker_secrets(answer.body, is_config ? "config" : "", /*is_in_config=*/false, has_admin_key(request));
   http::Response response = connect_json(answer.body, answer.status);
   if (answer.status == 201)
     response.headers.emplace_back("Location", "/connectors/" + http::encode_component(text_at(answer.body, "/name")));

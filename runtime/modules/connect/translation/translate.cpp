@@ -150,7 +150,7 @@ Translation translate_marked(MarkedValues& own, MarkedValues& inherited, Provide
   for (const auto& [key, value] : worker) {
     if (worker_keys.is_used(key) || matches_pattern("config.providers.*.class", key)) out.used_worker.emplace(key, value);
   }
-  if (!keys.has_refusal() && !worker_keys.has_refusal()) out.definition = std::move(definition.get_object());
+  (keys.has_refusal() || worker_keys.has_refusal() ? out.incomplete : out.definition) = std::move(definition.get_object());
   return out;
 }
 

@@ -22,6 +22,7 @@ struct Translation {
   bool has_resolved_values = false;  // the definition holds values from config providers, so it must not be stored
   Properties provided{};             // those of them that belong to the connector, by key
   Properties used_worker{};          // the worker's properties that the result depends on
+  boost::json::object incomplete{};  // what a supported class translated despite a refusal; it must not run
 
   [[nodiscard]] bool accepted() const { return !definition.empty(); }
   // One line for each refused key: "KEY: REASON".
