@@ -10,6 +10,19 @@
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
+namespace {
+
+// Rows from an earlier configuration would fall behind, and a later one would take that for lost commits.
+void delete_unused_offsets(Session& session, std::string_view table, std::string_view connector, const Assignment& part) {
+  try {
+    session.query(
+        fmt::format("DELETE FROM {} WHERE connector = {} AND cluster_id = '{}'", table, session.literal(connector), part.cluster_id()));
+  } catch (const ConnectorError& error) {
+    if (!session.is_table_fault(error)) throw;
+  }
+}
+
+}  // namespace
 
 std::unique_ptr<Session> SqlSink::take_session(std::string_view statement) {
   for (auto session = std::move(session_);; session.reset()) {
@@ -37,6 +50,8 @@ void SqlSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t>
   if (settings_.load.direct) return begin_direct(parts);
   auto session = take_session(dialect_.ping);
   if (settings_.mode == Mode::kCdc) mirror_.assign(*session, parts);
+  if (settings_.store_offsets == OffsetStorage::kNever && !parts.empty())
+    delete_unused_offsets(*session, quote(settings_.offsets_table, dialect_.name_quote), context_.connector_key(), parts.front());
   for (std::size_t i = 0; i < parts.size(); ++i) {
     OffsetRow row = open_offsets(*session, parts[i]);
     resume_next[i] = row.committed();
@@ -51,6 +66,11 @@ void SqlSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t>
 OffsetRow SqlSink::open_offsets(Session& session, const Assignment& part) {
   if (settings_.store_offsets == OffsetStorage::kNever) return OffsetRow(part);
   try {
+    if (settings_.store_offsets == OffsetStorage::kIfAllowed) {
+      // A user who may insert but not update would leave a row that falls behind.
+      session.create_offsets_table_if_missing();
+      session.query(fmt::format("SELECT 1 FROM {} WHERE 1 = 0 FOR UPDATE", quote(settings_.offsets_table, dialect_.name_quote)));
+    }
     return {session, dialect_, settings_.offsets_table, context_.connector_key(), part};
   } catch (const ConnectorError& error) {
     if (settings_.store_offsets == OffsetStorage::kAlways || !session.is_table_fault(error)) throw;
@@ -58,7 +78,8 @@ OffsetRow SqlSink::open_offsets(Session& session, const Assignment& part) {
         {.code = std::string(dialect_.offset_error),
          .severity = Severity::kInfo,
          .text = fmt::format("a crash can repeat rows, because the sink cannot use table {}: {}", settings_.offsets_table, error.what()),
-         .hint = "To write exactly once, allow the user to create and write that table, and restart the connector."});
+         .hint = "To write exactly once, allow the user to create and write that table, delete any rows of this connector in it, and "
+                 "restart the connector."});
     return OffsetRow(part);
   }
 }
@@ -66,7 +87,7 @@ OffsetRow SqlSink::open_offsets(Session& session, const Assignment& part) {
 std::string SqlSink::forget_offsets() {
   if (settings_.mode == Mode::kCdc || settings_.load.is_set)
     throw RecordError(std::string(dialect_.offset_error), "a mirror or a load cannot forget its offsets");
-  if (settings_.store_offsets == OffsetStorage::kNever) return "{}";
+  // Even with `store_offsets = "never"`, there may be rows from an earlier configuration, which a later one would use.
   const auto session = connect_();
   const std::string rows = fmt::format("FROM {} WHERE connector = {}", quote(settings_.offsets_table, dialect_.name_quote),
                                        session->literal(context_.connector_key()));
@@ -76,7 +97,15 @@ std::string SqlSink::forget_offsets() {
     if (!session->is_table_fault(error)) throw;
     return "{}";  // the sink cannot read them either
   }
-  session->query("DELETE " + rows);
+  try {
+    session->query("DELETE " + rows);
+  } catch (const ConnectorError& error) {
+    if (!session->is_table_fault(error)) throw;
+    // Connect's API shows no hint.
+    throw ConnectorError(std::string(dialect_.offset_error),
+                         fmt::format("the sink cannot delete its offsets: {}; run GRANT DELETE ON {} for its user", error.what(),
+                                     quote(settings_.offsets_table, dialect_.name_quote)));
+  }
   return "{}";
 }
 

@@ -99,6 +99,58 @@ class Cases:
             self.sluice.call("PUT", f"/connectors/{self.name}/resume")
             self.expect_rows("t", expected)
 
+    def change(self, config):
+        self.sluice.post(self.name, self.sluice.configs[self.name] | config)
+
+    def insert_one_and_stop(self):
+        """Leaves an offsets row and an empty table."""
+        self.start(SINK, topics=self.name, auto_create="true", table_name_format="t", pk_mode="record_value")
+        self.write_and_stop(1)
+        self.db.sql("TRUNCATE t")
+
+    def write_and_stop(self, number):
+        self.sluice.call("PUT", f"/connectors/{self.name}/resume")
+        self.sluice.produce(self.name, [(None, struct([ID], {"id": number}))])
+        wait_for(lambda: self.sluice.call("GET", f"/connectors/{self.name}/offsets") == sink_offsets(self.name, number), "the commit")
+        self.sluice.stop(self.name)
+
+    def limit_offsets_grants(self, privileges):
+        self.db.sql(f"CREATE USER {self.name} {self.PASSWORD} 'narrow'; GRANT ALL ON t TO {self.name}; GRANT {privileges} ON sluice_offsets TO {self.name}")
+        self.change({"connection.url": self.url().partition("?")[0], "connection.user": self.name, "connection.password": "narrow"})
+
+    def test_a_reset_in_upsert_mode_holds_in_insert_mode(self):
+        self.insert_one_and_stop()
+        self.change({"insert.mode": "upsert"})
+        self.sluice.call("DELETE", f"/connectors/{self.name}/offsets")
+        self.change({"insert.mode": "insert"})
+        self.write_and_stop(2)
+        self.assertCountEqual(self.rows("SELECT * FROM t"), ["1", "2"])
+
+    def test_upsert_mode_leaves_no_stale_offset(self):
+        self.insert_one_and_stop()
+        for number, mode in (2, "upsert"), (3, "insert"):
+            self.change({"insert.mode": mode})
+            self.write_and_stop(number)
+        self.assertCountEqual(self.rows("SELECT * FROM t"), ["2", "3"])
+
+    def test_a_partial_grant_leaves_no_stale_offset(self):
+        self.insert_one_and_stop()
+        self.db.sql("DELETE FROM sluice_offsets")
+        self.limit_offsets_grants("SELECT, INSERT")
+        self.write_and_stop(2)
+        self.db.sql(f"GRANT UPDATE ON sluice_offsets TO {self.name}")
+        self.write_and_stop(3)
+        self.assertCountEqual(self.rows("SELECT * FROM t"), ["2", "3"])
+        self.assertEqual(self.rows("SELECT next_offset FROM sluice_offsets"), ["3"])
+
+    def test_a_reset_names_the_grant_that_it_lacks(self):
+        self.insert_one_and_stop()
+        self.limit_offsets_grants("SELECT, INSERT, UPDATE")
+        self.assertIn("GRANT DELETE ON", self.sluice.request("DELETE", f"/connectors/{self.name}/offsets")[1]["message"])
+        self.db.sql(f"GRANT DELETE ON sluice_offsets TO {self.name}")
+        self.sluice.call("DELETE", f"/connectors/{self.name}/offsets")
+        self.assertEqual(self.rows("SELECT count(*) FROM sluice_offsets"), ["0"])
+
     def test_a_sink_needs_only_grants_on_its_table(self):
         self.db.sql(f"CREATE TABLE t (id int PRIMARY KEY); CREATE USER {self.name} {self.PASSWORD} 'narrow'; GRANT SELECT, INSERT, UPDATE ON t TO {self.name}")
         self.sluice.produce(self.name, [(None, struct([ID], {"id": 1}))])
