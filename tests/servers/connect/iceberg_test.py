@@ -59,6 +59,21 @@ class Iceberg(unittest.TestCase):
         self.assertCountEqual(table.rows(), [{"id": 1, "place": {"x": 1.5, "city": None}, "tags": None},
                                              {"id": 2, "place": {"x": 2, "city": "Oslo"}, "tags": ["a"]}])
 
+    def test_empty_values_reach_their_columns_and_create_none(self):
+        tags = {"type": "list", "element-id": 3, "element": "string", "element-required": False}
+        attrs = {"type": "map", "key-id": 4, "key": "string", "value-id": 5, "value": "string", "value-required": False}
+        values = [b'{"tags": [], "attrs": {}, "extra": []}', b'{"tags": [null], "attrs": {"a": null}, "extra": {"a": null}}']
+        for evolves in "true", "false":
+            name = f"empty_{evolves}"
+            LakeTable(name, "t").create([{"id": 1, "name": "tags", "type": tags, "required": True}, {"id": 2, "name": "attrs", "type": attrs, "required": False}])
+            self.assertCountEqual(self.deliver(name, values, PLAIN | {"iceberg.tables.evolve-schema-enabled": evolves}).rows(),
+                                  [{"tags": [], "attrs": {}}, {"tags": [None], "attrs": {"a": None}}])
+
+    def test_a_member_is_created_by_its_first_typed_value(self):
+        values = [b'{"a": {"id": 1, "tags": [], "none": null}}', b'{"a": {"id": 2, "tags": ["x"]}}', b'{"a": {"id": 3, "tags": [], "more": {}}}']
+        table = self.deliver("members", values, PLAIN | CREATE | {"iceberg.tables.evolve-schema-enabled": "true"})
+        self.assertCountEqual([row["a"] for row in table.rows()], [{"id": 1, "tags": None}, {"id": 2, "tags": ["x"]}, {"id": 3, "tags": []}])
+
     def test_without_evolution_a_field_without_a_column_is_dropped(self):
         LakeTable("fixed", "t").create([{"id": 1, "name": "id", "type": "long", "required": True}])
         self.assertEqual(self.deliver("fixed", [b'{"id": 1, "extra": "x"}'], PLAIN).rows(), [{"id": 1}])

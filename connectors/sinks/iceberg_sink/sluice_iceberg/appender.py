@@ -25,6 +25,7 @@ from .retype import converted
 from .row_format import RowFormat, with_originals
 from .snapshot import FileChanges
 from .target import Session, Target
+from .untyped import may_have_untyped, without_untyped
 
 _OPEN_BYTES_MAX = 2 << 20
 _ROW_OVERHEAD = 50  # of bytes in a list
@@ -118,11 +119,14 @@ class Appender(Target):
         if not self.session.settings.create_tables:
             source = None
         self._database_columns = header or message.headers.get(CONNECT_COLUMNS_HEADER, b"")
-        self.claim(lambda: self.evolution.first_columns(self._needs(header, source, fields, later)))
+        self.claim(lambda: self.evolution.first_columns(self._needs(header, source, self._typed(message, source, None).fields, later)))
         if self.has(message):
             return None
         if message.log not in self._checked_logs:
             self._check_restore(message)
+        if source and (typed := self._typed(message, source, self.table.schema())) is not message:
+            # Each such record would otherwise decode the rest of the batch again.
+            message, fields, later = typed, typed.fields, lambda _: ()
         layout = self._layout
         unknown = () if self.session.settings.ignore_unknown_fields else fields.keys() - self._format.fields.keys()
         if not layout or layout[:2] != (self.table.metadata.current_schema_id, header) or layout[2] is not self._described or any(
@@ -145,6 +149,11 @@ class Appender(Target):
             self._report_misfits(misfits)
         row_format = self._format
         return lambda: self._add(message, line, row_format)
+
+    def _typed(self, message: Message, source: TableSchema | None, schema: Schema | None) -> Message:
+        if not source or source.has_database_text or self.settings.columns or not may_have_untyped(message):
+            return message
+        return without_untyped(message, schema.as_struct() if schema else None, source)
 
     def _may_widen(self, misfit: Misfit) -> bool:
         """A struct can gain a member with any value."""

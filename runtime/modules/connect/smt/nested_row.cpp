@@ -102,8 +102,6 @@ class NestedRowFormat {
     for (const Value& item : value.items()) out.push(arena, json_value(items, item, arena));
     for (const Field& field : value.fields()) {
       const bool is_member = schema != nullptr && schema->type == Type::kStruct;
-      // The sink would otherwise create a text column for an empty list, and keep it when items arrive.
-      if (is_iceberg_ && schema == nullptr && inferred_column_type(field.value).kind == TypeKind::kUnknown) continue;
       out.append(arena, field.name, json_value(is_member ? &schema->require(field.name) : items, field.value, arena));
     }
     return out;
