@@ -31,6 +31,36 @@ class Jdbc(unittest.TestCase):
         wait_for(lambda: "73" in str(server.sql("SELECT id FROM copied", "shop")), "the row", interval=0.2)
 
 
+class Capture(unittest.TestCase):
+    def post(self, config):
+        daemon = self.enterContext(Daemon(BUILD, settings=LISTENER + CONNECT_API)).start()
+        call(daemon, "PUT /connectors/capture/config", config | {
+            "database.hostname": "127.0.0.1", "topic.prefix": "shop", "key.converter": JSON, "value.converter": JSON})
+        return daemon
+
+    def test_a_filtered_publication_loses_no_row_of_a_new_table(self):
+        server = self.enterContext(Postgres())
+        server.sql("postgres", "CREATE TABLE early (id int PRIMARY KEY)")
+        daemon = self.post({"connector.class": "io.debezium.connector.postgresql.PostgresConnector", "database.port": server.env["PGPORT"],
+                            "database.user": "postgres", "database.password": server.env["PGPASSWORD"], "database.dbname": "postgres",
+                            "publication.autocreate.mode": "filtered", "table.include.list": "public.early,public.late"})
+        daemon.wait_for_log('"early" is complete')
+        server.sql("postgres", "BEGIN; CREATE TABLE late (id text PRIMARY KEY); INSERT INTO late VALUES ('seeded'); COMMIT")
+        wait_for(lambda: "seeded" in daemon.run("consume", "shop/public.late")[1], "the first row", interval=0.3)
+
+    def test_the_hint_for_an_unreadable_column_offers_only_the_grant(self):
+        server = MysqlServer.launch(self.addCleanup)
+        server.sql("CREATE DATABASE shop")
+        server.sql(f"CREATE TABLE items (id int PRIMARY KEY, pin int); CREATE TABLE other LIKE items; CREATE USER narrow IDENTIFIED BY '{PASSWORD}';"
+                   "GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO narrow; GRANT SELECT (id), REFERENCES ON items TO narrow;"
+                   "GRANT SELECT ON other TO narrow", "shop")
+        daemon = self.post({"connector.class": "io.debezium.connector.mysql.MySqlConnector", "database.port": server.port, "database.user": "narrow",
+                            "database.password": PASSWORD, "database.include.list": "shop", "include.schema.changes": "false"})
+        wait_for(lambda: "only some columns" in str(daemon.status("capture")), "the problem", interval=0.3)
+        self.assertRegex(json.dumps(daemon.status("capture")), r'Run GRANT SELECT ON `shop`.`items` TO [^ ,]+\."')
+        self.assertNotIn("add the others", str(daemon.status("capture")))
+
+
 class Outbox:
     def setUp(self):
         self.server = self.enterContext(Postgres())

@@ -95,8 +95,6 @@ void TableTracker::check() {
 
 void TableTracker::receive(Observation observation) {
   const auto previous = std::exchange(latest_, std::make_shared<const Observation>(std::move(observation)));
-  const bool streams_new_tables =
-      config_.debezium.publication_mode != cdc::PublicationMode::kFiltered && previous && previous->publishes_all && latest_->publishes_all;
   // The stream may still have changes of an excluded table that was dropped.
   Exclusions excluded = latest_->excluded;
   for (const auto& [oid, exclusion] : state_.capture->excluded) {
@@ -106,7 +104,7 @@ void TableTracker::receive(Observation observation) {
   for (const auto& [oid, table] : latest_->tables) {
     const auto known = state_.table(oid);
     if (known && known->shape) continue;
-    add_table(table, *latest_, streams_new_tables && !previous->existing.contains(oid) && table->published && !table->partitioned);
+    add_table(table, *latest_, previous.get());
   }
 }
 
@@ -115,7 +113,7 @@ void TableTracker::observe_again() {
   waiting_ = latest_;
 }
 
-void TableTracker::add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from, bool is_streamed) {
+void TableTracker::add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from, const Observation* previous) {
   const Oid oid = table->name.oid;
   const auto legacy = state_.table(oid);
   const bool complete = legacy && legacy->legacy_version == table->legacy_version && legacy->topic == table->name.topic(config_);
@@ -127,8 +125,14 @@ void TableTracker::add_table(const std::shared_ptr<const TableDefinition>& table
   state_.put({.name = table->name, .legacy_lsn = complete ? legacy->legacy_lsn : 0});
   adopt(table, from);
   if (complete && config_.whole_transactions) reread(oid, "`whole_transactions` changed");
-  if (complete || !config_.snapshot || (is_streamed && !reload)) return;
-  if (config_.debezium.drop_in && !is_first_observation_) return omit_snapshot(oid, "it is new to the connector");
+  const bool was_created = previous != nullptr && !previous->existing.contains(oid);
+  const bool is_filtered = config_.debezium.publication_mode == cdc::PublicationMode::kFiltered;
+  const bool streams_every_row =
+      was_created && !is_filtered && previous->publishes_all && from.publishes_all && table->published && !table->partitioned;
+  if (complete || !config_.snapshot || (streams_every_row && !reload)) return;
+  // The stream lacks the rows that were written before the source published the table.
+  const bool is_published_late = was_created && is_filtered && !from.publishes_all;
+  if (config_.debezium.drop_in && !is_first_observation_ && !is_published_late) return omit_snapshot(oid, "it is new to the connector");
   state_.update(oid, [&](TableState& t) {
     t.step = Step::kWaiting;
     t.reload = reload;

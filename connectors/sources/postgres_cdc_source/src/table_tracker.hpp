@@ -105,8 +105,8 @@ class TableTracker {
   [[nodiscard]] const Observation& observe_after(Transaction transaction);
   // Replaces the observations that were made before the state had an exclusion.
   void observe_again();
-  // `is_streamed` means that the stream has every row that the table has ever had.
-  void add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from, bool is_streamed);
+  // `previous` is the observation before `from`, or null.
+  void add_table(const std::shared_ptr<const TableDefinition>& table, const Observation& from, const Observation* previous);
   // Shows in the status that `debezium.drop_in` has left out a snapshot.
   void omit_snapshot(Oid table, std::string_view reason);
   void apply(const Observation& observation);

@@ -31,7 +31,9 @@ constexpr auto kHintTerms = std::to_array<HintTerm>({
     {kCaptureClasses, "`slot`", "`slot.name`"},
     {kCaptureClasses, "`tables`", "`table.include.list`"},
     {kCaptureClasses, "`exclude_tables`", "`table.exclude.list`"},
-    {kCaptureClasses, "`exclude_columns`", "`column.exclude.list`"},
+    // The source still reads the columns in `column.exclude.list`, so that key does not replace a grant.
+    {kCaptureClasses, "Add the column to `exclude_columns`, or run", "Run"},
+    {kCaptureClasses, ", or add the others to `exclude_columns`", ""},
     {kCaptureClasses, "`topic_prefix`", "`topic.prefix`"},
     {kCaptureClasses, " With several hosts, add target_session_attrs=read-write to `connection`.", ""},
     {kCaptureClasses, "`connection`", "`database.hostname`"},
