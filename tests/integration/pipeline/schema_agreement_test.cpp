@@ -279,7 +279,7 @@ class Judged {
 // What no single value can tell, such as limits the wrong way round, is in no schema: only the binding knows it.
 bool is_about_one_value(const plugin::Outcome& refusal, const Property& property) {
   // A plain string has no grammar in the schema, though its connector may read it as JSON, a duration or "never".
-  if (refusal.text.starts_with("invalid JSON at byte") && text_at(property.schema, "type") == "string") return false;
+  if (refusal.text.contains("invalid JSON at byte") && text_at(property.schema, "type") == "string") return false;
   if (refusal.text.contains("is not a duration") && !Values::is_measured(property.schema)) return false;
   return std::ranges::any_of(std::array{"expected ", "out of range", "must be one of", "must not be empty", ": it must have from",
                                         "unknown key", "required key", "is not a duration", "is not a size"},
