@@ -238,6 +238,11 @@ class NotCompared(VerifyCase):
         job.start().wait(lambda: job.state("capture", "items") == "snapshot", "the snapshot")
         self.assert_problem(job, "snapshot has not finished")
 
+    def test_a_table_whose_snapshot_has_just_been_read(self):
+        job = self.job(f"{ITEMS} INSERT INTO items SELECT generate_series(1, {MANY})")
+        job.start().wait(lambda: job.state("capture", "items") == "streaming" and job.daemon.serving(["mirror"]), "the end of the snapshot")
+        self.assert_finds(job, "items")
+
     def test_does_not_repair_a_shared_target(self):
         job = self.job(THREE_ITEMS)
         job.sink["apply_truncates"] = False

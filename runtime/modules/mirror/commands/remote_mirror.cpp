@@ -227,7 +227,9 @@ RemoteMirror::Check RemoteMirror::check_tables(Side side, std::span<const Mirror
       Error error = Error(mirror::Errc::kNotReady, raw_field(*own, "text")).with("hint", raw_field(*own, "hint"));
       return fail(std::move(error.with("table", table.label())));
     }
-    if (own != nullptr && snapshots == Snapshots::kFail) {
+    // The sink has caught up, but it shows a snapshot that has no end marker until no row has arrived for a moment.
+    const bool is_ending = side == Side::kTarget && state == "snapshot" && raw_field(*own, "text").empty();
+    if (own != nullptr && snapshots == Snapshots::kFail && !is_ending) {
       return fail_with_hint(mirror::Errc::kNotReady, fmt::format("its snapshot has not finished in connector {}", key),
                             fmt::format("Verify it again when `sluice connector status {}` shows it as streaming.", key));
     }
@@ -332,8 +334,11 @@ Result<void> RemoteMirror::await_sink(const Offsets& goal) const {
 Result<void> RemoteMirror::await_log(std::span<const MirroredTable> tables, Snapshots snapshots) const {
   SLUICE_TRY(const Offsets goal, log_end(tables));
   SLUICE_CHECK(await_sink(goal));
-  SLUICE_CHECK(await([&] { return check_tables(Side::kTarget, tables, snapshots); }));
-  return await([&] { return check_tables(Side::kSource, tables, snapshots); });
+  return await([&]() -> Check {
+    SLUICE_TRY(const auto target, check_tables(Side::kTarget, tables, snapshots));
+    SLUICE_TRY(const auto source, check_tables(Side::kSource, tables, snapshots));
+    return source ? source : target;
+  });
 }
 
 Result<void> RemoteMirror::catch_up(const MirroredTable& table, Snapshots snapshots) const {
