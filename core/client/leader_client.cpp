@@ -30,6 +30,16 @@ KafkaCodec main_producer_codec(const node::ReadOutcome& outcome) {
   return static_cast<KafkaCodec>(std::ranges::max_element(bytes) - bytes.begin());
 }
 
+// Moves `from` back to the start of its batch, if a Kafka producer compressed that batch.
+Offset compressed_batch_start(Offset from, const node::ReadOutcome& outcome) {
+  if (from < outcome.prefix_end) return from;
+  const auto found = std::ranges::find_if(outcome.entries, [&](const auto& stored) { return stored.header().next_offset > from; });
+  if (found == outcome.entries.end()) return from;
+  const entry::EntryHeader& header = found->header();
+  const bool is_compressed = header.kind == entry::EntryKind::kMessages && (header.flags & entry::flag::kProducerCodec) != 0;
+  return is_compressed ? std::clamp(header.base_offset, outcome.prefix_end, from) : from;
+}
+
 }  // namespace
 
 LeaderClient::LeaderClient(node::Node& node) : node_(node), decoder_(std::make_shared<BatchDecoder>()) {}
@@ -81,7 +91,9 @@ void LeaderClient::read(PartitionRef partition, std::optional<View> view, const 
   auto on_read = [request, decoder = decoder_, done = std::move(done)](Result<node::ReadOutcome> outcome) mutable {
     if (!outcome) return done(fail(std::move(outcome).error()));
     const KafkaCodec codec = main_producer_codec(*outcome);
-    auto decode = [request, decoder, found = *std::move(outcome)]() mutable { return to_read_result(request, std::move(found), *decoder); };
+    ReadRequest whole = request;
+    if (request.whole_entries) whole.from = compressed_batch_start(request.from, *outcome);
+    auto decode = [whole, decoder, found = *std::move(outcome)]() mutable { return to_read_result(whole, std::move(found), *decoder); };
     done(LeaderRead{std::move(decode), codec});
   };
   node_.read_as_leader(partition.group, view, {request.from, request.bytes_max, request.wait_max}, std::move(on_read));

@@ -66,7 +66,8 @@ class LeaderClient {
   // repeated batch is stored once. From feature level 4, reads report `producer_codec` until the batch is compacted.
   void append(PartitionRef partition, std::optional<View> view, AppendBatch batch, std::optional<ProducerSequence> producer,
               KafkaCodec producer_codec, Completion<LeaderAppend> done);
-  // A primary that has just been replaced may still return committed records with an old high watermark.
+  // A primary that has just been replaced may still return committed records with an old high watermark. With `whole_entries`, a batch
+  // that its producer compressed is returned from its start, even if those records were trimmed.
   void read(PartitionRef partition, std::optional<View> view, const ReadRequest& request, Completion<LeaderRead> done);
   // Returns the bounds, which can be stale like those of read(). If no record follows `from`, the watcher runs at the next commit.
   void watch(PartitionRef partition, std::optional<View> view, Offset from, std::weak_ptr<const Watcher> watcher,

@@ -93,6 +93,22 @@ class Fetch(unittest.TestCase):
             self.wire.produce("t", batch(gzip.compress(records([bytes(size)] * 3)), 3, attributes=1), index)
             self.assertEqual(gzip.decompress(self.fetch({index: offset}, limit=1)[2][index][61:]), records([bytes(size)] * 3))
 
+    def test_compressed_batches_are_sent_from_their_start_to_their_end(self):
+        self.start(1)
+        for size in 100, 100, 1 << 20:
+            self.wire.produce("t", batch(gzip.compress(records([bytes(size)] * 10)), 10, attributes=1))
+
+        def first_and_count(offset, limit):
+            data = self.fetch({0: offset}, limit=limit)[2][0]
+            return int.from_bytes(data[:8]), int.from_bytes(data[57:61])
+
+        for limit, count in (1, 10), (1800, 10), (3 << 20, 20):
+            self.assertEqual(first_and_count(5, limit), (0, count))
+        self.assertEqual(first_and_count(25, 1), (25, 5), "the whole batch exceeds every limit")
+        self.assertEqual(kcat(bootstrap(self.daemon), "-C", "-e", "-t", "t", "-o5", "-f%o ").split(), list(map(str, range(5, 30))))
+        self.wire.call(21, 0, struct.pack(">i", 1) + string("t") + struct.pack(">iiqi", 1, 0, 3, 30_000))
+        self.assertEqual(first_and_count(5, 1), (3, 7), "deleted records are not sent")
+
     def test_consumers_get_the_codec_of_the_producer_or_the_topic(self):
         self.start(len(CODECS))
         lines = "".join(f"{number} {'shipped ' * 100}\n" for number in range(500))

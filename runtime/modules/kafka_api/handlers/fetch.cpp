@@ -316,13 +316,17 @@ class Fetch : public std::enable_shared_from_this<Fetch> {
     part.from = encode_batches(part.records, part.from - 1, {.next = part.from}, {.leader_epoch = leader_epoch(part.view)});
   }
 
-  void encode(Part& part, const client::ReadResult& read) {
+  void encode(Part& part, client::ReadResult& read) {
     const std::size_t before = part.records.size();
     const bool is_compressed = part.producer_codec != KafkaCodec::kNone && sent_codec(part) != KafkaCodec::kNone;
+    // As in Kafka, a response starts with the whole compressed batch around the offset. Deleted records are never sent.
+    const Offset start = is_compressed && bytes_ == 0 ? std::min(part.bounds->first, part.from) : part.from;
+    read.records.erase(read.records.begin(), std::ranges::lower_bound(read.records, start, {}, &client::LogRecord::offset));
     const std::size_t first_batch_max = is_compressed ? share_ : std::min(share_, kFirstBatchBytesMax);
     const EncodeOptions options{.bytes_max = std::min(part.bytes_max, before + left_of(bytes_max_, bytes_)),
                                 .at_least_one = bytes_ == 0,
                                 .first_batch_bytes_max = bytes_ == 0 ? first_batch_max : 0,
+                                .whole_batches = is_compressed,
                                 .log_append_time = part.log_append_time,
                                 .leader_epoch = leader_epoch(part.view)};
     std::size_t decoded = 0;

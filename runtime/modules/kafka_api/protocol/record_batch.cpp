@@ -198,6 +198,19 @@ class OpenBatch {
     return true;
   }
 
+  // Remembers the batch's current end for cut_at_mark().
+  void mark(Offset next) { mark_ = {out_.size(), max_time_, count_, next}; }
+
+  // Removes the records after the mark, if there is one. Returns the next offset.
+  Offset cut_at_mark(Offset next) {
+    if (!mark_) return next;
+    out_.resize(mark_->size);
+    max_time_ = mark_->max_time;
+    count_ = mark_->count;
+    return mark_->next;
+  }
+
+  [[nodiscard]] bool is_empty() const { return count_ == 0; }
   void discard() { out_.resize(start_); }
 
   void finish(Offset next, const EncodeOptions& options) {
@@ -218,6 +231,14 @@ class OpenBatch {
   }
 
  private:
+  struct Mark {
+    std::size_t size;
+    std::int64_t max_time;
+    std::int32_t count;
+    Offset next;
+  };
+
+  std::optional<Mark> mark_;
   ByteVector& out_;
   std::size_t start_;
   Offset base_;
@@ -225,6 +246,35 @@ class OpenBatch {
   std::int64_t max_time_;
   std::int32_t count_ = 0;
 };
+
+// Records of one append share their log timestamp. `end` is the offset after the records and any gap that follows them.
+Offset encode_record_span(ByteVector& out, Offset from, std::span<const client::LogRecord> records, Offset end,
+                          const EncodeOptions& options) {
+  const auto time_of = [&](const client::LogRecord& record) { return client_millis(record, options.log_append_time); };
+  Offset next = from;
+  for (std::size_t i = 0; i < records.size();) {
+    OpenBatch batch(out, records[i].offset, time_of(records[i]));
+    for (; i < records.size(); ++i) {
+      const client::LogRecord& record = records[i];
+      const std::int64_t time = time_of(record);
+      // With the log's time, clients give every record of a batch the same timestamp.
+      if (!batch.can_cover(record.offset) || (options.log_append_time && time != batch.first_time())) break;
+      if (options.whole_batches && i > 0 && record.timestamp != records[i - 1].timestamp) batch.mark(next);
+      const bool is_in_first_batch = record.timestamp == records.front().timestamp;
+      const std::size_t bytes_max = std::max(options.bytes_max, is_in_first_batch ? options.first_batch_bytes_max : 0);
+      if (!batch.add(record, time, i == 0 && options.at_least_one ? SIZE_MAX : bytes_max)) {
+        next = batch.cut_at_mark(next);
+        batch.is_empty() ? batch.discard() : batch.finish(next, options);
+        return next;
+      }
+      next = record.offset.next();
+    }
+    if (i == records.size() && batch.can_cover(end - 1)) next = end;
+    batch.finish(next, options);
+  }
+  if (next < end) OpenBatch(out, end - 1, kNoTimestamp).finish(end, options);
+  return end;
+}
 
 }  // namespace
 
@@ -256,29 +306,16 @@ Outcome<ProducedBatch> decode_batch(Bytes bytes, const DecodeOptions& options) {
 }
 
 Offset encode_batches(ByteVector& out, Offset from, const client::ReadResult& read, const EncodeOptions& options) {
-  const auto time_of = [&](const client::LogRecord& record) { return client_millis(record, options.log_append_time); };
-  Offset next = from;
-  for (std::size_t i = 0; i < read.records.size();) {
-    OpenBatch batch(out, read.records[i].offset, time_of(read.records[i]));
-    const std::size_t first = i;
-    for (; i < read.records.size(); ++i) {
-      const client::LogRecord& record = read.records[i];
-      const std::int64_t time = time_of(record);
-      // With the log's time, clients give every record of a batch the same timestamp.
-      if (!batch.can_cover(record.offset) || (options.log_append_time && time != batch.first_time())) break;
-      const bool is_in_first_batch = record.timestamp == read.records.front().timestamp;
-      const std::size_t bytes_max = std::max(options.bytes_max, is_in_first_batch ? options.first_batch_bytes_max : 0);
-      if (!batch.add(record, time, i == 0 && options.at_least_one ? SIZE_MAX : bytes_max)) {
-        i == first ? batch.discard() : batch.finish(next, options);
-        return next;
-      }
-      next = record.offset.next();
-    }
-    if (i == read.records.size() && batch.can_cover(read.next - 1)) next = read.next;
-    batch.finish(next, options);
+  const std::span<const client::LogRecord> records = read.records;
+  const auto wanted = std::ranges::lower_bound(records, from, {}, &client::LogRecord::offset);
+  if (wanted != records.begin() && wanted != records.end()) {
+    const std::size_t before = out.size();
+    const auto end = std::find_if(wanted, records.end(), [&](const auto& record) { return record.timestamp != wanted->timestamp; });
+    const Offset next = encode_record_span(out, from, records, read.next, options);
+    if (next > std::prev(end)->offset) return next;
+    out.resize(before);
   }
-  if (next < read.next) OpenBatch(out, read.next - 1, kNoTimestamp).finish(read.next, options);
-  return read.next;
+  return encode_record_span(out, from, {wanted, records.end()}, read.next, options);
 }
 
 void encode_marker(ByteVector& out, Offset offset, std::int32_t leader_epoch) {

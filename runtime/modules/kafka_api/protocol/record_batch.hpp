@@ -51,11 +51,13 @@ struct EncodeOptions {
   std::size_t bytes_max = 0;              // of `out`
   bool at_least_one = true;               // write the first record even if it exceeds the limit
   std::size_t first_batch_bytes_max = 0;  // a higher limit for the records that were appended together with the first one
+  bool whole_batches = false;             // after those records, write the records of one append either all or not at all
   bool log_append_time = false;
   std::int32_t leader_epoch = 0;
 };
 // Appends uncompressed batches with the result of a read at `from`, and returns the first offset that they do not cover. The last batch
-// also covers a gap after its records, so that the consumer moves past it.
+// also covers a gap after its records, so that the consumer moves past it. Records before `from` are written only if all the records
+// of their append fit.
 [[nodiscard]] Offset encode_batches(ByteVector& out, Offset from, const client::ReadResult& read, const EncodeOptions& options);
 // Appends a control batch that commits a transaction at `offset`. Consumers move past it without returning a record.
 void encode_marker(ByteVector& out, Offset offset, std::int32_t leader_epoch);
