@@ -4,6 +4,7 @@
 # Fails on a broken link or anchor, a page that no index lists, or a resource from another host.
 # Needs python3-venv and npm. Only the first run uses the network, to install the pinned tools into the cache.
 set -euo pipefail
+[[ ${1:-} != -* ]] || { echo "usage: scripts/site.sh [DIRECTORY]" >&2; exit 2; }
 scripts=$(cd "$(dirname "$0")" && pwd)
 # Lets the search run from a file: URL. Material would load it from a CDN.
 shim=iframe-worker@1.0.4

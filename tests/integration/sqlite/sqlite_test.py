@@ -46,6 +46,7 @@ class Files(SqliteCase):
     def test_long_numbers_keep_their_originals(self):
         result = self.load(f"id,big,fine\n1,{2**63 - 1},0.5\n2,{LONG},{FINE}\n3,9,1\n")
         self.assertRegex(" ".join(sorted(result["warnings"])), "t.big.*t.fine")
+        self.assertNotIn("sluice connector", " ".join(result["warnings"]))
         self.assertEqual(self.query("SELECT coalesce(_sluice_original_big, big), coalesce(_sluice_original_fine, fine) FROM t ORDER BY big"),
                          [(9, 1), (2**63 - 1, 0.5), (LONG, FINE)])
         self.load("id,big\n2,5\n", "--upsert", "--key", "id")

@@ -43,7 +43,8 @@ bool is_misfit_condition(const plugin::Condition& condition) {
 void add_misfit_warnings(const ConnectorStatus& status, std::vector<std::string>& warnings) {
   for (const plugin::Condition& condition : status.conditions | std::views::filter(is_misfit_condition)) {
     std::erase_if(warnings, [&](const std::string& logged) { return logged.contains(condition.text); });
-    warnings.push_back(fmt::format("{}. {}", condition.text, condition.hint));
+    // The daemon's advice names a connector that ends with the copy.
+    warnings.push_back(fmt::format("{}. {}", condition.text, condition.hint.substr(0, condition.hint.rfind(" To clear this condition"))));
   }
 }
 

@@ -78,7 +78,8 @@ def _build(project: Project, target: Path, sdk_metadata: str) -> dict[str, Any]:
         more = f" and {len(omitted) - _OMITTED_FILES_SHOWN} more" if len(omitted) > _OMITTED_FILES_SHOWN else ""
         warnings.append(f"not installed: {names}{more}; list the files that the plugin reads in [tool.sluice] include in pyproject.toml")
     if _is_public(target) and not _is_public(environment / "bin/python"):
-        warnings.append(f"a daemon of another user cannot run {sys.executable}; to choose another interpreter, set [plugins] python")
+        warnings.append(f"a daemon of another user cannot run {sys.executable}, because its directory is private; "
+                        "if the daemon runs as another user, set [plugins] python and install again")
     return {"plugins": [{"file": file.name} for file in project.plugins()], "version": project.version, "warnings": [{"text": each} for each in warnings]}
 
 
