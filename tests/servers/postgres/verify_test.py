@@ -240,6 +240,7 @@ class NotCompared(VerifyCase):
 
     def test_a_table_whose_snapshot_has_just_been_read(self):
         job = self.job(f"{ITEMS} INSERT INTO items SELECT generate_series(1, {MANY})")
+        job.sink_options = "rate_limit.records_per_second = 3000"  # the comparison starts before the last row arrives
         job.start().wait(lambda: job.state("capture", "items") == "streaming" and job.daemon.serving(["mirror"]), "the end of the snapshot")
         self.assert_finds(job, "items")
 
