@@ -154,7 +154,7 @@ struct CaptureSettings {
                                       "Version of the records for mirror sinks. With 2, every snapshot ends with a marker. With 3, "
                                       "cascades, constant defaults and dropped partitions need no snapshot.");
     b.template optional<bool>("full_schema", &C::full_schema, false,
-                              "Also describe NOT NULL and the order of the key, for sinks that create tables.");
+                              "Also send NOT NULL and the primary key's column order, for sinks that create tables.");
     b.template optional<bool>("snapshot", &C::snapshot, true,
                               "Read a table's existing rows, and read them again after a change that the server does not log.");
     b.template optional<bool>("snapshot_only", &C::snapshot_only, false,

@@ -22,7 +22,7 @@ void CsvOptions::bind(Binding<CsvOptions>& b) {
   b.optional("keep_bad_rows", &CsvOptions::keep_bad_rows, false,
              "Deliver a malformed row as text with a `csv_error` header, instead of stopping the file there.");
   b.optional("infer_types", &CsvOptions::infer_types, false,
-             "Read each file as a table: find the column types in a first pass, and deliver typed values with their description.");
+             "Read each file as a table: find the column types in a first pass, and deliver typed values with a schema header.");
   b.optional("date_order", &CsvOptions::date_order, DateOrder::kAuto,
              "For a one-off `sluice copy`: the order of a date such as 01/02/2026.");
   b.optional("decimal_separator", &CsvOptions::decimal_separator, DecimalSeparator::kAuto,

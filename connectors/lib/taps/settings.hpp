@@ -87,7 +87,7 @@ void bind_tap(Binding<S>& b, std::initializer_list<Mode> modes) {
   b.template optional<Records>("records", &S::records, Records::kRows,
                                "Store each row as the program wrote it, or as a change event for a sink in `cdc` mode.");
   b.template optional<bool>("full_schema", &S::full_schema, false,
-                            "Also describe required fields and the order of the key. In change events, arrays of scalars are lists, and a "
+                            "Also tell sinks the required fields and the key's order. In change events, arrays of scalars are lists, and a "
                             "value does not change a declared type.");
   b.template optional<NumberType>(
       "number_type", &S::number_type, NumberType::kDecimal,

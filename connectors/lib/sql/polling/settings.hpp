@@ -51,7 +51,7 @@ struct PollingSettings {
     b.template optional<PayloadFormat>("row_format", &C::row_format, PayloadFormat::kJson,
                                        "`connect` writes the schema and values of Kafka Connect's JDBC source, and no key.");
     b.template optional<bool>("full_schema", &C::full_schema, false,
-                              "Also describe NOT NULL and the order of the key, for sinks that create tables.");
+                              "Also send NOT NULL and the primary key's column order, for sinks that create tables.");
     b.template optional<Duration>("poll_interval", &C::poll_interval, 1s, {0ms, 24h},
                                   "Delay before looking for new rows once all have been read.");
     b.template optional<std::uint32_t>("page_rows", &C::page_rows, 10'000, {1, 1'000'000},

@@ -27,7 +27,7 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional(
       "mapping", &Settings::mapping, Mapping::kDynamic,
       "With `connect_schema`, payloads are JsonConverter's `schema` and `payload`, and an index without a mapping gets the schema's.");
-  b.optional("native_types", &Settings::native_types, false, "Map the described columns of a new or empty index by their types.");
+  b.optional("native_types", &Settings::native_types, false, "Map the fields of a new or empty index by the source's column types.");
   b.optional("pipeline", &Settings::pipeline, "", {.min = 0, .max = 255}, "Ingest pipeline, in `insert` and `data_stream` mode.");
   b.optional("apply_truncates", &Settings::apply_truncates, false, "In `cdc` mode, truncate events and snapshots remove documents.");
   b.optional("follow_migrations", &Settings::follow_migrations, false,

@@ -114,7 +114,7 @@ void FileSinkConfig::bind(Binding<FileSinkConfig>& b) {
   b.optional("export", &FileSinkConfig::export_format, ExportFormat::kNone,
              "Set by `sluice copy`: overwrite the file with one table in this format. Such a job cannot resume.");
   b.optional("export_columns", &FileSinkConfig::export_columns, "", {.min = 0, .max = 16U << 20U},
-             "Set by `sluice copy`: a JSON array with the `name` and `type` of each column, instead of the records' descriptions.");
+             "Set by `sluice copy`: a JSON array with the `name` and `type` of each column, instead of the records' schema headers.");
   b.section("rotate", &FileSinkConfig::rotate, "When to rename the output file to <path>.000001, <path>.000002, …");
   b.section("csv", &FileSinkConfig::csv, "How to write CSV.");
 }

@@ -82,7 +82,7 @@ class Settings(sluice.Settings):
     create_tables: bool = setting("Create tables and alter their columns.", default=True)
     ignore_unknown_fields: bool = setting("In `append` mode, keep the columns of an existing table as they are, and drop fields that have no column.", default=False)
     follow_migrations: bool = setting("In `cdc` mode, rename a table when the source renames it. Otherwise the old copy stays beside a new one.", default=False)
-    native_types: bool = setting("In new tables, never store a described number or time as text, and keep a value that does not fit beside its column.",
+    native_types: bool = setting("In new tables, never store a source's number or time column as text. An extra column keeps values that do not fit.",
                                  default=False)
     columns: dict[str, str] = setting("Iceberg types of columns, such as `timestamptz` or `decimal(12, 2)`.", default={})
     partition_by: list[str] = setting("Partitioning of the tables: `COLUMN`, `day(COLUMN)` and likewise `year`, `month` and `hour`, "

@@ -98,7 +98,7 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
              "Set by `sluice copy`: keep the new files under `state_prefix`, and the old ones in place, until the action `publish_files`.");
   b.section("parquet", &SinkSettings::parquet, "How to write Parquet files.");
   b.optional("native_types", &SinkSettings::native_types, false,
-             "In a new Parquet directory, store every described decimal as one, and keep a value that does not fit beside its column.");
+             "In a new Parquet directory, store all decimal columns as decimals. An extra column keeps values that do not fit.");
   b.optional("nested_payload", &SinkSettings::nested_payload, false,
              "Write a JSON payload as a nested value instead of an escaped string.");
   b.optional("compression", &SinkSettings::compression, Compression::kNone, "Compression of each `ndjson` or `raw` object.");
