@@ -227,7 +227,7 @@ RemoteMirror::Check RemoteMirror::check_tables(Side side, std::span<const Mirror
       Error error = Error(mirror::Errc::kNotReady, raw_field(*own, "text")).with("hint", raw_field(*own, "hint"));
       return fail(std::move(error.with("table", table.label())));
     }
-    // The sink has caught up, but it shows a snapshot that has no end marker until no row has arrived for a moment.
+    // The sink has caught up, so its snapshot is about to end. Without an end marker, it ends when no row has arrived for a moment.
     const bool is_ending = side == Side::kTarget && state == "snapshot" && raw_field(*own, "text").empty();
     if (own != nullptr && snapshots == Snapshots::kFail && !is_ending) {
       return fail_with_hint(mirror::Errc::kNotReady, fmt::format("its snapshot has not finished in connector {}", key),
