@@ -34,7 +34,8 @@ OAUTH = {"oauth2.token_url": HTTP, "oauth2.client_id": "id", "oauth2.client_secr
 REQUIRED = {"url": HTTP, "address": "127.0.0.1:PORT", "brokers": ["127.0.0.1:PORT"], "host": "127.0.0.1", "port": "LISTEN", "bucket": "bucket",
             "connection": "host=127.0.0.1 port=PORT user=u dbname=d", "topics": ["t"], "cursor_columns": ["id"],
             "command": ["/bin/sh", "-c", 'cat "$3" >&2; exit 1', "tap"]}
-BY_PLUGIN = {"mongodb_sink": {"url": "mongodb://127.0.0.1:PORT/?serverSelectionTimeoutMS=500"}, "mysql_sink": {"port": "PORT"},
+MONGODB = {"url": "mongodb://127.0.0.1:PORT/?serverSelectionTimeoutMS=500"}
+BY_PLUGIN = {"mongodb_sink": MONGODB, "mongodb_source": MONGODB, "mysql_sink": {"port": "PORT"},
              "postgres_source": {"table": "t", "cursor_columns": ["id"]}, "mysql_source": {"port": "PORT", "table": "t", "cursor_columns": ["id"]},
              "postgres_cdc_source": {"tables": ["public.t"]}, "influxdb_sink": {"bucket": "b", "org": "o"},
              "s3_sink": {"url": HTTP, "bucket": "bucket", **AWS}, "s3_source": {"url": HTTP, **AWS},

@@ -2,7 +2,7 @@
 """A real Connect worker, with Sluice as its broker, runs what Sluice cannot behind Sluice's REST address."""
 import unittest
 
-from tests.servers.connect.rig import CONVERTERS, WorkerProcess, properties
+from tests.servers.connect.rig import DEBEZIUM_MONGODB, CONVERTERS, WorkerProcess, properties
 from tests.support.access import ADMIN, VIEWER, WRITER, add_http, add_limited_keys, edit_config, make_keys
 from tests.support.command_line import BUILD, main
 from tests.support.connect_api import CONNECT_API, file_sink, file_source, request
@@ -13,7 +13,7 @@ from tests.support.waiting import wait_for
 
 SECRET = "correct-horse-battery"
 ONLY_IN_JAVA = {"key.converter": "org.apache.kafka.connect.converters.LongConverter"}
-MONGO_SOURCE = "com.mongodb.kafka.connect.MongoSourceConnector"
+JAVA_CLASS = "io.debezium.connector.mongodb.MongoDbSinkConnector"
 ONE = "/connectors/In%20Java"
 
 
@@ -43,9 +43,8 @@ class Forwarding(unittest.TestCase):
         self.daemon = self.enterContext(Daemon(BUILD, settings=f'{LISTENER}{anonymous}{CONNECT_API}{anonymous}[definitions]\nallowed_paths = ["files"]'))
         for folder in "files", "worker":
             (self.daemon.root / folder).mkdir()
-        self.worker = WorkerProcess(self.daemon.root / "worker", ())
+        self.worker = WorkerProcess(self.daemon.root / "worker", [DEBEZIUM_MONGODB])
         self.addCleanup(self.worker.stop)
-        self.daemon.write("worker/META-INF/services/org.apache.kafka.connect.source.SourceConnector", MONGO_SOURCE)
         edit_config(self.daemon, CONNECT_API, f'{CONNECT_API}worker = "http://127.0.0.1:{self.worker.port}/"\n')
         add_http(self.daemon, make_keys(self.daemon))
         add_limited_keys(self.daemon)
@@ -95,8 +94,8 @@ class Forwarding(unittest.TestCase):
 
     def check_plugins(self):
         classes = [plugin["class"] for plugin in self.ask("GET /connector-plugins")[1]]
-        self.assertEqual([classes.count(name) for name in (MONGO_SOURCE, self.sink["connector.class"])], [1, 1])
-        self.assertIn("connection.uri", str(self.ask(f"GET /connector-plugins/{MONGO_SOURCE}/config")))
+        self.assertEqual([classes.count(name) for name in (JAVA_CLASS, self.sink["connector.class"])], [1, 1])
+        self.assertIn("mongodb.connection.string", str(self.ask(f"GET /connector-plugins/{JAVA_CLASS}/config")))
         for name in "new", "In Java":
             self.assertEqual(self.ask("PUT /connector-plugins/FileStreamSink/config/validate", self.sink | {"name": name})[1]["error_count"], 0)
 

@@ -14,4 +14,5 @@ if ! cmp -s "$here/pom.xml" "$target/pom.xml"; then
 fi
 "$here/../kafka/fetch-jars.sh" "$here/avro-pom.xml" "$target-avro" # also named in avro_test.py
 "$here/../kafka/fetch-jars.sh" "$here/jdbc-pom.xml" "$target-jdbc/debezium" # also named in rig.py
+"$here/../kafka/fetch-jars.sh" "$here/mongodb-pom.xml" "$target-mongodb" # also named in rig.py
 echo "The connectors for Kafka Connect are in $target"

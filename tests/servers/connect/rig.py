@@ -23,6 +23,7 @@ from tests.support.waiting import wait_for
 
 PLUGINS = JARS.with_name("connect-plugins")
 JDBC_SINK = JARS.with_name("connect-plugins-jdbc")  # for plugin.path, because it has another version of Debezium
+DEBEZIUM_MONGODB = JARS.with_name("connect-plugins-mongodb")  # for more_jars, because it has a third version
 JSON = "org.apache.kafka.connect.json.JsonConverter"
 STRING = "org.apache.kafka.connect.storage.StringConverter"
 CONVERTERS = {"key.converter": JSON, "value.converter": JSON}
@@ -166,6 +167,7 @@ class WorkerProcess(Server):
         # MongoDB's jar has no manifest, and a scan of the class path is slow.
         (directory / "META-INF/services").mkdir(parents=True)
         (directory / "META-INF/services/org.apache.kafka.connect.sink.SinkConnector").write_text("com.mongodb.kafka.connect.MongoSinkConnector\n")
+        (directory / "META-INF/services/org.apache.kafka.connect.source.SourceConnector").write_text("com.mongodb.kafka.connect.MongoSourceConnector\n")
 
     def command(self) -> Sequence[object]:
         jars: dict[str, str] = {}  # the first version of each artifact

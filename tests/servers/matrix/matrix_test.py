@@ -27,7 +27,7 @@ GROUPS = {
     "mysql": into(to.Mysql, *POLLING, of.MysqlPolling),
     "sqlite": into(to.Sqlite, *POLLING, of.Http, of.HttpWithOwnKey, of.Sqlite),
     "clickhouse": into(to.Clickhouse, *POLLING),
-    "mongodb": into(to.Mongodb, *POLLING),
+    "mongodb": [*into(to.Mongodb, *POLLING), (of.Mongodb, to.Postgres)],
     "opensearch": into(to.Elasticsearch, *POLLING),
     "iceberg": into(to.Iceberg, *POLLING, of.Http),
     "parquet": into(to.Parquet, *POLLING, of.Http, of.Airbyte),

@@ -273,6 +273,17 @@ class Redis(Mqtt):
     plugin, is_typed = "redis", False
 
 
+class Mongodb(Origin):
+    plugin = "mongodb"
+
+    def addresses(self):
+        self.case = catalogue_case("mongodb_source", "Source", self.name)
+        return self.case.create() | {"envelope": "document"}
+
+    def add(self, rows):
+        self.case.send(rows)
+
+
 class Random(Origin):
     plugin, finishes = "random", False
 

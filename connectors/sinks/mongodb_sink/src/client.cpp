@@ -2,20 +2,14 @@
 #include "client.hpp"
 
 #include <fmt/format.h>
-#include <strings.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include <algorithm>
-#include <chrono>
-#include <fstream>
-#include <mutex>
-#include <sstream>
 
 namespace sluice::mongodb_sink {
 namespace {
 
-constexpr std::chrono::milliseconds kCancelCheck(50);
+using mongodb::Destroy;
+
 constexpr std::int64_t kDuplicateKey = 11000;
 // Write errors that a document causes. Others, such as a primary stepping down, arrive in the same list.
 // clang-format off
@@ -31,21 +25,6 @@ constexpr auto kDocumentErrors = std::to_array<std::int64_t>({
 });
 // clang-format on
 
-// Files and the daemon's own credentials must not be reachable through the URI.
-void check_uri_options(const mongoc_uri_t* uri) {
-  for (const char* option : {MONGOC_URI_TLSCAFILE, MONGOC_URI_TLSCERTIFICATEKEYFILE}) {
-    if (mongoc_uri_has_option(uri, option)) throw ConfigError("/url", "`url` may not name files", "Use tls.ca_file and tls.cert_file.");
-  }
-  for (const auto* host = mongoc_uri_get_hosts(uri); host != nullptr; host = host->next) {
-    if (host->family == AF_UNIX) throw ConfigError("/url", "Unix sockets are not supported");
-  }
-  const char* mechanism = mongoc_uri_get_auth_mechanism(uri);
-  const auto is_mechanism = [&](const char* name) { return ::strcasecmp(mechanism, name) == 0; };
-  if (mechanism != nullptr && std::ranges::none_of(std::array{"SCRAM-SHA-1", "SCRAM-SHA-256", "MONGODB-X509", "PLAIN"}, is_mechanism)) {
-    throw ConfigError("/url", "the supported values of authMechanism are SCRAM-SHA-256, SCRAM-SHA-1, MONGODB-X509 and PLAIN");
-  }
-}
-
 using WriteConcern = std::unique_ptr<mongoc_write_concern_t, Destroy<mongoc_write_concern_destroy>>;
 
 void default_to_durable_writes(mongoc_uri_t* uri) {
@@ -58,81 +37,26 @@ void default_to_durable_writes(mongoc_uri_t* uri) {
   mongoc_uri_set_write_concern(uri, concern.get());
 }
 
-// The driver reads the certificate and the key from one file.
-std::FILE* join_identity(const Tls& tls) {
-  std::ostringstream joined;
-  for (const std::string& path : {tls.cert_file, tls.key_file}) {
-    const std::ifstream file(path);
-    if (!(joined << file.rdbuf() << '\n')) throw ConnectorError("mongodb.connection", fmt::format("cannot read {}, or it is empty", path));
-  }
-  const std::string pem = joined.str();
-  const int fd = ::memfd_create("mongodb-identity", MFD_CLOEXEC);
-  if (fd >= 0 && ::write(fd, pem.data(), pem.size()) == std::ssize(pem)) {
-    if (std::FILE* const file = ::fdopen(fd, "r")) return file;
-  }
-  if (fd >= 0) ::close(fd);
-  throw ConnectorError("mongodb.connection", "cannot create a memory file for tls.cert_file and tls.key_file");
-}
-
 }  // namespace
 
 bool is_document_error(std::int64_t code) {
   return std::ranges::count(kDocumentErrors, code) > 0;
 }
 
-Uri make_uri(const Settings& settings) {
-  static std::once_flag initialized;
-  std::call_once(initialized, [] {
-    mongoc_log_set_handler(nullptr, nullptr);  // it would print parts of the URI
-    mongoc_init();
-  });
-  Uri uri(mongoc_uri_new(std::string(settings.uri.reveal()).c_str()));
-  if (!uri) {
-    throw ConfigError("/url", "`url` is not a valid MongoDB connection string",
-                      "Use mongodb://USER:PASSWORD@HOST:PORT/?OPTIONS, and percent-encode special characters.");
-  }
-  check_uri_options(uri.get());
+mongodb::Uri make_uri(const Settings& settings) {
+  mongodb::Uri uri = mongodb::make_uri({settings.uri, settings.user, settings.password, settings.tls, settings.timeout});
   default_to_durable_writes(uri.get());
-  if (!settings.user.empty()) mongoc_uri_set_username(uri.get(), settings.user.c_str());
-  if (!settings.password.empty()) mongoc_uri_set_password(uri.get(), std::string(settings.password.reveal()).c_str());
-  const Tls& tls = settings.tls;
-  if (tls.enabled || !tls.ca_file.empty() || !tls.cert_file.empty()) mongoc_uri_set_option_as_bool(uri.get(), MONGOC_URI_TLS, true);
-  if (!tls.ca_file.empty()) mongoc_uri_set_option_as_utf8(uri.get(), MONGOC_URI_TLSCAFILE, tls.ca_file.c_str());
-  if (!tls.cert_file.empty()) mongoc_uri_set_option_as_utf8(uri.get(), MONGOC_URI_TLSCERTIFICATEKEYFILE, tls.cert_file.c_str());
-  if (!tls.key_password.empty()) {
-    mongoc_uri_set_option_as_utf8(uri.get(), MONGOC_URI_TLSCERTIFICATEKEYFILEPASSWORD, std::string(tls.key_password.reveal()).c_str());
-  }
-  if (!mongoc_uri_has_option(uri.get(), MONGOC_URI_SOCKETTIMEOUTMS)) {
-    mongoc_uri_set_option_as_int32(uri.get(), MONGOC_URI_SOCKETTIMEOUTMS, static_cast<std::int32_t>(settings.timeout.count()));
-  }
   return uri;
 }
 
-Client::Client(const Settings& settings, const Context& context) : context_(context), database_(settings.database) {
-  const Uri uri = make_uri(settings);
-  if (!settings.tls.key_file.empty()) {
-    identity_.reset(join_identity(settings.tls));
-    const std::string path = fmt::format("/proc/self/fd/{}", ::fileno(identity_.get()));
-    mongoc_uri_set_option_as_utf8(uri.get(), MONGOC_URI_TLSCERTIFICATEKEYFILE, path.c_str());
-  }
-  client_.reset(mongoc_client_new_from_uri_with_error(uri.get(), &error_));
-  if (!client_) throw_error();
-  mongoc_client_set_error_api(client_.get(), MONGOC_ERROR_API_VERSION_2);
-}
-
-// Without the reset, the driver sends endSessions and waits for `timeout` on a stalled connection. The server expires the session itself.
-Client::~Client() {
-  if (running_.valid()) running_.wait();
-  mongoc_client_reset(client_.get());
-}
+Client::Client(const Settings& settings, const Context& context)
+    : database_(settings.database), client_(make_uri(settings), settings.tls, context) {}
 
 bool Client::run(std::function<bool()> request) {
-  context_.throw_if_cancelled();
   is_usable_ = false;
-  running_ = std::async(std::launch::async, std::move(request));
-  while (running_.wait_for(kCancelCheck) != std::future_status::ready) context_.throw_if_cancelled();
+  const bool succeeded = client_.run(std::move(request));
   is_usable_ = true;
-  return running_.get();
+  return succeeded;
 }
 
 void Client::keep_reply(bson_t& reply) {
@@ -142,10 +66,7 @@ void Client::keep_reply(bson_t& reply) {
 
 void Client::throw_error() {
   is_usable_ = false;
-  if (error_.domain == MONGOC_ERROR_SERVER || error_.domain == MONGOC_ERROR_WRITE_CONCERN) {
-    throw ConnectorError("mongodb.server", fmt::format("{} (error {})", std::string(error_.message), error_.code));
-  }
-  throw ConnectorError("mongodb.connection", error_.message, {.hint = "Check the address, the TLS files, the credentials and authSource."});
+  mongodb::throw_error(error_);
 }
 
 Document Client::try_command(Document request, const char* database) {

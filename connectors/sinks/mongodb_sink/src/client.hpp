@@ -3,9 +3,7 @@
 
 #include <mongoc/mongoc.h>
 
-#include <cstdio>
 #include <functional>
-#include <future>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,11 +13,6 @@
 
 namespace sluice::mongodb_sink {
 
-template <auto destroy>
-struct Destroy {
-  void operator()(auto* handle) const { destroy(handle); }
-};
-using Uri = std::unique_ptr<mongoc_uri_t, Destroy<mongoc_uri_destroy>>;
 using BulkHandle = std::shared_ptr<mongoc_bulk_operation_t>;
 
 inline constexpr std::int64_t kUnauthorized = 13;
@@ -28,7 +21,7 @@ inline constexpr std::int64_t kNamespaceExists = 48;
 [[nodiscard]] bool is_document_error(std::int64_t code);
 
 // The URI with the other settings and the sink's defaults applied. Does no I/O. Throws ConfigError.
-[[nodiscard]] Uri make_uri(const Settings& settings);
+[[nodiscard]] mongodb::Uri make_uri(const Settings& settings);
 
 // An operation that the server rejected for its content. Those before it are durable, and those after it were not tried.
 struct Rejection {
@@ -38,14 +31,12 @@ struct Rejection {
   bool blames_collection = false;  // instead of the document: the user may not write to it
 };
 
-// The driver cannot interrupt a request, so each one runs on another thread while the caller watches for cancellation. The destructor waits
-// for a cancelled request. Functions throw ConnectorError or CancelledError; after the latter the client may only be destroyed.
+// Functions throw ConnectorError or CancelledError; after the latter the client may only be destroyed.
 class Client {
  public:
   Client(const Settings& settings, const Context& context);
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
-  ~Client();
 
   Document command(Document request);
   // Like command, but an error of the server is returned as `code` and `errmsg`. The default database is the target.
@@ -66,16 +57,13 @@ class Client {
   [[noreturn]] void throw_error();
   void keep_reply(bson_t& reply);
 
-  const Context& context_;
   const std::string database_;
-  std::unique_ptr<std::FILE, int (*)(std::FILE*)> identity_{nullptr, std::fclose};  // the client certificate and key, in memory
-  std::unique_ptr<mongoc_client_t, Destroy<mongoc_client_destroy>> client_;
   bool replicated_ = false;
   bool is_usable_ = true;
   Document request_;
   Document reply_;
   bson_error_t error_{};
-  std::future<bool> running_;
+  mongodb::Connection client_;  // last, because its destructor waits for a request that uses the other members
 };
 
 }  // namespace sluice::mongodb_sink

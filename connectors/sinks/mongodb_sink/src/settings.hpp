@@ -10,7 +10,8 @@
 #include <sluice/name_template.hpp>
 #include <sluice/queue/gap_report.hpp>
 #include <sluice/retry_call.hpp>
-#include <sluice/tls_settings.hpp>
+
+#include "connectors/lib/mongodb/connection.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -54,14 +55,6 @@ struct BsonSettings {
   bool operator==(const BsonSettings&) const = default;
 };
 
-struct Tls : TlsSettings {
-  static void bind(Binding<Tls>& b) { bind_tls(b, PrivateKey::kEncryptedFile); }
-  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): cert_file can contain the key
-  void validate() const {
-    if (cert_file.empty() && !key_file.empty()) throw ConfigError("/key_file", "key_file requires cert_file");
-  }
-};
-
 struct Settings : GapSettings {
   Secret uri;
   std::string database;
@@ -78,7 +71,7 @@ struct Settings : GapSettings {
   bool follow_migrations = false;
   std::string checkpoint_collection;
   BsonSettings bson;
-  Tls tls;
+  mongodb::Tls tls;
   RetryKeys connect;
 
   static void bind(Binding<Settings>& b);

@@ -39,6 +39,35 @@ json::array mysql_capture_offsets(const Properties& config, const json::value& s
   return debezium_offsets(config, std::move(offset), std::ranges::any_of(state.at("tables").as_array(), is_unread));
 }
 
+// A connection string up to its path, without the login. Empty if a config provider holds the string.
+std::string mongodb_hosts(std::string_view url) {
+  if (!url.starts_with("mongodb://") && !url.starts_with("mongodb+srv://")) return "";
+  const std::string scheme(url.substr(0, url.find('/') + 2));
+  url.remove_prefix(scheme.size());
+  url = url.substr(0, url.find('?'));
+  url.remove_prefix(url.rfind('@') + 1);
+  return scheme + std::string(url.substr(0, url.find('/'))) + '/';
+}
+
+json::array mongodb_offsets(const Properties& config, const json::value& state) {
+  const Keys keys(config);
+  const json::array& copies = state.at("copies").as_array();
+  const bool is_in_snapshot = !copies.empty() && !copies.front().as_object().contains("signalled");
+  json::object partition;
+  json::object offset;
+  if (keys.peek("connector.class").value_or("").contains("MongoDb")) {
+    partition["server_id"] = debezium_server_name(config);
+    offset = {{"sec", -1}, {"ord", -1}, {"resume_token", state.at("token")}};  // as Debezium stores a token without an event
+    if (is_in_snapshot) offset["initsync"] = true;
+  } else {
+    const bool is_named = !keys.peek("offset.partition.name").value_or("").empty();
+    partition["ns"] = (is_named ? "" : mongodb_hosts(keys.peek("connection.uri").value_or(""))) + std::string(state.at("name").as_string());
+    offset["_id"] = state.at("token_json");
+    if (is_in_snapshot) offset["copy"] = "true";
+  }
+  return json::array(1, json::object{{"partition", std::move(partition)}, {"offset", std::move(offset)}});
+}
+
 // Reads a database's date or timestamp, which is in UTC unless it has a zone.
 std::int64_t cursor_time_us(std::string text) {
   constexpr std::size_t kDateBytes = 10;
@@ -94,6 +123,7 @@ std::optional<json::array> source_offsets(std::string_view plugin, const Propert
   try {
     if (plugin == "postgres_cdc_source") return postgres_capture_offsets(config, json::parse(state));
     if (plugin == "mysql_cdc_source") return mysql_capture_offsets(config, json::parse(state));
+    if (plugin == "mongodb_source") return mongodb_offsets(config, json::parse(state));
     if (plugin == "postgres_source" || plugin == "mysql_source") return polling_offsets(config, json::parse(state));
     return std::nullopt;
   } catch (const std::exception&) {

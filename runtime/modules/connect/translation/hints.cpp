@@ -63,6 +63,7 @@ constexpr auto kHintTerms = std::to_array<HintTerm>({
     {"*S3Sink*", "aws.access_key_id and aws.secret_access_key", "`aws.access.key.id` and `aws.secret.access.key`"},
     {"*searchSink*", "check that url is", "check that `connection.url` is"},
     {"*MongoSink*", "`topic_collections`", "`topic.override.TOPIC.collection`"},
+    {"*MongoDbConnector", "`pipeline`", "`cursor.pipeline`"},
     {"*ClickHouseSink*", ", or set create_tables", ""},
     {"*IcebergSink*", " in `columns` and run `sluice dlq retry`", ""},
     {"*IcebergSink*", "`create_tables`", "`iceberg.tables.auto-create-enabled`"},

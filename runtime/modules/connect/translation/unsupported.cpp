@@ -18,8 +18,6 @@ struct MissingClass {
 
 // The first match applies.
 constexpr auto kMissingClasses = std::to_array<MissingClass>({
-    {"*MongoSource*", "Sluice has no MongoDB source"},
-    {"*MongoDbConnector", "Sluice has no MongoDB source"},
     {"*SqlServer*", "Sluice has no SQL Server connector"},
     {"*Oracle*", "Sluice has no Oracle connector"},
     {"*Cassandra*", "Sluice has no Cassandra connector"},

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "runtime/modules/connect/translation/classes/mongodb_pipeline.hpp"
 #include "tests/unit/runtime/connect/translated.hpp"
 
 namespace sluice::connect {
@@ -47,6 +48,40 @@ TEST(MongoSinkClass, RefusesWhatWouldChangeTheDocuments) {
                                {"timeseries.timefield", "at"},
                                {"value.projection.list", "password"}};
   for (const auto& [key, value] : unsupported) EXPECT_EQ(mongo_sink({{key, value}}).use(key), "refused") << key;
+}
+
+Translated mongo_source(Properties changes) {
+  return Translated({{"connector.class", "MongoSourceConnector"}, {"database", "shop"}}, std::move(changes));
+}
+
+TEST(MongoSourceClass, RewritesShellSyntaxInAPipeline) {
+  EXPECT_EQ(mongodb_pipeline_json(R"([{$match : {'a"\'': /^\/"/i, "b/'": [-1.5e3, true]}}])"),
+            R"([{"$match" : {"a\"'": {"$regularExpression":{"pattern":"^\\/\"","options":"i"}}, "b/'": [-1.5e3, true]}}])");
+  for (const char* text : {"{}", "[1]", "[{a: ISODate('2020')}]", "[{a: /b}]", "[{a: /b/g}]", "[{a: 'b\\", "[] []"})
+    EXPECT_EQ(mongo_source({{"pipeline", text}}).use("pipeline"), "refused") << text;
+}
+
+TEST(MongoSourceClass, AnotherPartitionNameStartsOverAndAnotherPrefixDoesNot) {
+  const Translated job = mongo_source({{"topic.prefix", "a"}});
+  EXPECT_NE(job.at("/plugin_config"), mongo_source({{"offset.partition.name", "2"}}).at("/plugin_config"));
+  for (const char* part : {"/plugin_config", "/streams"}) EXPECT_EQ(job.at(part), mongo_source({{"topic.prefix", "b"}}).at(part));
+}
+
+TEST(MongoSourceClass, RefusesWhatWouldChangeTheRecords) {
+  const Properties unsupported{{"output.format.value", "schema"},
+                               {"startup.mode", "timestamp"},
+                               {"topic.prefix", "$1"},
+                               {"topic.namespace.map", R"({"*": "a"})"},
+                               {"value.converter", "ByteArrayConverter"}};
+  for (const auto& [key, value] : unsupported) EXPECT_EQ(mongo_source({{key, value}}).use(key), "refused") << key;
+}
+
+TEST(DebeziumMongoClass, RefusesWhatWouldChangeTheRecords) {
+  const Properties base{{"connector.class", "MongoDbConnector"}, {"topic.prefix", "a"}, {"mongodb.connection.string", "mongodb://a"}};
+  const Properties unsupported{{"field.exclude.list", "a.b.c"}, {"field.renames", "a.b.c:d"},
+                               {"skipped.operations", "d"},     {"snapshot.mode", "always"},
+                               {"capture.start.op.time", "1"},  {"snapshot.collection.filter.overrides", "a.b"}};
+  for (const auto& [key, value] : unsupported) EXPECT_EQ(Translated(base, {{key, value}}).use(key), "refused") << key;
 }
 
 }  // namespace

@@ -8,8 +8,8 @@ namespace sluice::connect {
 const std::vector<ConnectorClass>& connector_classes() {
   static const std::vector<ConnectorClass> kClasses = [] {
     std::vector<ConnectorClass> all;
-    for (const auto family : {debezium_classes, jdbc_classes, s3_classes, elasticsearch_classes, mongodb_classes, mqtt_classes,
-                              lenses_classes, file_classes, clickhouse_classes, iceberg_classes}) {
+    for (const auto family : {debezium_classes, jdbc_classes, s3_classes, elasticsearch_classes, mongodb_classes, mongodb_source_classes,
+                              mqtt_classes, lenses_classes, file_classes, clickhouse_classes, iceberg_classes}) {
       for (ConnectorClass& member : family()) all.push_back(std::move(member));
     }
     return all;

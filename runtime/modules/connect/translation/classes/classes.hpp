@@ -14,6 +14,7 @@ namespace sluice::connect {
 [[nodiscard]] std::vector<ConnectorClass> jdbc_classes();
 [[nodiscard]] std::vector<ConnectorClass> lenses_classes();
 [[nodiscard]] std::vector<ConnectorClass> mongodb_classes();
+[[nodiscard]] std::vector<ConnectorClass> mongodb_source_classes();
 [[nodiscard]] std::vector<ConnectorClass> mqtt_classes();
 [[nodiscard]] std::vector<ConnectorClass> s3_classes();
 

@@ -270,6 +270,24 @@ void translate_debezium_capture(Job& job, std::string_view container) {
             "another strategy is Java code; use the transform RegexRouter");
 }
 
+void translate_debezium_collections(Job& job) {
+  job.plugin_config["envelope"] = "debezium";
+  const std::string prefix = take_debezium_prefix(job);
+  translate_debezium_topics(job, prefix);
+  translate_debezium_heartbeats(job, prefix);
+  translate_debezium_lists(job, "database", "database");
+  translate_debezium_lists(job, "collection", "collection");
+  translate_debezium_signals(job, prefix);
+  accept_debezium_tuning(job.keys);
+  refuse_debezium_features(job.keys);
+
+  job.keys.ignore("heartbeat.action.query", "only Debezium's SQL connectors have this option");
+  debezium_options(job).erase("heartbeat_action_query");
+  boost::json::value interval = debezium_options(job)["heartbeat_interval"];
+  debezium_options(job).erase("heartbeat_interval");
+  if (!interval.is_null()) job.plugin_config["heartbeat_interval"] = std::move(interval);
+}
+
 std::vector<std::string_view> debezium_known_keys() {
   return {"binlog.*",
           "column.*",

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "deployment.hpp"
+
+#include <algorithm>
+#include <iterator>
+
+namespace sluice::mongodb_source {
+namespace {
+
+void append_image(const Bson& options, const char* name, Image image) {
+  constexpr std::array kServerNames{"off", "updateLookup", "whenAvailable", "required"};
+  if (image != Image::kOff) bson_append_utf8(options.get(), name, -1, kServerNames.at(static_cast<std::size_t>(image)), -1);
+}
+
+// An empty name stands for the whole database.
+Bson aggregate(const std::string& collection, const std::vector<Bson>& stages) {
+  const Bson array;
+  for (std::size_t i = 0; i < stages.size(); ++i) bson_append_document(array.get(), std::to_string(i).c_str(), -1, stages[i].get());
+  Bson request(collection.empty() ? BCON_NEW("aggregate", BCON_INT32(1)) : BCON_NEW("aggregate", BCON_UTF8(collection.c_str())));
+  BCON_APPEND(request.get(), "pipeline", BCON_ARRAY(array.get()), "cursor", "{", "batchSize", BCON_INT32(0), "}");
+  return request;
+}
+
+}  // namespace
+
+std::int64_t Deployment::time() {
+  return BsonValue(session_.command("admin", Bson(BCON_NEW("ping", BCON_INT32(1)))))["operationTime"].number();
+}
+
+std::vector<Collection> Deployment::list(const std::string& database, const std::string& name) {
+  const Bson wanted(name.empty() ? bson_new() : BCON_NEW("name", BCON_UTF8(name.c_str())));
+  Cursor cursor(session_, database,
+                Bson(BCON_NEW("listCollections", BCON_INT32(1), "filter", BCON_DOCUMENT(wanted.get()), "nameOnly", BCON_BOOL(true),
+                              "authorizedCollections", BCON_BOOL(true))));
+  std::vector<Collection> found;
+  while (!cursor.has_ended()) {
+    for (const BsonValue& entry : cursor.next()) {
+      if (entry["type"].text() == "collection") found.push_back({database, std::string(entry["name"].text())});
+    }
+  }
+  std::ranges::sort(found, {}, &Collection::name);
+  return found;
+}
+
+std::vector<Collection> Deployment::collections() {
+  std::vector<Collection> found;
+  const auto add = [&](const std::string& database) {
+    if (!filter_.selects_database(database)) return;
+    std::ranges::copy_if(list(database, settings_.collection), std::back_inserter(found),
+                         [&](const Collection& each) { return filter_.selects(each); });
+  };
+  if (settings_.database.empty()) {
+    const Bson reply = session_.command("admin", Bson(BCON_NEW("listDatabases", BCON_INT32(1), "nameOnly", BCON_BOOL(true))));
+    for (const BsonValue& database : BsonValue(reply)["databases"].members()) add(std::string(database["name"].text()));
+  } else {
+    add(settings_.database);
+  }
+  return found;
+}
+
+bool Deployment::has_documents(const Collection& collection) {
+  Bson request(BCON_NEW("count", BCON_UTF8(collection.name.c_str())));
+  return BsonValue(session_.command(collection.schema, std::move(request)))["n"].number() > 0;
+}
+
+Cursor Deployment::watch(const std::string& token) {
+  // Unlike resumeAfter, startAfter also continues after the event that invalidates a stream.
+  const Bson options = token.empty() ? Bson() : BsonValue(token).wrapped("startAfter");
+  if (settings_.database.empty()) bson_append_bool(options.get(), "allChangesForCluster", -1, true);
+  append_image(options, "fullDocument", settings_.full_document);
+  append_image(options, "fullDocumentBeforeChange", settings_.pre_image);
+  std::vector<Bson> stages = settings_.stages();
+  if (settings_.is_debezium()) stages.insert(stages.begin(), filter_.match_stage());
+  stages.insert(stages.begin(), BsonValue(options).wrapped("$changeStream"));
+  return {session_, settings_.database.empty() ? "admin" : settings_.database, aggregate(settings_.collection, stages)};
+}
+
+Cursor Deployment::copy(const Position& position) {
+  const Collection& collection = position.copies.front().collection;
+  std::vector<Bson> stages;
+  if (const BsonValue last = BsonValue(position.copied_id)["_id"]; last.exists()) {
+    // Outside $expr, $gt would match only the ids of the same type.
+    const Bson literal = last.wrapped("$literal");
+    stages.emplace_back(BCON_NEW("$match", "{", "$expr", "{", "$gt", "[", "$_id", BCON_DOCUMENT(literal.get()), "]", "}", "}"));
+  }
+  stages.emplace_back(BCON_NEW("$sort", "{", "_id", BCON_INT32(1), "}"));
+  const Bson name(BCON_NEW("$literal", "{", "db", BCON_UTF8(collection.schema.c_str()), "coll", BCON_UTF8(collection.name.c_str()), "}"));
+  const Bson id(BCON_NEW("_id", "$_id", "copyingData", BCON_BOOL(true)));
+  stages.emplace_back(BCON_NEW("$replaceWith", "{", "_id", BCON_DOCUMENT(id.get()), "operationType", "insert", "documentKey", "{", "_id",
+                               "$_id", "}", "fullDocument", "$$ROOT", "ns", BCON_DOCUMENT(name.get()), "}"));
+  if (!settings_.is_debezium()) std::ranges::move(settings_.stages(), std::back_inserter(stages));
+
+  // A majority read has no write that a failover could undo. Without the time, it could miss a write that precedes the token.
+  const Bson concern(BCON_NEW("level", "majority"));
+  bson_append_timestamp(concern.get(), "afterClusterTime", -1, seconds_of(position.copy_time),
+                        static_cast<std::uint32_t>(position.copy_time));
+  Bson request = aggregate(collection.name, stages);
+  bson_append_document(request.get(), "readConcern", -1, concern.get());
+  return {session_, collection.schema, std::move(request)};
+}
+
+}  // namespace sluice::mongodb_source

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// Writes Extended JSON with the same bytes as MongoDB's Java driver, because Kafka partitions and compacts by the bytes of a key.
+#pragma once
+
+#include <array>
+#include <string>
+
+#include <sluice/binding.hpp>
+
+#include "bson_value.hpp"
+
+namespace sluice::mongodb_source {
+
+enum class JsonFormat : std::uint8_t { kRelaxed, kCanonical, kLegacy, kSimplified };
+constexpr auto enum_names(JsonFormat /*tag*/) {
+  return std::to_array<EnumName<JsonFormat>>({{"relaxed", JsonFormat::kRelaxed},
+                                              {"canonical", JsonFormat::kCanonical},
+                                              {"legacy", JsonFormat::kLegacy},
+                                              {"simplified", JsonFormat::kSimplified}});
+}
+
+// A byte that is not UTF-8 becomes U+FFFD. Throws ConnectorError if the BSON is corrupt.
+[[nodiscard]] std::string extended_json(const BsonValue& value, JsonFormat format, std::string_view comma = ", ");
+
+}  // namespace sluice::mongodb_source

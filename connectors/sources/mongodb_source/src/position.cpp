@@ -1,0 +1,68 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "position.hpp"
+
+#include <fmt/format.h>
+
+#include <sluice/base64.hpp>
+#include <sluice/change/table_info.hpp>
+#include <sluice/json_document.hpp>
+
+#include "connectors/lib/debezium/signals.hpp"
+
+namespace sluice::mongodb_source {
+
+Position Position::decode(std::string_view state) {
+  const auto unreadable = [] {
+    return FatalError("mongodb.position_lost", "the stored state is not a position of mongodb_source",
+                      {.hint = "Give the connector a new key."});
+  };
+  JsonDocument document;
+  JsonValue root;
+  try {
+    root = document.parse(state);
+  } catch (const RecordError&) {
+    throw unreadable();
+  }
+  Position position{.name = std::string(root["name"].text()),
+                    .token = base64_decode(root["token"].text()).value_or(""),
+                    .copied_id = base64_decode(root["copied_id"].text()).value_or(""),
+                    .copy_time = root["copy_time"].as_int64().value_or(0),
+                    .signal_cursor = std::string(root["signal_cursor"].text())};
+  if (!BsonValue(position.token)["_data"].exists()) throw unreadable();
+  for (const JsonValue copy : root["copies"]) {
+    position.copies.push_back(
+        {{std::string(copy["db"].text()), std::string(copy["coll"].text())}, copy["signalled"].as_bool().value_or(false)});
+  }
+  return position;
+}
+
+// Only Connect's REST API reads `token_json`.
+std::string Position::encode() const {
+  std::string list;
+  for (const Copy& copy : copies) {
+    list += fmt::format(R"({}{{"db":{},"coll":{}{}}})", list.empty() ? "" : ",", cdc::json_quote(copy.collection.schema),
+                        cdc::json_quote(copy.collection.name), copy.is_signalled ? R"(,"signalled":true)" : "");
+  }
+  return fmt::format(R"({{"name":{},"token":"{}","token_json":{},"copies":[{}],"copied_id":"{}","copy_time":{}{}}})", cdc::json_quote(name),
+                     base64_encode(token), cdc::json_quote(token_json()), list, base64_encode(copied_id), copy_time,
+                     debezium::encode_signal_cursor(signal_cursor));
+}
+
+std::string Position::token_json() const {
+  return extended_json(BsonValue(token), JsonFormat::kRelaxed);
+}
+
+void Position::request_copy(const Collection& collection, std::int64_t time) {
+  copy_time = time;
+  for (std::size_t i = 1; i < copies.size(); ++i) {
+    if (copies[i].collection.schema == collection.schema && copies[i].collection.name == collection.name) return;
+  }
+  copies.push_back({collection, true});
+}
+
+// A token's text starts with a type byte and its cluster time, in hexadecimal.
+bool Position::has_reached(std::int64_t time) const {
+  return BsonValue(token)["_data"].text() >= fmt::format("82{:016X}", static_cast<std::uint64_t>(time));
+}
+
+}  // namespace sluice::mongodb_source

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <deque>
+#include <string>
+
+#include "collection_filter.hpp"
+
+namespace sluice::mongodb_source {
+
+// The source's state. The copies come first, and the change stream then continues after `token`.
+struct Position {
+  struct Copy {
+    Collection collection;
+    bool is_signalled = false;
+  };
+
+  std::string name{};   // Settings::position_name
+  std::string token{};  // BSON of the resume token
+  std::deque<Copy> copies{};
+  std::string copied_id{};     // BSON of {_id: ...} for the last emitted document of the first copy; empty at its start
+  std::int64_t copy_time = 0;  // the copies must see every write up to this cluster time
+  std::string signal_cursor{};
+
+  // Throws FatalError.
+  [[nodiscard]] static Position decode(std::string_view state);
+  [[nodiscard]] std::string encode() const;
+  [[nodiscard]] std::string token_json() const;
+  // Adds a signalled copy, unless one of this collection is still waiting.
+  void request_copy(const Collection& collection, std::int64_t time);
+  // Whether `token` is at or after a cluster time.
+  [[nodiscard]] bool has_reached(std::int64_t time) const;
+};
+
+}  // namespace sluice::mongodb_source

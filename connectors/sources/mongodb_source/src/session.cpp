@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "session.hpp"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace sluice::mongodb_source {
+namespace {
+
+constexpr std::int32_t kBatchDocumentsMax = 1000;
+
+constexpr std::uint32_t kUnauthorized = 13;
+constexpr std::uint32_t kCursorNotFound = 43;
+constexpr std::uint32_t kInvalidResumeToken = 260;
+constexpr std::uint32_t kChangeStreamFatalError = 280;
+constexpr std::uint32_t kChangeStreamHistoryLost = 286;
+constexpr std::uint32_t kObjectTooLarge = 10334;
+constexpr std::uint32_t kNotReplicated = 40573;
+
+}  // namespace
+
+bool Session::begin() {
+  mongoc_client_t* const client = connection_.get();
+  const std::unique_ptr<mongoc_server_description_t, mongodb::Destroy<mongoc_server_description_destroy>> server(
+      mongoc_client_select_server(client, false, mongoc_client_get_read_prefs(client), &error_));
+  if (!server) return false;
+  const std::unique_ptr<mongoc_session_opt_t, mongodb::Destroy<mongoc_session_opts_destroy>> options(mongoc_session_opts_new());
+  mongoc_session_opts_set_causal_consistency(options.get(), false);  // a copy sets its own read concern
+  session_.reset(mongoc_client_start_session(client, options.get(), &error_));
+  options_ = Bson(BCON_NEW("serverId", BCON_INT64(mongoc_server_description_id(server.get()))));
+  return session_ && mongoc_client_session_append(session_.get(), options_.get(), &error_);
+}
+
+Bson Session::command(const std::string& database, Bson request) {
+  request_ = std::move(request);
+  const bool succeeded = connection_.run([this, database] {
+    if (!session_ && !begin()) return false;
+    bson_t reply;
+    const bool ok = mongoc_client_command_with_opts(connection_.get(), database.c_str(), request_.get(),
+                                                    mongoc_client_get_read_prefs(connection_.get()), options_.get(), &reply, &error_);
+    reply_ = Bson(bson_copy(&reply));
+    bson_destroy(&reply);
+    return ok;
+  });
+  if (!succeeded) throw_error();
+  return std::move(reply_);
+}
+
+void Session::throw_error() const {
+  const std::string text = fmt::format("{} (error {})", std::string(error_.message), error_.code);
+  switch (error_.domain == MONGOC_ERROR_SERVER ? error_.code : 0) {
+    case kCursorNotFound:
+      throw CursorExpired("mongodb.server", text);
+    case kUnauthorized:
+      throw ConnectorError("mongodb.server", text,
+                           {.hint = "Log in as a user with the role read on the database, or readAnyDatabase to read all databases."});
+    case kNotReplicated:
+      throw ConnectorError("mongodb.server", "the server is standalone, but change streams need a replica set",
+                           {.hint = "Start mongod with --replSet rs0, and run rs.initiate() once. One member is enough."});
+    case kChangeStreamHistoryLost:
+      throw FatalError("mongodb.position_lost", "the oplog no longer has the changes after the stored position: " + text,
+                       {.hint = "Enlarge the oplog. To start over without those changes, give the connector a new key."});
+    case kInvalidResumeToken:
+    case kChangeStreamFatalError:
+      throw FatalError("mongodb.position_lost", "the change stream cannot continue from the stored position: " + text,
+                       {.hint = "A pipeline must keep each event's _id. If you changed the server or the filters, change them back, or "
+                                "give the connector a new key."});
+    case kObjectTooLarge:
+      throw FatalError(
+          "mongodb.event_too_large", "a change event exceeds MongoDB's limit of 16 MiB: " + text,
+          {.hint = "Remove large fields with an $unset stage in `pipeline`, or turn pre-images off. The position has not moved."});
+    default:
+      mongodb::throw_error(error_);
+  }
+}
+
+std::pair<std::string, std::string> Cursor::database_and_collection() const {
+  const std::string name(field("ns").text());
+  return {name.substr(0, name.find('.')), name.substr(name.find('.') + 1)};
+}
+
+std::vector<BsonValue> Cursor::next(Duration wait) {
+  if (std::exchange(is_first_, false)) return field("firstBatch").members();
+  const auto [database, collection] = database_and_collection();
+  Bson request(
+      BCON_NEW("getMore", BCON_INT64(id()), "collection", BCON_UTF8(collection.c_str()), "batchSize", BCON_INT32(kBatchDocumentsMax)));
+  if (wait > Duration(0)) bson_append_int64(request.get(), "maxTimeMS", -1, wait.count());
+  reply_ = session_.command(database, std::move(request));
+  return field("nextBatch").members();
+}
+
+std::string Cursor::resume_token() const {
+  const BsonValue token = field("postBatchResumeToken");
+  if (!token["_data"].exists())
+    throw ConnectorError("mongodb.server", "the server sent no resume token", {.hint = "Use MongoDB 5.0 or later."});
+  return std::string(token.bytes());
+}
+
+void Cursor::kill() {
+  const auto [database, collection] = database_and_collection();
+  session_.command(database, Bson(BCON_NEW("killCursors", BCON_UTF8(collection.c_str()), "cursors", "[", BCON_INT64(id()), "]")));
+}
+
+}  // namespace sluice::mongodb_source

@@ -1,0 +1,65 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <string>
+
+#include "settings.hpp"
+
+namespace sluice::mongodb_source {
+
+// The server has discarded a cursor, as it does after ten idle minutes.
+class CursorExpired : public ConnectorError {
+ public:
+  using ConnectorError::ConnectorError;
+};
+
+// Sends commands in one session to one server, as cursors require. After any exception, it may only be destroyed.
+class Session {
+ public:
+  Session(const Settings& settings, const Context& context) : connection_(settings.uri(), settings.tls, context) {}
+  Session(const Session&) = delete;
+  Session& operator=(const Session&) = delete;
+  ~Session() { connection_.wait(); }
+
+  // Throws FatalError if a change stream can never continue, and otherwise ConnectorError or CancelledError.
+  Bson command(const std::string& database, Bson request);
+
+ private:
+  [[nodiscard]] bool begin();
+  [[noreturn]] void throw_error() const;
+
+  mongodb::Connection connection_;
+  std::unique_ptr<mongoc_client_session_t, mongodb::Destroy<mongoc_client_session_destroy>> session_;
+  Bson options_;  // name the session and the server
+  Bson request_;
+  Bson reply_;
+  bson_error_t error_{};
+};
+
+// The batches of one command's results. A batch's values are valid until the next call of next().
+class Cursor {
+ public:
+  Cursor(Session& session, const std::string& database, Bson request)
+      : session_(session), reply_(session.command(database, std::move(request))) {}
+
+  // `wait` is only for a change stream.
+  [[nodiscard]] std::vector<BsonValue> next(Duration wait = {});
+  [[nodiscard]] bool is_unread() const { return is_first_; }
+  // Whether next() has returned the last batch.
+  [[nodiscard]] bool has_ended() const { return !is_first_ && id() == 0; }
+  // A change stream's position after the current batch.
+  [[nodiscard]] std::string resume_token() const;
+  // Frees the cursor on the server.
+  void kill();
+
+ private:
+  [[nodiscard]] BsonValue field(const char* name) const { return BsonValue(reply_)["cursor"][name]; }
+  [[nodiscard]] std::int64_t id() const { return field("id").number(); }
+  [[nodiscard]] std::pair<std::string, std::string> database_and_collection() const;
+
+  Session& session_;
+  Bson reply_;
+  bool is_first_ = true;
+};
+
+}  // namespace sluice::mongodb_source
