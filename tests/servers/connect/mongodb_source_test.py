@@ -195,5 +195,35 @@ class Debezium(Comparison):
         self.compare(f"raw.mongo.{self.name}.a", "incremental")
 
 
+class Positions(unittest.TestCase):
+    def test_a_position_survives_a_kill_and_a_new_prefix_until_it_is_reset(self):
+        server = self.enterContext(running())
+        orders, stack = self.enterContext(server.client()).shop.orders, self.enterContext(Sluice(BUILD))
+        config = {"connector.class": "MongoSourceConnector", "connection.uri": server.login_uri, "startup.mode": "copy_existing",
+                  "heartbeat.interval.ms": 1, "key.converter": STRING, "topic.creation.default.partitions": 3}
+
+        def expect(topic, ids):
+            wait_for(lambda: {record.json()[0]["_id"] for record in stack.read(topic)} == set(ids), f"{ids} in {topic}", seconds=300)
+
+        orders.insert_many([{"_id": n} for n in range(2000)])
+        stack.run("orders", config)
+        expect("shop.orders", range(2000))
+        self.assertEqual({record.partition for record in stack.read("shop.orders")}, {0, 1, 2})
+        stack.daemon.kill()
+        orders.insert_one({"_id": 2000})
+        stack.daemon.start()
+        expect("shop.orders", range(2001))
+        stack.stop("orders")
+        orders.insert_one({"_id": 2001})
+        stack.post("orders", config | {"topic.prefix": "new"})
+        stack.call("PUT", "/connectors/orders/resume")
+        wait_for(lambda: b'{"_id": 2001}' in [record.key for record in stack.read("new.shop.orders")], "the next change", seconds=300)
+        self.assertLessEqual(len(stack.read("new.shop.orders")), 2)
+        stack.stop("orders")
+        stack.call("DELETE", "/connectors/orders/offsets")
+        stack.call("PUT", "/connectors/orders/resume")
+        expect("new.shop.orders", range(2002))
+
+
 if __name__ == "__main__":
     main()
