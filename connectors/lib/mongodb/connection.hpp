@@ -55,6 +55,9 @@ class Connection {
   // Returns the request's result. Everything that the request uses must stay valid until wait() returns.
   [[nodiscard]] bool run(std::function<bool()> request);
   void wait() const;
+  [[nodiscard]] bool is_idle_within(Duration time) const {
+    return !running_.valid() || running_.wait_for(time) == std::future_status::ready;
+  }
 
  private:
   const Context& context_;

@@ -106,9 +106,21 @@ class Source(catalogue.SourceCase):
         self.follow(settings | {"collection": None}, "rate_limit.records_per_second = 1\nbatching.max_records = 1")
         self.events(1)
         self.db.b.rename("c")
+        self.db.create_collection("b")
         self.connect(settings | {"collection": None})
         self.wait_for_error(f"{self.name}.b was dropped or renamed")
         self.assertEqual([event["operationType"] for event in self.events(1001)], ["insert"] * 1000 + ["rename"])
+
+    def test_a_collection_that_is_excluded_during_the_copy_is_left_out(self):
+        settings = self.create()
+        self.db.a.insert_many([{} for _ in range(1000)])
+        self.db.b.insert_one({})
+        self.db.t.insert_one({"_id": 1})
+        self.follow(settings | {"collection": None}, "rate_limit.records_per_second = 1\nbatching.max_records = 1")
+        self.events(1)
+        self.connect(settings)
+        self.wait(lambda: self.events()[-1]["documentKey"] == {"_id": 1}, "the selected collection")
+        self.assertEqual({event["ns"]["coll"] for event in self.events()}, {"a", "t"})
 
     def test_an_idle_position_advances_and_a_discarded_cursor_is_replaced(self):
         self.follow(self.create())
@@ -161,7 +173,9 @@ class Source(catalogue.SourceCase):
         self.db.command("createUser", "reader", pwd=PASSWORD, roles=[])
         self.connect(settings | {"username": "reader", "auth_source": self.name})
         self.wait_for_error("the role read")
-        self.db.command("grantRolesToUser", "reader", roles=["read"])
+        self.db.command("createRole", "one", roles=[],
+                        privileges=[{"resource": {"db": self.name, "collection": "t"}, "actions": ["find", "changeStream"]}])
+        self.db.command("grantRolesToUser", "reader", roles=["one"])
         self.events(1)
 
     def test_signals_request_copies(self):

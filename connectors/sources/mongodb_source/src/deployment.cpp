@@ -24,33 +24,49 @@ Bson aggregate(const std::string& collection, const std::vector<Bson>& stages) {
 }  // namespace
 
 std::int64_t Deployment::time() {
-  return BsonValue(session_.command("admin", Bson(BCON_NEW("ping", BCON_INT32(1)))))["operationTime"].number();
+  return BsonValue(session_->command("admin", Bson(BCON_NEW("ping", BCON_INT32(1)))))["operationTime"].number();
 }
 
-std::vector<Collection> Deployment::list(const std::string& database, const std::string& name) {
+std::vector<Position::Copy> Deployment::list(const std::string& database, const std::string& name) {
   const Bson wanted(name.empty() ? bson_new() : BCON_NEW("name", BCON_UTF8(name.c_str())));
-  Cursor cursor(session_, database,
-                Bson(BCON_NEW("listCollections", BCON_INT32(1), "filter", BCON_DOCUMENT(wanted.get()), "nameOnly", BCON_BOOL(true),
-                              "authorizedCollections", BCON_BOOL(true))));
-  std::vector<Collection> found;
+  const auto request = [&](bool only_names) {
+    return Bson(BCON_NEW("listCollections", BCON_INT32(1), "filter", BCON_DOCUMENT(wanted.get()), "nameOnly", BCON_BOOL(only_names),
+                         "authorizedCollections", BCON_BOOL(only_names)));
+  };
+  Cursor cursor = [&] {
+    try {
+      return Cursor(*session_, database, request(false));
+    } catch (const Unauthorized&) {
+      return Cursor(*session_, database, request(true));  // the user may read only single collections
+    }
+  }();
+  std::vector<Position::Copy> found;
   while (!cursor.has_ended()) {
     for (const BsonValue& entry : cursor.next()) {
-      if (entry["type"].text() == "collection") found.push_back({database, std::string(entry["name"].text())});
+      if (entry["type"].text() != "collection") continue;
+      const BsonValue uuid = entry["info"]["uuid"];
+      found.push_back({{database, std::string(entry["name"].text())}, uuid.exists() ? extended_json(uuid, JsonFormat::kSimplified) : ""});
+      std::erase(found.back().uuid, '"');
     }
   }
-  std::ranges::sort(found, {}, &Collection::name);
+  std::ranges::sort(found, {}, [](const Position::Copy& copy) { return std::string_view(copy.collection.name); });
   return found;
 }
 
-std::vector<Collection> Deployment::collections() {
-  std::vector<Collection> found;
+bool Deployment::exists(const Position::Copy& copy) {
+  const std::vector<Position::Copy> found = list(copy.collection.schema, copy.collection.name);
+  return !found.empty() && (found.front().uuid == copy.uuid || found.front().uuid.empty() || copy.uuid.empty());
+}
+
+std::vector<Position::Copy> Deployment::collections() {
+  std::vector<Position::Copy> found;
   const auto add = [&](const std::string& database) {
     if (!filter_.selects_database(database)) return;
     std::ranges::copy_if(list(database, settings_.collection), std::back_inserter(found),
-                         [&](const Collection& each) { return filter_.selects(each); });
+                         [&](const Position::Copy& each) { return filter_.selects(each.collection); });
   };
   if (settings_.database.empty()) {
-    const Bson reply = session_.command("admin", Bson(BCON_NEW("listDatabases", BCON_INT32(1), "nameOnly", BCON_BOOL(true))));
+    const Bson reply = session_->command("admin", Bson(BCON_NEW("listDatabases", BCON_INT32(1), "nameOnly", BCON_BOOL(true))));
     for (const BsonValue& database : BsonValue(reply)["databases"].members()) add(std::string(database["name"].text()));
   } else {
     add(settings_.database);
@@ -60,7 +76,7 @@ std::vector<Collection> Deployment::collections() {
 
 bool Deployment::has_documents(const Collection& collection) {
   Bson request(BCON_NEW("count", BCON_UTF8(collection.name.c_str())));
-  return BsonValue(session_.command(collection.schema, std::move(request)))["n"].number() > 0;
+  return BsonValue(session_->command(collection.schema, std::move(request)))["n"].number() > 0;
 }
 
 Cursor Deployment::watch(const std::string& token) {
@@ -72,7 +88,7 @@ Cursor Deployment::watch(const std::string& token) {
   std::vector<Bson> stages = settings_.stages();
   if (settings_.is_debezium()) stages.insert(stages.begin(), filter_.match_stage());
   stages.insert(stages.begin(), BsonValue(options).wrapped("$changeStream"));
-  return {session_, settings_.database.empty() ? "admin" : settings_.database, aggregate(settings_.collection, stages)};
+  return {*session_, settings_.database.empty() ? "admin" : settings_.database, aggregate(settings_.collection, stages)};
 }
 
 Cursor Deployment::copy(const Position& position) {
@@ -96,7 +112,7 @@ Cursor Deployment::copy(const Position& position) {
                         static_cast<std::uint32_t>(position.copy_time));
   Bson request = aggregate(collection.name, stages);
   bson_append_document(request.get(), "readConcern", -1, concern.get());
-  return {session_, collection.schema, std::move(request)};
+  return {*session_, collection.schema, std::move(request)};
 }
 
 }  // namespace sluice::mongodb_source

@@ -10,13 +10,14 @@ namespace sluice::mongodb_source {
 class Deployment {
  public:
   Deployment(const Settings& settings, const Context& context)
-      : settings_(settings), filter_(settings.debezium), session_(settings, context) {}
+      : settings_(settings), filter_(settings.debezium), session_(new Session(settings, context)) {}
 
   // The cluster time of the server's latest write.
   [[nodiscard]] std::int64_t time();
   // The captured collections. Views and time series have no change events, and are left out.
-  [[nodiscard]] std::vector<Collection> collections();
-  [[nodiscard]] bool exists(const Collection& collection) { return !list(collection.schema, collection.name).empty(); }
+  [[nodiscard]] std::vector<Position::Copy> collections();
+  // False if the collection is gone, or another one has taken its name.
+  [[nodiscard]] bool exists(const Position::Copy& copy);
   [[nodiscard]] bool has_documents(const Collection& collection);
   // Opens the change stream after `token`, or at the present if that is empty. The first batch has no events.
   [[nodiscard]] Cursor watch(const std::string& token);
@@ -25,11 +26,11 @@ class Deployment {
 
  private:
   // An empty `name` lists all.
-  [[nodiscard]] std::vector<Collection> list(const std::string& database, const std::string& name);
+  [[nodiscard]] std::vector<Position::Copy> list(const std::string& database, const std::string& name);
 
   const Settings& settings_;
   CollectionFilter filter_;
-  Session session_;
+  std::unique_ptr<Session, mongodb::Destroy<Session::retire>> session_;
 };
 
 }  // namespace sluice::mongodb_source

@@ -19,8 +19,6 @@ void MongodbSource::with_server(const std::function<void()>& work) {
   try {
     if (!server_) server_.emplace(settings_, context_);
     work();
-  } catch (const CancelledError&) {
-    throw;  // disconnecting would wait for the running request
   } catch (...) {
     changes_.reset();
     copy_.reset();
@@ -35,6 +33,7 @@ void MongodbSource::open(std::optional<std::string_view> state) {
     if (state) context_.log(LogLevel::kWarn, "position_name has changed, so the source discards its position and starts over");
     position_ = {.name = settings_.position_name};
   }
+  position_.drop_excluded_copies(settings_);
   context_.set_finished(false);
   check_connectivity(context_, settings_.connect.policy(), [this] { with_server([this] { start(); }); });
 }
@@ -46,7 +45,7 @@ void MongodbSource::start() {
   if (!position_.token.empty()) return;
   Position first{.name = settings_.position_name, .token = changes_->resume_token(), .copy_time = opened_at_};
   if (settings_.snapshot) {
-    for (Collection& collection : server_->collections()) first.copies.push_back({std::move(collection)});
+    for (Position::Copy& copy : server_->collections()) first.copies.push_back(std::move(copy));
     // Debezium's envelope marks the snapshot's last document, so the last collection should have one.
     const auto filled = std::ranges::find_if(first.copies.rbegin(), first.copies.rend(),
                                              [&](const Position::Copy& copy) { return server_->has_documents(copy.collection); });
@@ -117,7 +116,7 @@ void MongodbSource::read_copy() {
   }
   if (!copy_->has_ended()) return;
   copy_.reset();
-  if (const Collection& collection = position_.copies.front().collection; !server_->exists(collection)) {
+  if (const Collection& collection = position_.copies.front().collection; !server_->exists(position_.copies.front())) {
     const std::string name = collection.schema + '.' + collection.name;
     context_.raise_condition(
         {.code = "mongodb.copy_incomplete",
@@ -187,11 +186,13 @@ std::vector<debezium::Signal> MongodbSource::signals_in(const BsonValue& event) 
 
 void MongodbSource::queue_copies(const std::vector<debezium::Signal>& signals) {
   if (signals.empty()) return;
-  const std::vector<Collection> captured = server_->collections();
+  const std::vector<Position::Copy> copies = server_->collections();
+  std::vector<Collection> captured(copies.size());
+  std::ranges::transform(copies, captured.begin(), &Position::Copy::collection);
   const std::int64_t time = server_->time();
   for (const debezium::Signal& signal : signals) {
     for (const std::size_t index : signal.select(captured, context_)) {
-      queue([time, collection = captured[index]](Position& position) { position.request_copy(collection, time); });
+      queue([time, copy = copies[index]](Position& position) { position.request_copy(copy, time); });
     }
   }
 }

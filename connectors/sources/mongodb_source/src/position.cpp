@@ -30,8 +30,9 @@ Position Position::decode(std::string_view state) {
                     .signal_cursor = std::string(root["signal_cursor"].text())};
   if (!BsonValue(position.token)["_data"].exists()) throw unreadable();
   for (const JsonValue copy : root["copies"]) {
-    position.copies.push_back(
-        {{std::string(copy["db"].text()), std::string(copy["coll"].text())}, copy["signalled"].as_bool().value_or(false)});
+    position.copies.push_back({{std::string(copy["db"].text()), std::string(copy["coll"].text())},
+                               std::string(copy["uuid"].text()),
+                               copy["signalled"].as_bool().value_or(false)});
   }
   return position;
 }
@@ -40,8 +41,8 @@ Position Position::decode(std::string_view state) {
 std::string Position::encode() const {
   std::string list;
   for (const Copy& copy : copies) {
-    list += fmt::format(R"({}{{"db":{},"coll":{}{}}})", list.empty() ? "" : ",", cdc::json_quote(copy.collection.schema),
-                        cdc::json_quote(copy.collection.name), copy.is_signalled ? R"(,"signalled":true)" : "");
+    list += fmt::format(R"({}{{"db":{},"coll":{},"uuid":{}{}}})", list.empty() ? "" : ",", cdc::json_quote(copy.collection.schema),
+                        cdc::json_quote(copy.collection.name), cdc::json_quote(copy.uuid), copy.is_signalled ? R"(,"signalled":true)" : "");
   }
   return fmt::format(R"({{"name":{},"token":"{}","token_json":{},"copies":[{}],"copied_id":"{}","copy_time":{}{}}})", cdc::json_quote(name),
                      base64_encode(token), cdc::json_quote(token_json()), list, base64_encode(copied_id), copy_time,
@@ -52,12 +53,23 @@ std::string Position::token_json() const {
   return extended_json(BsonValue(token), JsonFormat::kRelaxed);
 }
 
-void Position::request_copy(const Collection& collection, std::int64_t time) {
+void Position::request_copy(const Copy& copy, std::int64_t time) {
+  const Collection& collection = copy.collection;
   copy_time = time;
   for (std::size_t i = 1; i < copies.size(); ++i) {
     if (copies[i].collection.schema == collection.schema && copies[i].collection.name == collection.name) return;
   }
-  copies.push_back({collection, true});
+  copies.push_back({collection, copy.uuid, true});
+}
+
+void Position::drop_excluded_copies(const Settings& settings) {
+  const CollectionFilter filter(settings.debezium);
+  const auto is_excluded = [&](const Copy& copy) {
+    return !filter.selects(copy.collection) || (!settings.database.empty() && settings.database != copy.collection.schema) ||
+           (!settings.collection.empty() && settings.collection != copy.collection.name);
+  };
+  if (!copies.empty() && is_excluded(copies.front())) copied_id.clear();
+  std::erase_if(copies, is_excluded);
 }
 
 // A token's text starts with a type byte and its cluster time, in hexadecimal.

@@ -12,6 +12,7 @@ namespace sluice::mongodb_source {
 struct Position {
   struct Copy {
     Collection collection;
+    std::string uuid;  // empty if the user may not see it
     bool is_signalled = false;
   };
 
@@ -27,7 +28,9 @@ struct Position {
   [[nodiscard]] std::string encode() const;
   [[nodiscard]] std::string token_json() const;
   // Adds a signalled copy, unless one of this collection is still waiting.
-  void request_copy(const Collection& collection, std::int64_t time);
+  void request_copy(const Copy& copy, std::int64_t time);
+  // Removes the copies of collections that the settings no longer select.
+  void drop_excluded_copies(const Settings& settings);
   // Whether `token` is at or after a cluster time.
   [[nodiscard]] bool has_reached(std::int64_t time) const;
 };

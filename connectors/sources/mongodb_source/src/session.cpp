@@ -3,12 +3,14 @@
 
 #include <fmt/format.h>
 
+#include <mutex>
 #include <utility>
 
 namespace sluice::mongodb_source {
 namespace {
 
 constexpr std::int32_t kBatchDocumentsMax = 1000;
+constexpr Duration kCancelledRequestWait{500};
 
 constexpr std::uint32_t kUnauthorized = 13;
 constexpr std::uint32_t kCursorNotFound = 43;
@@ -19,6 +21,16 @@ constexpr std::uint32_t kObjectTooLarge = 10334;
 constexpr std::uint32_t kNotReplicated = 40573;
 
 }  // namespace
+
+void Session::retire(Session* session) {
+  static std::mutex mutex;
+  static std::vector<std::unique_ptr<Session>> stalled;
+  std::unique_ptr<Session> owned(session);
+  const bool is_idle = owned->connection_.is_idle_within(kCancelledRequestWait);
+  const std::lock_guard lock(mutex);
+  std::erase_if(stalled, [](const std::unique_ptr<Session>& each) { return each->connection_.is_idle_within({}); });
+  if (!is_idle) stalled.push_back(std::move(owned));
+}
 
 bool Session::begin() {
   mongoc_client_t* const client = connection_.get();
@@ -48,13 +60,18 @@ Bson Session::command(const std::string& database, Bson request) {
 }
 
 void Session::throw_error() const {
+  if (error_.domain == MONGOC_ERROR_STREAM && BsonValue(request_)["getMore"].exists()) {
+    throw ConnectorError("mongodb.connection", error_.message,
+                         {.hint = "If this repeats, the server may need longer to find a batch that passes the filters. Raise "
+                                  "socketTimeoutMS in the connection string."});
+  }
   const std::string text = fmt::format("{} (error {})", std::string(error_.message), error_.code);
   switch (error_.domain == MONGOC_ERROR_SERVER ? error_.code : 0) {
     case kCursorNotFound:
       throw CursorExpired("mongodb.server", text);
     case kUnauthorized:
-      throw ConnectorError("mongodb.server", text,
-                           {.hint = "Log in as a user with the role read on the database, or readAnyDatabase to read all databases."});
+      throw Unauthorized("mongodb.server", text,
+                         {.hint = "Log in as a user with the role read on the database, or readAnyDatabase to read all databases."});
     case kNotReplicated:
       throw ConnectorError("mongodb.server", "the server is standalone, but change streams need a replica set",
                            {.hint = "Start mongod with --replSet rs0, and run rs.initiate() once. One member is enough."});

@@ -13,13 +13,22 @@ class CursorExpired : public ConnectorError {
   using ConnectorError::ConnectorError;
 };
 
-// Sends commands in one session to one server, as cursors require. After any exception, it may only be destroyed.
+class Unauthorized : public ConnectorError {
+ public:
+  using ConnectorError::ConnectorError;
+};
+
+// Sends commands in one session to one server, as cursors require. After any exception but Unauthorized, it may only be destroyed.
 class Session {
  public:
   Session(const Settings& settings, const Context& context) : connection_(settings.uri(), settings.tls, context) {}
   Session(const Session&) = delete;
   Session& operator=(const Session&) = delete;
   ~Session() { connection_.wait(); }
+
+  // Deletes a session without waiting for a stalled request, which would delay the connector's stop by up to `timeout`. A later call
+  // deletes such a session once its request has ended. Requests only read, and do not use the connector.
+  static void retire(Session* session);
 
   // Throws FatalError if a change stream can never continue, and otherwise ConnectorError or CancelledError.
   Bson command(const std::string& database, Bson request);

@@ -44,9 +44,8 @@ std::string mongodb_hosts(std::string_view url) {
   if (!url.starts_with("mongodb://") && !url.starts_with("mongodb+srv://")) return "";
   const std::string scheme(url.substr(0, url.find('/') + 2));
   url.remove_prefix(scheme.size());
-  url = url.substr(0, url.find('?'));
   url.remove_prefix(url.rfind('@') + 1);
-  return scheme + std::string(url.substr(0, url.find('/'))) + '/';
+  return scheme + std::string(url.substr(0, url.find_first_of("/?"))) + '/';
 }
 
 json::array mongodb_offsets(const Properties& config, const json::value& state) {
