@@ -90,7 +90,9 @@ class Comparison(unittest.TestCase):
         for stack in self.stacks:
             wait_for(lambda stack=stack: any(marker.encode() in (record.value or b"") for record in stack.read(last_topic)), marker, seconds=300,
                      interval=0.5)
-            topics = {topic: list(map(comparable, stack.read(topic))) for topic in stack.topics() if self.name in topic}
+            # Debezium goes on writing watermarks to the signal collection.
+            names = [topic for topic in stack.topics() if self.name in topic and not topic.endswith(".signals")]
+            topics = {topic: list(map(comparable, stack.read(topic))) for topic in names}
             found.append({topic: records for topic, records in topics.items() if records})
         self.assert_same(*found)
 
