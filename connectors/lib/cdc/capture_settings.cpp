@@ -44,6 +44,8 @@ void validate_debezium(const CaptureSettings& settings) {
   }
   if (options.snapshot_always && !settings.snapshot)
     throw ConfigError("/snapshot", "`snapshot = false` contradicts `debezium.snapshot_always`", "Remove one of them.");
+  if (options.replace_null_with_default && !options.drop_in)
+    throw ConfigError("/debezium/replace_null_with_default", "`debezium.replace_null_with_default` needs `debezium.drop_in`");
   if (options.drop_in && !settings.exclude_columns.empty()) {
     throw ConfigError("/exclude_columns", "`exclude_columns` needs snapshots after migrations, which `debezium.drop_in` turns off",
                       "Use `debezium.column_exclude_list`, or remove `debezium.drop_in`.");
@@ -82,8 +84,10 @@ void DebeziumSettings::bind(Binding<DebeziumSettings>& b) {
   add("column_exclude_list", &DebeziumSettings::column_exclude_list, "Regular expressions for the columns that they leave out.");
   add("snapshot_always", &DebeziumSettings::snapshot_always, "Read every table again whenever the connector starts.");
   add("drop_in", &DebeziumSettings::drop_in,
-      "Behave as Debezium does: after the first start, take only requested snapshots, and do not warn about changes that Debezium also "
-      "omits.");
+      "Behave as Debezium does: after the first start, take only requested snapshots, give nullable columns their defaults in the "
+      "schema, and do not warn about changes that Debezium also omits.");
+  add("replace_null_with_default", &DebeziumSettings::replace_null_with_default,
+      "With `drop_in`, write a column's default in place of NULL, as Kafka Connect's converters do.");
   add("publication_autocreate_mode", &DebeziumSettings::publication_mode,
       "The tables of a PostgreSQL publication that the connector creates. Only `filtered` changes an existing one.");
   add("publish_via_partition_root", &DebeziumSettings::publish_via_partition_root,

@@ -99,6 +99,7 @@ struct DebeziumSettings {
   std::vector<std::string> column_exclude_list = {};
   bool snapshot_always = false;
   bool drop_in = false;
+  bool replace_null_with_default = false;
   PublicationMode publication_mode = PublicationMode::kFiltered;
   bool publish_via_partition_root = true;
   std::string signal_table = {};

@@ -68,6 +68,7 @@ enum class Loss : std::uint8_t {
   kUnchanged,
   kTruncate,
   kFloatAsString,
+  kNullAsDefault,
 };
 
 }  // namespace sluice::debezium

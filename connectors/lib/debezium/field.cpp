@@ -127,10 +127,12 @@ Schema scalar_schema(const Column& column, const Settings& settings) {
   }
 }
 
-// Empty if the schema has no default. JsonConverter would read the default in place of NULL, so a nullable column gets none.
+// Empty if the schema has no default. JsonConverter would read the default in place of NULL, so a nullable column gets one only
+// with `drop_in`.
 std::string default_json(const Column& column, const Settings& settings, const Schema& scalar) {
   std::string out;
-  if (column.nullable || column.is_array || scalar.type == "struct" || !(column.constant_default || column.computed_default)) return out;
+  if (column.nullable && !settings.drop_in) return out;
+  if (column.is_array || scalar.type == "struct" || !(column.constant_default || column.computed_default)) return out;
   std::string zero(scalar.zero);
   if (column.type == Type::kUuid) zero = "00000000-0000-0000-0000-000000000000";
   if (column.logical_name == "data.Json") zero = "{}";
@@ -167,7 +169,7 @@ Field::Field(Column described, const Settings& settings) : column(std::move(desc
   schema = fmt::format(R"({}{}{},"field":{}}})", whole.open(column.nullable), stand_in.empty() ? "" : R"(,"default":)", stand_in,
                        json_quote(column.name));
   placeholder = placeholder_json(column, settings, scalar);
-  if (column.nullable) stand_in = "null";
+  if (column.nullable && (stand_in.empty() || !settings.replace_null_with_default)) stand_in = "null";
   if (!stand_in.empty()) return;
   Column without_fraction = column;
   without_fraction.precision = 0;

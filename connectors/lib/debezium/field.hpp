@@ -13,7 +13,7 @@ struct Field {
   Column column;
   std::string label;  // "name":
   std::string schema;
-  std::string stand_in;     // for an unknown value: null, or else the default or zero
+  std::string stand_in;     // for NULL or an unknown value: null, the default or zero
   std::string placeholder;  // for an unchanged TOAST value; empty if the type cannot hold one
 };
 

@@ -41,6 +41,11 @@ Explanation explain(Loss loss) {
     case Loss::kUnchanged:
       return {"an unchanged TOAST value was replaced, because its type has no placeholder", "Give the table REPLICA IDENTITY FULL",
               "Give the table REPLICA IDENTITY FULL"};
+    case Loss::kNullAsDefault:
+      return {.cause = "NULL was replaced with the column's default",
+              .connect_cure =
+                  "On the value converters of the source and its sinks, set `replace.null.with.default=false`, or for Avro "
+                  "`ignore.default.for.nullables=true`"};
     default:
       return {"a value outside the range of its type was replaced"};
   }

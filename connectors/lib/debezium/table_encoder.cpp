@@ -151,6 +151,8 @@ Loss TableEncoder::append_cell(const Field& field, const cdc::Cell& cell, std::s
   } else if (cell.kind == cdc::Cell::Kind::kUnchanged) {
     out += field.placeholder;
     if (field.placeholder.empty()) loss = Loss::kUnchanged;
+  } else if (settings_.replace_null_with_default && field.stand_in != "null") {
+    loss = Loss::kNullAsDefault;
   }
   if (out.size() == start) out += field.stand_in;
   return loss;

@@ -42,6 +42,7 @@ def comparable(record):
     if event := value and value.get("payload", value):
         event.update(dict.fromkeys(event.keys() & TIMES))
         if source := event.get("source"):
+            source["snapshot"] = source["snapshot"] or "false"
             ignored = ["snapshot", "txId", "lsn", "file", "pos", "gtid", *TIMES] if event["op"] == "r" else []
             source.update(dict.fromkeys(source.keys() & ["version", "sequence", *ignored]))
     return record.partition, key, json.dumps(value)
@@ -116,6 +117,31 @@ class BesideDebezium(unittest.TestCase):
         self.assertEqual({record.partition for record in self.sluice.read(f"{prefix}.public.Orders")}, {0, 1, 2})
         self.assert_equal_heartbeats(prefix)
         self.assertEqual(warnings_of(self.sluice, "lists"), {})
+
+    def check_nullable_defaults(self, make_database, more_columns):
+        database = make_database(f"""
+            CREATE TABLE t (id int PRIMARY KEY, n int DEFAULT 7, tag varchar(9) DEFAULT 'new', price decimal(5, 2) DEFAULT 1.5,
+                            day date DEFAULT '2024-02-03', bare varchar(9) DEFAULT NULL, {more_columns});
+            INSERT INTO t VALUES (1{', NULL' * (6 + more_columns.count(','))})""")
+        exact = {"value.converter": JSON, "value.converter.replace.null.with.default": "false"}
+        unwrap = {"transforms": "u", "transforms.u.type": "io.debezium.transforms.ExtractNewRecordState"}
+        variants = {f"nulls{next(NUMBERS)}": each for each in ({}, PLAIN, exact, exact | unwrap)}
+        table = "public.t" if make_database is postgres else f"{database.name}.t"
+        for prefix, changes in variants.items():
+            self.start(prefix, lambda prefix=prefix, changes=changes: config_of(database, topic_prefix=prefix) | changes)
+            self.assert_equal_topics(prefix, {table: 1})
+        database.sql("UPDATE t SET n = 1; DELETE FROM t")
+        for prefix, changes in variants.items():
+            self.assert_equal_topics(prefix, {table: 3 if "transforms" in changes else 4})
+            self.assertEqual(warnings_of(self.sluice, prefix), {})
+
+    def test_postgres_nullable_columns_have_defaults(self):
+        self.check_nullable_defaults(postgres, "at timestamptz DEFAULT now(), token uuid DEFAULT gen_random_uuid(), "
+                                     "seen timestamp DEFAULT CURRENT_TIMESTAMP, ok bool DEFAULT true, doc jsonb DEFAULT '{}'")
+
+    def test_mysql_nullable_columns_have_defaults(self):
+        self.check_nullable_defaults(MysqlDatabase, "at timestamp NULL DEFAULT CURRENT_TIMESTAMP, never date DEFAULT '0000-00-00', "
+                                     "seen datetime(3) DEFAULT CURRENT_TIMESTAMP(3), fixed datetime DEFAULT '2024-02-03', sum int DEFAULT (1 + 2)")
 
     def check_signals(self, database, schema, **changes):
         prefix = f"signals{next(NUMBERS)}"

@@ -3,7 +3,7 @@
 import unittest
 
 from tests.servers.connect.remote_client import remote_client
-from tests.servers.connect.rig import JDBC_SINK, STRING, Connect, Sluice
+from tests.servers.connect.rig import JDBC_SINK, JSON, STRING, Connect, Sluice
 from tests.servers.debezium.databases import MysqlDatabase, PostgresDatabase
 from tests.support.command_line import BUILD, main
 from tests.support.waiting import wait_for
@@ -78,6 +78,38 @@ class BesideConnect(unittest.TestCase):
         found = self.compare(lambda stack: self.replicate(stack, PostgresDatabase(PEOPLE), "public", migration))
         self.assertEqual(found["events"], ["r", "r", "c", "d", None])
 
+    def test_old_rows_get_the_default_of_a_nullable_column(self):
+        migration = "ALTER TABLE t ADD n int DEFAULT 7; INSERT INTO t (id, n) VALUES (3, NULL)"
+        found = self.compare(lambda stack: self.replicate(stack, PostgresDatabase(PEOPLE), "public", migration))
+        self.assertEqual(found["migrated"], ["1|a|7", "3||7"])
+        wait_for(lambda: any("NULL was replaced" in str(self.sluice.status(name)) for name in self.sluice.keys), "the notice")
+
+    def test_tables_that_are_created_while_a_filtered_source_is_stopped(self):
+        def job(stack):
+            def events(table):
+                found = [record.json()[1]["payload"] for record in stack.read(f"{name}.public.{table}")]
+                found = [f"{event['op']}{event['after']['id']}" for event in found]
+                return "c9" in found and found
+
+            source = PostgresDatabase(PEOPLE)
+            name = source.name
+            self.run_connector(stack, name, source.properties() | {
+                "topic.prefix": name, "publication.name": "own", "publication.autocreate.mode": "filtered", "table.include.list": "public.t.*"})
+            stack.records(f"{name}.public.t", 2)
+            source.sql("INSERT INTO t VALUES (3)")
+            stack.records(f"{name}.public.t", 3)
+            wait_for(lambda: "lsn_proc" in str(stack.call("GET", f"/connectors/{name}/offsets")), "the offset", interval=0.3)
+            stack.stop(name)
+            source.sql("CREATE TABLE t_plain (id int PRIMARY KEY); CREATE TABLE t_published (id int PRIMARY KEY);"
+                       "ALTER PUBLICATION own ADD TABLE t_published; INSERT INTO t_plain VALUES (1); INSERT INTO t_published VALUES (1);"
+                       "ALTER TABLE t_published ADD n int; INSERT INTO t_published VALUES (2)")
+            stack.call("PUT", f"/connectors/{name}/resume")
+            wait_for(lambda: "t_plain" in source.sql("SELECT tablename FROM pg_publication_tables WHERE pubname = 'own'"), "the publication", 300, 0.1)
+            source.sql("INSERT INTO t_plain VALUES (9); INSERT INTO t_published VALUES (9)")
+            return [wait_for(lambda table=table: events(table), "the last row", 300, 0.5) for table in ("t_plain", "t_published")]
+
+        self.assertEqual(self.compare(job), [["c9"], ["c1", "c2", "c9"]])
+
     def test_an_outbox_sends_each_message_once_and_gets_no_topic(self):
         def job(stack):
             source = PostgresDatabase("CREATE TABLE o (id int PRIMARY KEY, aggregatetype text, aggregateid text, payload text);"
@@ -90,6 +122,18 @@ class BesideConnect(unittest.TestCase):
             return [record.value for record in stack.records("outbox.event.pay", 2)], "box.public.o" in stack.topics()
 
         self.assertEqual(self.compare(job), ([b"one", b"two"], False))
+
+    def test_a_binary_outbox_has_heartbeats_in_json(self):
+        def job(stack):
+            source = PostgresDatabase("CREATE TABLE o (id int PRIMARY KEY, aggregatetype text, aggregateid text, payload bytea);"
+                                      r"INSERT INTO o VALUES (1, 'raw', '1', '\x00ff')")
+            self.run_connector(stack, "binary", source.properties() | {
+                "topic.prefix": "binary", "heartbeat.interval.ms": "500", "value.converter": "io.debezium.converters.BinaryDataConverter",
+                "value.converter.delegate.converter.type": JSON, "value.converter.delegate.converter.type.schemas.enable": "false",
+                "transforms": "o", "transforms.o.type": "io.debezium.transforms.outbox.EventRouter"})
+            return stack.records("outbox.event.raw", 1)[0].value, list(stack.records("__debezium-heartbeat.binary", 1)[0].json()[1])
+
+        self.assertEqual(self.compare(job), (b"\0\xff", ["ts_ms"]))
 
     def test_a_named_topic_gets_the_failed_records(self):
         java = {f"__connect.errors.{name}" for name in ("class.name", "exception.class.name", "exception.message", "exception.stacktrace")}

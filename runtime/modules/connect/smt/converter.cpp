@@ -250,6 +250,7 @@ std::optional<Converter::Class> Converter::class_named(std::string_view type) {
   if (type == "StringConverter" || type == "org.apache.kafka.connect.storage.StringConverter") return Class::kString;
   if (type == "ByteArrayConverter" || type == "org.apache.kafka.connect.converters.ByteArrayConverter") return Class::kByteArray;
   if (type == "AvroConverter" || type == "io.confluent.connect.avro.AvroConverter") return Class::kAvro;
+  if (type == "BinaryDataConverter") return Class::kByteArray;
   if (type == "BsonConverter") return Class::kBson;
   if (type == "JsonSimpleConverter") return Class::kJsonSimple;
   if (type == "MsgKeyConverter") return Class::kMsgKey;
@@ -260,11 +261,11 @@ Converter Converter::read(Settings& settings) {
   const auto kind = class_named(settings.require("type"));
   if (!kind)
     settings.reject("type", "must be JsonConverter, StringConverter, ByteArrayConverter or AvroConverter when Connect's classes are used");
-  Converter out{.kind = *kind};
+  Converter out{.kind = *kind, .has_json_delegate = settings.require("type") == "BinaryDataConverter"};
   if (kind == Class::kString) (void)settings.choice("converter.encoding", {"UTF-8", "UTF8"});
   if (kind == Class::kString || kind == Class::kByteArray) out.is_optional = settings.flag("schema.optional", true);
   if (kind == Class::kMsgKey) out.schema_name = settings.require("schema.name");
-  if (kind == Class::kJson) {
+  if (kind == Class::kJson || out.has_json_delegate) {
     out.has_schemas = settings.flag("schemas.enable", true);
     out.use_default = settings.use_default();
     out.numeric_decimals = settings.choice("decimal.format", {"BASE64", "NUMERIC"}) == "NUMERIC";
@@ -327,10 +328,12 @@ std::optional<std::string_view> Converter::encode(const Datum& datum, Arena& are
   const auto& [schema, value] = datum;
   if (avro) return avro->encode(datum, topic, arena, schemas);
   if (kind == Class::kBson && !is_null(value)) return bson_document(datum, arena);
-  if (kind == Class::kByteArray && ((schema != nullptr && schema->type != Type::kBytes) || (!is_null(value) && !value.is(Kind::kBytes))))
+  const bool is_bytes = (schema == nullptr || schema->type == Type::kBytes) && (is_null(value) || value.is(Kind::kBytes));
+  const bool writes_json = kind == Class::kJson || (has_json_delegate && !is_bytes);
+  if (kind == Class::kByteArray && !is_bytes && !writes_json)
     throw DataError("ByteArrayConverter writes only bytes; use JsonConverter or StringConverter");
-  if (is_null(value) && (kind != Class::kJson || schema == nullptr)) return std::nullopt;
-  if (kind != Class::kJson) return kind == Class::kString ? arena.copy(java_text(value)) : value.text();
+  if (is_null(value) && (!writes_json || schema == nullptr)) return std::nullopt;
+  if (!writes_json) return kind == Class::kString ? arena.copy(java_text(value)) : value.text();
   std::string out;
   if (has_schemas) {
     std::string& start = schemas.written[{this, schema}];

@@ -17,6 +17,7 @@ struct Converter {
   bool use_default = true;
   bool numeric_decimals = false;
   bool is_optional = true;                // the schema of decoded text or bytes
+  bool has_json_delegate = false;         // for kByteArray: writes any other value as kJson does
   std::shared_ptr<AvroConverter> avro{};  // for kAvro, which read() does not make
   std::string_view schema_name{};         // for kMsgKey
 

@@ -17,6 +17,7 @@ struct Converter {
   ConverterKind kind = ConverterKind::kJson;
   bool has_schema = true;       // Avro, or JSON with schemas.enable
   boost::json::value format{};  // as a value of input_format or output_format
+  bool replaces_nulls = false;  // writes a field's default in place of null
 };
 
 // Formats for Job::key_format and Job::value_format.

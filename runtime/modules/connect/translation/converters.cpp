@@ -12,6 +12,7 @@ bool names_converter(std::string_view given, std::string_view full) {
   return given == full || given == simple || std::string(given) + "Converter" == simple;
 }
 
+constexpr std::string_view kJsonConverterClass = "org.apache.kafka.connect.json.JsonConverter";
 constexpr std::string_view kStringConverterClass = "org.apache.kafka.connect.storage.StringConverter";
 constexpr std::string_view kBytesConverterClass = "org.apache.kafka.connect.converters.ByteArrayConverter";
 
@@ -20,10 +21,12 @@ Converter read_json_converter(Keys& keys, const std::string& prefix) {
   boost::json::object format{{"type", "JsonConverter"}};
   if (!has_schema) format["schemas.enable"] = false;
   if (keys.take_choice(prefix + "decimal.format", {"BASE64", "NUMERIC"}) == "NUMERIC") format["decimal.format"] = "NUMERIC";
-  if (!keys.take_bool(prefix + "replace.null.with.default", true)) format["replace.null.with.default"] = false;
+  const bool replaces_nulls = keys.take_bool(prefix + "replace.null.with.default", true);
+  if (!replaces_nulls) format["replace.null.with.default"] = false;
   keys.harmless(prefix + "schemas.cache.size", "it sizes a cache");
   keys.only(prefix + "schema.content", {""}, "Sluice reads a JSON schema only from the record");
-  return {ConverterKind::kJson, has_schema, format.size() == 1 ? json_converter(true) : boost::json::value(std::move(format))};
+  return {ConverterKind::kJson, has_schema, format.size() == 1 ? json_converter(true) : boost::json::value(std::move(format)),
+          replaces_nulls};
 }
 
 void read_registry_login(Keys& keys, const std::string& prefix, boost::json::object& format) {
@@ -85,14 +88,26 @@ Converter read_avro_converter(Keys& keys, const std::string& prefix, std::vector
                              "discard.type.doc.default", "flatten.singleton.unions", "context.name.strategy", "*.schema.id.*serializer",
                              "rule.*", "proxy.*", "request.header.*", "avro.*", "schema.backup.enabled"})
     keys.refuse_if_set(prefix + option, "Sluice's AvroConverter does not have this option");
-  return {ConverterKind::kAvro, true, std::move(format)};
+  return {ConverterKind::kAvro, true, std::move(format), !keys.take_bool(prefix + "ignore.default.for.nullables", false)};
+}
+
+// Debezium's converter passes bytes on, and gives any other value, such as a heartbeat, to its delegate.
+Converter read_binary_converter(Keys& keys, const std::string& prefix) {
+  const std::string key = prefix + "delegate.converter.type";
+  const auto delegate = keys.take(key);
+  if (!delegate) return {ConverterKind::kBytes, false, kByteArrayConverter};
+  if (*delegate != kJsonConverterClass) keys.refuse(key, fmt::format("the only supported delegate is {}", kJsonConverterClass));
+  const boost::json::value options = read_json_converter(keys, key + '.').format;
+  boost::json::object format = options.is_object() ? options.get_object() : boost::json::object();
+  format["type"] = "BinaryDataConverter";
+  return {ConverterKind::kBytes, false, std::move(format)};
 }
 
 Converter read_converter(Keys& keys, const std::string& key, std::vector<std::string>& warnings) {
   const std::string type = keys.take(key, "JsonConverter");
   const std::string prefix = key + '.';
   keys.harmless(prefix + "plugin.version", "Sluice has one version of each converter");
-  if (names_converter(type, "org.apache.kafka.connect.json.JsonConverter")) return read_json_converter(keys, prefix);
+  if (names_converter(type, kJsonConverterClass)) return read_json_converter(keys, prefix);
   if (names_converter(type, "io.confluent.connect.avro.AvroConverter")) return read_avro_converter(keys, prefix, warnings);
   if (names_converter(type, kStringConverterClass)) {
     keys.only(prefix + "converter.encoding", {"UTF-8", "UTF8"}, "Sluice's StringConverter supports only UTF-8");
@@ -100,7 +115,11 @@ Converter read_converter(Keys& keys, const std::string& key, std::vector<std::st
   }
   if (names_converter(type, kBytesConverterClass) || type == "io.confluent.connect.replicator.util.ByteArrayConverter")
     return {ConverterKind::kBytes, false, kByteArrayConverter};
-  keys.refuse(key, "Sluice has Kafka's JsonConverter, StringConverter and ByteArrayConverter, and Confluent's AvroConverter");
+  if (names_converter(type, "io.debezium.converters.BinaryDataConverter") || type == "io.debezium.converters.ByteBufferConverter")
+    return read_binary_converter(keys, prefix);
+  keys.refuse(key,
+              "Sluice has Kafka's JsonConverter, StringConverter and ByteArrayConverter, Confluent's AvroConverter, and Debezium's "
+              "BinaryDataConverter");
   return {ConverterKind::kJson, true, json_converter(true)};
 }
 

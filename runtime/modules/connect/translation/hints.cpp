@@ -28,6 +28,7 @@ constexpr auto kHintTerms = std::to_array<HintTerm>({
     {kCaptureClasses, "`debezium.heartbeat_action_query`", "`heartbeat.action.query`"},
     {kCaptureClasses, "`publication_autocreate_mode`", "`publication.autocreate.mode`"},
     {kCaptureClasses, "`publication`", "`publication.name`"},
+    {kCaptureClasses, "`snapshot` is off", "`snapshot.mode` allows no snapshot"},
     {kCaptureClasses, "`slot`", "`slot.name`"},
     {kCaptureClasses, "`tables`", "`table.include.list`"},
     {kCaptureClasses, "`exclude_tables`", "`table.exclude.list`"},

@@ -110,6 +110,15 @@ void translate_debezium_lists(Job& job, std::string_view kind, std::string_view 
   }
 }
 
+// The plugin replaces the nulls in the converter's place, so that records need no conversion, and the status can name the column.
+void translate_debezium_nulls(Job& job) {
+  if (job.value_converter.replaces_nulls) {
+    debezium_options(job)["replace_null_with_default"] = true;
+  } else {
+    job.value_format = boost::json::object{{"type", "JsonConverter"}, {"replace.null.with.default", false}};
+  }
+}
+
 void translate_debezium_encodings(Job& job) {
   Keys& keys = job.keys;
   const auto copy = [&](std::string key, const std::vector<std::string_view>& values) {
@@ -144,6 +153,7 @@ void translate_debezium_encodings(Job& job) {
   const bool is_plain = job.transforms.empty() && job.key_converter.format == plain && job.value_converter.format == plain;
   if (is_plain) debezium_options(job)["schemas_enable"] = false;
   job.key_format = job.value_format = json_converter(!is_plain);
+  translate_debezium_nulls(job);
 }
 
 void translate_debezium_snapshots(Job& job, bool is_mysql) {
