@@ -47,11 +47,17 @@ boost::json::object take_step_options(Keys& keys, std::string_view group, const 
 
 // Whether some version of the original class has this option, which Sluice's class lacks. Sluice has all options of Kafka's classes.
 bool is_original_option(std::string_view type, std::string_view option) {
-  constexpr std::array kOfUnwrap{"drop.fields.*", "drop.deletes", "add.source.fields", "operation.header"};
+  constexpr std::array kOfUnwrap{"drop.fields.*", "add.source.fields", "operation.header"};
   constexpr std::array kOfOutbox{"tracing.*", "debezium.*", "table.field.event.payload.id", "table.fields.additional.error.on.missing"};
   const auto matches = [&](const char* pattern) { return matches_pattern(pattern, option); };
   if (type.ends_with("EventRouter")) return std::ranges::any_of(kOfOutbox, matches);
   return (type.ends_with("ExtractNewRecordState") || type.ends_with("UnwrapFromEnvelope")) && std::ranges::any_of(kOfUnwrap, matches);
+}
+
+// Only the class of Debezium 0.9 and earlier has `drop.deletes`, which overrides the option that replaced it.
+void translate_drop_deletes(Keys& keys, boost::json::object& step, const std::string& prefix) {
+  if (step.at("type").as_string().ends_with("UnwrapFromEnvelope") && step.erase("drop.deletes") > 0)
+    step["delete.handling.mode"] = keys.take_bool(prefix + "drop.deletes", true) ? "drop" : "none";
 }
 
 // Removes the option that `problem` is about from a transform or predicate, if the original ignores it.
@@ -114,6 +120,7 @@ void read_transforms(Job& job, bool is_source) {
       keys.refuse(prefix + "predicate", "the list in `predicates` does not have this name");
       step.erase("negate");
     }
+    translate_drop_deletes(keys, step, prefix);
     check_step(keys, step, prefix, fmt::format("predicates.{}.", predicate), is_source, refused_builds);
     job.transforms.emplace_back(std::move(step));
   }

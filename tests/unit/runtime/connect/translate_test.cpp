@@ -187,6 +187,16 @@ TEST(ConnectFiles, KeepTheSpellingOfNumbers) {
   EXPECT_EQ(read_config(text).value_or(ConfigFile()).config, expected);
 }
 
+TEST(ConnectTransforms, ApplyDropDeletesOnlyInTheClassThatHasIt) {
+  const auto unwrap = [](const std::string& type) {
+    return Translated(
+        plain_file_sink(),
+        {{"transforms", "u"}, {"transforms.u.type", "io.debezium.transforms." + type}, {"transforms.u.drop.deletes", "false"}});
+  };
+  EXPECT_EQ(unwrap("ExtractNewRecordState").use("transforms.u.drop.deletes"), "unknown");
+  EXPECT_EQ(unwrap("UnwrapFromEnvelope").at("/transforms/0/delete.handling.mode"), "none");
+}
+
 TEST(ConnectClasses, RefuseOnlyTheLeftoverKeysThatTheOriginalKnows) {
   EXPECT_EQ(Translated(plain_mqtt_source(), {{"mqtt.will.topic", "x"}}).use("mqtt.will.topic"), "refused");
   EXPECT_EQ(Translated(plain_mqtt_source(), {{"comment", "x"}}).use("comment"), "unknown");
