@@ -9,6 +9,7 @@ std::span<const ErrorInfo> outcome_codes() {
   using enum ErrorKind;
   static constexpr auto kTable = std::to_array<ErrorInfo>({
       // Connector actions.
+      {"action.invalid", kInvalidInput, "An argument of the action is invalid. The message gives its form."},
       {"action.result_too_large", kGiveUp, "The action's result exceeds 8 MiB. Request less data at a time."},
       {"action.unknown", kInvalidInput,
        "The running connector lacks this action, although its plugin file has it. Run `sluice connector restart KEY` to load the file."},

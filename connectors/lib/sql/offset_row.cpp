@@ -32,6 +32,13 @@ OffsetHistory OffsetRow::history(Session& sql, const Dialect& dialect, std::stri
   return found;
 }
 
+void OffsetRow::reset_if_older(Session& sql, const Dialect& dialect, std::string_view table, std::string_view connector,
+                               const Assignment& part, std::string_view time) {
+  sql.query(fmt::format("UPDATE {} SET next_offset = {}, updated_at = {} WHERE {} AND cluster_id = '{}' AND updated_at < {}",
+                        quote(table, dialect.name_quote), part.committed_next(), dialect.now,
+                        partition_filter(sql, dialect, connector, part), part.cluster_id(), sql.literal(time)));
+}
+
 OffsetRow::OffsetRow(Session& sql, const Dialect& dialect, std::string_view table, std::string_view connector, const Assignment& part)
     : dialect_(&dialect),
       table_(quote(table, dialect.name_quote)),

@@ -31,6 +31,10 @@ class OffsetRow {
   [[nodiscard]] static OffsetHistory history(Session& sql, const Dialect& dialect, std::string_view table, std::string_view connector,
                                              const Assignment& part);
 
+  // Call before the constructor. Sets a row that was last written before `time` to the daemon's committed offset.
+  static void reset_if_older(Session& sql, const Dialect& dialect, std::string_view table, std::string_view connector,
+                             const Assignment& part, std::string_view time);
+
   // Locks the row until the transaction ends. That serializes this instance with a deposed one, and with a commit still in flight.
   // Throws FatalError if the database has lost a commit.
   [[nodiscard]] Progress lock(Session& sql) const;

@@ -48,6 +48,7 @@ struct SinkSettings {
   Creation create_scope = Creation::kAll;
 
   OffsetStorage store_offsets = OffsetStorage::kAlways;
+  std::string offsets_valid_from;
   std::string load_json;
 
   bool table_is_template = false;
@@ -65,6 +66,8 @@ struct SinkSettings {
     b.template optional<OffsetStorage>(
         "store_offsets", &C::store_offsets, OffsetStorage::kAlways,
         "With `follow_description`: whether to use `offsets_table`. Without that table, a crash can repeat records.");
+    b.template optional<std::string>("offsets_valid_from", &C::offsets_valid_from, "",
+                                     "Set by Connect's API: ignore the rows of `offsets_table` from before this time of the database.");
     b.template optional<std::string>("load", &C::load_json, "", kLoadSettingDescription);
   }
   [[nodiscard]] bool may_create_table() const { return create_tables && create_scope != Creation::kColumns; }
@@ -83,6 +86,8 @@ struct SinkSettings {
     if (mode == Mode::kCdc && create_scope != Creation::kAll)
       throw ConfigError("/create_scope", "`create_scope` does not apply in cdc mode");
     if (mode == Mode::kUpdate && !follow_description) throw ConfigError("/mode", "update mode needs `follow_description`");
+    if (!offsets_valid_from.empty() && store_offsets == OffsetStorage::kAlways)
+      throw ConfigError("/offsets_valid_from", R"(`offsets_valid_from` does not apply with `store_offsets = "always"`)");
     if (store_offsets != OffsetStorage::kAlways && (!follow_description || load.is_set))
       throw ConfigError("/store_offsets", "`store_offsets` needs `follow_description`, and does not apply to a load");
     if (follow_description && (mode == Mode::kCdc || !table.empty() || !key_columns.empty() || !payload_column.empty()))

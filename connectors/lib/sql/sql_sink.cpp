@@ -7,6 +7,7 @@
 
 #include <sluice/mirror/maintenance.hpp>
 
+#include "connectors/lib/offsets/partition_list.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
@@ -55,6 +56,7 @@ void SqlSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t>
   for (std::size_t i = 0; i < parts.size(); ++i) {
     OffsetRow row = open_offsets(*session, parts[i]);
     resume_next[i] = row.committed();
+    note_skipped_records(parts[i], row.committed());
     offsets_.insert_or_assign(PartitionId(parts[i].stream(), parts[i].topic(), parts[i].partition()), std::move(row));
   }
   session_ = std::move(session);
@@ -70,6 +72,8 @@ OffsetRow SqlSink::open_offsets(Session& session, const Assignment& part) {
       // A user who may insert but not update would leave a row that falls behind.
       session.create_offsets_table_if_missing();
       session.query(fmt::format("SELECT 1 FROM {} WHERE 1 = 0 FOR UPDATE", quote(settings_.offsets_table, dialect_.name_quote)));
+      if (const std::string& time = settings_.offsets_valid_from; !time.empty())
+        OffsetRow::reset_if_older(session, dialect_, settings_.offsets_table, context_.connector_key(), part, time);
     }
     return {session, dialect_, settings_.offsets_table, context_.connector_key(), part};
   } catch (const ConnectorError& error) {
@@ -84,18 +88,41 @@ OffsetRow SqlSink::open_offsets(Session& session, const Assignment& part) {
   }
 }
 
-std::string SqlSink::forget_offsets() {
+// A crash leaves the table ahead of the daemon. So does a reset whose `offsets_valid_from` was deleted with the definition.
+void SqlSink::note_skipped_records(const Assignment& part, std::uint64_t stored) {
+  if (settings_.store_offsets != OffsetStorage::kIfAllowed || stored <= part.committed_next()) return;
+  context_.set_condition(
+      {.code = std::string(dialect_.offset_error),
+       .severity = Severity::kInfo,
+       .text = fmt::format("the sink skips offsets {} to {} in partition {} of {}/{}, because table {} lists them as written",
+                           part.committed_next(), stored - 1, part.partition(), part.stream(), part.topic(), settings_.offsets_table),
+       .hint = "This is normal after a crash. If you changed the offsets while the user could not read that table, change them again."});
+}
+
+std::string SqlSink::forget_offsets(const ActionRequest& request) {
   if (settings_.mode == Mode::kCdc || settings_.load.is_set)
     throw RecordError(std::string(dialect_.offset_error), "a mirror or a load cannot forget its offsets");
   // Even with `store_offsets = "never"`, there may be rows from an earlier configuration, which a later one would use.
   const auto session = connect_();
-  const std::string rows = fmt::format("FROM {} WHERE connector = {}", quote(settings_.offsets_table, dialect_.name_quote),
-                                       session->literal(context_.connector_key()));
+  std::string partitions;
+  for (const offsets::NamedPartition& each : offsets::requested_partitions(request.arguments)) {
+    append_item(partitions,
+                fmt::format("(topic = {} AND {} = {})", session->literal(each.stream + '/' + each.topic), dialect_.partition_column,
+                            each.partition),
+                " OR ");
+  }
+  const bool needs_table = settings_.store_offsets == OffsetStorage::kAlways;
+  if (needs_table) session->create_offsets_table_if_missing();
+  const std::string rows = fmt::format("FROM {} WHERE connector = {} AND ({})", quote(settings_.offsets_table, dialect_.name_quote),
+                                       session->literal(context_.connector_key()), partitions.empty() ? "1 = 1" : partitions);
   try {
     if (session->query("SELECT 1 " + rows).empty()) return "{}";
   } catch (const ConnectorError& error) {
-    if (!session->is_table_fault(error)) throw;
-    return "{}";  // the sink cannot read them either
+    if (needs_table || !session->is_table_fault(error)) throw;
+    // The table may have rows from before a grant was revoked, which the sink would use once the grant is back.
+    std::string result = R"({"offsets_valid_from":)";
+    append_json_string(session->query(fmt::format("SELECT {}", dialect_.now)).at(0).at(0), result);
+    return result + '}';
   }
   try {
     session->query("DELETE " + rows);

@@ -47,8 +47,8 @@ class SqlSink : public Sink {
     return {.id = id, .summary = summary, .own_positions = true, .parallel = true, .bulk = true};
   }
 
-  // The action kForgetOffsets, on an instance that is not open.
-  [[nodiscard]] std::string forget_offsets();
+  // The action kForgetOffsets, on an instance that is not open. If the table is unreadable, returns a value for `offsets_valid_from`.
+  [[nodiscard]] std::string forget_offsets(const ActionRequest& request);
   // For takes_blocks, in a sink whose session can write them.
   [[nodiscard]] bool settings_allow_blocks() const;
   [[nodiscard]] bool takes_mixed_blocks() const override { return settings_.mode == Mode::kCdc; }
@@ -62,6 +62,7 @@ class SqlSink : public Sink {
     return settings;
   }
   [[nodiscard]] OffsetRow open_offsets(Session& session, const Assignment& part);
+  void note_skipped_records(const Assignment& part, std::uint64_t stored);
   void reject_bad_row(const Record& record) const;
   // Replaces the name of the staging table.
   void name_load_target(Outcome& fault) const;

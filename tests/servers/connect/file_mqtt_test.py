@@ -7,6 +7,7 @@ from pathlib import Path
 
 from tests.servers.connect.rig import JSON, STRING, Connect, Sluice
 from tests.support.command_line import BUILD, main
+from tests.support.connect_api import sink_offsets
 from tests.support.server import Server
 from tests.support.waiting import wait_for
 
@@ -76,6 +77,18 @@ class FileAndMqtt(unittest.TestCase):
         sluice.call("DELETE", "/connectors/out/offsets")
         sluice.call("PUT", "/connectors/out/resume")
         wait_for(lambda: file.read_text() == "a\nb\n" * 2, "the repeated lines")
+
+    def test_a_file_sink_forgets_only_the_changed_offset(self):
+        sluice = self.enterContext(Sluice(BUILD))
+        file = sluice.files / "out"
+        for topic in "changed", "kept":
+            sluice.produce(topic, [(None, b"a")])
+        sluice.run("out", {"connector.class": "FileStreamSink", "file": str(file), "topics": "changed,kept", "value.converter": STRING})
+        wait_for(lambda: sluice.daemon.delivered("out") == 2, "the lines")
+        sluice.stop("out")
+        sluice.call("PATCH", "/connectors/out/offsets", sink_offsets("changed", 0))
+        position = file.with_suffix(".position").read_bytes()
+        self.assertEqual((b"changed" in position, b"kept" in position), (False, True))
 
     def test_messages_pass_from_mqtt_through_a_topic_back_to_mqtt(self):
         broker = Mosquitto(Path(self.enterContext(tempfile.TemporaryDirectory())))

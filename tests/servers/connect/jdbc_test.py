@@ -151,6 +151,35 @@ class Cases:
         self.sluice.call("DELETE", f"/connectors/{self.name}/offsets")
         self.assertEqual(self.rows("SELECT count(*) FROM sluice_offsets"), ["0"])
 
+    def test_a_changed_offset_keeps_those_of_other_partitions(self):
+        other = f"{self.name}-other"
+        self.sluice.produce(other, [(None, struct([ID], {"id": 9}))])
+        self.start(SINK, topics=f"{self.name},{other}", auto_create="true", table_name_format="t")
+        self.sluice.produce(self.name, [(None, struct([ID], {"id": 1}))])
+        self.expect_rows("t", ["1", "9"])
+        self.sluice.stop(self.name)
+        # As after a crash, the database has a record whose offset the daemon has not committed.
+        self.sluice.produce(other, [(None, struct([ID], {"id": number})) for number in (8, 7)])
+        self.db.sql("INSERT INTO t VALUES (8); UPDATE sluice_offsets SET next_offset = 2 WHERE topic LIKE '%other'")
+        self.sluice.call("PATCH", f"/connectors/{self.name}/offsets", sink_offsets(self.name, 0))
+        self.sluice.call("PUT", f"/connectors/{self.name}/resume")
+        self.expect_rows("t", ["1", "1", "7", "8", "9"])
+        self.expect_problem("skips offsets 1 to 1")
+
+    def test_a_reset_under_a_revoked_grant_holds_when_the_grant_is_back(self):
+        self.insert_one_and_stop()
+        self.limit_offsets_grants("INSERT")
+        self.sluice.call("DELETE", f"/connectors/{self.name}/offsets")
+        self.db.sql(f"GRANT SELECT, UPDATE ON sluice_offsets TO {self.name}")
+        self.change({"auto.evolve": "true"})
+        self.write_and_stop(2)
+        self.assertCountEqual(self.rows("SELECT * FROM t"), ["1", "2"])
+        # The reset applies once: a row that is ahead of the daemon counts again.
+        self.db.sql("UPDATE sluice_offsets SET next_offset = 3")
+        self.sluice.produce(self.name, [(None, struct([ID], {"id": 3}))])
+        self.write_and_stop(4)
+        self.assertCountEqual(self.rows("SELECT * FROM t"), ["1", "2", "4"])
+
     def test_a_sink_needs_only_grants_on_its_table(self):
         self.db.sql(f"CREATE TABLE t (id int PRIMARY KEY); CREATE USER {self.name} {self.PASSWORD} 'narrow'; GRANT SELECT, INSERT, UPDATE ON t TO {self.name}")
         self.sluice.produce(self.name, [(None, struct([ID], {"id": 1}))])

@@ -135,7 +135,8 @@ void FileSinkConfig::validate() const {
 
 std::string FileSink::act_detached(const Config& config, Context& context, const ActionRequest& request) {
   if (request.name == "forget_offsets") {
-    with_output_errors([&] { Output::forget_offsets(config.path); });
+    const offsets::PartitionList partitions = offsets::requested_partitions(request.arguments);
+    with_output_errors([&] { Output::forget_offsets(config.path, partitions); });
     return "{}";
   }
   if (config.export_format == ExportFormat::kNone) throw RecordError("file.export", "the connector does not have the setting `export`");

@@ -31,13 +31,15 @@ Output::Output(OutputOptions options, const std::string& cluster, const Context&
   }
 }
 
-void Output::forget_offsets(const std::string& path) {
+void Output::forget_offsets(const std::string& path, const offsets::PartitionList& partitions) {
   const std::string position_file = path + ".position";
   if (!status_of_path(position_file)) return;
   const ActiveFile locked(path);
   try {
     Position position = decode_position(read_file(position_file, kPositionBytesMax).value_or(""));
-    position.partitions.clear();
+    std::erase_if(position.partitions, [&](const PartitionPosition& each) {
+      return partitions.empty() || std::ranges::count(partitions, offsets::NamedPartition{each.stream, each.topic, each.partition}) > 0;
+    });
     replace_file(position_file, encode_position(position));
   } catch (const CorruptPosition& e) {
     throw OutputMismatch(fmt::format("{} cannot be used: {}", position_file, e.what()));

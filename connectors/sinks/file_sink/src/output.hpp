@@ -10,6 +10,7 @@
 #include <sluice/context.hpp>
 
 #include "active_file.hpp"
+#include "connectors/lib/offsets/partition_list.hpp"
 #include "position.hpp"
 #include "posix_file.hpp"
 
@@ -42,7 +43,7 @@ class Output {
   // Takes up what is there, or makes both files anew for that cluster.
   Output(OutputOptions options, const std::string& cluster, const Context& context);
   // Makes the next Output of `path` append from the daemon's offsets. Throws while one is open.
-  static void forget_offsets(const std::string& path);
+  static void forget_offsets(const std::string& path, const offsets::PartitionList& partitions);
 
   // Positions as they will be with the next flush; the caller changes the partitions in it.
   [[nodiscard]] Position& position() { return position_; }

@@ -51,7 +51,7 @@ std::string prepare_load(const Settings& config, Context& context, std::string_v
 }  // namespace
 
 std::string MysqlSink::act_detached(const Config& config, Context& context, const ActionRequest& request) {
-  if (request.name == sql::kForgetOffsets.name) return MysqlSink(config, context).forget_offsets();
+  if (request.name == sql::kForgetOffsets.name) return MysqlSink(config, context).forget_offsets(request);
   if (request.name == sql::kLoadTarget.name) return prepare_load(config, context, request.arguments);
   if (config.mode != Mode::kCdc) compare::reject_request("the sink is not a mirror; it needs `mode = \"cdc\"`");
   mysql::ConnectionConfig login = static_cast<const mysql::ConnectionConfig&>(config);

@@ -78,7 +78,7 @@ std::string prepare_load(const SinkConfig& config, const Context& context, std::
 }  // namespace
 
 std::string PostgresSink::act_detached(const Config& config, Context& context, const ActionRequest& request) {
-  if (request.name == sql::kForgetOffsets.name) return PostgresSink(config, context).forget_offsets();
+  if (request.name == sql::kForgetOffsets.name) return PostgresSink(config, context).forget_offsets(request);
   if (request.name == sql::kLoadTarget.name) return prepare_load(config, context, request.arguments);
   if (config.mode != Mode::kCdc) compare::reject_request("the sink is not a mirror; it needs `mode = \"cdc\"`");
   Connection sql(config, context);

@@ -36,10 +36,12 @@ std::unexpected<Error> ControlReply::failure() const {
   return fail(http::Errc::kNotReady, std::move(message));
 }
 
-ControlReply Control::call(const std::string& method, std::vector<std::string> segments, const std::stop_token& stop) const {
+ControlReply Control::call(const std::string& method, std::vector<std::string> segments, const std::stop_token& stop,
+                           std::string request_body) const {
   http::Request request;
   request.method = method;
   request.segments = std::move(segments);
+  request.body = std::move(request_body);
   request.role = http::Role::kAdmin;
   request.stop = stop;
   const http::Head head{.method = method, .host = "localhost", .content_type = std::string(http::kJson), .has_request_header = true};

@@ -29,7 +29,8 @@ class Control {
  public:
   explicit Control(http::Router router) : router_(std::move(router)) {}
 
-  [[nodiscard]] ControlReply call(const std::string& method, std::vector<std::string> segments, const std::stop_token& stop) const;
+  [[nodiscard]] ControlReply call(const std::string& method, std::vector<std::string> segments, const std::stop_token& stop,
+                                  std::string request_body = {}) const;
   // Calls /api/v1/connectors/{key}/{action}. An empty action gets the status.
   [[nodiscard]] ControlReply on_connector(const std::string& key, const std::string& action, const std::stop_token& stop) const;
   // Repeats on_connector() until `is_final` accepts the reply, for a few seconds at most, and returns the last reply. Other nodes take

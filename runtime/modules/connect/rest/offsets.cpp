@@ -22,6 +22,7 @@ namespace {
 struct OffsetChange {
   client::PartitionRef partition{};
   std::optional<Offset> offset{};  // absent: forget the position
+  json::object name{};             // for the action `forget_offsets`
 };
 
 std::unexpected<Error> invalid_offsets(std::string message) {
@@ -88,14 +89,15 @@ Result<OffsetChange> sink_offset_change(const store::Store& store, const json::v
   const auto partition = find_partition(store, *name, *index);
   if (!partition && partition.error().kind() == ErrorKind::kNotFound) return invalid_offsets(fmt::format("topic {} does not exist", topic));
   if (!partition) return fail(partition.error());
-  if (forgets_offset(item)) return OffsetChange{partition->ref};
+  const json::object named{{"stream", name->stream}, {"topic", name->topic}, {"partition", *index}};
+  if (forgets_offset(item)) return OffsetChange{partition->ref, std::nullopt, named};
   const auto offset = number_at(item, "/offset/kafka_offset");
   if (!offset) return invalid_offsets("The offset for a sink connector should either be null or contain the key 'kafka_offset'");
   if (Offset(*offset) < partition->first_offset || Offset(*offset) > partition->next_offset) {
     return invalid_offsets(fmt::format("partition {} of {} has offsets {} to {}, not {}", *index, topic, partition->first_offset.value(),
                                        partition->next_offset.value(), *offset));
   }
-  return OffsetChange{partition->ref, Offset(*offset)};
+  return OffsetChange{partition->ref, Offset(*offset), named};
 }
 
 Result<void> await_stopped(const Connectors& connectors, const StoredConnector& connector, const std::stop_token& stop) {
@@ -116,16 +118,28 @@ Result<void> purge_progress(const Connectors& connectors, const std::string& key
   return purged || purged.error().is(pipeline::Errc::kConnectorNotFound) ? Result<void>() : fail(purged.error());
 }
 
+void apply_sink_start(StoredConnector& connector) {
+  const json::value start = connector.submitted.start;
+  if (text_at(start, "/plugin") == connector.document.text("plugin"))
+    subtable(connector.document.values, "plugin_config")["offsets_valid_from"] = text_at(start, "/offsets_valid_from");
+}
+
 // A sink would otherwise continue from the offsets in its destination.
-Result<void> forget_destination_offsets(const Connectors& connectors, const StoredConnector& connector, const std::stop_token& stop) {
+Result<void> forget_destination_offsets(Connectors& connectors, StoredConnector connector, const json::object& arguments,
+                                        const std::stop_token& stop) {
   if (connector.document.text("plugin") == "iceberg_sink") {
     SLUICE_TRY(const auto progress, stored_progress(connectors.store(), connector.key));
     if (progress.empty()) return {};
     return invalid_offsets("an Iceberg table keeps this sink's offsets; to write the records again, create a connector with a new name");
   }
-  const ControlReply reply =
-      connectors.control().call("POST", {"api", "v1", "connectors", connector.key, "actions", "forget_offsets"}, stop);
-  return reply.ok() || reply.is("pipeline.no_such_action") ? Result<void>() : reply.failure();
+  const ControlReply reply = connectors.control().call("POST", {"api", "v1", "connectors", connector.key, "actions", "forget_offsets"},
+                                                       stop, json::serialize(arguments));
+  if (!reply.ok()) return reply.is("pipeline.no_such_action") ? Result<void>() : reply.failure();
+  const std::string valid_from = text_at(reply.body, "/offsets_valid_from");
+  if (valid_from.empty()) return {};
+  connector.submitted.start = {{"plugin", connector.document.text("plugin")}, {"offsets_valid_from", valid_from}};
+  apply_sink_start(connector);
+  return connectors.save(connector);
 }
 
 // A source uses its start only while it has no stored position.
@@ -186,7 +200,7 @@ Result<std::optional<json::array>> read_offsets(const Connectors& connectors, co
   if (connector.submitted.is_source) {
     SLUICE_TRY(const std::string state, newest_source_state(connectors.store(), connector, progress));
     if (!state.empty()) return source_offsets(connector.document.text("plugin"), connector.effective_config(), state);
-    if (!connector.submitted.start.empty()) offsets.emplace_back(connector.submitted.start);
+    if (connector.submitted.start.contains("partition")) offsets.emplace_back(connector.submitted.start);
     return offsets;
   }
   for (const pipeline::StoredProgress& stored : progress) {
@@ -206,16 +220,19 @@ Result<void> alter_offsets(Connectors& connectors, StoredConnector connector, co
     StoredConnector checked = connector;
     checked.submitted.start = offsets.front().get_object();
     SLUICE_CHECK(check_source_partition(checked));
-    SLUICE_CHECK(apply_source_start(checked));
+    SLUICE_CHECK(apply_start(checked));
     return restart_source_at(connectors, std::move(connector), forgets_offset(offsets.front()) ? json::object() : checked.submitted.start);
   }
   const store::Store& store = connectors.store();
   std::vector<OffsetChange> changes;
+  json::array partitions;
   for (const json::value& item : offsets) {
     SLUICE_TRY(changes.emplace_back(), sink_offset_change(store, item));
+    partitions.emplace_back(changes.back().name);
   }
-  SLUICE_CHECK(forget_destination_offsets(connectors, connector, stop));
-  for (const auto& [partition, offset] : changes)
+  const json::object arguments{{"partitions", std::move(partitions)}};
+  SLUICE_CHECK(forget_destination_offsets(connectors, connector, arguments, stop));
+  for (const auto& [partition, offset, name] : changes)
     SLUICE_CHECK(offset ? store.offsets.seek(partition, connector.key, *offset)
                         : store.connectors.forget_connector(partition, connector.key));
   return {};
@@ -224,7 +241,7 @@ Result<void> alter_offsets(Connectors& connectors, StoredConnector connector, co
 Result<void> reset_offsets(Connectors& connectors, StoredConnector connector, const std::stop_token& stop) {
   SLUICE_CHECK(await_stopped(connectors, connector, stop));
   if (connector.submitted.is_source) return restart_source_at(connectors, std::move(connector), {});
-  SLUICE_CHECK(forget_destination_offsets(connectors, connector, stop));
+  SLUICE_CHECK(forget_destination_offsets(connectors, connector, {}, stop));
   // A re-created sink would otherwise take the group's offsets over again.
   SLUICE_CHECK(delete_old_group(connectors, connector, stop));
   return purge_progress(connectors, connector.key);
@@ -254,7 +271,11 @@ Result<PartitionOffsets> offsets_of_old_group(const Connectors& connectors, cons
   return offsets;
 }
 
-Result<void> apply_source_start(StoredConnector& connector) {
+Result<void> apply_start(StoredConnector& connector) {
+  if (!connector.submitted.is_source) {
+    apply_sink_start(connector);
+    return {};
+  }
   // As in Connect, the offset of a former topic.prefix stays stored and has no effect.
   if (connector.submitted.start.empty() || !check_source_partition(connector)) return {};
   const json::value start = connector.submitted.start;

@@ -29,7 +29,7 @@ inline constexpr std::string_view kSinkGroupPrefix = "connect-";
 [[nodiscard]] Result<PartitionOffsets> offsets_of_old_group(const Connectors& connectors, const StoredConnector& connector,
                                                             const std::stop_token& stop);
 // Makes the connector's document start at Submitted::start, if that is set.
-[[nodiscard]] Result<void> apply_source_start(StoredConnector& connector);
+[[nodiscard]] Result<void> apply_start(StoredConnector& connector);
 
 // Has the topics that the connector has read from or written to.
 [[nodiscard]] Result<TopicProgress> topic_progress(const Connectors& connectors, const StoredConnector& connector,

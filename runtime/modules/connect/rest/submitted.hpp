@@ -23,7 +23,8 @@ struct Submitted {
   bool is_source = false;
   Properties config{};
   TopicProgress topics_at_reset{};
-  boost::json::object start{};  // a source's {partition, offset} from PATCH /offsets, or empty
+  // A source's {partition, offset} from PATCH /offsets, or a sink's {plugin, offsets_valid_from} from `forget_offsets`. Often empty.
+  boost::json::object start{};
 };
 
 // Errors: base.limit.
