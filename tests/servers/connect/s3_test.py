@@ -10,18 +10,23 @@ import random
 import tempfile
 import unittest
 
+import avro.datafile
+import avro.io
+import avro.schema
 import confluent_kafka
 import pyarrow
 import pyarrow.parquet
 
 from tests.servers.connect.rig import JSON, STRING, Sluice
 from tests.support.command_line import BUILD, main
+from tests.support.connect_api import sink_offsets
 from tests.support.minio_server import SECRET, USER, Minio, isolate_from_aws
 from tests.support.seed import choose_seed
 from tests.support.waiting import wait_for
 
 PARTITIONER = "io.confluent.connect.storage.partitioner."
 PARQUET = {"format.class": "io.confluent.connect.s3.format.parquet.ParquetFormat"}
+AVRO = {"format.class": "io.confluent.connect.s3.format.avro.AvroFormat"}
 PLAIN = {"value.converter": JSON, "value.converter.schemas.enable": "false"}
 BY_TIME = {"partitioner.class": PARTITIONER + "TimeBasedPartitioner", "locale": "en-US", "timezone": "UTC", "partition.duration.ms": 3_600_000}
 LOGICAL = "org.apache.kafka.connect.data."
@@ -50,6 +55,20 @@ def lines(*values):
 
 def name(offset, directory="partition=0", extension=".json"):
     return f"topics/t/{directory}/t+0+{offset:010}{extension}"
+
+
+def avro_rows(body):
+    return list(avro.datafile.DataFileReader(io.BytesIO(body), avro.io.DatumReader()))
+
+
+def avro_file(*values):
+    file = io.BytesIO()
+    schema = avro.schema.parse('{"type": "record", "name": "Row", "fields": [{"name": "n", "type": "int"}]}')
+    writer = avro.datafile.DataFileWriter(file, avro.io.DatumWriter(), schema, "deflate")
+    for value in values:
+        writer.append({"n": value})
+    writer.flush()
+    return file.getvalue()
 
 
 def milliseconds(text):
@@ -162,6 +181,39 @@ class S3Sink(unittest.TestCase):
         self.assertEqual(table.to_pylist(), [ROW])
         self.assertEqual([str(kind) for kind in table.schema.types[:10]], [
             "int32", "int64", "float", "string", "binary", "decimal128(38, 2)", "date32[day]", "time32[ms]", "timestamp[ms, tz=UTC]", "int64"])
+
+    def test_avro_has_the_types_of_the_schema_with_each_codec(self):
+        texts = [None, *(letter * 40_000 for letter in "abc")]  # they fill two blocks
+        self.produce([None, *(typed(TYPES, **VALUES | {"text": text}) for text in texts)])
+        for count, codec in enumerate(("null", "deflate", "snappy"), 1):
+            self.post(4, AVRO | {"avro.codec": codec, "topics.dir": codec, "behavior.on.null.values": "ignore"})
+            self.sluice.call("PUT", "/connectors/job/resume")
+            body = self.objects(count)[name(1, extension=".avro").replace("topics", codec)]
+            self.assertEqual(avro_rows(body), [ROW | {"text": text, "named": {"k": 1}} for text in texts])
+            self.assertEqual((body.count(body[-16:]), len(body) > 120_000), (3, codec == "null"))
+            self.sluice.stop("job")
+            self.sluice.call("DELETE", "/connectors/job/offsets")
+
+    def test_avro_starts_an_object_for_each_schema_and_field(self):
+        old, new = struct(1, n="int32"), struct(2, n="int32", added={"type": "string", "default": "d"})
+        self.produce([typed(new, n=0, added="a"), typed(old, n=0), typed(old, n=1)])
+        self.post(2, AVRO | {"schema.compatibility": "BACKWARD", "partitioner.class": PARTITIONER + "FieldPartitioner", "partition.field.name": "n"})
+        self.assertEqual({key: avro_rows(body) for key, body in self.objects(3).items()}, {
+            name(0, "n=0", ".avro"): [{"n": 0, "added": "a"}], name(1, "n=0", ".avro"): [{"n": 0}], name(2, "n=1", ".avro"): [{"n": 1}]})
+
+    def test_avro_holds_values_that_are_no_structs(self):
+        self.produce([compact({"schema": {"type": "bytes"}, "payload": "AP8="}), compact({"schema": None, "payload": "text"})])
+        self.post(1, AVRO)
+        (raw,), (anything,) = map(avro_rows, self.objects(2).values())
+        self.assertEqual((raw, anything["string"]), (b"\0\xff", "text"))
+
+    def test_avro_files_of_an_earlier_job_are_compared(self):
+        self.put(name(0, extension=".avro"), avro_file(0, 1))
+        self.put(name(3, extension=".avro"), avro_file(99))
+        self.produce([typed(struct(n="int32"), n=n) for n in range(4)])
+        self.post(1, AVRO)
+        self.wait_for_failure("in the place of offset 3")
+        self.assertEqual([[row["n"] for row in avro_rows(body)] for body in self.objects().values()], [[0, 1], [2], [99]])
 
     def test_backward_compatibility_converts_older_records(self):
         old, new = struct(1, n="int32", gone="string"), struct(2, n="int64", added={"type": "string", "default": "d"})
@@ -290,6 +342,19 @@ class S3Sink(unittest.TestCase):
         self.sluice.call("DELETE", "/connectors/job/offsets")
         self.sluice.call("PUT", "/connectors/job/resume")
         self.assertEqual(self.objects(2), {name(0): lines(0, 1), name(2): lines(2, 3)})
+
+    def test_a_changed_offset_keeps_the_state_of_other_partitions(self):
+        topics = ["t", "t-0", "shop.t"]
+        for topic in topics:
+            self.produce(numbers(0), topic=topic)
+        self.post(1, PLAIN | {"topics": ",".join(topics)})
+        self.wait_for_delivery(3)
+        self.sluice.stop("job")
+        self.server.s3.delete_object(Bucket=self.bucket, Key=name(0))
+        self.sluice.call("PATCH", "/connectors/job/offsets", sink_offsets("t", 0))
+        self.assertEqual(self.server.s3.list_objects_v2(Bucket=self.bucket, Prefix="_sluice/job/t-")["KeyCount"], 2)
+        self.sluice.call("PUT", "/connectors/job/resume")
+        self.assertEqual(self.objects(3)[name(0)], lines(0))
 
     def test_an_unsafe_template_is_refused(self):
         for template, problem in {"{kafka_topic}/{offset}": "{partition}", "{topic}+{partition}+{offset}": "{kafka_topic}",

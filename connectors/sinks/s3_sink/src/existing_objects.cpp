@@ -83,6 +83,7 @@ bool has_next_row(parquet::FileReader& rows) {
 void ExistingObjects::decode(Object& object) const {
   try {
     if (settings_.compression == Compression::kGzip) object.body = gzip_decompress(object.body, kExistingBytesMax);
+    if (settings_.format == SinkFormat::kAvro) object.body = avro_file_as_lines(object.body, kExistingBytesMax);
     if (settings_.format != SinkFormat::kParquet) return;
     const auto read = [&object](std::uint64_t offset, char* out, std::size_t size) { object.body.copy(out, size, offset); };
     object.rows = std::make_unique<parquet::FileReader>(read, object.body.size(), object.position, std::vector<parquet::PartitionColumn>());
@@ -147,6 +148,22 @@ bool ExistingObjects::consume(const std::string& stem, std::string_view text, st
     throw_object_exists(object.key, fmt::format("cannot be read: {}", error.what()));
   }
   return true;
+}
+
+bool ExistingObjects::consume(const std::string& stem, AvroDatum datum, std::uint64_t offset) {
+  const auto found = objects_.find(stem);
+  if (found == objects_.end()) return false;
+  std::string json;
+  try {
+    if (avro_schema_ != datum.schema) {
+      avro_reader_ = std::make_unique<readers::DatumReader>(datum.schema);
+      avro_schema_ = datum.schema;
+    }
+    json = avro_reader_->take_json(datum.bytes);
+  } catch (const std::runtime_error& error) {
+    throw_object_exists(found->second.key, fmt::format("cannot be compared with offset {}: {}", offset, error.what()));
+  }
+  return consume(stem, json, offset);
 }
 
 std::vector<Comparison> ExistingObjects::progress() const {

@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "announcement.hpp"
+#include "avro_file.hpp"
 #include "connectors/lib/parquet/file_reader.hpp"
+#include "connectors/lib/readers/avro/datum_reader.hpp"
 #include "object_store.hpp"
 
 namespace sluice::s3 {
@@ -22,6 +24,7 @@ class ExistingObjects {
   void load(const std::string& stem, const std::string& key);
   // Needs load(). Returns false if the stem has no such object. Throws FatalError if its next record is not `text`.
   [[nodiscard]] bool consume(const std::string& stem, std::string_view text, std::uint64_t offset);
+  [[nodiscard]] bool consume(const std::string& stem, AvroDatum datum, std::uint64_t offset);
 
   [[nodiscard]] bool empty() const { return objects_.empty(); }
   [[nodiscard]] std::vector<Comparison> progress() const;
@@ -30,7 +33,7 @@ class ExistingObjects {
  private:
   struct Object {
     std::string key{};
-    std::uint64_t position = 0;  // in uncompressed bytes, or in Parquet rows
+    std::uint64_t position = 0;  // in uncompressed bytes, in bytes of avro_file_as_lines(), or in Parquet rows
     bool is_loaded = false;
     std::string body{};
     std::unique_ptr<parquet::FileReader> rows{};  // reads `body`
@@ -44,6 +47,8 @@ class ExistingObjects {
   const SinkSettings& settings_;
   ObjectStore& store_;
   std::map<std::string, Object> objects_;  // by stem
+  std::string avro_schema_;                // of avro_reader_
+  std::unique_ptr<readers::DatumReader> avro_reader_;
   JsonDocument stored_;
   JsonDocument wanted_;
 };

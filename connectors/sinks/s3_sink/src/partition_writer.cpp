@@ -42,10 +42,14 @@ bool has_originals(const parquet::Schema& schema) {
 // Offsets repeat in another cluster, a restored log and a recreated topic. The hash keeps their objects apart.
 std::string file_stem(const Assignment& part, std::string_view connector) {
   const std::string identity = fmt::format("{}/{}/{}/{}/{}", part.cluster_id(), connector, part.stream(), part.topic(), part.incarnation());
-  return fmt::format("{:.128}-{}-{:.16}", key_segment(part.topic()), part.partition(), aws::sha256_hex(identity));
+  return fmt::format("{}-{:.16}", partition_label(part.topic(), part.partition()), aws::sha256_hex(identity));
 }
 
 }  // namespace
+
+std::string partition_label(std::string_view topic, std::uint32_t partition) {
+  return fmt::format("{:.128}-{}", key_segment(topic), partition);
+}
 
 PartitionWriter::PartitionWriter(const SinkSettings& settings, ObjectStore& store, ParquetRows& rows, Context& context,
                                  const Assignment& part)
@@ -376,6 +380,7 @@ void PartitionWriter::seal(const Target& target, OpenObject& object) const {
     object.body = object.file->finish();
     object.file.reset();
   }
+  if (object.avro) object.avro->end_block(object.body);
   if (settings_.compression == Compression::kGzip) object.body = compress_gzip(object.body, context_);
   if (settings_.compression == Compression::kZstd) object.body = compress_zstd(object.body, context_);
   object.sealed = true;

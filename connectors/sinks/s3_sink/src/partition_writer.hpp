@@ -14,6 +14,7 @@
 #include <sluice/values/misfit_report.hpp>
 
 #include "announcement.hpp"
+#include "avro_file.hpp"
 #include "connect_value.hpp"
 #include "connectors/lib/parquet/file_writer.hpp"
 #include "existing_objects.hpp"
@@ -29,6 +30,9 @@
 #include "upserter.hpp"
 
 namespace sluice::s3 {
+
+// The name of a partition's state object, up to the hyphen before its hash.
+[[nodiscard]] std::string partition_label(std::string_view topic, std::uint32_t partition);
 
 // Turns the records of one partition into objects, each record once. There is one open object per directory and Parquet table, and they
 // are uploaded together.
@@ -84,7 +88,8 @@ class PartitionWriter {
     std::optional<Upload> attempt{};
     bool in_doubt = false;  // the attempt has failed, or may have
     bool complete = false;
-    ConnectSchemaPtr schema{};  // with an envelope
+    ConnectSchemaPtr schema{};             // with an envelope
+    std::optional<AvroFileWriter> avro{};  // frames the body
   };
   struct Entry {
     Target target{};
@@ -104,6 +109,7 @@ class PartitionWriter {
     JsonDocument document{};
     JsonValue json{};  // missing unless a setting needs it
     parquet::Row row{};
+    AvroDatum avro{};
   };
   // What only `object_template` needs.
   struct Named {

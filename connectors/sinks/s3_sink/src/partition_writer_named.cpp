@@ -40,6 +40,7 @@ void PartitionWriter::read_named(const Batch& batch, const Record& record, Named
   if (entry.skipped && !settings_.skips_tombstones())
     throw RecordError("s3.tombstone", "a record without a value cannot be written", {.hint = "set skip_tombstones = true"});
   if (entry.skipped) return;
+  if (settings_.format == SinkFormat::kAvro) entry.avro = AvroDatum::of(record);
   const Batch::Location from = batch.origin_of(record);
   if (!record.headers().empty() && kafka_topic_of(batch, record) != kafka_name(from.stream, from.topic)) {
     throw RecordError("record.invalid_name", "a router renamed the topic, so two topics could get the same object keys",
@@ -54,6 +55,7 @@ void PartitionWriter::read_named(const Batch& batch, const Record& record, Named
 }
 
 bool PartitionWriter::can_project(const ConnectSchema& from, const ConnectSchema& to) const {
+  if (settings_.format == SinkFormat::kAvro) return false;  // the record is encoded already
   if (settings_.schema_changes == SchemaChanges::kSplit || !from.version() || !to.version()) return false;
   return (settings_.schema_changes == SchemaChanges::kBackward ? from.version() <= to.version() : from.version() >= to.version()) &&
          from.fits(to);
@@ -104,7 +106,9 @@ void PartitionWriter::prepare_named(NamedEntry& entry, std::uint64_t offset) {
 
 void PartitionWriter::add_named(const NamedEntry& entry, std::uint64_t offset) {
   static const parquet::FileLayout kWholeRows;
-  if (!objects_.contains(entry.target) && named_->existing.consume(entry.target.directory, entry.text, offset)) {
+  const bool is_avro = settings_.format == SinkFormat::kAvro;
+  const auto exists = [&](const auto& record) { return named_->existing.consume(entry.target.directory, record, offset); };
+  if (!objects_.contains(entry.target) && (is_avro ? exists(entry.avro) : exists(entry.text))) {
     closed_ = closed_ || (objects_.empty() && named_->existing.empty());  // commits the offsets at the end of the object
     return;
   }
@@ -114,6 +118,11 @@ void PartitionWriter::add_named(const NamedEntry& entry, std::uint64_t offset) {
   if (is_new) {
     object.first = offset;
     object.schema = entry.schema;
+  }
+  if (is_avro) {
+    if (is_new) object.avro.emplace(entry.avro.schema, settings_.avro_codec, object.body);
+    object.avro->append(entry.avro.bytes, object.body);
+    return count_record(object, offset, object.avro->uncompressed_bytes());
   }
   if (settings_.format == SinkFormat::kParquet) {
     if (is_new)

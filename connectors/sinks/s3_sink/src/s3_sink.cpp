@@ -5,10 +5,26 @@
 
 #include <algorithm>
 
+#include "connectors/lib/offsets/partition_list.hpp"
 #include "file_check.hpp"
 #include "staged_store.hpp"
 
 namespace sluice::s3 {
+namespace {
+
+void remove_state_objects(ObjectStore& store, const std::string& directory, const offsets::PartitionList& partitions) {
+  for (const std::string& key : store.list_table(directory)) {
+    // The key has the topic, the partition and a hash. Only the content names the stream.
+    const auto belongs_to = [&](const offsets::NamedPartition& each) {
+      if (key.substr(0, key.rfind('-')) != directory + partition_label(each.topic, each.partition)) return false;
+      const auto state = Announcement::decode(store.get(key).value_or(""));
+      return !state || state->origin.empty() || state->origin.ends_with('/' + each.stream);
+    };
+    if (partitions.empty() || std::ranges::any_of(partitions, belongs_to)) store.remove(key);
+  }
+}
+
+}  // namespace
 
 S3Sink::S3Sink(Config settings, Context& context)
     : settings_(std::move(settings)),
@@ -24,7 +40,7 @@ std::string S3Sink::act_detached(const Config& settings, Context& context, const
   if (request.name == "forget_offsets") {
     if (!settings.names_objects()) throw ConfigError("/object_template", "only a sink with `object_template` can forget its offsets");
     const std::string states = settings.state_directory() + key_segment(context.connector_key()) + '/';
-    for (const std::string& key : sink.store_->list_table(states)) sink.store_->remove(key);
+    remove_state_objects(*sink.store_, states, offsets::requested_partitions(request.arguments));
     return "{}";
   }
   if (auto* const staged = dynamic_cast<StagedStore*>(sink.store_.get()))

@@ -30,9 +30,10 @@ void bind_named_objects(Binding<SinkSettings>& b) {
              "`connect` reads JsonConverter's schema and payload, and writes the payload. Parquet gets the schema's types.");
   b.optional("schema_changes", &SinkSettings::schema_changes, SchemaChanges::kSplit,
              "`split` starts new objects at each change of the envelope's schema. `backward` converts older versions to the open object's "
-             "schema instead, and `forward` newer ones. Both drop the fields that it lacks.");
-  b.optional("separator", &SinkSettings::separator, "\n", {.min = 1, .max = 100}, "Text after each record, except in Parquet.");
-  b.optional("skip_tombstones", &SinkSettings::skip_tombstones, false, "Skip records without a value in the `raw` and `parquet` formats.");
+             "schema instead, and `forward` newer ones. Both drop the fields that it lacks. Avro always splits.");
+  b.optional("separator", &SinkSettings::separator, "\n", {.min = 1, .max = 100}, "Text after each record, except in Parquet and Avro.");
+  b.optional("avro_codec", &SinkSettings::avro_codec, AvroCodec::kNull, "Compression of the blocks in an Avro file.");
+  b.optional("skip_tombstones", &SinkSettings::skip_tombstones, false, "Skip records without a value, except in the `ndjson` format.");
 }
 
 void refuse_settings(std::initializer_list<std::pair<const char*, bool>> settings, const char* text) {
@@ -42,6 +43,13 @@ void refuse_settings(std::initializer_list<std::pair<const char*, bool>> setting
 }
 
 void validate_named_objects(const SinkSettings& s) {
+  if (s.format == SinkFormat::kAvro) {
+    if (s.envelope != Envelope::kConnect) throw ConfigError("/format", R"(format = "avro" needs object_template and envelope = "connect")");
+    if (s.compression != Compression::kNone) throw ConfigError("/compression", "Avro files are compressed with avro_codec");
+    if (s.separator != "\n") throw ConfigError("/separator", "Avro files have no separator");
+  } else if (s.avro_codec != AvroCodec::kNull) {
+    throw ConfigError("/avro_codec", R"(avro_codec needs format = "avro")");
+  }
   if (!s.names_objects()) {
     return refuse_settings({{"/path_time", s.path_time > PathTime::kOrigin},
                             {"/offset_digits", s.offset_digits != kDefaultOffsetDigits},
@@ -69,7 +77,7 @@ void validate_named_objects(const SinkSettings& s) {
   if ((s.path_time == PathTime::kField) == s.time_field.empty())
     throw ConfigError("/time_field", R"(time_field and path_time = "field" need each other)");
   if (s.envelope == Envelope::kConnect && s.format == SinkFormat::kNdjson)
-    throw ConfigError("/envelope", R"(an envelope needs format = "raw" or "parquet")");
+    throw ConfigError("/envelope", R"(an envelope needs format = "raw", "parquet" or "avro")");
   if (s.envelope == Envelope::kNone) {
     refuse_settings({{"/format", s.format == SinkFormat::kParquet}, {"/schema_changes", s.schema_changes != SchemaChanges::kSplit}},
                     R"(with object_template, this value needs envelope = "connect")");
@@ -88,7 +96,8 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
   b.optional("state_prefix", &SinkSettings::state_prefix, "_sluice", {.min = 1, .max = 400},
              "Directory in the bucket where the sink stores its offsets.");
   b.optional("format", &SinkSettings::format, SinkFormat::kNdjson,
-             "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload; `parquet` writes its fields as columns.");
+             "`ndjson` writes the whole record as a JSON object; `raw` writes only the payload; `parquet` writes its fields as columns; "
+             "`avro` writes container files, and needs `object_template`.");
   b.optional("mode", &SinkSettings::mode, SinkMode::kAppend,
              "`snapshot` writes each table of a change source as plain Parquet rows, and deletes the files of its earlier snapshots. "
              "`upsert` keeps one Parquet row for each key.");
@@ -182,6 +191,7 @@ std::string SinkSettings::extension() const {
 
 std::string SinkSettings::content_type() const {
   if (compression != Compression::kNone) return compression == Compression::kGzip ? "application/gzip" : "application/zstd";
+  if (format == SinkFormat::kAvro) return "application/avro";
   if (format == SinkFormat::kParquet) return "application/vnd.apache.parquet";
   return format == SinkFormat::kNdjson ? "application/x-ndjson" : "text/plain";
 }

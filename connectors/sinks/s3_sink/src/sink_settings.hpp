@@ -8,11 +8,18 @@
 
 namespace sluice::s3 {
 
-enum class SinkFormat : std::uint8_t { kNdjson, kRaw, kParquet };
+enum class SinkFormat : std::uint8_t { kNdjson, kRaw, kParquet, kAvro };
 
 constexpr auto enum_names(SinkFormat) {
   return std::to_array<EnumName<SinkFormat>>(
-      {{"ndjson", SinkFormat::kNdjson}, {"raw", SinkFormat::kRaw}, {"parquet", SinkFormat::kParquet}});
+      {{"ndjson", SinkFormat::kNdjson}, {"raw", SinkFormat::kRaw}, {"parquet", SinkFormat::kParquet}, {"avro", SinkFormat::kAvro}});
+}
+
+enum class AvroCodec : std::uint8_t { kNull, kDeflate, kSnappy };
+
+// These are also the names in a file's header.
+constexpr auto enum_names(AvroCodec /*unused*/) {
+  return std::to_array<EnumName<AvroCodec>>({{"null", AvroCodec::kNull}, {"deflate", AvroCodec::kDeflate}, {"snappy", AvroCodec::kSnappy}});
 }
 
 enum class SinkMode : std::uint8_t { kAppend, kSnapshot, kUpsert };
@@ -71,6 +78,7 @@ struct SinkSettings : ClientSettings {
   Envelope envelope = Envelope::kNone;
   SchemaChanges schema_changes = SchemaChanges::kSplit;
   std::string separator{};
+  AvroCodec avro_codec = AvroCodec::kNull;
   bool skip_tombstones = false;
   std::uint32_t object_records = 0;
   std::string state_prefix{};

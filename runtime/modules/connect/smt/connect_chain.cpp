@@ -15,6 +15,7 @@
 #include "runtime/base/text.hpp"
 #include "runtime/changes/records.hpp"
 #include "runtime/modules/connect/smt/avro/avro_converter.hpp"
+#include "runtime/modules/connect/smt/avro/avro_headers.hpp"
 #include "runtime/modules/connect/smt/converter.hpp"
 #include "runtime/modules/connect/smt/nested_row.hpp"
 #include "runtime/modules/connect/smt/smt.hpp"
@@ -237,6 +238,12 @@ class ConnectChain final : public Chain {
       Settings settings(*output, "/output_format", configuration_);
       table_row_ = type == kTableRowFormat ? read_table_row_format(settings) : read_nested_row_format(settings);
       key_out_ = {};
+      return;
+    }
+    if (member(*output, "type").text() == kAvroHeadersFormat) {
+      Settings settings(*output, "/output_format", configuration_);
+      table_row_ = read_avro_headers_format(settings);
+      value_out_ = {.kind = Converter::Class::kJson, .numeric_decimals = true};
       return;
     }
     // One of Sluice's formats gets the value as connect_json reads it.

@@ -67,7 +67,7 @@ TEST(ConnectS3, MapsARoleAndEncryption) {
 }
 
 TEST(ConnectS3, RefusesWhatWouldChangeTheObjects) {
-  const Properties refused{{"format.class", "io.confluent.connect.s3.format.avro.AvroFormat"},
+  const Properties refused{{"format.class", "com.example.Format"},
                            {"partitioner.class", "com.example.Partitioner"},
                            {"timestamp.extractor", "com.example.Extractor"},
                            {"path.format", "YYYY/MMMM"},

@@ -136,11 +136,29 @@ std::string translate_s3_parquet(Job& job) {
   return codec == "none" ? ".parquet" : fmt::format(".{}.parquet", codec == "gzip" ? "gz" : codec);
 }
 
+std::string translate_s3_avro(Job& job) {
+  Keys& keys = job.keys;
+  job.plugin_config["format"] = "avro";
+  translate_s3_schemas(job, /*numeric_decimals=*/true);
+  if (job.plugin_config.contains("schema_changes"))
+    job.warnings.emplace_back(
+        "schema.compatibility: each Avro record keeps its own schema, so every change of the schema starts an object");
+  boost::json::object format{{"type", "avro_headers"}};
+  for (const char* option : {"connect.meta.data", "enhanced.avro.schema.support", "scrub.invalid.names", "allow.optional.map.keys"}) {
+    if (keys.has(option)) format[option] = keys.take_bool(option, false);
+  }
+  job.value_format = std::move(format);
+  job.plugin_config["avro_codec"] = keys.take_choice("avro.codec", {"null", "deflate", "snappy"});
+  keys.only("s3.compression.type", {"none"}, "Avro is compressed with avro.codec");
+  return ".avro";
+}
+
 // Returns the extension of the keys.
 std::string translate_s3_format(Job& job) {
   Keys& keys = job.keys;
   const std::string format = keys.require("format.class");
   if (format == "io.confluent.connect.s3.format.parquet.ParquetFormat") return translate_s3_parquet(job);
+  if (format == "io.confluent.connect.s3.format.avro.AvroFormat") return translate_s3_avro(job);
   job.plugin_config["format"] = "raw";
   std::string extension = ".json";
   if (format == "io.confluent.connect.s3.format.json.JsonFormat") {
@@ -155,7 +173,7 @@ std::string translate_s3_format(Job& job) {
     if (job.value_converter.kind != ConverterKind::kBytes && job.transforms.empty())
       keys.refuse("format.class", "ByteArrayFormat needs ByteArrayConverter for values");
   } else if (!format.empty()) {
-    keys.refuse("format.class", "Sluice writes JsonFormat, ByteArrayFormat and ParquetFormat");
+    keys.refuse("format.class", "Sluice writes JsonFormat, ByteArrayFormat, AvroFormat and ParquetFormat");
   }
   if (keys.take_choice("s3.compression.type", {"none", "gzip"}) == "none") return extension;
   job.plugin_config["compression"] = "gzip";
@@ -291,7 +309,7 @@ void classify_other_s3_keys(Keys& keys) {
   harmless({"s3.part.retries", "s3.retry.backoff.ms", "retry.backoff.ms", "shutdown.timeout.ms", "max.write.duration.ms", "s3.wan.mode",
             "s3.send.digest", "s3.http.send.expect.continue", "s3.elastic.buffer.*", "s3.compression.level", "schemas.cache.config"},
            "tunes the original's requests, compression or memory");
-  harmless({"enhanced.avro.schema.support", "connect.meta.data", "allow.optional.map.keys"}, "Sluice's Parquet files carry no Avro schema");
+  harmless({"enhanced.avro.schema.support", "connect.meta.data", "allow.optional.map.keys"}, "only AvroFormat writes an Avro schema");
   harmless({"path.format", "partition.duration.ms", "partition.field.name", "timezone", "timestamp.extractor", "timestamp.field",
             "rotate.file.on.partition.change", "schema.compatibility", "json.decimal.format", "parquet.codec", "avro.codec",
             "format.bytearray.*", "keys.format.class", "headers.format.class", "tombstone.encoded.partition", "s3.sse.kms.key.id",
