@@ -63,8 +63,11 @@ debezium::Column debezium_type(const Column& column) {
 std::optional<std::string> default_as_value(const Column& column, const std::string& text) {
   if (column.type == Type::kBit && text.starts_with("b'")) return fmt::format("{:0>{}}", text.substr(2, text.size() - 3), column.length);
   const bool has_date = column.type == Type::kDate || column.type == Type::kDateTime || column.type == Type::kTimestamp;
-  if (has_date && (sql::is_zero_date(text) || lower_case(text).starts_with("current_timestamp")))
-    return column.nullable ? std::nullopt : std::optional<std::string>("1970-01-01");
+  if (has_date && (sql::is_zero_date(text) || lower_case(text).starts_with("current_timestamp"))) {
+    // Debezium reads CURRENT_TIMESTAMP as the epoch, which is the zero value of a TIMESTAMP. It gives a nullable column no zero default.
+    if (column.nullable && (column.type == Type::kTimestamp || sql::is_zero_date(text))) return std::nullopt;
+    return "1970-01-01";
+  }
   if (!column.holds_bytes()) return text;
   std::string bytes = "\\x";
   if (text.starts_with("0x")) return bytes + lower_case(text.substr(2));
