@@ -28,7 +28,14 @@ class Losses {
  public:
   // The column of Loss::kTruncate is empty.
   [[nodiscard]] bool has(const std::string& column) const { return by_column_.contains(column); }
-  void add(const std::string& column, Loss loss) { by_column_.emplace(column, loss); }
+  // A column keeps its first loss, but the common kNullAsDefault must not hide another.
+  [[nodiscard]] bool is_new(const std::string& column, Loss loss) const {
+    const auto found = by_column_.find(column);
+    return found == by_column_.end() || (found->second == Loss::kNullAsDefault && loss != Loss::kNullAsDefault);
+  }
+  void add(const std::string& column, Loss loss) {
+    if (is_new(column, loss)) by_column_[column] = loss;
+  }
   // The snapshot replaces every value. `needs_truncate` is set if consumers may have rows that it will not replace.
   void begin_snapshot(const cdc::CaptureSettings& settings, bool needs_truncate);
 

@@ -4,7 +4,7 @@ import json
 import unittest
 
 from tests.servers.connect.remote_client import remote_client
-from tests.servers.connect.rig import JSON, Connect, Sluice
+from tests.servers.connect.rig import JSON, STRING, Connect, Sluice
 from tests.servers.debezium.databases import NUMBERS, MysqlDatabase, PostgresDatabase
 from tests.support.command_line import BUILD, main
 from tests.support.daemon import ApiError
@@ -38,7 +38,7 @@ def event_of(record):
 
 
 def comparable(record):
-    key, value = record.key, record.json()[1]
+    key, value = record.key, json.loads(record.value or "null")
     if event := value and value.get("payload", value):
         event.update(dict.fromkeys(event.keys() & TIMES))
         if source := event.get("source"):
@@ -125,7 +125,10 @@ class BesideDebezium(unittest.TestCase):
             INSERT INTO t VALUES (1{', NULL' * (6 + more_columns.count(','))})""")
         exact = {"value.converter": JSON, "value.converter.replace.null.with.default": "false"}
         unwrap = {"transforms": "u", "transforms.u.type": "io.debezium.transforms.ExtractNewRecordState"}
-        variants = {f"nulls{next(NUMBERS)}": each for each in ({}, PLAIN, exact, exact | unwrap)}
+        to_key = {"transforms": "u,k", "transforms.u.replace.null.with.default": "false", "transforms.k.replace.null.with.default": "false",
+                  "transforms.k.type": "org.apache.kafka.connect.transforms.ValueToKey", "transforms.k.fields": "tag", "key.converter": STRING,
+                  "transforms.u.delete.tombstone.handling.mode": "rewrite"}
+        variants = {f"nulls{next(NUMBERS)}": each for each in ({}, PLAIN, exact, exact | unwrap, unwrap | to_key)}
         table = "public.t" if make_database is postgres else f"{database.name}.t"
         for prefix, changes in variants.items():
             self.start(prefix, lambda prefix=prefix, changes=changes: config_of(database, topic_prefix=prefix) | changes)
@@ -137,7 +140,8 @@ class BesideDebezium(unittest.TestCase):
 
     def test_postgres_nullable_columns_have_defaults(self):
         self.check_nullable_defaults(postgres, "at timestamptz DEFAULT now(), token uuid DEFAULT gen_random_uuid(), "
-                                     "seen timestamp DEFAULT CURRENT_TIMESTAMP, ok bool DEFAULT true, doc jsonb DEFAULT '{}'")
+                                     "seen timestamp DEFAULT CURRENT_TIMESTAMP, ok bool DEFAULT true, doc jsonb DEFAULT '{}', "
+                                     "code text DEFAULT ('INV-' || random()), sum int DEFAULT (1 + 2), due date DEFAULT (CURRENT_DATE + 1)")
 
     def test_mysql_nullable_columns_have_defaults(self):
         self.check_nullable_defaults(MysqlDatabase, "at timestamp NULL DEFAULT CURRENT_TIMESTAMP, never date DEFAULT '0000-00-00', "

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Whole jobs on a Connect worker and on Sluice, posted from a second network namespace. The JDBC sink is Debezium's, version 3.5.0."""
+import json
 import unittest
 
 from tests.servers.connect.remote_client import remote_client
@@ -131,7 +132,9 @@ class BesideConnect(unittest.TestCase):
                 "topic.prefix": "binary", "heartbeat.interval.ms": "500", "value.converter": "io.debezium.converters.BinaryDataConverter",
                 "value.converter.delegate.converter.type": JSON, "value.converter.delegate.converter.type.schemas.enable": "false",
                 "transforms": "o", "transforms.o.type": "io.debezium.transforms.outbox.EventRouter"})
-            return stack.records("outbox.event.raw", 1)[0].value, list(stack.records("__debezium-heartbeat.binary", 1)[0].json()[1])
+            heartbeat = wait_for(lambda: stack.kcat("-C", "-t", "__debezium-heartbeat.binary", "-c", "1"), "a heartbeat", 300, 0.5,
+                                 tolerate=(AssertionError,))
+            return stack.records("outbox.event.raw", 1)[0].value, list(json.loads(heartbeat))
 
         self.assertEqual(self.compare(job), (b"\0\xff", ["ts_ms"]))
 

@@ -145,7 +145,7 @@ void show_shared_topics(const CaptureParts& parts, cdc::StatusBoard::Conditions&
 
 void note_loss(State& state, const TableName& table, const std::string& column, debezium::Loss loss) {
   const auto known = state.table(table);
-  if (known && !known->losses.has(column)) state.update(table, [&](TableState& t) { t.losses.add(column, loss); });
+  if (known && known->losses.is_new(column, loss)) state.update(table, [&](TableState& t) { t.losses.add(column, loss); });
 }
 
 }  // namespace sluice::mysql_cdc

@@ -249,7 +249,7 @@ void EventWriter::note_dropped(const TableName& table) {
 
 void EventWriter::note_loss(Oid table, const std::string& column, debezium::Loss loss) {
   const auto known = state_.table(table);
-  if (config_.is_debezium() && known && !known->losses.has(column))
+  if (config_.is_debezium() && known && known->losses.is_new(column, loss))
     state_.update(table, [&](TableState& t) { t.losses.add(column, loss); });
 }
 

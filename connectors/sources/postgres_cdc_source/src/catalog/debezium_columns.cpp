@@ -101,7 +101,8 @@ void apply_default_expression(std::string_view text, debezium::Column& column) {
   } else if (text == "true" || text == "false" || (text.front() >= '0' && text.front() <= '9')) {
     column.constant_default = text.substr(0, text.find_first_of("):"));
   } else {
-    column.computed_default = true;
+    // Debezium knows a leading function call or a lone keyword, but not CURRENT_DATE + 1. That matters where the default replaces NULL.
+    column.computed_default = !column.nullable || text.find('(') <= text.find(' ');
   }
 }
 

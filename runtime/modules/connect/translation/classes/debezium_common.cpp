@@ -112,7 +112,8 @@ void translate_debezium_lists(Job& job, std::string_view kind, std::string_view 
 
 // The plugin replaces the nulls in the converter's place, so that records need no conversion, and the status can name the column.
 void translate_debezium_nulls(Job& job) {
-  if (job.value_converter.replaces_nulls) {
+  // A transform with this option must see the nulls.
+  if (job.value_converter.replaces_nulls && job.keys.matching("transforms.*.replace.null.with.default").empty()) {
     debezium_options(job)["replace_null_with_default"] = true;
   } else {
     job.value_format = boost::json::object{{"type", "JsonConverter"}, {"replace.null.with.default", false}};
