@@ -4,7 +4,7 @@ import json
 import unittest
 
 from tests.servers.connect.remote_client import remote_client
-from tests.servers.connect.rig import JSON, Connect, Sluice
+from tests.servers.connect.rig import JSON, STRING, Connect, Sluice
 from tests.servers.debezium.databases import NUMBERS, MysqlDatabase, PostgresDatabase
 from tests.support.command_line import BUILD, main
 from tests.support.daemon import ApiError
@@ -38,10 +38,11 @@ def event_of(record):
 
 
 def comparable(record):
-    key, value = record.key, record.json()[1]
+    key, value = record.key, json.loads(record.value or "null")
     if event := value and value.get("payload", value):
         event.update(dict.fromkeys(event.keys() & TIMES))
         if source := event.get("source"):
+            source["snapshot"] = source["snapshot"] or "false"
             ignored = ["snapshot", "txId", "lsn", "file", "pos", "gtid", *TIMES] if event["op"] == "r" else []
             source.update(dict.fromkeys(source.keys() & ["version", "sequence", *ignored]))
     return record.partition, key, json.dumps(value)
@@ -116,6 +117,35 @@ class BesideDebezium(unittest.TestCase):
         self.assertEqual({record.partition for record in self.sluice.read(f"{prefix}.public.Orders")}, {0, 1, 2})
         self.assert_equal_heartbeats(prefix)
         self.assertEqual(warnings_of(self.sluice, "lists"), {})
+
+    def check_nullable_defaults(self, make_database, more_columns):
+        database = make_database(f"""
+            CREATE TABLE t (id int PRIMARY KEY, n int DEFAULT 7, tag varchar(9) DEFAULT 'new', price decimal(5, 2) DEFAULT 1.5,
+                            day date DEFAULT '2024-02-03', bare varchar(9) DEFAULT NULL, {more_columns});
+            INSERT INTO t VALUES (1{', NULL' * (6 + more_columns.count(','))})""")
+        exact = {"value.converter": JSON, "value.converter.replace.null.with.default": "false"}
+        unwrap = {"transforms": "u", "transforms.u.type": "io.debezium.transforms.ExtractNewRecordState"}
+        to_key = {"transforms": "u,k", "transforms.u.replace.null.with.default": "false", "transforms.k.replace.null.with.default": "false",
+                  "transforms.k.type": "org.apache.kafka.connect.transforms.ValueToKey", "transforms.k.fields": "tag", "key.converter": STRING,
+                  "transforms.u.delete.tombstone.handling.mode": "rewrite"}
+        variants = {f"nulls{next(NUMBERS)}": each for each in ({}, PLAIN, exact, exact | unwrap, unwrap | to_key)}
+        table = "public.t" if make_database is postgres else f"{database.name}.t"
+        for prefix, changes in variants.items():
+            self.start(prefix, lambda prefix=prefix, changes=changes: config_of(database, topic_prefix=prefix) | changes)
+            self.assert_equal_topics(prefix, {table: 1})
+        database.sql("UPDATE t SET n = 1; DELETE FROM t")
+        for prefix, changes in variants.items():
+            self.assert_equal_topics(prefix, {table: 3 if "transforms" in changes else 4})
+            self.assertEqual(warnings_of(self.sluice, prefix), {})
+
+    def test_postgres_nullable_columns_have_defaults(self):
+        self.check_nullable_defaults(postgres, "at timestamptz DEFAULT now(), token uuid DEFAULT gen_random_uuid(), "
+                                     "seen timestamp DEFAULT CURRENT_TIMESTAMP, ok bool DEFAULT true, doc jsonb DEFAULT '{}', "
+                                     "code text DEFAULT ('INV-' || random()), sum int DEFAULT (1 + 2), due date DEFAULT (CURRENT_DATE + 1)")
+
+    def test_mysql_nullable_columns_have_defaults(self):
+        self.check_nullable_defaults(MysqlDatabase, "at timestamp NULL DEFAULT CURRENT_TIMESTAMP, never date DEFAULT '0000-00-00', "
+                                     "seen datetime(3) DEFAULT CURRENT_TIMESTAMP(3), fixed datetime DEFAULT '2024-02-03', sum int DEFAULT (1 + 2)")
 
     def check_signals(self, database, schema, **changes):
         prefix = f"signals{next(NUMBERS)}"
