@@ -26,7 +26,8 @@ class FromSource(InstallationTest):
         cls.system.offer_wheels("scikit-build-core", pinned("pyarrow", "scripts/build-parquet.sh"),
                                 pinned("confluent-kafka", "packaging/sluice-librdkafka.sh"))
         cls.system.write("/etc/sudoers.d/pip", 'Defaults env_keep += "PIP_NO_INDEX PIP_FIND_LINKS"\n').chmod(0o440)
-        output_of("git", "clone", "--quiet", "--depth", "1", SOURCE.as_uri(), cls.system.path(CLONE))
+        # pip makes a partial clone, and git 2.39 recurses without end if its source is shallow.
+        output_of("git", "clone", "--quiet", SOURCE.as_uri(), cls.system.path(CLONE))
         # The README's order. The quickstart configures the same build directory with fewer libraries.
         cls.system.show(f"cd {CLONE}; scripts/quickstart.sh | tee /tmp/quickstart.log; scripts/quickstart.sh --stop")
         recipe = re.search(r"^\*\*Install\*\*.*?^```sh\n(.*?)^```", cls.system.path(f"{CLONE}/README.md").read_text(), re.DOTALL | re.MULTILINE)
