@@ -253,7 +253,7 @@ int Client::publish(const std::string& topic, std::string_view payload, std::spa
     const std::string name(header.name());
     if (!is_mqtt_string(name) || !is_mqtt_string(header.value())) {
       throw RecordError("mqtt.record_rejected", "header " + name + " is not printable UTF-8 of at most 65,535 bytes",
-                        {.hint = "remove the header, or set headers = false"});
+                        {.hint = "remove the header, or set forward_headers = false"});
     }
     check(mosquitto_property_add_string_pair(&properties.list, MQTT_PROP_USER_PROPERTY, name.c_str(), std::string(header.value()).c_str()));
     property_bytes += 1 + (2 + name.size()) + (2 + header.value().size());

@@ -19,7 +19,7 @@ bool is_header_name(std::string_view name) {
 void append_header(std::string_view name, std::string_view value, std::string& out) {
   if (!is_header_name(name) || value.find_first_of("\r\n") != std::string_view::npos) {
     throw RecordError("nats.record_rejected", "header " + std::string(name) + " has an invalid name or a line break",
-                      {.hint = "remove the header, or set headers = false"});
+                      {.hint = "remove the header, or set forward_headers = false"});
   }
   out.append(name).append(": ").append(value).append("\r\n");
 }
