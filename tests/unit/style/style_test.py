@@ -67,6 +67,7 @@ INCLUDES.update({
     "connectors/lib/sqlite": ["sluice/", "connectors/lib", "sdk/examples/sqlite_mirror.hpp"],
     "connectors/sources": ["sluice/", "connectors/lib"],
     "connectors/sinks": ["sluice/", "connectors/lib"],
+    "connectors/sinks/s3_sink": ["sluice/", "connectors/lib", "connectors/lib/readers/avro/datum_reader.hpp"],
     **dict.fromkeys(("connectors/sources/sqlite_source", "connectors/sinks/sqlite_sink"), ["sluice/", "connectors/lib", "connectors/lib/sqlite"]),
     "templates": ["sluice/"],
     "runtime/base": CLIENT,
