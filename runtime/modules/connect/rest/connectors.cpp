@@ -197,6 +197,7 @@ Result<void> Connectors::configure(StoredConnector& connector, Properties config
   const logging::Logger log(translation.key);
   for (const std::string& warning : translation.warnings) log.warn("{}", warning);
   const bool was_stopped = connector.is_stopped();
+  keep_released_events(connector.document.values, drafted.document.values);
   connector.document = std::move(drafted.document);
   connector.set_stopped(was_stopped);
   connector.key = translation.key;

@@ -156,6 +156,16 @@ Translation translate_marked(MarkedValues& own, MarkedValues& inherited, Provide
 
 }  // namespace
 
+void keep_released_events(const boost::json::value& stored, boost::json::object& definition) {
+  boost::system::error_code ignored;
+  const boost::json::value* const envelope = stored.find_pointer("/plugin_config/envelope", ignored);
+  if (envelope == nullptr || *envelope != "debezium" || stored.find_pointer("/plugin_config/debezium/drop_in", ignored) != nullptr) return;
+  boost::json::value* const settings = definition.if_contains("plugin_config");
+  boost::json::value* const options = settings == nullptr ? nullptr : settings->find_pointer("/debezium", ignored);
+  if (options == nullptr) return;
+  for (const char* key : {"drop_in", "replace_null_with_default"}) options->as_object().erase(key);
+}
+
 std::string connector_key(std::string_view name) {
   std::string key;
   for (const char c : name) {

@@ -33,6 +33,9 @@ struct Translation {
 // A reference to a config provider stays a reference, unless a class must read its value. Without `resolve`, such a key is refused.
 [[nodiscard]] Translation translate(const Properties& config, const Properties& worker = {}, const ResolveReference& resolve = {});
 
+// Adapts a definition that replaces `stored`. A Debezium source of release 0.3 stays without `drop_in`, which would change its events.
+void keep_released_events(const boost::json::value& stored, boost::json::object& definition);
+
 // The same name always gives the same key. A name that is not a valid key gets a suffix from its hash.
 [[nodiscard]] std::string connector_key(std::string_view name);
 

@@ -197,6 +197,28 @@ TEST(ConnectTransforms, ApplyDropDeletesOnlyInTheClassThatHasIt) {
   EXPECT_EQ(unwrap("UnwrapFromEnvelope").at("/transforms/0/delete.handling.mode"), "none");
 }
 
+TEST(ConnectClasses, KeepTheEventsOfAReleasedDebeziumSource) {
+  const boost::json::object current = translate({{"name", "shop"},
+                                                 {"connector.class", "PostgresConnector"},
+                                                 {"database.hostname", "127.0.0.1"},
+                                                 {"database.user", "app"},
+                                                 {"database.dbname", "shop"},
+                                                 {"plugin.name", "pgoutput"},
+                                                 {"topic.prefix", "shop"}})
+                                          .definition;
+  const auto replacing = [&](const boost::json::value& stored) {
+    boost::json::object definition = current;
+    keep_released_events(stored, definition);
+    return definition;
+  };
+  boost::json::object released = current;
+  for (const char* key : {"drop_in", "replace_null_with_default"})
+    ASSERT_EQ(released.at("plugin_config").at("debezium").as_object().erase(key), 1U);
+  EXPECT_EQ(replacing(released), released);
+  EXPECT_EQ(replacing(current), current);
+  EXPECT_EQ(replacing(boost::json::object()), current);
+}
+
 TEST(ConnectClasses, RefuseOnlyTheLeftoverKeysThatTheOriginalKnows) {
   EXPECT_EQ(Translated(plain_mqtt_source(), {{"mqtt.will.topic", "x"}}).use("mqtt.will.topic"), "refused");
   EXPECT_EQ(Translated(plain_mqtt_source(), {{"comment", "x"}}).use("comment"), "unknown");
