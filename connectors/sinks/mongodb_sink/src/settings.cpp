@@ -51,7 +51,7 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("date_fields", &Settings::date_fields, {}, {.min = 0, .max = 256},
              "Paths of the fields that are stored as dates, from ISO 8601 text or Unix milliseconds.");
   b.optional("native_types", &Settings::native_types, false,
-             "Store described columns as their BSON types, in collections that are new or empty.");
+             "Choose BSON types by the source's column types, in collections that are new or empty.");
   b.optional("apply_truncates", &Settings::apply_truncates, true, "In `cdc` mode, truncate events and snapshots remove documents.");
   b.optional("follow_migrations", &Settings::follow_migrations, false,
              "In `cdc` mode, rename and drop fields, and rename collections, when the source does.");
