@@ -152,6 +152,17 @@ class Followed(MoveCase):
         self.assertEqual(self.finish_copy()["not_carried_over"], [])
         self.assert_moved(INSERT)
 
+    def test_a_table_without_a_key_is_fixed_while_the_copy_runs(self):
+        self.old(f"{PARENTS}; CREATE TABLE visits (page text); INSERT INTO visits VALUES ('/')")
+        process = self.follow(OLD, "--with-schema", until="The copy keeps running")
+        self.old("ALTER TABLE visits REPLICA IDENTITY FULL")
+        log = self.root / "follow.log"
+        wait_for(lambda: "Ready to finish" in log.read_text(), "the copy to become ready", seconds=120)
+        self.stop(process)
+        self.assertIn("the publication of that name", log.read_text())
+        self.finish_copy()
+        self.assert_moved(INSERT)
+
     def test_an_orphan_is_found_before_the_downtime(self):
         self.old(PARENTS)
         self.sql("SET session_replication_role = replica; INSERT INTO child VALUES (9, 99)")

@@ -352,7 +352,10 @@ class CopyRun {
       warnings_.emplace_back("the copy has not caught up with the source, so rows at the destination may be missing or outdated");
     if (job_.source.kind != CopyAddress::Kind::kPostgres) return;
     if (move_.has_schema() || job_.options.finish) {
-      warnings_.push_back(fmt::format("the replication slot {} keeps the source's WAL until --finish has succeeded", attempt_.slot));
+      warnings_.push_back(
+          fmt::format("the replication slot {} keeps the source's WAL until --finish has succeeded. "
+                      "Drop it and the publication of that name only to abandon the copy.",
+                      attempt_.slot));
     } else if (is_caught_up) {
       warnings_.push_back(
           fmt::format("the replication slot keeps the source's WAL until you resume. To stop for good, run there: "

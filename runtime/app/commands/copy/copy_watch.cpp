@@ -191,6 +191,10 @@ void CopyWatch::show_new_problems(std::span<const ConnectorStatus> statuses) {
     console_.warn(fmt::format("error: {}: {}", problem.side, problem.text));
     if (const std::string hint = copy_hint(problem, job_); !hint.empty()) console_.warn("  " + hint);
   }
+  if (shown_problems_.empty() && !shown.empty()) {
+    const std::lock_guard lock(mutex_);
+    console_.warn("The copy keeps running while you fix this. Ctrl-C stops it.");
+  }
   shown_problems_ = std::move(shown);
 }
 
