@@ -314,8 +314,9 @@ class Registry(FormatTest):
         (public, key), (private, _) = make_certificate("certs", "public"), make_certificate(".", "private")
         subprocess.run(["openssl", "rehash", "certs"], check=True)
         shutil.copy(public, "certs/ca-certificates.crt")
-        # In a private mount namespace the test's CA is a system CA.
-        wrapper = ["unshare", "-rm", "sh", "-c", 'mount --bind certs /etc/ssl/certs && exec "$@"', "sh"]
+        # In a private mount namespace the test's CA is a system CA. Root needs no user namespace, which a chroot cannot have.
+        is_privileged = subprocess.run(["unshare", "-m", "true"], capture_output=True, check=False).returncode == 0
+        wrapper = ["unshare", "-m" if is_privileged else "-rm", "sh", "-c", 'mount --bind certs /etc/ssl/certs && exec "$@"', "sh"]
         config = self.serve("avro", *[{"schema": '"long"'}] * 3, identity=(public, key))
         default, pinned, other = (convert(config | ca, JSON, [frame(1) + b"\2"], wrapper)[0] for ca in ({}, {"ca_file": public}, {"ca_file": private}))
         self.assertEqual((default, pinned), (b"1", b"1"))
