@@ -88,7 +88,7 @@ OffsetRow SqlSink::open_offsets(Session& session, const Assignment& part) {
   }
 }
 
-// A crash leaves the table ahead of the daemon. So does a reset whose `offsets_valid_from` was deleted with the definition.
+// A crash leaves the table ahead of the daemon. So does a reset whose `offsets_valid_from` is missing from the settings.
 void SqlSink::note_skipped_records(const Assignment& part, std::uint64_t stored) {
   if (settings_.store_offsets != OffsetStorage::kIfAllowed || stored <= part.committed_next()) return;
   context_.set_condition(

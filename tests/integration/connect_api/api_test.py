@@ -98,13 +98,28 @@ class Lifecycle(ConnectTest):
         self.call("PATCH /connectors/out/offsets", sink_offsets("lines", 2))
         self.call("PUT /connectors/out/resume")
         self.await_output("c\n")
-        self.refused(501, "sluice state show in", "GET /connectors/in/offsets")
         self.call("PUT /connectors/in/stop")
         self.refused(400, "only the offset of a Debezium MySQL", "PATCH /connectors/in/offsets", {"offsets": [{"partition": {}, "offset": {}}]})
         self.call("DELETE /connectors/in/offsets")
         self.assertEqual(self.call("GET /connectors/in/offsets"), {"offsets": []})
         self.call("PUT /connectors/in/resume")
         self.await_output("c\na\nb\nc\n")
+
+    def test_a_file_source_gives_its_position_in_the_current_file(self):
+        def await_position(position):
+            expected = {"offsets": [{"partition": {"filename": str(file)}, "offset": {"position": position}}]}
+            wait_for(lambda: self.call("GET /connectors/in/offsets") == expected, f"position {position}")
+
+        self.daemon.start()
+        file = self.files / "app.log"
+        file.write_text("line\n" * 100 + "unfinished")
+        self.create("in", file_source(file, "lines"))
+        await_position(500)
+        file.rename(self.files / "app.log.1")
+        file.write_text("after a rename\n")
+        await_position(15)
+        file.write_text("truncated\n")
+        await_position(10)
 
     def test_a_mysql_source_takes_the_offset_of_debezium(self):
         def settings():

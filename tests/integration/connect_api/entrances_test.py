@@ -89,7 +89,7 @@ class Entrances(unittest.TestCase):
         (self.files / "in").write_text("a\n")
         call(self.daemon, "PUT /connectors/in/config", file_source(self.files / "in", self.provided("topic", "old")))
         route = "GET /connectors/in/offsets"
-        wait_for(lambda: request(self.daemon.port("connect"), route)[0] == 501, "a position, which has no form in Connect")
+        wait_for(lambda: call(self.daemon, route)["offsets"], "a position")
         call(self.daemon, "PUT /connectors/in/stop")
         wait_for(lambda: not self.daemon.status("in")["enabled"], "the stop")
         self.provided("topic", "new")

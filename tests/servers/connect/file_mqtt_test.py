@@ -56,6 +56,12 @@ class FileAndMqtt(unittest.TestCase):
             file = folder / name
             wait_for(lambda file=file, count=count: file.exists() and file.read_bytes().count(b"\n") >= count, name, seconds=300)
             found[name] = file.read_bytes()
+        stack.stop("text")
+        # Connect counts characters, but skips that many bytes when it resumes.
+        complete = LINES.removesuffix(b"no line end")
+        position = len(complete if isinstance(stack, Sluice) else complete.decode())
+        offsets = [{"partition": {"filename": str(folder / "in")}, "offset": {"position": position}}]
+        wait_for(lambda: stack.call("GET", "/connectors/text/offsets")["offsets"] == offsets, f"position {position}")
         return found
 
     def test_the_file_connectors_give_the_records_and_lines_of_a_real_worker(self):

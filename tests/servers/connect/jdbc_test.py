@@ -180,6 +180,17 @@ class Cases:
         self.write_and_stop(4)
         self.assertCountEqual(self.rows("SELECT * FROM t"), ["1", "2", "4"])
 
+    def test_a_reset_under_a_revoked_grant_outlives_the_connector(self):
+        self.insert_one_and_stop()
+        self.limit_offsets_grants("INSERT")
+        self.sluice.call("DELETE", f"/connectors/{self.name}/offsets")
+        config = self.sluice.configs[self.name]
+        self.sluice.delete(self.name)
+        self.db.sql(f"GRANT SELECT, UPDATE ON sluice_offsets TO {self.name}")
+        self.sluice.run(self.name, config)
+        self.write_and_stop(2)
+        self.assertCountEqual(self.rows("SELECT * FROM t"), ["1", "2"])
+
     def test_a_sink_needs_only_grants_on_its_table(self):
         self.db.sql(f"CREATE TABLE t (id int PRIMARY KEY); CREATE USER {self.name} {self.PASSWORD} 'narrow'; GRANT SELECT, INSERT, UPDATE ON t TO {self.name}")
         self.sluice.produce(self.name, [(None, struct([ID], {"id": 1}))])

@@ -205,7 +205,7 @@ Result<void> Connectors::configure(StoredConnector& connector, Properties config
   connector.submitted.name = config["name"];
   connector.submitted.is_source = translation.connector_class->is_source;
   connector.submitted.config = std::move(config);
-  return apply_start(connector);
+  return apply_start(store_, connector);
 }
 
 Result<void> Connectors::save(const StoredConnector& connector, bool dry_run) {

@@ -12,6 +12,7 @@
 #include "runtime/config/kafka_topics.hpp"
 #include "runtime/definitions/errc.hpp"
 #include "runtime/modules/connect/rest/source_offsets.hpp"
+#include "runtime/pipeline/health/host_state.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 #include "runtime/store/kafka/names.hpp"
 
@@ -118,10 +119,16 @@ Result<void> purge_progress(const Connectors& connectors, const std::string& key
   return purged || purged.error().is(pipeline::Errc::kConnectorNotFound) ? Result<void>() : fail(purged.error());
 }
 
-void apply_sink_start(StoredConnector& connector) {
-  const json::value start = connector.submitted.start;
-  if (text_at(start, "/plugin") == connector.document.text("plugin"))
-    subtable(connector.document.values, "plugin_config")["offsets_valid_from"] = text_at(start, "/offsets_valid_from");
+// The database's time of the last reset that could not reach the offsets table. Like the offsets, it outlives the definition.
+pipeline::HostState reset_time_of(const store::Store& store, const StoredConnector& sink) {
+  return {store, sink.key, "sluice__reset_" + sink.document.text("plugin")};
+}
+
+Result<void> apply_reset_time(const store::Store& store, StoredConnector& sink) {
+  if (const std::string plugin = sink.document.text("plugin"); plugin != "postgres_sink" && plugin != "mysql_sink") return {};
+  SLUICE_TRY(const std::string time, reset_time_of(store, sink).read());
+  if (!time.empty()) subtable(sink.document.values, "plugin_config")["offsets_valid_from"] = time;
+  return {};
 }
 
 // A sink would otherwise continue from the offsets in its destination.
@@ -137,8 +144,8 @@ Result<void> forget_destination_offsets(Connectors& connectors, StoredConnector 
   if (!reply.ok()) return reply.is("pipeline.no_such_action") ? Result<void>() : reply.failure();
   const std::string valid_from = text_at(reply.body, "/offsets_valid_from");
   if (valid_from.empty()) return {};
-  connector.submitted.start = {{"plugin", connector.document.text("plugin")}, {"offsets_valid_from", valid_from}};
-  apply_sink_start(connector);
+  SLUICE_CHECK(reset_time_of(connectors.store(), connector).update([&](std::string_view) { return Result<std::string>(valid_from); }));
+  SLUICE_CHECK(apply_reset_time(connectors.store(), connector));
   return connectors.save(connector);
 }
 
@@ -220,7 +227,7 @@ Result<void> alter_offsets(Connectors& connectors, StoredConnector connector, co
     StoredConnector checked = connector;
     checked.submitted.start = offsets.front().get_object();
     SLUICE_CHECK(check_source_partition(checked));
-    SLUICE_CHECK(apply_start(checked));
+    SLUICE_CHECK(apply_start(connectors.store(), checked));
     return restart_source_at(connectors, std::move(connector), forgets_offset(offsets.front()) ? json::object() : checked.submitted.start);
   }
   const store::Store& store = connectors.store();
@@ -271,11 +278,8 @@ Result<PartitionOffsets> offsets_of_old_group(const Connectors& connectors, cons
   return offsets;
 }
 
-Result<void> apply_start(StoredConnector& connector) {
-  if (!connector.submitted.is_source) {
-    apply_sink_start(connector);
-    return {};
-  }
+Result<void> apply_start(const store::Store& store, StoredConnector& connector) {
+  if (!connector.submitted.is_source) return apply_reset_time(store, connector);
   // As in Connect, the offset of a former topic.prefix stays stored and has no effect.
   if (connector.submitted.start.empty() || !check_source_partition(connector)) return {};
   const json::value start = connector.submitted.start;

@@ -28,8 +28,8 @@ inline constexpr std::string_view kSinkGroupPrefix = "connect-";
 // Fails while the group has members.
 [[nodiscard]] Result<PartitionOffsets> offsets_of_old_group(const Connectors& connectors, const StoredConnector& connector,
                                                             const std::stop_token& stop);
-// Makes the connector's document start at Submitted::start, if that is set.
-[[nodiscard]] Result<void> apply_start(StoredConnector& connector);
+// Makes a source's document start at Submitted::start, if that is set, and a SQL sink's ignore the offsets from before a reset.
+[[nodiscard]] Result<void> apply_start(const store::Store& store, StoredConnector& connector);
 
 // Has the topics that the connector has read from or written to.
 [[nodiscard]] Result<TopicProgress> topic_progress(const Connectors& connectors, const StoredConnector& connector,

@@ -7,6 +7,7 @@
 #include <sluice/time/rfc3339.hpp>
 
 #include "core/base/parse_number.hpp"
+#include "runtime/modules/connect/translation/file_position.hpp"
 
 namespace sluice::connect {
 namespace json = boost::json;
@@ -110,6 +111,13 @@ json::array polling_offsets(const Properties& config, const json::value& state) 
   return offsets;
 }
 
+json::array file_stream_offsets(const Properties& config, std::string_view state) {
+  json::object item;
+  item["partition"].emplace_object()["filename"] = Keys(config).peek("file").value_or("");
+  item["offset"].emplace_object()["position"] = newest_file_position(as_bytes(state)).value();
+  return json::array(1, item);
+}
+
 }  // namespace
 
 std::string debezium_server_name(const Properties& config) {
@@ -120,6 +128,7 @@ std::string debezium_server_name(const Properties& config) {
 std::optional<json::array> source_offsets(std::string_view plugin, const Properties& config, std::string_view state) {
   if (state.empty() || plugin == "mqtt_source") return json::array();
   try {
+    if (plugin == "file_source") return file_stream_offsets(config, state);
     if (plugin == "postgres_cdc_source") return postgres_capture_offsets(config, json::parse(state));
     if (plugin == "mysql_cdc_source") return mysql_capture_offsets(config, json::parse(state));
     if (plugin == "mongodb_source") return mongodb_offsets(config, json::parse(state));

@@ -23,7 +23,7 @@ struct Submitted {
   bool is_source = false;
   Properties config{};
   TopicProgress topics_at_reset{};
-  // A source's {partition, offset} from PATCH /offsets, or a sink's {plugin, offsets_valid_from} from `forget_offsets`. Often empty.
+  // A source's {partition, offset} from PATCH /offsets. Often empty.
   boost::json::object start{};
 };
 
