@@ -105,15 +105,15 @@ Schema reload_schema() {
 Schema placement_schema() {
   return {.name = "placement",
           .kind = Kind::kTable,
-          .description = "How a cluster, or the workers on the Kafka back end, spread connectors. Use the same values on every node.",
+          .description = "Rebalancing of connectors among cluster nodes, or daemons on the Kafka back end. Use the same values on each.",
           .members = {
               {.name = "rebalance",
                .kind = Kind::kBool,
-               .description = "Move connectors to a node that has joined or returned, until the counts are even.",
+               .description = "Move connectors to a new or returning node, until it runs at most one fewer than any other node.",
                .default_toml = "true"},
               {.name = "rebalance_delay",
                .kind = Kind::kDuration,
-               .description = "How long no node may have come or gone before connectors are moved.",
+               .description = "Wait after any node joins, leaves or returns before rebalancing. Up to 16 times longer for a flapping node.",
                .default_toml = "\"30s\"",
                .minimum = kSecondMs,
                .maximum = kHourMs},

@@ -22,7 +22,7 @@ class SinkTemplate(sluice.ChunkedSink[SinkTemplateSettings]):
 
     # TODO(connector-author): remove this unless your API ignores an id that it has already stored.
     replay_idempotent = True
-    # After a status such as 400 or 422 in `push`, the SDK finds the rejected record. Sluice retries a 401 or 503, so those lose nothing.
+    # After a 4xx in `push`, the SDK finds the rejected record. README.md lists the statuses that are retried instead.
     http_errors_reject_records = True
     # Tells `sluice init` that the sink needs JSON payloads, and what to write into a new job.
     job_declaration = """

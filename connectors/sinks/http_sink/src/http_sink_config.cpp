@@ -67,9 +67,9 @@ void HttpSinkConfig::bind(Binding<HttpSinkConfig>& b) {
   b.optional("max_bytes", &HttpSinkConfig::max_bytes, 1 * kMiB, {1 * kKiB, 64 * kMiB},
              "Maximum body of a batch request, before compression. A larger record is sent alone.");
   b.optional("retry_statuses", &HttpSinkConfig::retry_statuses, {}, {.min = 0, .max = 200},
-             "Statuses to retry under the failure.transient policy, in addition to 408, 425, 429 and 5xx.");
+             "Statuses (400 to 599) to treat like 503: the record is retried, without limit unless failure.transient sets one.");
   b.optional("reject_statuses", &HttpSinkConfig::reject_statuses, {}, {.min = 0, .max = 200},
-             "Statuses never to retry. The failure.record policy handles the record.");
+             "Statuses (400 to 599) to treat like 422: the record is dead-lettered, unless you change failure.record.");
   b.optional("conflict_retries", &HttpSinkConfig::conflict_retries, 5, {0, 100},
              "Retries after a 409 response to a resent Idempotency-Key, whose first request may still be running.");
   bind_request_limit(b);
