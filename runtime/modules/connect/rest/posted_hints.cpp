@@ -1,27 +1,61 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/modules/connect/rest/posted_hints.hpp"
 
+#include <algorithm>
+
 #include <boost/json.hpp>
 
+#include "runtime/config/json_schema.hpp"
+#include "runtime/config/schemas.hpp"
 #include "runtime/modules/connect/rest/control.hpp"
 #include "runtime/modules/connect/rest/submitted.hpp"
 #include "runtime/modules/connect/translation/hints.hpp"
+#include "runtime/modules/connect/translation/translate.hpp"
 
 namespace sluice::connect {
 namespace json = boost::json;
 namespace {
 
-void translate_status_messages(json::value& status, const Properties& config) {
+void translate_status_messages(json::value& status, const Properties& config, const DefinitionSchema& settings) {
   if (json::array* const items = status.if_array()) {
-    for (json::value& item : *items) translate_status_messages(item, config);
+    for (json::value& item : *items) translate_status_messages(item, config, settings);
   }
   if (!status.is_object()) return;
   for (json::key_value_pair& member : status.get_object()) {
+    if (member.key() == "record") continue;  // a dead letter's data
     json::value& value = member.value();
-    if (value.is_string() && (member.key() == "hint" || member.key() == "text"))
-      value = in_connect_terms(std::string(value.get_string()), config);
-    translate_status_messages(value, config);
+    if (value.is_string() && (member.key() == "hint" || member.key() == "text" || member.key() == "config_rejected"))
+      value = in_connect_terms(std::string(value.get_string()), config, settings);
+    translate_status_messages(value, config, settings);
   }
+}
+
+// Returns an empty schema if the plugin does not load.
+config::Schema posted_plugin_schema(const json::value& status, const Properties& posted, const config::SchemaSource& schemas) {
+  std::string plugin = text_at(status, "/plugin");
+  if (plugin.empty()) {  // dead letters do not name it
+    const Translation translation = translate(posted);
+    plugin = text_at(translation.accepted() ? translation.definition : translation.incomplete, "/plugin");
+  }
+  const auto offered = schemas(plugin, "");
+  if (!offered || offered->empty()) return {};
+  return config::schema_from_json(offered->front().config_schema_json).value_or(config::Schema());
+}
+
+void translate_posted_status(json::value& status, const definitions::Entry& entry, const config::SchemaSource& schemas) {
+  const auto submitted = decode_submitted(entry.note);
+  if (!submitted) return;
+  std::optional<config::Schema> schema;
+  translate_status_messages(status, submitted->config, [&]() -> const config::Schema& {
+    if (schema) return *schema;
+    schema = config::connector_schema();
+    // The plugin of a rejected definition may hang when it is inspected.
+    if (!entry.rejected.empty()) return *schema;
+    const auto table = std::ranges::find(schema->members, std::string("plugin_config"), &config::Schema::name);
+    table->kind = config::Kind::kTable;
+    table->members = posted_plugin_schema(status, submitted->config, schemas).members;
+    return *schema;
+  });
 }
 
 // `key` is empty for the list of connectors.
@@ -34,8 +68,7 @@ void translate_status_body(std::string& body, const std::string& key, const defi
   const json::value before = root;
   const auto translate_one = [&](json::value& status, const std::string& its_key) {
     const auto entry = loaded->entries.find(its_key);
-    if (entry == loaded->entries.end()) return;
-    if (const auto submitted = decode_submitted(entry->second.note)) translate_status_messages(status, submitted->config);
+    if (entry != loaded->entries.end()) translate_posted_status(status, entry->second, definitions.schemas());
   };
   if (!key.empty()) {
     translate_one(root, key);
@@ -51,7 +84,8 @@ void translate_hints(http::Router& router, const definitions::Service& definitio
   router.for_each_route([&](http::Route& route) {
     const bool is_list = route.pattern == "/api/v1/connectors";
     const bool is_status = route.pattern == "/api/v1/connectors/{key}" || route.pattern == "/api/v1/connectors/{key}/why";
-    if (route.method != "GET" || !(is_list || is_status)) return;
+    const bool is_dead_letter = route.pattern.starts_with("/api/v1/connectors/{key}/dead-letters");
+    if (route.method != "GET" || !(is_list || is_status || is_dead_letter)) return;
     route.handler = [inner = std::move(route.handler), is_list, &definitions](const http::Request& request) {
       http::Response response = inner(request);
       if (response.status == 200) translate_status_body(response.body, is_list ? "" : request.parameters.at("key"), definitions);

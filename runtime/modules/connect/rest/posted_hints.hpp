@@ -6,7 +6,7 @@
 
 namespace sluice::connect {
 
-// Makes the daemon's status routes name a posted connector's keys in their messages, instead of the settings of its translation.
+// Makes the daemon's status and dead-letter routes name a posted connector's keys, instead of the settings of its translation.
 // `definitions` outlives the router.
 void translate_hints(http::Router& router, const definitions::Service& definitions);
 
