@@ -440,9 +440,13 @@ retention = { age = "1h", bytes = "1GiB" }""").replace('"db"', '"a.b"')})
         self.assertEqual(placements, sorted(placements))
         self.assertGreaterEqual(len(set(placements)), 3)
         events = self.broker.kcat("-Ce", "-t", f"{self.name}.db.public.pgbench_history").splitlines()
-        inserts = [json.dumps(event["after"]) for event in map(json.loads, events) if event["op"] == "c"]
-        self.assertGreater(len(inserts), 0)
-        self.assertEqual(len(inserts), len(set(inserts)))
+        history = []
+        for event in map(json.loads, events):
+            if event["op"] == "t":  # the snapshot starts with it, and sends the earlier rows again
+                history.clear()
+            else:
+                history.append(json.dumps(event["after"]))
+        self.assertEqual((len(history), len(set(history))), (rows("shop"), rows("shop")))
 
 
 if __name__ == "__main__":
