@@ -2,6 +2,9 @@
 #include "runtime/modules/connect/rest/posted_hints.hpp"
 
 #include <algorithm>
+#include <map>
+#include <memory>
+#include <mutex>
 
 #include <boost/json.hpp>
 
@@ -28,6 +31,23 @@ void translate_status_messages(json::value& status, const Properties& config, co
       value = in_connect_terms(std::string(value.get_string()), config, settings);
     translate_status_messages(value, config, settings);
   }
+}
+
+// Inspecting a Python plugin starts a process, which is too slow for every status request. Failures are not cached.
+config::SchemaSource cached_plugin_schemas(const definitions::Service& definitions) {
+  struct Cache {
+    std::mutex mutex;
+    std::map<std::string, std::vector<config::PluginConnector>> by_plugin;
+  };
+  return [&definitions, cache = std::make_shared<Cache>()](const std::string& plugin,
+                                                           const std::string& pin) -> Result<std::vector<config::PluginConnector>> {
+    std::unique_lock lock(cache->mutex);
+    if (const auto known = cache->by_plugin.find(plugin); known != cache->by_plugin.end()) return known->second;
+    lock.unlock();
+    SLUICE_TRY(auto offered, definitions.schemas()(plugin, pin));
+    lock.lock();
+    return cache->by_plugin[plugin] = std::move(offered);
+  };
 }
 
 // Returns an empty schema if the plugin does not load.
@@ -59,7 +79,8 @@ void translate_posted_status(json::value& status, const definitions::Entry& entr
 }
 
 // `key` is empty for the list of connectors.
-void translate_status_body(std::string& body, const std::string& key, const definitions::Service& definitions) {
+void translate_status_body(std::string& body, const std::string& key, const definitions::Service& definitions,
+                           const config::SchemaSource& schemas) {
   const auto loaded = definitions.loaded();
   if (loaded->entries.empty() || !body.contains(R"("hint")")) return;
   boost::system::error_code error;
@@ -68,7 +89,7 @@ void translate_status_body(std::string& body, const std::string& key, const defi
   const json::value before = root;
   const auto translate_one = [&](json::value& status, const std::string& its_key) {
     const auto entry = loaded->entries.find(its_key);
-    if (entry != loaded->entries.end()) translate_posted_status(status, entry->second, definitions.schemas());
+    if (entry != loaded->entries.end()) translate_posted_status(status, entry->second, schemas);
   };
   if (!key.empty()) {
     translate_one(root, key);
@@ -81,14 +102,15 @@ void translate_status_body(std::string& body, const std::string& key, const defi
 }  // namespace
 
 void translate_hints(http::Router& router, const definitions::Service& definitions) {
+  const config::SchemaSource schemas = cached_plugin_schemas(definitions);
   router.for_each_route([&](http::Route& route) {
     const bool is_list = route.pattern == "/api/v1/connectors";
     const bool is_status = route.pattern == "/api/v1/connectors/{key}" || route.pattern == "/api/v1/connectors/{key}/why";
     const bool is_dead_letter = route.pattern.starts_with("/api/v1/connectors/{key}/dead-letters");
     if (route.method != "GET" || !(is_list || is_status || is_dead_letter)) return;
-    route.handler = [inner = std::move(route.handler), is_list, &definitions](const http::Request& request) {
+    route.handler = [inner = std::move(route.handler), is_list, schemas, &definitions](const http::Request& request) {
       http::Response response = inner(request);
-      if (response.status == 200) translate_status_body(response.body, is_list ? "" : request.parameters.at("key"), definitions);
+      if (response.status == 200) translate_status_body(response.body, is_list ? "" : request.parameters.at("key"), definitions, schemas);
       return response;
     };
   });
