@@ -390,7 +390,8 @@ class CopyRun {
     if (move_.is_finished()) {
       text = fmt::format("Finished the copy to {}.", destination);
     } else if (job_.options.follow) {
-      text = fmt::format("Stopped after {}. Run the same command again to resume.", counted_noun(outcome.delivered, "record"));
+      text = fmt::format("Stopped after {}. Run the same command again to resume{}.", counted_noun(outcome.delivered, "record"),
+                         job_.options.with_schema ? ", or with --finish to end the move" : "");
       if (outcome.is_caught_up) text += " The destination has every change that was committed before you stopped the copy.";
     } else if (job_.source.is_database()) {
       text = fmt::format("Copied {} of {} to {}.", counted_noun(outcome.rows, "row"), counted_noun(tables.size(), "table"), destination);
