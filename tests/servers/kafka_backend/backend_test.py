@@ -2,6 +2,7 @@
 """The Kafka back end against a real broker. Usage: backend_test.py BUILD_DIR [unittest arguments]"""
 import json
 import os
+import re
 import signal
 import subprocess
 import tempfile
@@ -433,14 +434,19 @@ retention = { age = "1h", bytes = "1GiB" }""").replace('"db"', '"a.b"')})
         wait_until_equal(server, TABLES)
 
         # Every transaction of a source includes its state. No state follows one of a later owner, and no change was stored twice.
-        states = self.broker.kcat("-Ce", "-t", f"_{self.name}.state", "-f", r"\n@@%s\n").split(b"\n@@v1")[1:]
-        placements = [int(state.split()[7]) >> 24 for state in states]
+        # The topic also holds the daemon's own states, such as the mirror's list of tables, which have no owner.
+        states = self.broker.kcat("-Ce", "-t", f"_{self.name}.state", "-f", r"\n@@%k %s\n")
+        placements = [int(epoch) >> 24 for epoch in re.findall(rb"\n@@source/\d+/capture v1(?: \d+){7} (\d+)", states)]
         self.assertEqual(placements, sorted(placements))
         self.assertGreaterEqual(len(set(placements)), 3)
         events = self.broker.kcat("-Ce", "-t", f"{self.name}.db.public.pgbench_history").splitlines()
-        inserts = [json.dumps(event["after"]) for event in map(json.loads, events) if event["op"] == "c"]
-        self.assertGreater(len(inserts), 0)
-        self.assertEqual(len(inserts), len(set(inserts)))
+        history = []
+        for event in map(json.loads, events):
+            if event["op"] == "t":  # the snapshot starts with it, and sends the earlier rows again
+                history.clear()
+            else:
+                history.append(json.dumps(event["after"]))
+        self.assertEqual((len(history), len(set(history))), (rows("shop"), rows("shop")))
 
 
 if __name__ == "__main__":
