@@ -155,6 +155,24 @@ class Postgres(unittest.TestCase):
         self.assertEqual((after["table-uuid"], after["last-column-id"]), (before["table-uuid"], before["last-column-id"]))
         job.no_complaints()
 
+    def test_a_required_column_that_appears_before_a_commit_holds_the_table(self):
+        job = self.mirror(f"{ITEMS} INSERT INTO items SELECT generate_series(10, 500)", buffer_size="64KiB")
+        job.sink_options = 'batching.flush_interval = "1h"\nbatching.max_records = 100'
+        job.reload()
+        table = job.table("items")
+        job.source("INSERT INTO items VALUES (4, 'buffered'); ALTER TABLE items ADD n int; INSERT INTO items VALUES (5, 'e', 5)")
+        job.wait(lambda: "n" in table.columns(), "the buffered rows")
+        metadata = table.metadata()
+        fields = [*metadata["schemas"][-1]["fields"], {"id": metadata["last-column-id"] + 1, "name": "own", "type": "int", "required": True}]
+        update(table, {"action": "add-schema", "schema": {"type": "struct", "fields": fields}}, {"action": "set-current-schema", "schema-id": -1})
+        job.source("DELETE FROM items WHERE id >= 10")  # fills the buffer
+        job.wait(lambda: job.daemon.status(job.sink_key)["state"] == "error" or job.held("items"), "the failed commit")
+        self.assertIn("column own", str(job.held("items")), job.complaints())
+        update(table, {"action": "set-current-schema", "schema-id": metadata["current-schema-id"]})
+        job.sink_options = QUICK
+        job.reload()
+        job.converges("items")
+
     def test_a_reload_hides_no_row_also_through_a_crash(self):
         job = self.mirror("CREATE TABLE items (id int PRIMARY KEY, n int); INSERT INTO items SELECT i, i FROM generate_series(1, 1000) i", buffer_size="64KiB")
         table = job.table("items")

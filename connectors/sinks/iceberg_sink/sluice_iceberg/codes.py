@@ -5,7 +5,7 @@ from sluice import Code, CodeKind
 CODES = [
     Code("iceberg.catalog", CodeKind.RETRY, "The REST catalog is unreachable or failed. The sink finds out whether its commit took effect."),
     Code("iceberg.column", CodeKind.INVALID_INPUT, "A field of the record cannot become a column of the table."),
-    Code("iceberg.conflict", CodeKind.RETRY, "Other writers changed the table during several commits in a row."),
+    Code("iceberg.conflict", CodeKind.RETRY, "Other writers changed the table in ways that conflict with a commit."),
     Code("iceberg.denied", CodeKind.RETRY, "The catalog rejected the credentials, or they lack a privilege."),
     Code("iceberg.event", CodeKind.INVALID_INPUT, "The record is not a change event that iceberg_sink can apply."),
     Code("iceberg.fenced", CodeKind.CONFLICT, "A newer instance of a connector with the same key has taken over the table."),

@@ -14,6 +14,7 @@ from pyiceberg.schema import Schema, sanitize_column_names
 from pyiceberg.table import FileScanTask, Table, WriteTask
 from pyiceberg.typedef import Record
 from pyroaring import BitMap
+from sluice import ConnectorError
 
 from .arrays import storage_of, to_columns, to_table
 from .deletes import deleted_positions, to_array
@@ -112,6 +113,14 @@ def _is_distinct(column: pa.ChunkedArray) -> bool:
     return not pa.types.is_nested(column.type) and len(storage_of(column[:_SAMPLE_ROWS]).unique()) > _DISTINCT_SHARE * _SAMPLE_ROWS
 
 
+def check_required(rows: pa.Table, schema: Schema) -> None:
+    """Another writer can add a required column while rows are buffered. The daemon then reopens the sink, which rejects those rows."""
+    for field, column in zip(schema.fields, rows.columns, strict=True):
+        if field.required and column.null_count:
+            raise ConnectorError("iceberg.conflict", f"another writer has made column {field.name} required, but some rows have no value for it",
+                                 hint="Make the column optional, or drop it.")
+
+
 class Encoder:
     """Writes one Parquet file. A column that hardly repeats in `sample` gets no dictionary, which would cost time and space in each row group."""
 
@@ -169,6 +178,7 @@ class FileWriter:
 
     def add(self, piece: pa.Table) -> None:
         if len(piece):
+            check_required(piece, self._table.schema())
             self._pieces.append(piece)
             self._bytes += piece.nbytes
         if self._bytes >= _FILE_BYTES:

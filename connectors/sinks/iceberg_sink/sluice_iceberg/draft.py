@@ -19,7 +19,7 @@ from pyiceberg.table import Table
 from pyiceberg.typedef import Record
 
 from .arrays import Columns, length_of, to_table
-from .data_files import Encoder, field_ids_of, read_parquet, target_file_bytes
+from .data_files import Encoder, check_required, field_ids_of, read_parquet, target_file_bytes
 from .memory import release_free_memory
 
 SPILL_BYTES = 4 << 20  # a row group has up to one batch more
@@ -86,6 +86,7 @@ class Draft:
         if not schema.field_ids.issuperset(field_id for columns in pieces for field_id in columns):
             return False
         group = pa.concat_tables(to_table(columns, length_of(columns), schema) for columns in pieces)
+        check_required(group, schema)
         if not self.rows:
             self.schema, self._form, self._spool = schema, _form(table), _Spool()
             self._encoder = Encoder(table, pa.PythonFile(self._spool, "w"), group)
