@@ -59,9 +59,10 @@ std::vector<Assignment> read_assignments(Options& options) {
   for (const auto& [target, value] : read_path_table(options, "computed")) all.push_back({target, computed_value(value.text(), options)});
   for (const auto& [target, value] : read_path_table(options, "copy")) {
     const Path source(value.text(), options, "copy");
-    const auto copy = [source](Event& event, Arena& arena) -> Produced {
+    const auto copy = [source, in_payload = target.in_payload()](Event& event, Arena& arena) -> Produced {
       SLUICE_TRY(const Value* const found, source.lookup(event, arena));
       if (found == nullptr) return std::nullopt;
+      if (!in_payload && is_unchanged(*found)) return fail(Errc::kDecode, std::string(kUnchangedHint));
       return found->clone(arena);
     };
     all.push_back({target, copy, dotted_name(source.segments()) == dotted_name(target.segments())});

@@ -69,6 +69,7 @@ TEST(UnchangedColumns, StepsThatNeedTheValueFail) {
            "{`type`:`filter`,`keep`:{`field`:`after.t`,`contains`:`x`}}",
            "{`type`:`mask`,`fields`:`after.id`,`when`:{`field`:`after.t.x`,`equals`:1}}",
            "{`type`:`add_fields`,`templates`:{`n`:`{after.id} {after.t}`}}", "{`type`:`add_fields`,`fields`:{`after.t.x`:1}}",
+           "{`type`:`add_fields`,`copy`:{`$key`:`after.t`}}", "{`type`:`add_fields`,`copy`:{`$headers.t`:`after.t`}}",
            "{`type`:`set_key`,`field`:`after.t`}", "{`type`:`route`,`topic`:`t{after.t}`}", "{`type`:`split`,`field`:`after.t`}",
            jq(".after.n = (.after.t | length)"), jq("select(.after.t | length < 20)")})
     check(step, {{event, "!REPLICA IDENTITY FULL"}});
