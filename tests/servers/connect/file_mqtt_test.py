@@ -57,9 +57,9 @@ class FileAndMqtt(unittest.TestCase):
             wait_for(lambda file=file, count=count: file.exists() and file.read_bytes().count(b"\n") >= count, name, seconds=300)
             found[name] = file.read_bytes()
         stack.stop("text")
-        # Connect counts characters, but skips that many bytes when it resumes.
+        # Connect counts UTF-16 code units, but skips that many bytes when it resumes.
         complete = LINES.removesuffix(b"no line end")
-        position = len(complete if isinstance(stack, Sluice) else complete.decode())
+        position = len(complete) if isinstance(stack, Sluice) else len(complete.decode().encode("utf-16-le")) // 2
         offsets = [{"partition": {"filename": str(folder / "in")}, "offset": {"position": position}}]
         wait_for(lambda: stack.call("GET", "/connectors/text/offsets")["offsets"] == offsets, f"position {position}")
         return found
