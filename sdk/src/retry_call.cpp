@@ -61,9 +61,9 @@ void RetryKeys::bind(Binding<RetryKeys>& b) {
              "Maximum number of attempts, including the first.");
   b.optional("base_delay", &RetryKeys::base_delay, defaults.base_delay, {.min = Duration{1}, .max = minutes(1)},
              "Delay before the first retry. It doubles with each retry and has 20% jitter.");
-  // Tests of generated projects compare this description verbatim.
+  // Tests of generated projects compare this description verbatim. The daemon waits for a longer delay in place of this loop.
   b.optional("max_delay", &RetryKeys::max_delay, defaults.max_delay, {.min = Duration{1}, .max = minutes(10)},
-             "Maximum delay between attempts. A longer Retry-After ends them, and the daemon waits instead.");
+             "Maximum delay between attempts. It also caps a delay that the back end requests.");
 }
 
 void RetryKeys::validate() const {

@@ -22,7 +22,7 @@ class RetryPolicy(Settings):
     max_attempts: int = setting("Maximum number of attempts, including the first.", default=3, min=1, max=100)
     base_delay: timedelta = setting("Delay before the first retry. It doubles with each retry and has 20% jitter.", default=100 * _MILLISECOND,
                                     min=_MILLISECOND, max=timedelta(minutes=1))
-    max_delay: timedelta = setting("Maximum delay between attempts. A longer Retry-After ends them, and the daemon waits instead.",
+    max_delay: timedelta = setting("Maximum delay between attempts. It also caps a delay that the back end requests.",
                                    default=timedelta(seconds=2), min=_MILLISECOND, max=timedelta(minutes=10))
 
     def validate(self) -> None:
