@@ -66,7 +66,11 @@ class Standalone(unittest.TestCase):
         self.assertEqual(self.daemon.stop(), 0)
         self.daemon.start()
         self.assertEqual((first_offset(self.daemon), self.next_offset()), (0, count))
-        self.assertEqual(append_until_rejected(self.daemon), 0)
+        # A running daemon needs more free space to accept writes again than a new one does, so a few more records may fit.
+        count += append_until_rejected(self.daemon)
+        self.assertEqual(self.next_offset(), count)
+        self.assertGreater(free(self.daemon), 0)
+        self.assertTrue((self.daemon.data / "reserve").exists())
         self.daemon.cli("topic", "retention", "s/t", "--bytes", "2MiB")
         eventually(lambda: append(self.daemon, RECORD), "a write")
 
