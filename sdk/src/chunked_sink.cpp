@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <sluice/delivery/chunked_sink.hpp>
 
+#include <algorithm>
+
 namespace sluice {
 namespace {
 
@@ -13,14 +15,14 @@ std::uint64_t chunk_bytes_of(const Record& record) {
   return bytes;
 }
 
-// Holds at least one record.
-std::span<const Record> first_chunk(std::span<const Record> records, const ChunkLimits& limits) {
+// Returns at least 1.
+std::size_t first_chunk_size(std::span<const Record> records, const ChunkLimits& limits) {
   std::size_t count = 1;
   for (std::uint64_t bytes = chunk_bytes_of(records.front()); count < records.size() && count < limits.max_records; ++count) {
     bytes += chunk_bytes_of(records[count]);
     if (bytes > limits.max_bytes.bytes) break;
   }
-  return records.first(count);
+  return count;
 }
 
 }  // namespace
@@ -33,8 +35,14 @@ void ChunkedSink::write(const Batch& batch, WriteResult& result) {
   return_by_ns_ = time_after_ns(context_.monotonic_ns(), kChunkedWriteTime);
   while (result.accepted() < batch.size() && !must_return(result)) {
     const ChunkLimits limits{.max_records = half_ > 0 ? half_ : limits_.max_records, .max_bytes = limits_.max_bytes};
-    deliver(batch, first_chunk(std::span(records_).subspan(result.accepted()), limits), result);
+    const std::span<const Record> rest = std::span(records_).subspan(result.accepted());
+    deliver(batch, rest.first(cut(rest, first_chunk_size(rest, limits))), result);
   }
+}
+
+std::size_t ChunkedSink::cut(std::span<const Record> records, std::size_t count) const {
+  while (keeps_offsets_whole_ && count < records.size() && records[count].offset() == records[count - 1].offset()) ++count;
+  return count;
 }
 
 bool ChunkedSink::must_return(const WriteResult& result) const {
@@ -50,10 +58,12 @@ void ChunkedSink::deliver(const Batch& batch, std::span<const Record> chunk, Wri
     // The daemon attributes an error to the first undelivered record, so a rejected record must be alone.
     const Outcome& outcome = error.outcome();
     if (outcome.outcome_class != OutcomeClass::kPermanent || outcome.scope != OutcomeScope::kRecord) throw;
-    half_ = static_cast<std::uint32_t>(chunk.size() / 2);
+    std::size_t middle = cut(chunk, std::max<std::size_t>(chunk.size() / 2, 1));
+    if (middle == chunk.size()) middle = cut(chunk, 1);
+    half_ = middle == chunk.size() ? 0 : static_cast<std::uint32_t>(middle);
     if (half_ == 0) throw;
-    deliver(batch, chunk.first(chunk.size() / 2), result);
-    deliver(batch, chunk.subspan(chunk.size() / 2), result);
+    deliver(batch, chunk.first(middle), result);
+    deliver(batch, chunk.subspan(middle), result);
     return;
   }
   half_ = 0;

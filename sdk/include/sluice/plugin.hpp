@@ -30,6 +30,8 @@
 
 namespace sluice {
 
+class ChunkedSink;
+
 // What a connector promises; abi/connector.h says what each means.
 struct Descriptor {
   const char* id;
@@ -145,7 +147,9 @@ template <Connector T>
   }
   if constexpr (kIsSink) {
     r.make_sink = [](std::string_view config_json, Context& context) -> std::unique_ptr<Sink> {
-      return std::make_unique<T>(parse_config<typename T::Config>(config_json), context);
+      auto sink = std::make_unique<T>(parse_config<typename T::Config>(config_json), context);
+      if constexpr (T::kDescriptor.own_positions && std::derived_from<T, ChunkedSink>) keep_offsets_whole(*sink);
+      return sink;
     };
   } else {
     r.make_source = [](std::string_view config_json, Context& context) -> std::unique_ptr<Source> {
