@@ -197,13 +197,17 @@ class Mark(NamedTuple):
                                  hint=f"give each record a key that does not change; {UNIQUE_HINT}")
         return later[at + 1:]
 
+    def may_have_forgotten(self, record: Record) -> bool:
+        """Whether the record shares the cursor's time but precedes the remembered ties, so that it is dropped even if it is new."""
+        return len(self.ties) >= _TIES_MAX and isinstance(cursor := as_stored(record.cursor), list) and bool(self.cursor[:1] <= cursor < self.ties[0])
+
     def _is_new_tie(self, record: Record, cursor: Any) -> bool:
         if not self.ties or cursor[:1] != self.cursor[:1]:
             return False
         if cursor in self.ties:
             index = self.ties.index(cursor)
             return index < len(self.versions) and self.versions[index] not in (None, fingerprint(record))
-        return len(self.ties) < _TIES_MAX or cursor > self.ties[0]
+        return not self.may_have_forgotten(record)
 
     def _first_new_opaque(self, cursors: list[Any]) -> int:
         shared, count = collections.Counter(map(repr, cursors)).most_common(1)[0]

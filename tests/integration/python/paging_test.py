@@ -355,6 +355,21 @@ class UnusualBackEnds(unittest.TestCase):
         driver.drain()
         self.assertEqual(values(driver.records), list("43215"))
 
+    def test_forgotten_ties_are_reported_if_the_query_lists_them_again(self):
+        for count, by_id, conditions in ((1000, False, {}), (1200, True, {}), (1200, False, {"paging.ties": "warning"})):
+            cursors = [[5, n] for n in range(count)]
+
+            def fetch(request, cursors=cursors, by_id=by_id):
+                return sluice.Page(at(*(cursor for cursor in cursors if cursor > (request.after or [0])[:2 if by_id else 1])), caught_up=True)
+
+            driver = source_of(fetch)
+            driver.drain()
+            driver.restart()
+            driver.drain()
+            self.assertEqual((len(driver.records), severities(driver)), (count, conditions))
+            cursors.append([6, 0])
+            self.assertEqual((values(driver.drain()), severities(driver)), (["[6, 0]"], {}))
+
     def test_ties_are_reported_only_if_they_fill_a_capped_page(self):
         times = (int, "2026-01-01T10:00:{:02}.5Z".format, "2026-01-{:02}".format)
         for sign, count, time in itertools.product((1, -1), (2, 12, 30), times):

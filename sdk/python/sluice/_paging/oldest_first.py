@@ -24,6 +24,7 @@ class OldestFirst(Listing):
         self._fetch, self._unique_cursors = fetch, unique_cursors
         self._previous_first: Any = None  # the first cursor of the previous page of this listing
         self._sent = PageRequest()
+        self._reported_time: list[Any] | None = None  # of the ties in the condition paging.ties
 
     def load(self, position: Mark) -> Loaded:
         mark = position
@@ -104,7 +105,18 @@ class OldestFirst(Listing):
             self.trail.clear_stuck()
         must_wait = self.trail.must_wait(not records and next_token is not None and not page.caught_up)
         end = mark.after(records)._replace(following=None if next_token is None else (self._sent.after, next_token))
+        self._report_ties(mark, listed, end)
         return Loaded(mark, records, end, Mark.after, page.caught_up or must_wait or (not records and next_token is None))
+
+    def _report_ties(self, mark: Mark, listed: list[Record], end: Mark) -> None:
+        """A query that filters by both time and id never lists forgotten ties, and gets no warning."""
+        if self._reported_time is not None and self._reported_time != end.cursor[:1]:
+            self._reported_time = None
+            self.context.clear_condition("paging.ties")
+        if self._reported_time is None and any(map(mark.may_have_forgotten, listed)):
+            self._reported_time = mark.cursor[:1]
+            self.context.set_condition("paging.ties", f"over {len(mark.ties)} items share one timestamp; a further one is found only if its id is among the highest",
+                                       hint="use a finer timestamp; the warning ends with the next newer item")
 
     def _may_hide_records(self, mark: Mark, page: Response) -> bool:
         """An inclusive query repeats the last record, or those that share its time. They hide later records only if they fill the page."""
