@@ -57,6 +57,20 @@ class OneOff(unittest.TestCase):
         self.job("--strict")
         self.assertEqual(self.count("polled_b"), 100)
 
+    def test_a_column_that_the_source_has_widened_is_not_rounded(self):
+        source = self.database("grown_a", "CREATE TABLE t (id int PRIMARY KEY, n numeric(9, 2), at timestamp(0), day date);"
+                                          "INSERT INTO t VALUES (1, 1.25, '2026-01-01', '2026-01-01')")
+        self.deploy("rows", "postgres_source", table="t", cursor_columns=["id"], connection=source)
+        self.deploy("strict", "postgres_sink", connection=self.database("grown_b"), create_tables=True)
+        self.deploy("lenient", "postgres_sink", connection=self.database("grown_c"), create_tables=True, allow_rounding=True)
+        self.job("--strict")
+        self.server.sql("grown_a", "ALTER TABLE t ALTER n TYPE numeric(9, 4), ALTER at TYPE timestamp(3), ALTER day TYPE timestamp;"
+                                   "INSERT INTO t SELECT i, 1.25, '2026-01-01', '2026-01-01' FROM generate_series(2, 100) i;"
+                                   "UPDATE t SET n = 1.2345 WHERE id = 20; UPDATE t SET at = at + '0.5 s' WHERE id = 40;"
+                                   "UPDATE t SET day = day + '1 h' WHERE id = 60")
+        self.assertIn("3 dead letter(s) with", self.job("--strict", code=1))
+        self.assertEqual((self.count("grown_b"), self.count("grown_c")), (97, 100))
+
     def test_a_faulty_query_fails_the_job(self):
         connection = self.database("faulty", "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
         for settings, cause in (({"query": "SELECT id, nmae FROM t"}, 'column "nmae" does not exist'),

@@ -92,10 +92,10 @@ void BlockWriter::plan(const blocks::Block& block) {
     const Column& column = *changes_.current_->table->column(parameter.column);
     const bool is_database_bytes = column.storage.kind == TypeKind::kBinary && statement.fields_are_text();
     if (config_.mode != Mode::kCdc && config_.fits_values() && column.chosen && !is_database_bytes) rule.storage = column.storage;
-    if (options_.change.described == nullptr) continue;
-    const TableColumn* const source = options_.change.described->find(change_.values[parameter.field].name);
+    const TableSchema* const described = options_.change.described;
+    const TableColumn* const source = described == nullptr ? nullptr : described->find(change_.values[parameter.field].name);
     rule.is_converted = rule.storage && source != nullptr && (source->type.kind == TypeKind::kString || source->type.notation);
-    if (config_.allow_rounding) continue;
+    if (!changes_.rejects_rounding(change_, options_.change)) continue;
     rule.forbids_time = std::ranges::count(statement.date_values(), parameter.field) > 0;
     for (const auto& [field, scale] : statement.scaled_values()) {
       if (field == parameter.field) rule.scale = scale;

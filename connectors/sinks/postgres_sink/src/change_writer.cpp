@@ -78,6 +78,12 @@ void check_lengths(const TargetTable& table, const RowChange& change) {
 
 }  // namespace
 
+bool ChangeWriter::rejects_rounding(const RowChange& change, const Options& options) const {
+  // A column with a source database's type is too narrow once the source widens it. In cdc mode, SchemaFollower alters it.
+  const bool copies_source_types = config_.mode != Mode::kCdc && config_.create_tables && !change.source_columns.empty();
+  return !config_.allow_rounding && (options.described != nullptr || copies_source_types);
+}
+
 void ChangeWriter::write(RowChange& change, const Options& options) {
   if (statements_.size() >= kCachedStatementsMax) {
     finish();
@@ -106,7 +112,7 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     if (locator != nullptr) cached = &statement(change, options, locator->name);
   }
   const auto& [target, chosen] = *cached;
-  if (options.described != nullptr && !config_.allow_rounding) {
+  if (rejects_rounding(change, options)) {
     check_dates(*target, chosen, change);
     check_scales(*target, chosen, change);
   }

@@ -57,6 +57,7 @@ class ChangeWriter {
     Statement statement;
   };
 
+  [[nodiscard]] bool rejects_rounding(const RowChange& change, const Options& options) const;
   // Returns true if the change has gained fields.
   [[nodiscard]] bool fit_values(const TargetTable& target, RowChange& change, const TableSchema* described);
   [[nodiscard]] const Cached& statement(const RowChange& change, const Options& options, std::string_view locator);
