@@ -62,6 +62,24 @@ class TextCollection final : public testing::SinkSubjectOf<MongodbSink> {
 };
 SLUICE_SINK_CONFORMANCE(MongodbSinkConformance, TextCollection);
 
+TEST(MongodbSink, GivesEachPartOfARecordItsOwnPositionId) {
+  TextCollection collection;
+  std::string config = collection.config();
+  constexpr std::string_view kPlainMode = R"("payload_field": "body")";
+  config.replace(config.find(kPlainMode), kPlainMode.size(), R"("mode": "bson", "bson": {"id": "position"})");
+  const std::vector<testing::TestRecord> parts{{.payload = R"({"body": "a"})", .offset = 0, .part_index = 0},
+                                               {.payload = R"({"body": "b"})", .offset = 0, .part_index = 1}};
+  const testing::TestPartition partition;
+  for (int delivery = 0; delivery < 2; ++delivery) {
+    testing::SinkOf<MongodbSink> sink;
+    ASSERT_FALSE(sink->open(config));
+    ASSERT_FALSE(sink->assign({partition}).failure);
+    ASSERT_FALSE(sink->write(partition, parts).failure);
+    ASSERT_FALSE(sink->flush());
+    EXPECT_EQ(collection.stored(), (std::vector<std::string>{"a", "b"}));
+  }
+}
+
 // Only parses: nothing is opened.
 TEST(MongodbSink, RefusesUnsafeUris) {
   for (const char* rest : {"127.0.0.1/?w=0", "127.0.0.1/?tlsCAFile=a", "127.0.0.1/?sslClientCertificateKeyFile=a",

@@ -142,7 +142,11 @@ Document chosen_id(const BsonSettings& settings, const Batch& batch, const Recor
       return single("_id", project(value, settings.id_fields, {}));
     case IdSource::kPosition: {
       const std::uint64_t offset = record.is_redriven() ? record.abi().origin->offset : record.offset();
-      return single("_id", fmt::format("{}#{}#{}", kafka_topic_of(batch, record), batch.origin_of(record).partition, offset));
+      std::string id = fmt::format("{}#{}#{}", kafka_topic_of(batch, record), batch.origin_of(record).partition, offset);
+      // The records that a transform splits from one share its offset. The first keeps the id that older releases gave to all.
+      if ((record.abi().flags & SLUICE_RECORD_IS_PART) != 0 && record.abi().part_index > 0)
+        id += fmt::format("#{}", record.abi().part_index);
+      return single("_id", id);
     }
     default:
       return generated_id(settings.id, batch, record);
