@@ -118,7 +118,7 @@ std::span<const ErrorInfo> outcome_codes() {
       {"paging.order", kRetry, "The back end's items are not sorted by their cursors. The source must request the order that it declares."},
       {"paging.skipped", kInvalidInput, "The source skipped an item that cannot become a record. The log lists each such item."},
       {"paging.stuck", kConflict, "The back end repeats a page, so later items may be unreachable. Raise `page_size` or fix the request."},
-      {"paging.ties", kConflict, "Too many items share one timestamp for the source to remember them all. They may be emitted again."},
+      {"paging.ties", kConflict, "Too many items share one timestamp for the source to remember them all. Some may repeat or be missed."},
       {"paging.token_expired", kRetry, "The back end rejected a page token. The source resumes after its cursor or at the first page."},
       {"queue.state", kGiveUp, "The stored state belongs to another plugin. Give the connector a new key."},
       {"queue.gaps_unchecked", kInvalidInput,

@@ -58,18 +58,21 @@ class OneOff(unittest.TestCase):
         self.assertEqual(self.count("polled_b"), 100)
 
     def test_a_column_that_the_source_has_widened_is_not_rounded(self):
-        source = self.database("grown_a", "CREATE TABLE t (id int PRIMARY KEY, n numeric(9, 2), at timestamp(0), day date);"
+        source = self.database("grown_a", "CREATE TABLE t (id int PRIMARY KEY, n numeric(9, 2), at timestamp(0), day date,"
+                                          "ns numeric(9, 2)[] DEFAULT '{1.25,NULL,NaN}', days date[] DEFAULT '[0:1]={2026-01-01,infinity}');"
                                           "INSERT INTO t VALUES (1, 1.25, '2026-01-01', '2026-01-01')")
         self.deploy("rows", "postgres_source", table="t", cursor_columns=["id"], connection=source)
         self.deploy("strict", "postgres_sink", connection=self.database("grown_b"), create_tables=True)
         self.deploy("lenient", "postgres_sink", connection=self.database("grown_c"), create_tables=True, allow_rounding=True)
         self.job("--strict")
-        self.server.sql("grown_a", "ALTER TABLE t ALTER n TYPE numeric(9, 4), ALTER at TYPE timestamp(3), ALTER day TYPE timestamp;"
+        self.server.sql("grown_a", "ALTER TABLE t ALTER n TYPE numeric(9, 4), ALTER at TYPE timestamp(3), ALTER day TYPE timestamp,"
+                                   "ALTER ns TYPE numeric(9, 4)[], ALTER days TYPE timestamp[];"
                                    "INSERT INTO t SELECT i, 1.25, '2026-01-01', '2026-01-01' FROM generate_series(2, 100) i;"
                                    "UPDATE t SET n = 1.2345 WHERE id = 20; UPDATE t SET at = at + '0.5 s' WHERE id = 40;"
-                                   "UPDATE t SET day = day + '1 h' WHERE id = 60")
-        self.assertIn("3 dead letter(s) with", self.job("--strict", code=1))
-        self.assertEqual((self.count("grown_b"), self.count("grown_c")), (97, 100))
+                                   "UPDATE t SET day = day + '1 h' WHERE id = 60; UPDATE t SET ns[2] = 1.2345 WHERE id = 70;"
+                                   "UPDATE t SET days[1] = '2026-01-01 10:00' WHERE id = 80")
+        self.assertIn("5 dead letter(s) with", self.job("--strict", code=1))
+        self.assertEqual((self.count("grown_b"), self.count("grown_c")), (95, 100))
 
     def test_a_faulty_query_fails_the_job(self):
         connection = self.database("faulty", "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")

@@ -123,7 +123,7 @@ bool CellRule::passes(const blocks::Cell& cell, EncodedCell& encoded) const {
   if (kind == TypeKind::kBinary) return text.starts_with('\\');
   if (kind == TypeKind::kTimestamp && text.starts_with("0000")) return false;
   if (forbids_time && text.find(':') != std::string_view::npos) return false;
-  return !scale || is_within_scale(text, number, *scale);
+  return !scale || (kind != TypeKind::kList && is_within_scale(text, number, *scale));
 }
 
 }  // namespace sluice::postgres

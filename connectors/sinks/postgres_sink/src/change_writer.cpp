@@ -25,14 +25,30 @@ void check_fields(const std::vector<Field>& fields) {
   }
 }
 
-// JsonDocument bounds the depth of the recursion.
-bool has_time_of_day(JsonValue value) {
+// Tests a number or a time, or each one in a JSON or PostgreSQL array. JsonDocument bounds the depth of the recursion.
+template <typename Test>
+bool any_element(JsonValue value, const Test& test) {
   if (value.kind() == JsonKind::kArray) {
     bool found = false;
-    for (const JsonValue item : value) found = found || has_time_of_day(item);
+    for (const JsonValue item : value) found = found || any_element(item, test);
     return found;
   }
   const std::string_view text = value.text();
+  if (!text.ends_with('}')) return test(text);
+  for (std::size_t at = text.find('{'); at < text.size() - 1;) {  // bounds such as [0:1]= may come first
+    const std::size_t end = text.find_first_of("{},", at + 1);
+    if (test(text.substr(at + 1, end - at - 1))) return true;
+    at = end;
+  }
+  return false;
+}
+
+bool exceeds_column_scale(std::string_view text, int scale) {
+  const auto number = values::split_number(text, values::NumberSyntax::kSql);
+  return number ? number->count != 0 && number->scale() > scale : sql::fraction_digits(text) > std::max(scale, 0);
+}
+
+bool has_time_of_day(std::string_view text) {
   const std::size_t colon = text.find(':');
   if (colon == std::string_view::npos) return false;
   const std::size_t before = text.find_last_not_of("0123456789:", colon);
@@ -45,19 +61,18 @@ bool has_time_of_day(JsonValue value) {
 void check_dates(const TargetTable& table, const Statement& statement, const RowChange& change) {
   for (const std::size_t position : statement.date_values()) {
     const Field& field = change.values[position];
-    if (!has_time_of_day(field.value)) continue;
+    if (!any_element(field.value, has_time_of_day)) continue;
     throw RecordError(
         "postgres.record", fmt::format("the value for the date column {} has a time of day", quote(field.name)),
         {.hint = fmt::format("Run ALTER TABLE {} ALTER {} TYPE timestamptz{}, and redrive the record. `allow_rounding` drops the time.",
-                             table.sql_name(), quote(field.name), field.value.kind() == JsonKind::kArray ? "[]" : "")});
+                             table.sql_name(), quote(field.name), table.column(field.name)->kind == TypeKind::kList ? "[]" : "")});
   }
 }
 
 void check_scales(const TargetTable& table, const Statement& statement, const RowChange& change) {
   for (const auto& [position, scale] : statement.scaled_values()) {
     const Field& field = change.values[position];
-    const auto number = values::split_number(field.value.text(), values::NumberSyntax::kSql);
-    if (number ? number->count == 0 || number->scale() <= scale : sql::fraction_digits(field.value.text()) <= std::max(scale, 0)) continue;
+    if (!any_element(field.value, [limit = scale](std::string_view text) { return exceeds_column_scale(text, limit); })) continue;
     throw RecordError("postgres.record",
                       fmt::format("the value for column {} would be rounded to fit {}", quote(field.name), table.column(field.name)->type),
                       {.hint = "Widen the column, or set `allow_rounding = true`."});
