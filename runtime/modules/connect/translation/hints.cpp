@@ -150,7 +150,7 @@ constexpr auto kHintTerms = std::to_array<HintTerm>({
 bool is_quoted_sql_name(std::string_view message, std::size_t at, std::size_t size) {
   static const RE2 kBefore(R"((?:`\.|\((?:`[^`]*`, )*|\b(?:column|table|field|COLUMN|TABLE|ADD|MODIFY) )$)");
   if (message[at] != '`') return false;
-  return message.substr(at + size).starts_with(".`") || RE2::PartialMatch(message.substr(0, at), kBefore);
+  return message.substr(at + size).starts_with(".`") || RE2::PartialMatch({message.data(), at}, kBefore);
 }
 
 void replace_hint_term(std::string& message, std::string_view own, std::string_view posted) {
