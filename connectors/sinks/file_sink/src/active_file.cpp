@@ -10,6 +10,7 @@
 #include <array>
 #include <cerrno>
 #include <csignal>
+#include <fstream>
 #include <system_error>
 
 namespace sluice::file_sink {
@@ -35,6 +36,13 @@ ActiveFile::ActiveFile(std::string path)
 bool ActiveFile::is_at_path() const {
   const std::optional<FileStatus> found = status_of_path(path_);
   return found && found->inode == status().inode;
+}
+
+bool ActiveFile::lacks_header(std::string_view header) const {
+  if (::access(path_.c_str(), R_OK) != 0) return false;
+  std::string start(header.size(), '\0');
+  std::ifstream(path_, std::ios::binary).read(start.data(), static_cast<std::streamsize>(start.size()));
+  return start != header;
 }
 
 bool ActiveFile::has_other_writer() const {

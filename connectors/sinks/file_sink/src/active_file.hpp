@@ -21,6 +21,8 @@ class ActiveFile {
 
   [[nodiscard]] FileStatus status() const { return status_of(file_, path_); }
   [[nodiscard]] bool is_at_path() const;
+  // False if the file starts with `header`, or if its permissions allow only writing.
+  [[nodiscard]] bool lacks_header(std::string_view header) const;
   // Always false without leases: on a network file system, or if another user owns the file.
   [[nodiscard]] bool has_other_writer() const;
   // Drops any bytes after `length`, then appends. Returns false, with nothing appended, if the file has left its path.

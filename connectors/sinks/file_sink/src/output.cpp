@@ -77,11 +77,20 @@ void Output::load(const std::string& text, const std::string& cluster) {
   follow_external_rotation();
   if (file_->status().size > position_.length) append_pending();
   has_unrecorded_bytes_ = false;
+  rotate_if_header_changed();
   if (position_.cluster == cluster) return;
   context_.log(LogLevel::kWarn,
                fmt::format("the log was restored from a backup; appending to {} from the restored offsets", options_.path));
   position_.cluster = cluster;
   for (PartitionPosition& partition : position_.partitions) partition.restored = true;
+}
+
+void Output::rotate_if_header_changed() {
+  if (position_.length == 0 || options_.header.empty() || !file_->lacks_header(options_.header)) return;
+  begin_rotation();
+  finish_rotation();
+  context_.log(LogLevel::kInfo,
+               fmt::format("the CSV header has changed, so {} was renamed to {}", options_.path, rotated_path(position_.sequence - 1)));
 }
 
 void Output::open_active() {

@@ -62,6 +62,7 @@ class Output {
   [[nodiscard]] bool rotation_due(std::int64_t now_us) const;
   void begin_rotation();
   void finish_rotation();
+  void rotate_if_header_changed();
   void open_active();
   // Returns the number of bytes appended.
   std::size_t append_pending();

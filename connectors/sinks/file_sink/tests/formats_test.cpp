@@ -20,6 +20,22 @@ TEST_F(FileSinkTest, CsvHasOneHeaderPerFileAndNoFormulas) {
   EXPECT_EQ(folder_.read("out.log"), "a,b\n,true\n");
 }
 
+TEST_F(FileSinkTest, AChangedCsvHeaderStartsANewFile) {
+  for (const std::string csv : {R"("columns": ["a", "b"])", R"("columns": ["a", "b"])", R"("columns": ["b", "a"])", R"("columns": ["b"])",
+                                R"("columns": ["b", "a", "longer"])", R"("columns": ["b", "a", "longer"], "delimiter": ";")"}) {
+    const std::string config = R"(, "format": "csv", "csv": {)" + csv + "}";
+    start_and_assign(config);
+    start_and_assign(config);  // a restart before the first flush
+    write({R"({"a":1,"b":2})"});
+    flush();
+  }
+  EXPECT_EQ(folder_.read("out.log.000001"), "a,b\n1,2\n1,2\n");
+  EXPECT_EQ(folder_.read("out.log.000002"), "b,a\n2,1\n");
+  EXPECT_EQ(folder_.read("out.log.000003"), "b\n2\n");
+  EXPECT_EQ(folder_.read("out.log.000004"), "b,a,longer\n2,1,\n");
+  EXPECT_EQ(folder_.read("out.log"), "b;a;longer\n2;1;\n");
+}
+
 TEST_F(FileSinkTest, NestsOnlyValidJsonPayloads) {
   start_and_assign(R"(, "nested_payload": true)");
   write({"{\n\"n\": 1.10}", "{}, {}"});
