@@ -77,6 +77,43 @@ bool is_date_time(std::string_view type) {
   return type.starts_with("datetime") || type.starts_with("timestamp");
 }
 
+// An expression for a number's digits, without its sign, point, exponent and outer zeros.
+std::string significant_digits_sql(const std::string& number) {
+  std::string digits = fmt::format("SUBSTRING_INDEX(LOWER(CONVERT({} USING utf8mb4)), 'e', 1)", number);
+  for (const char mark : {'-', '+', '.', ' '}) digits = fmt::format("REPLACE({}, '{}', '')", digits, mark);
+  return fmt::format("TRIM('0' FROM {})", digits);
+}
+
+// A condition for the rows whose value the conversion would round or cut. Empty if the type has no such test.
+std::string loss_condition(const std::string& column, const ColumnType& from, const ColumnType& to) {
+  const bool from_text = is_string(from.base) || from.base == "json";
+  const auto is_floating = [](const ColumnType& type) { return type.base == "float" || type.base == "double"; };
+  std::string condition;
+  const auto add = [&](const std::string& test) { sql::append_item(condition, test, " OR "); };
+  // The server compares a number with text or a double by rounding both to doubles, which hides the loss.
+  const auto compare_digits = [&](const std::string& converted) {
+    add(significant_digits_sql(from_text ? column : column + " + 0") + " <> " + significant_digits_sql(converted));
+  };
+  const bool is_whole = to.integer_bits() != 0 || to.base == "year" || (to.base == "bit" && !from_text);
+  if (is_whole || to.base == "decimal" || (is_floating(to) && to.name.find(',') != std::string::npos)) {
+    if (from_text) {
+      compare_digits(fmt::format("CAST({} AS DECIMAL(65, {}))", column, to.scale));
+    } else {
+      add(fmt::format("{0} <> ROUND({0}, {1})", column, to.scale));
+    }
+  }
+  if (is_floating(to) && !is_floating(from)) compare_digits(column + " + 0e0");
+  if (to.base == "float") add(fmt::format("{0} <> CAST({0} AS FLOAT)", column));
+  if (to.base == "year") add(fmt::format("({0} + 0 <> 0 AND {0} + 0 NOT BETWEEN 1901 AND 2155)", column));
+  if (is_date_time(to.base) || to.base == "date" || to.base == "time") {
+    add(fmt::format("{0} <> CAST({0} AS {1})", column, is_date_time(to.base) ? fmt::format("DATETIME({})", to.length) : to.name));
+    // The comparison reads only microseconds.
+    if (from_text) add(fmt::format("CONVERT({} USING utf8mb4) REGEXP '[.][0-9]{{6}}0*[1-9]'", column));
+  }
+  if (to.base.ends_with("char")) add(fmt::format("{0} <> LEFT({0}, {1})", column, std::max<std::int64_t>(to.length, 1)));
+  return condition;
+}
+
 // The characters that each string of the index can have.
 std::int64_t key_share(const cutover::Table& table, const std::vector<std::string>& columns) {
   const std::int64_t strings = std::ranges::count_if(
@@ -220,17 +257,14 @@ void MysqlPlanner::override_type(const cutover::Column& source, cutover::Column&
   if (!is_type(type)) compare::reject_request(fmt::format("`{}` is not a type of the target", source.wanted_type));
   if (is_same_type(type, target.type)) return;
   const ColumnType parsed = ColumnType::parse(type);
-  std::string changed;
-  if (parsed.integer_bits() != 0 || parsed.base == "decimal") changed = fmt::format("<> ROUND({}, {})", name(target.name), parsed.scale);
-  if (is_date_time(type)) changed = fmt::format("<> CAST({} AS DATETIME({}))", name(target.name), parsed.length);
-  if (parsed.base == "date" || parsed.base == "time") changed = fmt::format("<> CAST({} AS {})", name(target.name), type);
-  if (parsed.base == "float") changed = fmt::format("<> CAST({} AS FLOAT)", name(target.name));
-  if (parsed.base.ends_with("char")) changed = fmt::format("<> LEFT({}, {})", name(target.name), std::max<std::int64_t>(parsed.length, 1));
+  std::string changed = loss_condition(name(target.name), ColumnType::parse(target.type), parsed);
+  // CHAR drops trailing spaces, which are only padding in PostgreSQL's `character`.
+  if (parsed.base == "char" && cutover::base_type(source.type) != "character")
+    changed += fmt::format(" OR {} LIKE '% '", name(target.name));
   // The sink would round later values, or undo the conversion. Rows may have arrived between the decision and its postponed statement.
   const bool can_round = !is_string(type) && (parsed.integer_bits() == 0 || ColumnType::parse(target.type).integer_bits() == 0);
   const bool tests = !is_decided() || (applies() && can_round && !is_live());
-  if (tests && !changed.empty() &&
-      !query(fmt::format("SELECT 1 FROM {} WHERE {} {} LIMIT 1", name(target_name()), name(target.name), changed)).empty()) {
+  if (tests && !changed.empty() && !query(fmt::format("SELECT 1 FROM {} WHERE {} LIMIT 1", name(target_name()), changed)).empty()) {
     return refuse_conversion(source, type, "a value would be rounded or cut");
   }
   if (can_round && is_live()) return;

@@ -4,6 +4,7 @@ import json
 import re
 import threading
 import unittest
+from decimal import Decimal
 
 import psycopg2
 import pymysql
@@ -283,6 +284,44 @@ class Cutover(unittest.TestCase):
         job.target("INSERT INTO film (id) VALUES (3)")
         self.assertEqual(job.target("SELECT DISTINCT loan, starts FROM film"), [(86400.5, -3600)])
         self.assert_refused("UPDATE film SET rating = 'old'")
+
+    def test_a_type_in_mysql_must_keep_every_value(self):
+        cases = [  # the column's type, the wanted type, a value that it changes, and one that it keeps
+            ("bigint", "double", "9007199254740993", "9007199254740992"),
+            ("numeric(30,2)", "double", "12345678901234567.89", "-4.99"),
+            ("numeric(60,0)", "double", str(10**50 + 1), "1e50"),
+            ("text", "double", "0.12345678901234567891", "1.50"),
+            ("text", "double", str(10**50 + 1), "1e50"),
+            ("text", "double", "1.2345678901234567891e-40", "1e-40"),
+            ("float8", "double(10,2)", "1.234", "1.23"),
+            ("bigint", "float", "9007199254740993", "1024"),
+            ("numeric(30,20)", "float", "0.50000000000000000001", "0.5"),
+            ("float8", "float(10,0)", "1.5", "2"),
+            ("text", "decimal(30,18)", "0.50000000000000000001", "0.123456789012345678"),
+            ("text", "bigint", "9007199254740992.5", "9007199254740993"),
+            ("int", "year", "24", "2024"),
+            ("numeric(5,1)", "year", "2024.5", "2024"),
+            ("numeric(5,1)", "bit(8)", "1.5", "2"),
+            ("text", "datetime(6)", "2024-01-01 00:00:00.123456189", "2024-01-01 00:00:00.123456"),
+            ("text", "char(5)", "a ", " a")]
+        self.job = job = self.enterContext(PostgresIntoMysql())
+        columns = ", ".join(f"bad{n} {case[0]}, good{n} {case[0]}" for n, case in enumerate(cases))
+        values = ", ".join(f"'{bad}', '{good}'" for _, _, bad, good in cases)
+        job.source(f"CREATE TABLE t (id int PRIMARY KEY, padded char(3), {columns}); INSERT INTO t VALUES (1, 'a', {values}); INSERT INTO t VALUES (2)")
+        job.capture["tables"] = ["t"]
+        job.start().settle()
+        for n, (old, new, bad, _) in enumerate(cases):
+            with self.subTest(old=old, new=new, value=bad):
+                before = job.target(f"SELECT CONCAT(bad{n}) FROM t ORDER BY id")
+                code, _, err = job.daemon.run("mirror", "cutover", "capture", "mirror", "--yes", "--skip-verify", "--type", f"t.bad{n}={new}")
+                self.assertEqual(job.target(f"SELECT CONCAT(bad{n}) FROM t ORDER BY id"), before)
+                self.assertTrue(code != 0 and "would be rounded" in err, err)
+        self.cutover("--yes", "--skip-verify", "--type=t.padded=char(5)", *(f"--type=t.good{n}={case[1]}" for n, case in enumerate(cases)))
+        types = job.target.columns("t")
+        for n, (_, new, _, good) in enumerate(cases):
+            read, suffix = (str, "") if new.startswith(("datetime", "char")) else (Decimal, "+ 0")
+            (value,), = job.target(f"SELECT CONCAT(good{n} {suffix}) FROM t WHERE id = 1")
+            self.assertEqual((types[f"good{n}"][:len(new)], read(value)), (new, read(good)))
 
     def test_postgres_into_mysql(self):
         job = self.start(PostgresIntoMysql(), POSTGRES_SCHEMA)
