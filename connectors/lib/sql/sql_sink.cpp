@@ -203,6 +203,7 @@ std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin
     return fault;
   }
   session->start_transaction();
+  mirror_.rejected().begin(batch, !first_attempt && batch[begin].offset() == batch[end - 1].offset());
   Progress progress = offsets.lock(*session);
   std::optional<Outcome> fault;
   try {
@@ -215,6 +216,7 @@ std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin
     }
     session->flush();
     progress.next_offset = std::max(progress.next_offset, batch[end - 1].offset() + 1);
+    mirror_.rejected().before_commit();
     mirror_.marks().before_commit();
     offsets.commit(*session, progress);  // a deferred constraint fails here
   } catch (const RepeatTransaction&) {
@@ -235,6 +237,7 @@ std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin
   }
   if (fault) {
     session->rollback(first_attempt);
+    mirror_.rejected().after_rollback();
     name_load_target(*fault);
   }
   mirror_.marks().raise();

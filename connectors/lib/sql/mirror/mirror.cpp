@@ -71,6 +71,7 @@ void Mirror::assign(Session& sql, std::span<const Assignment> parts) {
   tracking_.mark_notes = SqlNotes(tracking_, "/marks/" + tracking_.job);
   if (has_acknowledgements()) follow_acknowledgements(sql);
   SqlStore store(use(sql));
+  rejected_.assign();
   std::map<std::string, std::string> applied;
   std::vector<std::string> topics;
   for (const Assignment& part : parts) {
@@ -175,6 +176,7 @@ bool Mirror::accepts(Session& sql, const Batch& batch, std::uint32_t begin, std:
 
 std::optional<Outcome> Mirror::write(Session& sql, OffsetRow& offsets, const Batch& batch, std::uint32_t begin, std::uint32_t end) {
   SqlStore store(use(sql), /*has_begun=*/true, &offsets);
+  rejected_.forget(batch);
   auto fault = engine_.write({.target = *sql.mirror(), .store = store}, batch, begin, end, open_queues_.at(partition_name(batch)));
   tracking_.marks.raise();
   share_publications(store);
@@ -183,6 +185,7 @@ std::optional<Outcome> Mirror::write(Session& sql, OffsetRow& offsets, const Bat
 
 std::uint64_t Mirror::write_blocks(Session& sql, OffsetRow& offsets, const BlockBatch& batch) {
   SqlStore store(use(sql), /*has_begun=*/true, &offsets);
+  rejected_.forget(batch.first_records());
   const std::string& queue = open_queues_.at(partition_name(batch.first_records()));
   const std::uint64_t next = engine_.write_blocks({.target = *sql.mirror(), .store = store}, batch, queue);
   tracking_.marks.raise();
@@ -206,6 +209,7 @@ void Mirror::check_targets(Session& sql) {
 void Mirror::start_transaction(Session& sql) {
   use(sql).marks.rollback();
   sources_.clear();
+  unordered_.clear();
 }
 
 RowChange* Mirror::decode(Session& sql, RecordDecoder& decoder, const Record& record, std::string_view topic, AppliedChanges& applied) {
@@ -215,7 +219,21 @@ RowChange* Mirror::decode(Session& sql, RecordDecoder& decoder, const Record& re
     if (const auto name = source_label(first)) tracking_.marks.add(failover_mark(*name));
   });
   if (change != nullptr && (change->needs_value_check || change->source != nullptr)) note_source(sql, record, *change);
+  if (change != nullptr) check_order(record, *change);
   return change;
+}
+
+void Mirror::check_order(const Record& record, const RowChange& change) {
+  const bool is_ignored = change.operation == ChangeOperation::kTruncate && !settings_.apply_truncates;
+  if (is_ignored || rejected_.admit(record, change)) return;
+  const mirror::Copy copy{.source = source_label(change).value_or("")};
+  // The warning must not replace an error.
+  if (!unordered_.insert(copy.source).second || tracking_.marks.find_incomplete(copy)) return;
+  tracking_.marks.add({.copy = copy,
+                       .code = mirror::kIncompleteCode,
+                       .text = fmt::format("a retried dead letter may have replaced a newer change of table {}", copy.source),
+                       .hint = "Compare the retried rows with the source, or request a snapshot of the table.",
+                       .is_uncertain = true});
 }
 
 SourceRow Mirror::lock_source(const std::string& name) {

@@ -12,6 +12,7 @@
 #include <sluice/sink.hpp>
 
 #include "connectors/lib/sql/mirror/missed_starts.hpp"
+#include "connectors/lib/sql/mirror/rejected_events.hpp"
 #include "connectors/lib/sql/mirror/sql_store.hpp"
 
 namespace sluice::sql {
@@ -50,6 +51,7 @@ class Mirror {
   // For a transaction that does not go through write.
   [[nodiscard]] mirror::UntrackedEvents& untracked() { return untracked_; }
   [[nodiscard]] mirror::Marks& marks() { return tracking_.marks; }
+  [[nodiscard]] RejectedEvents& rejected() { return rejected_; }
 
  private:
   using Acknowledgements = std::pair<std::int64_t, std::int64_t>;
@@ -61,6 +63,7 @@ class Mirror {
   // The caller stores the result, because the row's warnings have become marks.
   [[nodiscard]] SourceRow lock_source(const std::string& name);
   void note_source(Session& sql, const Record& record, const RowChange& change);
+  void check_order(const Record& record, const RowChange& change);
   // Records this job in its rows from release 0.2.0. `applied` has the job's source positions by topic.
   void adopt_tables(SqlStore& store, const std::map<std::string, std::string>& applied);
   // Copies each MySQL table's publication to the rows that release 0.2.0 wrote for the same database.
@@ -74,8 +77,10 @@ class Mirror {
   mirror::Engine engine_;
   mirror::UntrackedEvents untracked_;
   MissedStarts missed_starts_{tracking_, settings_};
+  RejectedEvents rejected_{tracking_};
   std::set<std::string> topics_;              // those that were assigned
   std::map<std::string, SourceRow> sources_;  // those that this transaction has read
+  std::set<std::string> unordered_;           // the source tables that check_order has marked in this transaction
   Acknowledgements followed_acknowledgements_;
   std::map<std::string, std::string> open_queues_;  // by partition_name
   std::set<std::string> shared_publications_;       // each after its origin
