@@ -33,9 +33,9 @@ class MissingTables(unittest.TestCase):
         self.server.sql("postgres", f"CREATE DATABASE {name}")
         return name
 
-    def capture(self, *tables):
+    def capture(self, *tables, **settings):
         self.daemon.deploy("capture", connector_file("capture", "postgres_cdc_source", 'topic = "capture"', slot=self.shop,
-                                                     connection=self.server.uri(self.shop), tables=tables or ["public.*"]))
+                                                     connection=self.server.uri(self.shop), tables=tables or ["public.*"], **settings))
 
     def sink(self, options="", key="mirror", topics=ALL_TABLES):
         """Points the sink at a new database."""
@@ -82,6 +82,59 @@ class MissingTables(unittest.TestCase):
         self.assertNotIn("requested a snapshot", self.daemon.log())
         self.daemon.cli("connector", "snapshot", "capture", "public.quiet")
         wait_for(lambda: self.is_equal(copy) and not self.warnings(), "the table to return")
+
+    def restart_mirror(self, copy, topics=ALL_TABLES, **settings):
+        self.daemon.deploy("mirror", connector_file("mirror", "postgres_sink", topics, connection=self.server.uri(copy),
+                                                    mode="cdc", create_tables=True, **settings))
+        self.daemon.cli("reload")
+
+    def expect_warning_until_snapshot(self, copy, table, target):
+        self.assertIn("snapshot SOURCE '*'", wait_for(lambda: self.warnings().get("mirror.incomplete"), "a warning")["hint"])
+        self.daemon.cli("connector", "snapshot", "capture", "*")
+        self.expect_copy(copy, table, target)
+
+    def expect_copy(self, copy, table, target):
+        wait_for(lambda: self.server.digest(self.shop, table) == self.server.digest(copy, target) and not self.warnings(), target)
+
+    def test_each_change_of_the_schema_setting_is_reported(self):
+        self.capture("public.quiet")
+        copy = self.database()
+        self.daemon.start()
+        self.restart_mirror(copy, schema="a")
+        self.expect_copy(copy, "quiet", "a.quiet")
+        for row, settings in enumerate(({}, {"schema": "a"}, {}, {"schema": "a"}), start=2):
+            target = settings.get("schema", "public") + ".quiet"
+            self.restart_mirror(copy, **settings)
+            self.expect_warning_until_snapshot(copy, "quiet", target)
+            self.server.sql(self.shop, f"INSERT INTO quiet VALUES ({row})")
+            self.expect_copy(copy, "quiet", target)
+
+    def test_a_removed_schema_setting_is_reported_if_it_moves_one_table_of_a_topic(self):
+        self.server.sql(self.shop, "INSERT INTO sales.orders VALUES (1)")
+        self.capture("public.quiet", "sales.orders", whole_transactions=True)
+        copy = self.database()
+        self.daemon.start()
+        self.restart_mirror(copy, 'topic = "capture"', schema="public")
+        self.expect_copy(copy, "quiet", "quiet")
+        self.expect_copy(copy, "sales.orders", "public.orders")
+        self.restart_mirror(copy, 'topic = "capture"')
+        self.expect_warning_until_snapshot(copy, "sales.orders", "sales.orders")
+
+    def test_tables_that_stay_in_their_schema_are_not_reported(self):
+        self.capture("public.t")
+        self.daemon.start()
+        transform = 'transforms = [{ type = "add_fields", copy = { "source.schema" = "source.db" } }]'
+        copy = self.database()
+        self.daemon.deploy("routed", connector_file("routed", "postgres_sink", ALL_TABLES, transform, connection=self.server.uri(copy),
+                                                    mode="cdc", create_tables=True))
+        for row, settings in enumerate(({"schema": "public"}, {}), start=3):
+            self.restart_mirror(copy, **settings)
+            self.daemon.stop()
+            self.server.sql(self.shop, f"INSERT INTO t VALUES ({row})")
+            self.daemon.start()
+            self.expect_copy(copy, "t", "public.t")
+            self.expect_copy(copy, "t", f"{self.shop}.t")
+            self.assertEqual(self.warnings("routed"), {})
 
     def test_a_schema_outside_the_pattern_is_named(self):
         self.capture("public.*", "sales.*")

@@ -35,6 +35,8 @@ class MirrorTarget : public mirror::Target {
   [[nodiscard]] virtual std::size_t bytes_max() const { return SIZE_MAX; }
   // `table` is the configured table, or else the event's. Accepts any name; inspect rejects the bad ones.
   [[nodiscard]] virtual TargetName target_of(std::string_view schema, std::string_view table) = 0;
+  // The schema of all target tables. Empty if the events choose it.
+  [[nodiscard]] virtual std::string_view configured_schema() const { return {}; }
 
   // Runs last in a transaction of the engine.
   virtual void before_commit() {}

@@ -16,12 +16,19 @@ std::string gap_note(std::string_view partition, std::string_view job) {
 
 // Where the target has a topic's tables.
 struct Placement {
-  bool is_tracked = false;      // in the schema that the sink writes
-  std::string new_schema = {};  // that schema, if the sink has written them to another
+  bool is_tracked = false;    // in the schema that the sink writes
+  bool is_elsewhere = false;  // the sink has written at least one of them to another schema
 };
 
+// Empty for MySQL's configured database. Both parts of the source's name may contain dots.
+std::string source_schema_of(const TrackedTable& table) {
+  const std::string& name = table.source;
+  if (name.ends_with('.' + table.target.table)) return name.substr(0, name.size() - table.target.table.size() - 1);
+  return name == table.target.table || name.find('.') == std::string::npos ? "" : name.substr(0, name.find('.'));
+}
+
 // A sink also has no offset after it got a new key, or after the operator deleted the offsets for a seek.
-Placement find_placement(Session& sql, std::string_view connector, const std::string& topic, const std::string& job) {
+Placement find_placement(Session& sql, std::string_view connector, const std::string& topic, const std::string& job, bool schema_changed) {
   const std::string pattern = sql.literal(fmt::format("%{}%", cdc::json_quote(topic)));
   Placement placement;
   bool has_retired = false;
@@ -31,14 +38,17 @@ Placement find_placement(Session& sql, std::string_view connector, const std::st
     if (table.topic != topic || table.is_foreign_to(job)) continue;
     (table.retired ? has_retired : has_live) = true;
     if (table.retired) continue;
-    const TargetName now = sql.mirror()->target_of(table.target.schema, table.target.table);
+    // While the setting stays the same, the target's schema is the better guide, because a transform may have chosen it.
+    const TargetName now = sql.mirror()->target_of(schema_changed ? source_schema_of(table) : table.target.schema, table.target.table);
     // An operator may have moved the table along with the setting.
     if (now.schema == table.target.schema || (!table.identity.empty() && sql.mirror()->inspect(now).identity == table.identity)) {
-      return {.is_tracked = true};
+      placement.is_tracked = true;
+      if (!schema_changed) break;
+    } else if (row[1] == connector) {
+      placement.is_elsewhere = true;
     }
-    if (row[1] == connector) placement.new_schema = now.schema;
   }
-  placement.is_tracked = has_retired && !has_live;
+  if (!has_live) placement.is_tracked = has_retired;
   return placement;
 }
 
@@ -72,19 +82,18 @@ void MissedStarts::assign(const Assignment& part, bool is_new) {
   const std::string topic = fmt::format("{}/{}", part.stream(), part.topic());
   const std::string partition = partition_name(part);
   const std::string note = gap_note(partition, tracking_.job);
-  if (part.committed_next() == 0) {
-    if (is_new) notes.set(note, std::nullopt);
-  } else if (const Placement placement = find_placement(*tracking_.sql, tracking_.context.connector_key(), topic, tracking_.job);
-             !placement.is_tracked) {
-    if (is_new) notes.lock(note, Gap().encode());
-    // Each change of the schema is reported once, so that the operator can clear the warning.
-    const std::string reported = fmt::format("schema of {} in {}", partition, tracking_.job);
-    const std::string schema = cdc::json_quote(placement.new_schema);
-    if (!placement.new_schema.empty() && notes.get(reported) != schema) {
-      notes.set(note, Gap().encode());
-      notes.set(reported, schema);
-    }
+  // Each change of the setting `schema` is reported once, so that the operator can clear the warning.
+  const std::string schema_note = fmt::format("schema of {} in {}", partition, tracking_.job);
+  const std::string schema = cdc::json_quote(tracking_.sql->mirror()->configured_schema());
+  const bool schema_changed = notes.get(schema_note).value_or(cdc::json_quote("")) != schema;
+  if (is_new && part.committed_next() == 0) {
+    notes.set(note, std::nullopt);
+  } else if (is_new || schema_changed) {
+    const Placement placement = find_placement(*tracking_.sql, tracking_.context.connector_key(), topic, tracking_.job, schema_changed);
+    if (is_new && !placement.is_tracked) notes.lock(note, Gap().encode());
+    if (schema_changed && placement.is_elsewhere) notes.set(note, Gap().encode());
   }
+  if (schema_changed) notes.set(schema_note, schema);
   const mirror::Copy copy{.source = partition};
   if (!notes.get(note)) {
     tracking_.marks.clear(copy);

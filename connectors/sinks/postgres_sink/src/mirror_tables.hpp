@@ -34,6 +34,7 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] std::string cure(const OutcomeError& error) const override;
 
   [[nodiscard]] TargetName target_of(std::string_view schema, std::string_view table) override;
+  [[nodiscard]] std::string_view configured_schema() const override { return config_.schema; }
   [[nodiscard]] TargetName name_of(const mirror::SourceName& source) override;
   [[nodiscard]] sql::TargetState inspect(const TargetName& target) override;
   [[nodiscard]] bool is_empty(const TargetName& target) override;
