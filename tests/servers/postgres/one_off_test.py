@@ -74,6 +74,38 @@ class OneOff(unittest.TestCase):
         self.assertIn("5 dead letter(s) with", self.job("--strict", code=1))
         self.assertEqual((self.count("grown_b"), self.count("grown_c")), (95, 100))
 
+    def test_a_widened_real_or_interval_is_not_rounded(self):
+        source = self.database("finer_a", """
+            CREATE TABLE t (id int PRIMARY KEY, r real DEFAULT 0.1::real, rs real[] DEFAULT '{3.4028235e38,1e-45,NULL,NaN,-Infinity}'::real[],
+                            n real DEFAULT 0, span interval(1) DEFAULT '1 day -0.5 s', spans interval day to second(0)[] DEFAULT '{1 day 2 s}');
+            INSERT INTO t (id, r) SELECT i, 1.0 / i FROM generate_series(1, 50) i""")
+        self.deploy("rows", "postgres_source", table="t", cursor_columns=["id"], connection=source, poll_interval="100ms")
+        self.deploy("strict", "postgres_sink", connection=self.database("finer_b"), create_tables=True)
+        rename = 'transforms = [{ type = "rename_fields", fields = { r = "ratio" } }]'
+        self.daemon.deploy("upserts", connector_file("upserts", "postgres_sink", 'topic = "t"', rename, connection=self.database("finer_c"),
+                                                     create_tables=True, mode="upsert", key_columns=["id"]))
+        self.deploy("lenient", "postgres_sink", connection=self.database("finer_d"), create_tables=True, allow_rounding=True)
+        self.daemon.start()
+        wait_for(lambda: all(self.daemon.delivered(key) == 50 for key in ("strict", "upserts", "lenient")), "the first rows")
+        self.server.sql("finer_a", """BEGIN;
+            ALTER TABLE t ALTER r TYPE float8, ALTER rs TYPE float8[], ALTER n TYPE numeric, ALTER span TYPE interval, ALTER spans TYPE interval[];
+            INSERT INTO t SELECT generate_series(51, 150);
+            UPDATE t SET r = pi() WHERE id = 60; UPDATE t SET rs[3] = 16777217 WHERE id = 70; UPDATE t SET n = 1.23456789 WHERE id = 80;
+            UPDATE t SET span = '0.25 s' WHERE id = 90; UPDATE t SET spans[2] = '1 day 0.5 s' WHERE id = 100; COMMIT""")
+        rows = "SELECT id, {}::float8, rs::float8[], n::numeric, span, spans FROM t {} ORDER BY id"
+        exact = self.server.sql("finer_a", rows.format("r", "WHERE id NOT IN (60, 70, 80, 90, 100)"))
+        for copy, real in (("finer_b", "r"), ("finer_c", "ratio")):
+            wait_for(lambda copy=copy: int(self.server.sql(copy, "SELECT max(id) FROM t")) == 150, "the last row")
+            self.assertEqual(self.server.sql(copy, rows.format(real, "")), exact)
+        wait_for(lambda: self.count("finer_d") == 150, "the rounded rows")
+
+    def test_a_file_fills_the_users_own_real_and_interval_columns(self):
+        self.daemon.write("laps.csv", "r,span\n3.141592653589793,1.5 hours\n2.718281828459045,0.5 days\n")
+        self.deploy("files", "file_source", paths=["../laps.csv"], format="csv")
+        self.deploy("table", "postgres_sink", connection=self.database("laps", "CREATE TABLE t (r real, span interval(0))"), create_tables=True)
+        self.job("--strict")
+        self.assertEqual(self.count("laps"), 2)
+
     def test_a_faulty_query_fails_the_job(self):
         connection = self.database("faulty", "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
         for settings, cause in (({"query": "SELECT id, nmae FROM t"}, 'column "nmae" does not exist'),

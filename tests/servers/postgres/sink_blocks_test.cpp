@@ -190,6 +190,20 @@ TEST(SinkBlocks, LeaveTheSameTableAsRecords) {
   }
 }
 
+TEST(SinkBlocks, RejectAValueThatARealOrIntervalWouldRound) {
+  // The target's type, the OID of the source's, a value that fits and one that does not.
+  for (const Lines& column : {Lines{"real", "701", "=0.5", "=0.123456789"}, Lines{"interval(1)", "1186", "00:00:00.5", "00:00:00.25"}}) {
+    SCOPED_TRACE(column[0]);
+    const Client db = fresh_database(fmt::format("CREATE TABLE a (id int, v {})", column[0]));
+    const std::string columns = fmt::format(R"({{"id":[23,-1,0],"v":[{},-1,0]}})", column[1]);
+    const blocks::Template shape{.payload = {Piece::row(2)}, .headers = {{"postgres.columns", {Piece::literal(columns)}}}};
+    BlockSink sink(R"("create_tables": true)", "a");
+    EXPECT_TRUE(sink.write_block(block_of(shape, {{1, column[2]}, {2, column[2]}})));
+    EXPECT_FALSE(sink.write_block(block_of(shape, {{3, column[2]}, {4, column[3]}, {5, column[2]}})));
+    EXPECT_EQ(db("SELECT id FROM a ORDER BY id"), (Lines{"1", "2", "3", "5"}));
+  }
+}
+
 // A mirror that is loading table t.
 class FirstCopy : public ::testing::Test {
  protected:

@@ -96,6 +96,7 @@ void BlockWriter::plan(const blocks::Block& block) {
     const TableColumn* const source = described == nullptr ? nullptr : described->find(change_.values[parameter.field].name);
     rule.is_converted = rule.storage && source != nullptr && (source->type.kind == TypeKind::kString || source->type.notation);
     if (!changes_.rejects_rounding(change_, options_.change)) continue;
+    if (std::ranges::count(statement.narrowed_reals(change_, described), parameter.field) > 0) rule.is_converted = true;
     rule.forbids_time = std::ranges::count(statement.date_values(), parameter.field) > 0;
     for (const auto& [field, scale] : statement.scaled_values()) {
       if (field == parameter.field) rule.scale = scale;

@@ -21,7 +21,7 @@ struct CellRule {
   bool quotes_strings = false;       // a string is stored as a JSON string
   bool may_have_nul = false;
   bool takes_uuid_bytes = false;  // see uuid_text
-  bool is_converted = false;      // the description changes how the column reads every value
+  bool is_converted = false;      // ChangeWriter has to convert or check every value
   bool forbids_time = false;
   std::optional<int> scale = {};                // more fraction digits are rejected
   std::optional<values::Storage> storage = {};  // sql::RowFitter fits the values to it

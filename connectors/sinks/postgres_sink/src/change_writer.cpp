@@ -69,13 +69,24 @@ void check_dates(const TargetTable& table, const Statement& statement, const Row
   }
 }
 
+[[noreturn]] void reject_rounded(const TargetTable& table, const Field& field) {
+  throw RecordError("postgres.record",
+                    fmt::format("the value for column {} would be rounded to fit {}", quote(field.name), table.column(field.name)->type),
+                    {.hint = "Widen the column, or set `allow_rounding = true`."});
+}
+
 void check_scales(const TargetTable& table, const Statement& statement, const RowChange& change) {
   for (const auto& [position, scale] : statement.scaled_values()) {
     const Field& field = change.values[position];
-    if (!any_element(field.value, [limit = scale](std::string_view text) { return exceeds_column_scale(text, limit); })) continue;
-    throw RecordError("postgres.record",
-                      fmt::format("the value for column {} would be rounded to fit {}", quote(field.name), table.column(field.name)->type),
-                      {.hint = "Widen the column, or set `allow_rounding = true`."});
+    if (any_element(field.value, [limit = scale](std::string_view text) { return exceeds_column_scale(text, limit); }))
+      reject_rounded(table, field);
+  }
+}
+
+void check_reals(const TargetTable& table, const std::vector<std::size_t>& positions, const RowChange& change) {
+  for (const std::size_t position : positions) {
+    const Field& field = change.values[position];
+    if (any_element(field.value, [](std::string_view text) { return rounds_number("real", text); })) reject_rounded(table, field);
   }
 }
 
@@ -130,6 +141,7 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
   if (rejects_rounding(change, options)) {
     check_dates(*target, chosen, change);
     check_scales(*target, chosen, change);
+    check_reals(*target, chosen.narrowed_reals(change, options.described), change);
   }
   if (config_.load.direct && !options.optimistic) check_lengths(*target, change);
   if (!options.optimistic && !change.is_debezium && is_from_mysql(change)) check_mysql_values(*target, change);

@@ -28,17 +28,6 @@ bool rounds_to(std::string_view text, const values::Number& number) {
   return differs(fmt::format("{}", value)) && differs(fmt::format("{:.{}e}", static_cast<double>(value), number.count - 1));
 }
 
-bool rounds_number(std::string_view type, std::string_view text) {
-  constexpr int kMoneyDigits = 2;
-  const bool is_numeric = type.starts_with("numeric(");
-  if (!is_numeric && type != "real" && type != "double precision" && type != "money") return false;
-  const auto number = values::split_number(text, values::NumberSyntax::kSql);
-  if (!number || number->count == 0) return false;
-  if (is_numeric) return number->scale() > number_after(type, ",", 0);
-  if (type == "money") return number->scale() > kMoneyDigits;
-  return type == "real" ? rounds_to<float>(text, *number) : rounds_to<double>(text, *number);
-}
-
 // JsonDocument bounds the depth of the recursion.
 bool rounds_value(std::string_view type, JsonValue value) {
   constexpr int kSecondDigitsMax = 6;
@@ -68,6 +57,17 @@ std::string hstore_text(JsonValue pairs) {
 }
 
 }  // namespace
+
+bool rounds_number(std::string_view type, std::string_view text) {
+  constexpr int kMoneyDigits = 2;
+  const bool is_numeric = type.starts_with("numeric(");
+  if (!is_numeric && type != "real" && type != "double precision" && type != "money") return false;
+  const auto number = values::split_number(text, values::NumberSyntax::kSql);
+  if (!number || number->count == 0) return false;
+  if (is_numeric) return number->scale() > number_after(type, ",", 0);
+  if (type == "money") return number->scale() > kMoneyDigits;
+  return type == "real" ? rounds_to<float>(text, *number) : rounds_to<double>(text, *number);
+}
 
 void fit_debezium_values(const TargetTable& table, bool allow_rounding, RowChange& change, std::deque<std::string>& texts) {
   texts.clear();

@@ -167,10 +167,33 @@ std::string Statement::parameter(bool from_match, std::size_t field, const Colum
                          .column = column.name});
   if (!from_match && (column.base_type == "date" || column.base_type == "date[]")) date_values_.push_back(field);
   const std::string& type = column.base_type;
-  const bool may_have_scale = type.starts_with("numeric(") || type.starts_with("timestamp(") || type.starts_with("time(");
+  // Outside a database's text, an interval's fraction may be one of hours or days.
+  const bool is_scaled_interval = fields_are_text_ && type.starts_with("interval") && type.find('(') != std::string::npos;
+  const bool may_have_scale =
+      is_scaled_interval || type.starts_with("numeric(") || type.starts_with("timestamp(") || type.starts_with("time(");
   if (!from_match && may_have_scale) scaled_values_.emplace_back(field, std::stoi(type.substr(type.find_last_of("(,") + 1)));
+  if (!from_match && (type == "real" || type == "real[]")) real_values_.push_back(field);
   if (!from_match && column.kind == TypeKind::kBinary) binary_values_.push_back(field);
   return fmt::format("${}", parameters_.size());
+}
+
+const std::vector<std::size_t>& Statement::narrowed_reals(const RowChange& change, const TableSchema* described) const {
+  if (real_values_.empty() || change.source_columns == source_columns_) return narrowed_reals_;
+  const auto columns = describe_columns(change.source_columns);
+  source_columns_ = change.source_columns;
+  narrowed_reals_.clear();
+  if (columns.empty()) return narrowed_reals_;
+  for (const std::size_t position : real_values_) {
+    const std::string_view name = change.values[position].name;
+    const auto source = std::ranges::find(columns, name, &ColumnDescription::name);
+    // Only the description has the names and types after the transforms.
+    const TableColumn* const transformed = described != nullptr ? described->find(name) : nullptr;
+    if (transformed == nullptr && source == columns.end()) continue;
+    const Type type = transformed != nullptr ? transformed->type : type_of(*source);
+    const TypeKind kind = type.kind == TypeKind::kList ? type.children.at(0).kind : type.kind;
+    if (kind == TypeKind::kDouble || kind == TypeKind::kDecimal) narrowed_reals_.push_back(position);
+  }
+  return narrowed_reals_;
 }
 
 void Statement::build_insert(const TargetTable& table, const RowChange& change) {

@@ -42,6 +42,8 @@ class Statement {
   [[nodiscard]] const std::vector<std::size_t>& date_values() const { return date_values_; }
   // The same for numbers and times with a declared number of fraction digits, each with that number.
   [[nodiscard]] const std::vector<std::pair<std::size_t, int>>& scaled_values() const { return scaled_values_; }
+  // The same for `real` columns whose type in the source database is a double or a decimal. The source can alter it between two changes.
+  [[nodiscard]] const std::vector<std::size_t>& narrowed_reals(const RowChange& change, const TableSchema* described) const;
   // Whether the change is lost unless the statement finds a row.
   [[nodiscard]] bool needs_row() const { return needs_row_; }
   [[nodiscard]] const std::vector<Parameter>& parameters() const { return parameters_; }
@@ -70,6 +72,9 @@ class Statement {
   std::vector<std::size_t> binary_values_;
   std::vector<std::size_t> date_values_;
   std::vector<std::pair<std::size_t, int>> scaled_values_;
+  std::vector<std::size_t> real_values_;
+  mutable std::vector<std::size_t> narrowed_reals_;
+  mutable std::string source_columns_;  // for which narrowed_reals_ is valid
   std::string sql_;
   std::string copy_sql_;
   std::string conflict_clause_;
