@@ -50,15 +50,6 @@ ValueType restored_value_type(JsonValue pair) {
   return {.type = static_cast<std::uint32_t>(numbers[0]), .modifier = numbers[1]};
 }
 
-// A sink changes a table's key only in a reload.
-[[noreturn]] void refuse_new_key(const Feed& feed, std::string_view change) {
-  throw ConnectorError(
-      "tap.run_failed",
-      fmt::format("the key of {} {}, and replacing its table would delete the rows that ignore_deletes keeps", feed.id, change),
-      {.hint = "restore the key at the origin or with key_fields; or back up the table, and run once with only this stream in `select` "
-               "and ignore_deletes = false"});
-}
-
 }  // namespace
 
 // The emitter refuses no event: the text is valid, and `failure.record` handles a large record.
@@ -163,16 +154,8 @@ void ChangeEvents::reset(const std::string& stream, Protocol& protocol) {
 void ChangeEvents::reload(const std::string& stream, Protocol& protocol) {
   reset(stream, protocol);
   Table& table = tables_[stream];
-  // Before the first event, the key is unknown and prepare() decides.
-  const bool may_keep_rows = !table.restarts && (table.name.empty() ? settings_.ignore_deletes : keeps_rows(table));
-  table.due = std::max(table.due, may_keep_rows ? Due::kForDeletes : Due::kAlways);
+  table.due = Due::kAlways;
   table.restarts = false;
-  table.is_requested = true;
-}
-
-bool ChangeEvents::keeps_rows(const Table& table) const {
-  const bool is_being_replaced = table.open || table.restarts || table.due == Due::kAlways;
-  return settings_.ignore_deletes && !table.name.empty() && !table.key.empty() && !is_being_replaced;
 }
 
 std::vector<std::string> ChangeEvents::restarts() const {
@@ -207,8 +190,6 @@ void ChangeEvents::note_version(Table& table, std::string_view version) {
 }
 
 bool ChangeEvents::prepare(Table& table, const Feed& feed) {
-  if (keeps_rows(table) && table.key != feed.key) refuse_new_key(feed, "has changed");
-  if (std::exchange(table.is_requested, false)) changed(table);
   if (table.due == Due::kForDeletes && settings_.ignore_deletes && !feed.key.empty() && !table.open) {
     table.due = Due::kNo;
     listener_.state_changed();
@@ -284,7 +265,6 @@ bool ChangeEvents::encode(Table& table, const Feed& feed, JsonValue data, bool k
     if (old == kUntyped) column.type = first_type(table, column.name, value_type_of(values_[i]));
     cells_[i] = column_value(column.type, values_[i], settings_.full_schema);
     while (cells_[i].fit != values::Fit::kExact && widens(table, i)) {
-      if (keeps_rows(table) && std::ranges::count(table.run.key_positions, i) > 0) refuse_new_key(feed, "needs a wider type");
       column.type = wider_type(column.type);
       cells_[i] = column_value(column.type, values_[i], settings_.full_schema);
     }
@@ -485,7 +465,7 @@ void ChangeEvents::show_tables() {
   for (const auto& [id, table] : tables_) {
     if (table.name.empty()) continue;
     const std::string label = cdc::TableInfo{.schema = table.schema, .name = table.name}.label();
-    const char* const idle = table.restarts || table.is_requested || table.due == Due::kAlways ? "waiting" : "streaming";
+    const char* const idle = table.restarts || table.due == Due::kAlways ? "waiting" : "streaming";
     if (table.selected) {
       context_.set_table({.name = label, .state = table.open ? "snapshot" : idle});
     } else {

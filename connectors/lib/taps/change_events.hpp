@@ -30,7 +30,7 @@ class ChangeEvents {
   // Prepares a run of the streams in `running`, and resets the positions that a reload must not use. The state must be stored before the
   // run starts: a run after a crash must neither reuse the positions of its events, nor resume a reload that was begun again.
   void plan(const std::vector<Stream>& streams, const std::set<std::string>& running, Protocol& protocol);
-  // Resets the stream's position, and makes its next rows replace the table unless `ignore_deletes` protects it.
+  // Resets the stream's position, and makes its next rows replace the table.
   void reload(const std::string& stream, Protocol& protocol);
   // The streams whose rows are being discarded until a call of reload().
   [[nodiscard]] std::vector<std::string> restarts() const;
@@ -86,14 +86,11 @@ class ChangeEvents {
     std::string live_version = {};  // that of the latest ACTIVATE_VERSION
     std::string staged = {};        // a checksum of the columns with which a reload of existing rows has begun
     bool selected = true;
-    bool is_requested = false;  // the read that reload() asked for has not begun; not stored
     Run run = {};
   };
 
   Table& enter(const Feed& feed);
   void reset(const std::string& stream, Protocol& protocol);
-  // Whether `ignore_deletes` forbids a reload of the table.
-  [[nodiscard]] bool keeps_rows(const Table& table) const;
   void note_version(Table& table, std::string_view version);
   // Returns whether a reload must begin.
   bool prepare(Table& table, const Feed& feed);

@@ -4,7 +4,7 @@ import json
 
 from tests.integration.taps import airbyte_test as airbyte
 from tests.integration.taps import singer_test as singer
-from tests.integration.taps.tap_fixture import Job, Tap, TapTest, mirror_file
+from tests.integration.taps.tap_fixture import Tap, TapTest, mirror_file
 from tests.support.command_line import main
 from tests.support.postgres_server import Postgres
 from tests.support.waiting import wait_for
@@ -237,51 +237,6 @@ class Warehouse(TapTest):
         self.daemon.stop()
         tap.configure(cursor_fields={"a": "id"}, records="changes", exclude_fields={"a": "at"})
         self.assertEqual((self.run_once(tap), self.types("again.a")), ({}, ["bigint"]))
-
-    def test_ignore_deletes_keeps_rows_through_snapshots(self):
-        marks = singer.state({"bookmarks": {"a": 1}})
-        tap = self.singer("history", [schema(old=TEXT), row(id=1, old="x"), marks], *([schema(), *rows(n), marks] for n in (2, 3)),
-                          cursor_fields={"a": "id"}, ignore_deletes=True)
-        source = self.airbyte("recent", [airbyte.stream("a", FULL)], source_rows(1), source_rows(2), ignore_deletes=True)
-        self.daemon.deploy("history_copy", mirror_file("history", self.server, "request_snapshots = true")
-                           .replace("history_out", "history_copy").replace('schema = "history"', 'schema = "history_copy"'))
-        self.daemon.start()
-        self.assertEqual(self.settle(tap, source), {})
-        for each in (tap, source):
-            self.daemon.cli("connector", "snapshot", each.key, "a")
-            wait_for(lambda each=each: "2" in self.ids(f"{each.key}.a"), "the requested snapshot")
-        self.assertEqual((self.settle(tap, source), tap.call(1)["state"]), ({}, {"bookmarks": {}}))
-        self.assertEqual((self.ids("history.a"), self.ids("recent.a")), ("1 2", "1 2"))
-
-        # The snapshot that repairs one sink's table also reaches the other sink.
-        wait_for(lambda: "2" in self.ids("history_copy.a"), "the second sink", tolerate=(RuntimeError,))
-        self.sql("DROP TABLE history_copy.a")
-        wait_for(lambda: self.ids("history_copy.a") == "3", "the daemon's snapshot", tolerate=(RuntimeError,))
-        self.assertEqual((self.settle(tap), self.sql("SELECT id, old FROM history.a ORDER BY id")), ({}, ["1|x", "2|", "3|"]))
-        copy = Job(self.daemon, "history_copy")
-        wait_for(lambda: "mirror.incomplete" in copy.conditions(), "the report of the lost rows")
-        self.daemon.cli("connector", "acknowledge", copy.key, "mirror.incomplete")
-        wait_for(lambda: all(each["severity"] == "info" for each in copy.conditions().values()), "a healthy sink")
-
-    def test_ignore_deletes_refuses_a_key_that_would_replace_the_table(self):
-        def tap(key, *later, first_key=("id",)):
-            return self.singer(key, [schema(key=first_key), row(id=1, n=1)], later, entries=[singer.entry("a", key_properties=[])], ignore_deletes=True)
-
-        refused = other, none, wider = (tap("other_key", schema(key=["n"]), row(id=2, n=2)), tap("no_key", schema(key=[]), row(id=2)),
-                                        tap("wider_key", schema(), row(id=2.5)))
-        taps = [*refused, tap("first_key", schema(), row(id=2), first_key=[])]
-        self.assertEqual(self.run_once(*taps), {})
-        for _ in range(2):
-            self.daemon.start()
-            self.settle(*taps)
-            self.assertEqual([self.ids(f"{each.key}.a") for each in taps], ["1", "1", "1", "2"])
-            for each in refused:
-                self.assert_fails(each, "tap.run_failed", "ignore_deletes")
-            self.daemon.kill()
-        none.configure(records="changes", ignore_deletes=True, key_fields={"a": "id"})
-        other.configure(records="changes")
-        wider.configure(records="changes")
-        self.assertEqual((self.run_once(*refused), [self.ids(f"{each.key}.a") for each in refused]), ({}, ["2", "1 2", "2.5"]))
 
 
 if __name__ == "__main__":
