@@ -32,6 +32,7 @@ struct Start {
   bool detected = false;      // the format was not configured
   bool joins_quotes = false;  // for lines: a line break inside a quoted CSV cell does not end the record
   CsvTable* csv_table = nullptr;
+  bool follows_hole = false;  // only NUL bytes precede the position
 };
 
 // The functions have the contracts of Reader's.

@@ -48,7 +48,7 @@ class JsonDecoder final : public Decoder {
         offset_(resume_offset(start.position)),
         array_(static_cast<Array>(detail_of(start.position, Kind::kJson) % 3)),
         expect_(array_ == Array::kNone ? Expect::kDocument : Expect::kComma),
-        after_object_(offset_ > 0 && array_ == Array::kNone),
+        after_object_(offset_ > 0 && !start.follows_hole && array_ == Array::kNone),
         document_start_(offset_) {}
 
   void feed(std::string_view chunk) override { input_ = chunk; }

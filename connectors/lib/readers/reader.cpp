@@ -137,7 +137,8 @@ void Reader::choose(bool idle, bool complete) {
                     .position = hole_ > 0 ? Position{hole_, 0} : start_,
                     .detected = detected,
                     .joins_quotes = detected && extension_ == ".csv" && !options_.multiline.enabled() && !reads_raw_bytes(options_),
-                    .csv_table = csv_table_};
+                    .csv_table = csv_table_,
+                    .follows_hole = hole_ > 0};
   decoder_ = planned_ && line_based_ ? make_planned_decoder(start, *planned_) : make_decoder(kind, start);
 }
 

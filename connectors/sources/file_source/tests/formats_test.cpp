@@ -86,6 +86,14 @@ TEST_F(FileSourceFormats, LatestStartsAfterTheLastWholeRecord) {
   EXPECT_EQ(drain(), (Lines{"2", "2"}));
 }
 
+TEST_F(FileSourceFormats, ReadsAJsonArrayAfterAHole) {
+  folder_.write("a", std::string(20, '\0') + "[\n2.5,\ntrue\n]\n");
+  start_on("a");
+  EXPECT_EQ(drain(), (Lines{"2.5", "true"}));
+  restart();
+  expect_nothing();
+}
+
 TEST_F(FileSourceFormats, ABinaryFileIsNamedUntilItIsRemoved) {
   folder_.write("a.parquet", "");
   folder_.write("b.log", "one\n");
