@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/mysql/column_type.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <map>
 
@@ -60,7 +61,7 @@ ColumnType ColumnType::parse(std::string_view text) {
                   .is_unsigned = text.find(" unsigned") != std::string_view::npos};
   const auto read_after = [&](char mark, std::int64_t& number) {
     if (const std::size_t at = text.find(mark); at != std::string_view::npos)
-      std::from_chars(text.data() + at + 1, text.data() + text.size(), number);
+      std::from_chars(text.data() + std::min(text.find_first_not_of(' ', at + 1), text.size()), text.data() + text.size(), number);
   };
   read_after('(', type.length);
   read_after(',', type.scale);

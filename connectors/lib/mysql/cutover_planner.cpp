@@ -105,6 +105,8 @@ std::string loss_condition(const std::string& column, const ColumnType& from, co
   if (is_floating(to) && !is_floating(from)) compare_digits(column + " + 0e0");
   if (to.base == "float") add(fmt::format("{0} <> CAST({0} AS FLOAT)", column));
   if (to.base == "year") add(fmt::format("({0} + 0 <> 0 AND {0} + 0 NOT BETWEEN 1901 AND 2155)", column));
+  // The text '0' becomes 2000.
+  if (to.base == "year" && from_text) add(fmt::format("({0} + 0 = 0 AND {0} <> '0000')", column));
   if (is_date_time(to.base) || to.base == "date" || to.base == "time") {
     add(fmt::format("{0} <> CAST({0} AS {1})", column, is_date_time(to.base) ? fmt::format("DATETIME({})", to.length) : to.name));
     // The comparison reads only microseconds.

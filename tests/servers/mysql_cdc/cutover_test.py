@@ -299,6 +299,8 @@ class Cutover(unittest.TestCase):
             ("float8", "float(10,0)", "1.5", "2"),
             ("text", "decimal(30,18)", "0.50000000000000000001", "0.123456789012345678"),
             ("text", "bigint", "9007199254740992.5", "9007199254740993"),
+            ("float8", "decimal(6, 2)", "1.555", "1.55"),
+            ("text", "year", "0", "2024"),
             ("int", "year", "24", "2024"),
             ("numeric(5,1)", "year", "2024.5", "2024"),
             ("numeric(5,1)", "bit(8)", "1.5", "2"),
@@ -319,9 +321,10 @@ class Cutover(unittest.TestCase):
         self.cutover("--yes", "--skip-verify", "--type=t.padded=char(5)", *(f"--type=t.good{n}={case[1]}" for n, case in enumerate(cases)))
         types = job.target.columns("t")
         for n, (_, new, _, good) in enumerate(cases):
+            name = new.replace(" ", "")
             read, suffix = (str, "") if new.startswith(("datetime", "char")) else (Decimal, "+ 0")
             (value,), = job.target(f"SELECT CONCAT(good{n} {suffix}) FROM t WHERE id = 1")
-            self.assertEqual((types[f"good{n}"][:len(new)], read(value)), (new, read(good)))
+            self.assertEqual((types[f"good{n}"][:len(name)], read(value)), (name, read(good)))
 
     def test_postgres_into_mysql(self):
         job = self.start(PostgresIntoMysql(), POSTGRES_SCHEMA)
