@@ -50,6 +50,20 @@ class Retries(Job):
             self.assertEqual(self.retry(), {1: 2, 3: -1, 4: -2, 5: -3, 6: 1})
             self.assertEqual((self.refusals(), self.hints()), (3, {}))
 
+    def test_a_busy_row_changes_the_sinks_notes_only_once(self):
+        for target in self.targets():
+            self.deliver(change("c", 1, -1), change("u", 1, 1))
+            notes = target.rows("sluice_tables")
+            self.deliver(change("u", 1, 2))
+            self.assertCountEqual(target.rows("sluice_tables"), notes)
+            self.assertEqual((self.retry(), self.refusals()), ({1: 2}, 1))
+
+    def test_an_unknown_event_of_a_rejected_row_is_written_with_a_warning(self):
+        for target in self.targets():
+            self.deliver(change("c", 1, -1), change("u", 1, 1), change("unreadable", 1, 2), change("u", 1, 3))
+            self.daemon.command("dlq", "edit", target.name, "1", "--payload", change("u", 1, 2)["payload"])
+            self.assertEqual((self.retry(), list(self.hints())), ({1: 2}, ["mirror.incomplete"]))
+
     def test_a_later_key_change_counts_for_both_keys(self):
         for _ in self.targets():
             self.deliver(change("c", 1, 1), change("u", 1, -1), change("c", 2, -1), change("c", 2, 2, moved_from='{"id": 1}'))

@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/sql/mirror/rejected_events.hpp"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <sluice/mirror/table_target.hpp>
 
 namespace sluice::sql {
 namespace {
+
+constexpr std::size_t kRejectedOffsetsMax = 1000;
 
 // A change in terms of UpsertOrder's keys. A key stands for one row, or for one kind of change of a table.
 // Targets store the keys' hashes, so their text must not change.
@@ -52,6 +56,10 @@ std::string ordered_log(const auto& abi) {
 
 }  // namespace
 
+std::string RejectedEvents::Note::encode() const {
+  return fmt::format(R"({{"log":{},"offsets":[{}],"rows":"{}"}})", cdc::json_quote(log), fmt::join(offsets, ","), order.encode());
+}
+
 void RejectedEvents::assign() {
   notes_ = SqlNotes(tracking_, "/order/" + tracking_.job);
   for (const auto& [partition, text] : notes_.list("")) noted_.insert(partition);
@@ -65,12 +73,15 @@ void RejectedEvents::begin(const Batch& batch, bool is_last_attempt) {
   last_attempt_.clear();
 }
 
-mirror::UpsertOrder& RejectedEvents::lock(const std::string& partition) {
-  if (const auto found = locked_.find(partition); found != locked_.end()) return found->second.order;
-  const std::string json = notes_.lock(partition, R"("")");
+RejectedEvents::Note& RejectedEvents::lock(const std::string& partition) {
+  if (const auto found = locked_.find(partition); found != locked_.end()) return found->second;
+  const std::string text = notes_.lock(partition, "{}");
   JsonDocument document;
-  const std::string_view text = mirror::parse_stored(document, partition, json).text();
-  return (locked_[partition] = {.stored = std::string(text), .order = mirror::UpsertOrder(text)}).order;
+  const JsonValue json = mirror::parse_stored(document, partition, text);
+  Note& note = locked_[partition] = {.log = std::string(json["log"].text()), .order = mirror::UpsertOrder(json["rows"].text())};
+  for (const JsonValue offset : json["offsets"]) note.offsets.insert(static_cast<std::uint64_t>(offset.as_int64().value_or(0)));
+  note.stored = note.encode();
+  return note;
 }
 
 bool RejectedEvents::admit(const Record& record, const mirror::RowChange& change) {
@@ -84,18 +95,21 @@ bool RejectedEvents::admit(const Record& record, const mirror::RowChange& change
     for (const std::string& key : keys.conflicts) last_attempt_[key] = record.offset();
   }
   if (!has_note) return true;
-  mirror::UpsertOrder& order = lock(partition_);
-  for (const std::string& key : keys.writes) static_cast<void>(order.admit({.key = key, .log = log_, .offset = record.offset()}));
+  Note& note = lock(partition_);
+  if (note.offsets.empty()) return true;
+  // All writes after the last rejection count as one, so that a busy row does not rewrite the note in every transaction.
+  const std::uint64_t offset = std::min(record.offset(), *note.offsets.rbegin() + 1);
+  for (const std::string& key : keys.writes) static_cast<void>(note.order.admit({.key = key, .log = log_, .offset = offset}));
   return true;
 }
 
 bool RejectedEvents::admit_retried(const sluice_origin& origin, const mirror::RowChange& change) {
   using Decision = mirror::UpsertOrder::Decision;
-  mirror::UpsertOrder& order = lock(ordered_partition(origin));
+  Note& note = lock(ordered_partition(origin));
   const std::string log = ordered_log(origin);
   const OrderKeys keys = order_keys_of(change);
-  mirror::UpsertOrder probe = order;  // admit counts its key as written
-  bool is_ordered = true;
+  mirror::UpsertOrder probe = note.order;  // admit counts its key as written
+  bool is_ordered = note.log == log && note.offsets.contains(origin.offset);
   for (const std::string& key : keys.conflicts) {
     const Decision decision = probe.admit({.key = key, .log = log, .offset = origin.offset, .is_retried = true});
     // Skipping the event could hide a loss, because a later update may lack its TOAST values.
@@ -105,13 +119,13 @@ bool RejectedEvents::admit_retried(const sluice_origin& origin, const mirror::Ro
     }
     is_ordered = is_ordered && decision == Decision::kWrite;
   }
-  for (const std::string& key : keys.writes) static_cast<void>(order.admit({.key = key, .log = log, .offset = origin.offset}));
+  for (const std::string& key : keys.writes) static_cast<void>(note.order.admit({.key = key, .log = log, .offset = origin.offset}));
   return is_ordered;
 }
 
 void RejectedEvents::before_commit() {
   for (const auto& [partition, note] : std::exchange(locked_, {})) {
-    if (const std::string text = note.order.encode(); text != note.stored) notes_.update(partition, cdc::json_quote(text));
+    if (const std::string text = note.encode(); text != note.stored) notes_.update(partition, text);
   }
 }
 
@@ -120,7 +134,13 @@ void RejectedEvents::after_rollback() {
   if (last_attempt_.empty()) return;
   noted_.insert(partition_);
   tracking_.sql->query("BEGIN");
-  for (const auto& [key, offset] : last_attempt_) lock(partition_).reject({.key = key, .log = log_, .offset = offset});
+  Note& note = lock(partition_);
+  if (note.log != log_) note = {.log = log_};
+  for (const auto& [key, offset] : last_attempt_) {
+    note.order.reject({.key = key, .log = log_, .offset = offset});
+    note.offsets.insert(offset);
+  }
+  if (note.offsets.size() > kRejectedOffsetsMax) note.offsets.erase(note.offsets.begin());
   before_commit();
   tracking_.sql->query("COMMIT");
 }

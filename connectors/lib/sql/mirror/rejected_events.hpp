@@ -38,10 +38,14 @@ class RejectedEvents {
  private:
   struct Note {
     std::string stored = {};
+    std::string log = {};
+    std::set<std::uint64_t> offsets = {};  // of the latest rejected records of that log
     mirror::UpsertOrder order = mirror::UpsertOrder();
+
+    [[nodiscard]] std::string encode() const;
   };
 
-  [[nodiscard]] mirror::UpsertOrder& lock(const std::string& partition);
+  [[nodiscard]] Note& lock(const std::string& partition);
   [[nodiscard]] bool admit_retried(const sluice_origin& origin, const mirror::RowChange& change);
 
   const Tracking& tracking_;
