@@ -183,6 +183,7 @@ class JsonDecoder final : public Decoder {
       array_ = Array::kField;
       expect_ = Expect::kElement;
       depth_ = 0;
+      key_.clear();  // a reader that resumes inside the array does not know it either
       return;
     }
     if (!quoted_ && c == '"') key_.clear();
