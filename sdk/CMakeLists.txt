@@ -52,9 +52,14 @@ target_link_libraries(sluice_sdk PUBLIC sluice::sdk_abi sluice::sdk_pure sluice:
 set_source_files_properties(src/entry.cpp PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_compile_definitions(sluice_sdk PUBLIC SLUICE_SDK_VERSION="${SLUICE_VERSION}" PRIVATE BOOST_JSON_NO_LIB BOOST_JSON_STATIC_LINK)
 
+# The change protocol without the engine, for bundled connectors. Authors get its objects in sdk_mirror.
+file(GLOB sdk_change_sources CONFIGURE_DEPENDS src/change/*.cpp)
+sluice_sdk_library(sdk_change ${sdk_change_sources})
+target_link_libraries(sluice_sdk_change PUBLIC sluice::sdk PRIVATE fmt::fmt-header-only)
+
 # It contains the parts of fmt and xxHash that it uses, so that authors need not install them.
-file(GLOB_RECURSE sdk_mirror_sources CONFIGURE_DEPENDS src/change/*.cpp src/mirror/*.cpp)
-sluice_sdk_library(sdk_mirror ${sdk_mirror_sources})
+file(GLOB_RECURSE sdk_mirror_sources CONFIGURE_DEPENDS src/mirror/*.cpp)
+sluice_sdk_library(sdk_mirror ${sdk_mirror_sources} $<TARGET_OBJECTS:sluice_sdk_change>)
 target_link_libraries(sluice_sdk_mirror PUBLIC sluice::sdk Threads::Threads PRIVATE $<BUILD_INTERFACE:fmt::fmt-header-only>)
 target_include_directories(sluice_sdk_mirror SYSTEM PRIVATE ${xxhash_INCLUDE_DIRS})
 
