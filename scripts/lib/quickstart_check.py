@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Waits until everything of the snapshot has been delivered, then compares the payloads that came out with the lines that went in."""
+"""Waits until the job has delivered every line of its input, then compares the lines that came out with those that went in."""
 import argparse
-import base64
+import codecs
 import hashlib
 import json
 import subprocess
@@ -9,6 +9,7 @@ import sys
 import time
 
 WAIT_S = 300
+SINK = "lines_sink"
 
 
 def sluice(arguments, *words):
@@ -18,47 +19,36 @@ def sluice(arguments, *words):
     return json.loads(done.stdout)
 
 
-def payload(line):
-    record = json.loads(line)
-    if "payload_base64" in record:
-        return base64.b64decode(record["payload_base64"])
-    return record["payload"].encode()
-
-
 def main():
     parser = argparse.ArgumentParser()
     for name in ("sluice", "config", "snapshot", "output"):
         parser.add_argument("--" + name, required=True)
     arguments = parser.parse_args()
     with open(arguments.snapshot, "rb") as file:
-        lines = [line.removesuffix(b"\r") for line in file.read().split(b"\n")[:-1]]  # file_source takes both line ends
+        went_in = file.read().removeprefix(codecs.BOM_UTF8).replace(b"\r\n", b"\n")  # file_source takes both line ends
+    lines = went_in.count(b"\n")
 
     deadline, shown = time.monotonic() + WAIT_S, -1
     while True:
-        status = sluice(arguments, "connector", "status", "file_out")
+        status = sluice(arguments, "connector", "status", SINK)
         delivered = sum(p["accounting"]["delivered"] for p in status["partitions"])
         if delivered != shown and sys.stdout.isatty():
-            print(f"\rquickstart: {delivered} of {len(lines)} lines delivered", end="", flush=True)
+            print(f"\rquickstart: {delivered} of {lines} lines delivered", end="", flush=True)
             shown = delivered
-        if delivered >= len(lines):
+        if delivered >= lines and status["partitions"]:
             break
         if status["state"] == "error" or time.monotonic() > deadline:
-            sys.exit(f"quickstart: {delivered} of {len(lines)} lines delivered, the sink is {status['state']}; for the cause, run: {arguments.sluice} connector why file_out "
+            sys.exit(f"quickstart: {delivered} of {lines} lines delivered, the sink is {status['state']}; for the cause, run: {arguments.sluice} connector why {SINK} "
                      f"--config {arguments.config}")
         time.sleep(0.1)
     if sys.stdout.isatty():
         print()
 
-    went_in, came_out, count = hashlib.sha256(), hashlib.sha256(), 0
-    for line in lines:
-        went_in.update(line + b"\n")
     with open(arguments.output, "rb") as file:
-        for line in file:
-            came_out.update(payload(line) + b"\n")
-            count += 1
-    print(f"quickstart: {len(lines)} lines went in, sha256 {went_in.hexdigest()}")
-    print(f"quickstart: {count} records came out, sha256 {came_out.hexdigest()}")
-    if went_in.hexdigest() != came_out.hexdigest():
+        came_out = file.read()
+    print(f"quickstart: {lines} lines went in, sha256 {hashlib.sha256(went_in).hexdigest()}")
+    print(f"quickstart: {came_out.count(10)} lines came out, sha256 {hashlib.sha256(came_out).hexdigest()}")
+    if went_in != came_out:
         sys.exit("quickstart: the output differs from the input")
     print("quickstart: input and output are equal")
 

@@ -21,7 +21,7 @@ if os.path.exists(target):
     with open(target, "rb") as file:
         have = file.read()
 if not wanted.startswith(have):
-    sys.exit(f"quickstart: {source} was modified, not just appended to, since the last run; remove {os.path.dirname(os.path.dirname(target))} and run again")
+    sys.exit(f"quickstart: {source} was modified, not just appended to, since the last run; remove {os.path.dirname(target)} and run again")
 if len(wanted) > len(have):
     with open(target, "ab") as file:
         file.write(wanted[len(have):])

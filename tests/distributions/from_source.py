@@ -28,7 +28,7 @@ class FromSource(InstallationTest):
         cls.system.write("/etc/sudoers.d/pip", 'Defaults env_keep += "PIP_NO_INDEX PIP_FIND_LINKS"\n').chmod(0o440)
         # pip makes a partial clone, and git 2.39 recurses without end if its source is shallow.
         output_of("git", "clone", "--quiet", SOURCE.as_uri(), cls.system.path(CLONE))
-        # The README's order. The quickstart configures the same build directory with fewer libraries.
+        # The README's order.
         cls.system.show(f"cd {CLONE}; scripts/quickstart.sh | tee /tmp/quickstart.log; scripts/quickstart.sh --stop")
         recipe = re.search(r"^\*\*Install\*\*.*?^```sh\n(.*?)^```", cls.system.path(f"{CLONE}/README.md").read_text(), re.DOTALL | re.MULTILINE)
         assert recipe, "README.md has no sh block after **Install**"
@@ -36,7 +36,7 @@ class FromSource(InstallationTest):
 
     def test_the_quickstart_copies_the_real_dpkg_log(self) -> None:
         self.assertIn("input and output are equal", self.system.path("/tmp/quickstart.log").read_text())
-        copied = self.system.run(f"cat {CLONE}/.quickstart/dpkg_log-*/out/lines.ndjson")
+        copied = self.system.run(f"cat {CLONE}/.quickstart/dpkg_log-*/output.log")
         self.assertIn("status installed clang-19", copied)
 
     def test_the_recipe_installs_every_connector(self) -> None:
