@@ -51,6 +51,11 @@ class BuildGraph:
             self.known[target] = {component(file) if file.suffix in CODE_SUFFIXES else file for file in self.inputs(target)}
         return {path for target in targets for path in self.known[target]}
 
+    def sources(self, target: str) -> set[Path]:
+        """The target's own C++ source files, without those of its libraries."""
+        names = {name for output, files in self.included.items() if f"/{target}.dir/" in output for name in files if name.endswith(".cpp")}
+        return {Path(os.path.relpath(self.build / name)) for name in names} & self.tracked
+
     def inputs(self, target: str) -> set[Path]:
         names = set(output_of("ninja", "-C", self.build, "-t", "inputs", target).splitlines())
         for name in [name for name in names if name.endswith(".o")]:

@@ -11,6 +11,7 @@ import shlex
 import subprocess
 import sys
 import tempfile
+import time
 import tomllib
 from collections.abc import Iterable
 from dataclasses import dataclass, field
@@ -26,8 +27,15 @@ COMMON_PATHS = [".ci", "cmake", "CMakeLists.txt", "CMakePresets.json", "VERSION"
                 "core/CMakeLists.txt", "runtime/CMakeLists.txt", "connectors/CMakeLists.txt", "connectors/lib/CMakeLists.txt",
                 "tests/CMakeLists.txt", "tests/python_tests.cmake", "tests/servers/CMakeLists.txt"]
 SANITIZED_SLOWDOWN = 3
+SANITIZED_BUILD_MINUTES = 12
 COMMAND_TIMEOUT_SECONDS = 3000
 TIMEOUT_MARGIN = 3
+# Server tests mostly wait, so the pool runs two more than there are processors.
+POOL_SIZE = (os.cpu_count() or 1) + 2
+# A suite's few long tests leave about half of the pool to other suites.
+POOL_OVERLAP = 2
+UNIT_TEST_STAGE = "sanitized_others"
+NOT_STARTED = 199  # no test or wrapper exits with this code
 
 
 @dataclass
@@ -50,6 +58,19 @@ class Suite:
         if part == "sanitized":  # commands name the release build, and the long part repeats selected cases
             return [check for check in self.core + self.long if " " not in check]
         return self.core if part == "core" else self.long
+
+    def sanitized_minutes(self) -> int:
+        return SANITIZED_BUILD_MINUTES + (self.core_minutes + self.minutes) * SANITIZED_SLOWDOWN
+
+    def pool_minutes(self) -> int:
+        """The time that the long part adds to the pool. A command runs alone."""
+        return self.minutes if any(check.startswith("$") for check in self.long) else -(-self.minutes // POOL_OVERLAP)
+
+
+class Step(NamedTuple):
+    name: str
+    minutes: int
+    pool_minutes: int = 0  # 0 if the step does not run in the pool
 
 
 class Test(NamedTuple):
@@ -85,13 +106,16 @@ def touched(suites: dict[str, Suite], files: set[Path], graph: BuildGraph) -> di
     return result
 
 
-def rotation(suites: dict[str, Suite], stages: dict[str, int], subjects: set[str], seed: str) -> list[tuple[str, int]]:
-    """Orders the optional steps, with their minutes. One step of each kind comes first, so that no kind starves."""
+def rotation(suites: dict[str, Suite], stages: dict[str, int], subjects: set[str], seed: str) -> list[Step]:
+    """Orders the optional steps. One step of each kind comes first, so that no kind starves."""
     chance = random.Random(seed)
     sanitized = chance.choice([name for name, suite in suites.items() if suite.checks("sanitized")])
-    kinds = [[(f"{name}:long", suite.minutes) for name, suite in suites.items() if suite.long and name in subjects],
-             [*stages.items(), (f"{sanitized}:sanitized", (suites[sanitized].core_minutes + suites[sanitized].minutes) * SANITIZED_SLOWDOWN)],
-             [(f"{name}:long", suite.minutes) for name, suite in suites.items() if suite.long and name not in subjects]]
+    long = {name: Step(f"{name}:long", suite.minutes, suite.pool_minutes()) for name, suite in suites.items() if suite.long}
+    kinds = [[step for name, step in long.items() if name in subjects],
+             [Step(UNIT_TEST_STAGE, stages[UNIT_TEST_STAGE])],
+             [*(Step(name, minutes) for name, minutes in stages.items() if name != UNIT_TEST_STAGE),
+              Step(f"{sanitized}:sanitized", suites[sanitized].sanitized_minutes())],
+             [step for name, step in long.items() if name not in subjects]]
     for steps in kinds:
         chance.shuffle(steps)
     first = [step for steps in kinds for step in steps[:1]]
@@ -136,16 +160,22 @@ def print_margins(tests: dict[str, Test], results: Path) -> None:
     print(f"--- tests that used over 1/{TIMEOUT_MARGIN} of their timeout: {len(narrow)}", *narrow, sep="\n", flush=True)
 
 
-def run_tests(tests: dict[str, Test], folder: Path) -> int:
-    """Runs the tests of several suites as one CTest project. Server tests mostly wait, so it runs two more than there are processors."""
+def declaration(name: str, test: Test, deadline: float | None) -> str:
+    """CTest starts the highest cost first. A test that runs alone gets it, because it would otherwise wait until the deadline has passed."""
+    command, properties = test.command, f"WORKING_DIRECTORY {quoted(test.directory)} TIMEOUT {test.timeout} RUN_SERIAL {test.alone}"
+    if deadline is not None:
+        command = ["sh", "-c", f'[ "$(date +%s)" -lt {deadline:.0f} ] || exit {NOT_STARTED}\nexec "$@"', "sh", *command]
+        properties += f" SKIP_RETURN_CODE {NOT_STARTED} COST {2 if test.alone else 1}"
+    return f"add_test({quoted(name, *command)})\nset_tests_properties({quoted(name)} PROPERTIES {properties})\n"
+
+
+def run_tests(tests: dict[str, Test], folder: Path, parallel: int = POOL_SIZE, deadline: float | None = None) -> int:
+    """Runs the tests as one CTest project. No test starts after the deadline, a Unix time; CTest lists those as not run."""
     folder.mkdir(parents=True, exist_ok=True)
-    (folder / "CTestTestfile.cmake").write_text("".join(
-        f"add_test({quoted(name, *test.command)})\n"
-        f"set_tests_properties({quoted(name)} PROPERTIES WORKING_DIRECTORY {quoted(test.directory)} TIMEOUT {test.timeout} RUN_SERIAL {test.alone})\n"
-        for name, test in tests.items()))
+    (folder / "CTestTestfile.cmake").write_text("".join(declaration(name, test, deadline) for name, test in tests.items()))
     results = folder.resolve() / "results.xml"
     results.unlink(missing_ok=True)
-    status = subprocess.call(["ctest", "--test-dir", folder, "--parallel", str((os.cpu_count() or 1) + 2), "--output-on-failure", "--no-tests=error",
+    status = subprocess.call(["ctest", "--test-dir", folder, "--parallel", str(parallel), "--output-on-failure", "--no-tests=error",
                               "--output-junit", results, "--test-output-truncation", "head"])
     if results.exists():
         print_margins(tests, results)
@@ -166,28 +196,30 @@ def main() -> int:
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("steps", help="print every SUITE:PART")
     for command, text in (("touched", "the suites that depend on the files"), ("subjects", "those whose own plugins or paths they are"),
-                          ("rotation", "the optional steps and their minutes, in order")):
+                          ("rotation", "the optional steps in order, each with its minutes alone and in the pool")):
         commands.add_parser(command, help=f"print {text}").add_argument("files", nargs="*", type=Path, help="default: the changed files")
-    commands.add_parser("programs", help="print the test programs that a suite's long part needs").add_argument("suite", choices=suites)
+    commands.add_parser("programs", help="print the test programs that the suites' long parts need").add_argument("suites", nargs="+", choices=suites)
     commands.add_parser("margins", help="print the tests in a JUnit file that came near their timeout").add_argument("results", type=Path)
-    run = commands.add_parser("run", help="run one part of these suites")
+    run = commands.add_parser("run", help="run one part of these suites, in one pool")
+    run.add_argument("--start-within", type=int, metavar="SECONDS", help="leave out the tests that cannot start in this time")
     parts = ("core", "long", "sanitized")
     run.add_argument("part", choices=parts)
     run.add_argument("suites", nargs="+", choices=suites)
     arguments = parser.parse_args()
 
     if arguments.command == "run":
+        deadline = None if arguments.start_within is None else time.time() + arguments.start_within
         chosen = [suites[name] for name in arguments.suites]
         set_up(chosen, arguments.part)
         registered = registered_tests(arguments.build, "-LE", "^job$")  # a quick job repeats one case of another test
         tests = {name: test for suite in chosen for check in suite.checks(arguments.part) for name, test in resolve(check, registered).items()}
-        return run_tests(tests, arguments.build / "suites" / arguments.part)
+        return run_tests(tests, arguments.build / "suites" / arguments.part, deadline=deadline)
     if arguments.command == "steps":
         print(*(f"{name}:{part}" for name, suite in suites.items() for part in parts if suite.checks(part)))
     elif arguments.command == "margins":
         print_margins(registered_tests(arguments.build), arguments.results)
     elif arguments.command == "programs":
-        print(*suites[arguments.suite].programs)
+        print(*sorted({program for name in arguments.suites for program in suites[name].programs}))
     else:
         selected = touched(suites, set(arguments.files) or changed_files(), BuildGraph(arguments.build))
         subjects = [name for name, own in selected.items() if own]

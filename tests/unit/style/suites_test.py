@@ -7,11 +7,13 @@ import re
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 from pathlib import Path
 from unittest import mock
 
 import changes
+import sanitized
 import suites
 
 BUILD = Path(sys.argv[1])
@@ -77,13 +79,71 @@ class Rotation(unittest.TestCase):
     def test_the_subject_comes_early_and_every_step_is_sometimes_first(self):
         first = set()
         for seed in range(2000):
-            steps = [name for name, _ in suites.rotation(SUITES, STAGES, {"s3"}, str(seed))]
-            self.assertIn("s3:long", steps[:3])
+            steps = [step.name for step in suites.rotation(SUITES, STAGES, {"s3"}, str(seed))]
+            self.assertLessEqual({"s3:long", "sanitized_others"}, set(steps[:4]))
             first.add(steps[0])
         self.assertLessEqual({*STAGES, *(f"{name}:long" for name, suite in SUITES.items() if suite.long)}, first)
 
     def test_every_step_has_a_duration(self):
-        self.assertEqual([name for name, minutes in suites.rotation(SUITES, STAGES, set(), "") if minutes <= 0], [])
+        self.assertEqual([step.name for step in suites.rotation(SUITES, STAGES, set(), "") if step.minutes <= 0], [])
+
+    def test_exactly_the_long_parts_share_the_pool(self):
+        steps = {step.name: step for step in suites.rotation(SUITES, STAGES, set(), "")}
+        self.assertEqual({name for name, step in steps.items() if step.pool_minutes}, {f"{name}:long" for name, suite in SUITES.items() if suite.long})
+        self.assertLess(steps["mysql:long"].pool_minutes, steps["mysql:long"].minutes)
+        self.assertEqual(steps["debian13:long"].pool_minutes, steps["debian13:long"].minutes)
+
+
+class Pool(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def run_pool(self, deadline, **scripts):
+        tests = {name: suites.Test(["sh", "-c", script], str(self.folder), 60, alone=name == "alone") for name, script in scripts.items()}
+        return suites.run_tests(tests, self.folder / "pool", deadline=deadline)
+
+    def test_tests_overlap_and_one_that_runs_alone_starts_first(self):
+        status = self.run_pool(time.time() + 600, first="test -e alone && touch first && until test -e second; do sleep 0.1; done",
+                               second="touch second && until test -e first; do sleep 0.1; done", alone="touch alone")
+        self.assertEqual(status, 0)
+
+    def test_a_failure_before_the_deadline_fails_the_run(self):
+        self.assertNotEqual(self.run_pool(time.time() + 600, failing="exit 1"), 0)
+
+    def test_no_test_starts_after_the_deadline(self):
+        self.assertEqual(self.run_pool(time.time() - 1, late="touch late"), 0)
+        self.assertFalse((self.folder / "late").exists())
+
+
+class SanitizedPrograms(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.programs = sanitized.test_programs(changes.BuildGraph(BUILD))
+
+    def selected(self, file):
+        self.assertTrue(Path(file).exists(), file)
+        return sanitized.touched(self.programs, {Path(file)})
+
+    def test_a_folder_selects_its_own_programs(self):
+        self.assertEqual(self.selected("core/base/error.hpp") - {"unit_runtime_base"}, {"unit_core_base"})
+        self.assertEqual(self.selected("runtime/pipeline/sink/lane.cpp"), {"unit_runtime_pipeline", "integration_pipeline"})
+        self.assertEqual(self.selected("connectors/sinks/file_sink/src/output.cpp"), {"file_sink_test"})
+        self.assertEqual(self.selected("sdk/src/pure/utf8.cpp"), {"unit_sdk", "unit_sdk_change", "unit_sdk_mirror"})
+
+    def test_a_folder_without_tests_selects_the_programs_that_include_it(self):
+        self.assertIn("unit_runtime_transform", self.selected(min(Path("codec/binary").rglob("*.cpp"))))
+        self.assertIn("unit_runtime_http", self.selected(min(Path("runtime/api/http").glob("*.cpp"))))
+        self.assertIn("file_source_test", self.selected("connectors/lib/readers/csv_rows.cpp"))
+
+    def test_a_test_selects_its_program_and_a_page_none(self):
+        self.assertEqual(self.selected("tests/unit/core/log/log_format_test.cpp"), {"unit_core_log"})
+        self.assertEqual(self.selected("connectors/sinks/file_sink/README.md"), set())
+
+    def test_the_rotation_reaches_every_program(self):
+        shares = {frozenset(sanitized.share(self.programs, str(seed))) for seed in range(100)}
+        self.assertEqual(len(shares), sanitized.SHARES)
+        self.assertCountEqual([name for share in shares for name in share], self.programs)
+        self.assertLessEqual({"abi_contract", "format_convert", "simulation_log"}, set(self.programs))
 
 
 class Margins(unittest.TestCase):
