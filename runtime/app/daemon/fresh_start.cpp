@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <fmt/format.h>
+#include <sluice/abi/secret_state.h>
 
 #include "runtime/base/logging.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
@@ -70,6 +71,23 @@ Result<void> add_dead_letters_of_sinks(const store::Store& store, const pipeline
   return {};
 }
 
+// postgres_cdc_source reuses a slot only with a state or a claim in its secret state. Releases before 0.5 stored no claim.
+Result<void> keep_slot_claims(const store::Store& store, const pipeline::DesiredState& desired, const FreshStartPlan& plan) {
+  for (const pipeline::DesiredConnector& connector : desired.connectors) {
+    if (!connector.config.plugin.contains("postgres_cdc_source")) continue;
+    for (const auto& [partition, key] : plan.source_positions) {
+      if (key != connector.config.key) continue;
+      SLUICE_TRY(const auto state, store.states.source_state(partition, key));
+      pipeline::SecretStore secrets(store, key);
+      SLUICE_TRY(const bool has_claim, secrets.exists());
+      if (!state || state->bytes.empty() || has_claim) continue;
+      const auto stored = secrets.serve({.operation = SLUICE_SECRET_REPLACE, .name = "slot_claim", .value = "claim of a discarded state"});
+      if (!stored) return fail(Errc::kInternal, stored.error());
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<void> discard_job_data(const store::Store& store, const pipeline::DesiredState& desired) {
@@ -78,6 +96,7 @@ Result<void> discard_job_data(const store::Store& store, const pipeline::Desired
   SLUICE_TRY(const auto topics, store.topics.list_topics());
   SLUICE_TRY(FreshStartPlan plan, plan_fresh_start(store, topics, desired));
   SLUICE_CHECK(add_dead_letters_of_sinks(store, desired, plan));
+  SLUICE_CHECK(keep_slot_claims(store, desired, plan));
   // Positions go first, so that a crash cannot leave a position whose records are gone.
   for (const auto& [partition, key] : plan.source_positions) SLUICE_CHECK(store.connectors.forget_connector(partition, key));
   const logging::Logger log;

@@ -49,10 +49,12 @@ bool file_remains(const JobFile& job, const json::object& record) {
 
 void warn_of_server_objects(const JobFile& job, const std::string& name, const json::object& before, std::vector<Finding>& findings) {
   if (!before.contains("holds_server_objects") || before.at("holds_server_objects") != true) return;
-  findings.push_back({.severity = Severity::kWarning,
-                      .origin = job.origin,
-                      .message = fmt::format("the earlier source of the job `{}` no longer runs; remove what it created at its server: {}",
-                                             name, json::serialize(object_at(before, "fixed_settings")))});
+  findings.push_back(
+      {.severity = Severity::kWarning,
+       .origin = job.origin,
+       .message = fmt::format(
+           "the earlier source of the job `{}` no longer runs; remove what it created at its server, unless another job uses it: {}", name,
+           json::serialize(object_at(before, "fixed_settings")))});
 }
 
 void review_source_edit(const JobFile& job, const ExpandedJob& expanded, const json::object& before, std::vector<Finding>& findings) {

@@ -45,6 +45,11 @@ CaptureSession::CaptureSession(const CdcConfig& config, const Context& context, 
                .events = events_}) {
   sql_.set_up(Workload::kLongRead);
   const std::uint64_t fork = slot_.check(state_);
+  if (state_.capture) {
+    slot_.keep_claim();
+  } else {
+    slot_.require_available();  // before the publication changes, since a job of the same name has that too
+  }
   // Before the slot: pgoutput fails on changes that are older than the publication.
   if (!state_.capture || !progress.undecodable.empty()) static_cast<void>(catalog_.publish(state_));
   const std::uint64_t start = state_.capture ? 0 : slot_.ensure();

@@ -7,6 +7,19 @@
 #include "connectors/lib/debezium/name_filter.hpp"
 
 namespace sluice::postgres {
+namespace {
+
+// The job NAME gives its source the key NAME_source and the slot sluice_NAME. `sluice init` writes sluice_ and eight hex digits.
+bool is_generated_slot(std::string_view slot, std::string_view connector_key) {
+  constexpr std::string_view kPrefix = "sluice_";
+  constexpr std::size_t kRandomDigits = 8;
+  if (!slot.starts_with(kPrefix)) return false;
+  slot.remove_prefix(kPrefix.size());
+  return connector_key == fmt::format("{}_source", slot) ||
+         (slot.size() == kRandomDigits && slot.find_first_not_of("0123456789abcdef") == std::string_view::npos);
+}
+
+}  // namespace
 
 void CdcConfig::bind(Binding<CdcConfig>& b) {
   bind_connection(b);
@@ -54,6 +67,7 @@ void CdcConfig::validate() const {
 
 void CdcConfig::set_default_names(std::string_view connector_key) {
   const std::string name = std::string("sluice_").append(connector_key).substr(0, kIdentifierBytesMax);
+  has_generated_slot = slot.empty() || is_generated_slot(slot, connector_key);
   if (slot.empty()) slot = name;
   has_own_publication = publication == slot && publication != name;
   // A one-time read must not get the row filters of another job's publication.

@@ -31,8 +31,9 @@ void CdcSource::open(std::optional<std::string_view> state) {
     progress_.state.edit().dropped = cdc::DroppedTables::restore(context_, config_, *state);
   }
   if (state && progress_.state.capture->slot != config_.slot) {
-    context_.log(LogLevel::kWarn, fmt::format("starting over with slot {}; drop the old slot {} to release its WAL", config_.slot,
-                                              progress_.state.capture->slot));
+    context_.log(LogLevel::kWarn,
+                 fmt::format("starting over with slot {}; unless another job reads the old slot {}, drop it to release its WAL",
+                             config_.slot, progress_.state.capture->slot));
     progress_.signal_cursor = progress_.state.capture->signal_cursor;
     progress_.latest = {};
     progress_.state = progress_.stored;

@@ -22,6 +22,8 @@ constexpr sluice::Code kPostgresCdcSourceCodes[] = {
      "A short-lived row of a table without a key may have no events. Give the table a key."},
     {"postgres.slot_lost", sluice::CodeKind::kGiveUp,
      "The replication slot no longer has all changes after the stored position. Set `slot` to a new name to take a new snapshot."},
+    {"postgres.slot_taken", sluice::CodeKind::kGiveUp,
+     "The replication slot exists, but this job did not create it. Set `slot` to a new name."},
     {"postgres.snapshot", sluice::CodeKind::kRetry, "A snapshot is in progress, or restarts because a table's definition changed."},
     {"postgres.snapshot_needed", sluice::CodeKind::kRetry,
      "A migration changed rows without WAL records, and `snapshot` is off. Request a snapshot."},

@@ -11,14 +11,18 @@ namespace {
 
 constexpr int kStandbyDecodingVersion = 160000;
 constexpr int kFailoverSlotsVersion = 170000;
+// The secret state that names the connector's own slot. Unlike a checkpoint, it is stored before the slot exists, and survives --fresh.
+constexpr std::string_view kSlotClaim = "slot_claim";
+// What --fresh stores there when it discards a state that has no claim yet.
+constexpr std::string_view kDiscardedStateClaim = "claim of a discarded state";
 
 [[noreturn]] void throw_server_setup(std::string text, std::string hint) {
   throw ConnectorError("postgres.setup", std::move(text), {.hint = std::move(hint)});
 }
 
-[[noreturn]] void throw_slot_lost(const std::string& slot, std::string_view reason) {
+[[noreturn]] void throw_slot_lost(const std::string& slot, std::string_view reason, std::string_view check = "Check `connection`.") {
   throw FatalError("postgres.slot_lost", fmt::format("replication slot {} {}, so changes may be missing", slot, reason),
-                   {.hint = "Check `connection`. To start over with a new snapshot, set `slot` to a new name and drop the old slot."});
+                   {.hint = fmt::format("{} To start over with a new snapshot, set `slot` to a new name.", check)});
 }
 
 [[noreturn]] void throw_wrong_standby(std::string_view reason) {
@@ -106,7 +110,8 @@ std::uint64_t Slot::check(const CdcState& state) {
   if (!confirmed && standby_) throw_wrong_standby(fmt::format("does not have slot {}", config_.slot));
   if (!confirmed) throw_slot_lost(config_.slot, "no longer exists");
   if (*confirmed > position.lsn) {
-    throw_slot_lost(config_.slot, fmt::format("is at {}, past the stored position {}", format_lsn(*confirmed), format_lsn(position.lsn)));
+    throw_slot_lost(config_.slot, fmt::format("is at {}, past the stored position {}", format_lsn(*confirmed), format_lsn(position.lsn)),
+                    "Another job may be reading this slot.");
   }
   std::uint64_t fork = 0;
   if (const Timeline stored = state.latest->timeline; stored.id != 0 && stored != timeline_) {
@@ -130,18 +135,60 @@ bool Slot::wants_failover() const {
   return config_.failover_slot && !standby_ && PQserverVersion(sql_.get()) >= kFailoverSlotsVersion;
 }
 
+Secret Slot::claim() const {
+  return Secret(fmt::format("claim of {}/{}", system_id_, config_.slot));
+}
+
+void Slot::store_claim(const Secret& value) {
+  if (!config_.has_generated_slot) return;
+  const Secret stored = context_.secret_state(kSlotClaim);
+  // Only another instance of this connector can write in between.
+  if (stored.reveal() != value.reveal()) static_cast<void>(context_.replace_secret_state(kSlotClaim, stored, value));
+}
+
+void Slot::keep_claim() {
+  try {
+    store_claim(claim());
+  } catch (const ConnectorError& error) {
+    context_.log(LogLevel::kDebug, error.what());  // the capture can go on, since only a start without a state needs the claim
+  }
+}
+
+void Slot::require_available() {
+  const Rows rows = sql_.query("SELECT active_pid FROM pg_replication_slots WHERE slot_name = $1", {config_.slot});
+  if (rows.empty()) return;
+  const Secret stored = config_.has_generated_slot ? context_.secret_state(kSlotClaim) : claim();
+  if (stored.reveal() != claim().reveal() && stored.reveal() != kDiscardedStateClaim) {
+    throw FatalError("postgres.slot_taken",
+                     fmt::format("replication slot {} already exists, and may belong to another job of the same name", config_.slot),
+                     {.hint = "Set `slot` to a new name. If the slot's job no longer exists, the slot only retains WAL."});
+  }
+  if (rows.is_null(0, 0)) return;
+  throw_server_setup(fmt::format("replication slot {} is in use by server process {}", config_.slot, rows.view(0, 0)),
+                     "The connector retries. If another job needs this slot, set `slot` to a new name.");
+}
+
 std::uint64_t Slot::ensure() {
-  if (const auto confirmed = confirmed_lsn()) return *confirmed;
+  const std::optional<std::uint64_t> confirmed = confirmed_lsn();
+  if (confirmed) require_available();
+  store_claim(claim());
+  if (confirmed) return *confirmed;
   context_.set_condition({.code = "postgres.snapshot",
                           .severity = Severity::kInfo,
                           .text = standby_ ? "waiting for the primary to log its open transactions, to create the slot on the standby"
                                            : "waiting for open write transactions on the server to end",
                           .hint = standby_ ? "If the primary is idle, run SELECT pg_log_standby_snapshot() on it." : ""});
-  const Rows created = sql_.query(fmt::format("SELECT lsn - '0/0' FROM pg_create_logical_replication_slot($1, 'pgoutput'{})",
-                                              wants_failover() ? ", failover => true" : ""),
-                                  {config_.slot});
-  context_.clear_condition("postgres.snapshot");
-  return created.number(0, 0);
+  try {
+    const Rows created = sql_.query(fmt::format("SELECT lsn - '0/0' FROM pg_create_logical_replication_slot($1, 'pgoutput'{})",
+                                                wants_failover() ? ", failover => true" : ""),
+                                    {config_.slot});
+    context_.clear_condition("postgres.snapshot");
+    return created.number(0, 0);
+  } catch (const SqlError& error) {
+    // A server that ends the session may have created the slot. After any other error, a slot of this name is another job's.
+    if (!error.sqlstate().starts_with("57P")) store_claim(Secret());
+    throw;
+  }
 }
 
 void Slot::enable_failover() {

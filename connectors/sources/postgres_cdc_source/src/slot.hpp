@@ -17,8 +17,12 @@ class Slot {
   // Throws if the slot cannot deliver exactly the changes after the state's position. Returns the LSN at which the server left the stored
   // timeline, or 0 if it has not.
   std::uint64_t check(const CdcState& state);
-  // Creates the slot if it is missing, and returns its confirmed LSN.
+  // For a connector without a state. Throws if the slot exists and another connector may depend on it.
+  void require_available();
+  // Creates the slot if it is missing, and returns its confirmed LSN. Throws as require_available() does.
   [[nodiscard]] std::uint64_t ensure();
+  // Claims the slot of a state that has passed check(). A state of an earlier release comes without a claim.
+  void keep_claim();
   void enable_failover();
 
   // A standby can change its timeline at any moment, so it is asked again.
@@ -31,6 +35,9 @@ class Slot {
   [[nodiscard]] Connection& replication();
   void identify();
   [[nodiscard]] std::optional<std::uint64_t> confirmed_lsn();
+  [[nodiscard]] Secret claim() const;
+  // Does nothing unless the slot has a generated name.
+  void store_claim(const Secret& value);
   [[nodiscard]] bool wants_failover() const;
 
   const CdcConfig& config_;
