@@ -10,9 +10,19 @@
 #include "runtime/config/known_plugins.hpp"
 #include "runtime/config/reading.hpp"
 #include "runtime/config/validate.hpp"
+#include "runtime/definitions/amendment.hpp"
 #include "runtime/definitions/document.hpp"
 
 namespace sluice::definitions {
+namespace {
+
+Amendment amend_stored_definition = nullptr;
+
+}  // namespace
+
+void set_amendment(Amendment amend) {
+  amend_stored_definition = amend;
+}
 
 Result<void> StoredConnectors::refresh(const config::DaemonConfig& daemon) {
   Candidates candidates;
@@ -63,7 +73,8 @@ Result<config::ConnectorConfig> StoredConnectors::load(const std::string& key, c
   const Version& active = decrypted.versions.front();
   connector.entry.note = note_of(active);
   const std::string name = fmt::format("{}{} v{}", config::kStoredOrigin, key, active.number);
-  SLUICE_TRY(const Document document, require_document(boost::json::value(active.toml), name));
+  SLUICE_TRY(Document document, require_document(boost::json::value(active.toml), name));
+  if (amend_stored_definition != nullptr) amend_stored_definition(connector.entry.note, document.values);
   auto reading = config::read_definition(document.tree(), daemon, schemas, config::ReadFor::kRunning);
   if (!reading.config) return fail(config::Errc::kInvalid, config::joined(reading.findings));
   logging::add_secrets(reading.config->secrets);

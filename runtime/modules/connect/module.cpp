@@ -4,9 +4,11 @@
 #include <CLI/CLI.hpp>
 
 #include "runtime/app/commands/cli_commands.hpp"
+#include "runtime/definitions/amendment.hpp"
 #include "runtime/modules/connect/connect_service.hpp"
 #include "runtime/modules/connect/draft.hpp"
 #include "runtime/modules/connect/import_connect.hpp"
+#include "runtime/modules/connect/rest/submitted.hpp"
 #include "runtime/modules/connect/smt/connect_chain.hpp"
 
 namespace sluice::app {
@@ -28,10 +30,15 @@ std::unique_ptr<Service> make_connect_service(const ServiceContext& context) {
   return std::make_unique<ConnectService>(context);
 }
 
+void amend_posted_definition(std::string_view note, boost::json::object& values) {
+  if (const auto submitted = connect::decode_submitted(note)) connect::narrow_released_publication(submitted->config, values);
+}
+
 }  // namespace
 
 Module connect_module() {
   config::set_deferred_translation(connect::translate_deferred);
+  definitions::set_amendment(amend_posted_definition);
   return {.add_commands = add_import_connect_command,
           .make_chain = smt::create_chain,
           .make_service = make_connect_service,

@@ -61,6 +61,56 @@ class Capture(unittest.TestCase):
         self.assertNotIn("add the others", str(daemon.status("capture")))
 
 
+class Publications(unittest.TestCase):
+    """The application's table `links` has no replica identity."""
+
+    def setUp(self):
+        self.server = self.enterContext(Postgres())
+        self.sql("CREATE TABLE items (id text PRIMARY KEY); INSERT INTO items VALUES ('first'); CREATE TABLE links AS SELECT 1 AS n")
+        self.daemon = self.enterContext(Daemon(BUILD, settings=CONNECT_API)).start()
+
+    def sql(self, script):
+        return self.server.sql("postgres", script)
+
+    def post(self, name, changes):
+        call(self.daemon, f"PUT /connectors/{name}/config", {
+            "connector.class": "PostgresConnector", "database.hostname": "127.0.0.1", "database.port": self.server.env["PGPORT"],
+            "database.user": "postgres", "database.password": self.server.env["PGPASSWORD"], "database.dbname": "postgres",
+            "topic.prefix": name, "slot.name": name, **changes})
+        self.arrives(name, "first")
+
+    def arrives(self, name, row):
+        wait_for(lambda: row in self.daemon.run("consume", f"{name}/public.items")[1], f"the row {row}", interval=0.2)
+
+    def problems(self, name):
+        return [condition["text"] for condition in self.daemon.status(name)["conditions"] if condition["severity"] != "info"]
+
+    def test_another_plugin_than_pgoutput_leaves_every_table_writable(self):
+        listed = {"table.include.list": "public.items"}
+        configs = {"implied": listed, "decoderbufs": listed | {"plugin.name": "decoderbufs"}, "unlisted": {"plugin.name": "decoderbufs"},
+                   "wal2json": listed | {"plugin.name": "wal2json", "publication.autocreate.mode": "all_tables"}}
+        for name, changes in configs.items():
+            self.post(name, changes)
+            self.sql(f"UPDATE links SET n = n + 1; INSERT INTO items VALUES ('after {name}')")
+            self.arrives(name, f"after {name}")
+            self.assertEqual(["links" in text for text in self.problems(name)], [True] if name == "unlisted" else [])
+        self.assertEqual(self.sql("DELETE FROM links RETURNING n"), "5")
+
+    def test_a_publication_for_all_tables_names_the_tables_that_it_blocks_until_it_is_replaced(self):
+        for plugin in "pgoutput", "decoderbufs":
+            self.post(plugin, {"plugin.name": plugin, "table.include.list": "public.items"})
+            self.assertRegex(str(self.problems(plugin)), "FOR ALL TABLES.* 1 uncaptured.*links")
+        self.daemon.stop()
+        self.sql("INSERT INTO items VALUES ('before')")
+        self.sql("BEGIN; DROP PUBLICATION dbz_publication; CREATE PUBLICATION dbz_publication FOR TABLE items; COMMIT")
+        self.sql("DELETE FROM links; INSERT INTO items VALUES ('after')")
+        self.daemon.start()
+        for plugin in "pgoutput", "decoderbufs":
+            self.arrives(plugin, "before")
+            self.arrives(plugin, "after")
+            self.assertEqual(self.problems(plugin), [])
+
+
 class Outbox:
     def setUp(self):
         self.server = self.enterContext(Postgres())

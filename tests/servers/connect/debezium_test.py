@@ -94,7 +94,7 @@ class BesideDebezium(unittest.TestCase):
 
     def test_postgres_lists_partitions_heartbeats_and_new_tables(self):
         database = postgres("""
-            CREATE SCHEMA other; CREATE TABLE other.orders (id int PRIMARY KEY); CREATE TABLE beats (at timestamptz);
+            CREATE SCHEMA other; CREATE TABLE other.orders (id int PRIMARY KEY); CREATE TABLE beats (at timestamptz, id serial PRIMARY KEY);
             CREATE TABLE "Orders" (id int PRIMARY KEY, total numeric(8, 2), secret text); CREATE TABLE my_orders (id int PRIMARY KEY);
             CREATE TABLE logs (id int PRIMARY KEY, total int) PARTITION BY RANGE (id);
             CREATE TABLE logs_1 PARTITION OF logs FOR VALUES FROM (0) TO (9);
@@ -276,9 +276,9 @@ class SluiceAlone(unittest.TestCase):
     def test_a_failing_heartbeat_query_warns_and_the_position_outlives_the_heartbeat_topic(self):
         def check(database, schema):
             config = config_of(database, table_include_list=f"{schema}.items")
-            self.start(config | {"heartbeat.interval.ms": "50", "heartbeat.action.query": f"INSERT INTO {schema}.beats VALUES (1)"})
+            self.start(config | {"heartbeat.interval.ms": "50", "heartbeat.action.query": f"INSERT INTO {schema}.beats (n) VALUES (1)"})
             wait_for(lambda: "debezium.heartbeat" in warnings_of(self.sluice, "job"), "the warning", 120, 0.1)
-            database.sql("CREATE TABLE beats (id int); INSERT INTO items VALUES (2)")
+            database.sql("CREATE TABLE beats (id serial PRIMARY KEY, n int); INSERT INTO items VALUES (2)")
             wait_for(lambda: not warnings_of(self.sluice, "job"), "the query to succeed", 120, 0.1)
             self.changes(schema, 2)
             self.sluice.delete("job")

@@ -36,6 +36,9 @@ struct Translation {
 // Adapts a definition that replaces `stored`. A Debezium source of release 0.3 stays without `drop_in`, which would change its events.
 void keep_released_events(const boost::json::value& stored, boost::json::object& definition);
 
+// Adapts a stored translation of `config`. Before release 0.5, it had the mode `all_tables` even if Debezium creates no publication.
+void narrow_released_publication(const Properties& config, boost::json::object& definition);
+
 // The same name always gives the same key. A name that is not a valid key gets a suffix from its hash.
 [[nodiscard]] std::string connector_key(std::string_view name);
 

@@ -27,7 +27,31 @@ TEST(ConnectDebezium, UsesDebeziumsDefaultsForTheSlotAndThePublication) {
   const Translated job = debezium_postgres_job();
   EXPECT_EQ(job.at("/plugin_config/slot"), "debezium");
   EXPECT_EQ(job.at("/plugin_config/publication"), "dbz_publication");
-  EXPECT_EQ(job.at("/plugin_config/debezium/publication_autocreate_mode"), "all_tables");
+}
+
+TEST(ConnectDebezium, PublishesAllTablesOnlyForPgoutput) {
+  const auto mode = [](Properties changes) {
+    return debezium_postgres_job(std::move(changes)).at("/plugin_config/debezium/publication_autocreate_mode");
+  };
+  EXPECT_EQ(mode({{"plugin.name", "PgOutput"}}), "all_tables");
+  EXPECT_EQ(mode({}), "filtered");
+  EXPECT_EQ(mode({{"plugin.name", "wal2json"}, {"publication.autocreate.mode", "all_tables"}}), "filtered");
+  EXPECT_EQ(mode({{"plugin.name", "decoderbufs"}, {"publication.autocreate.mode", "disabled"}}), "disabled");
+}
+
+TEST(ConnectDebezium, NarrowsTheStoredModeOfAConfigurationWithoutPgoutput) {
+  const boost::json::object released = debezium_postgres_job({{"plugin.name", "pgoutput"}}).definition;
+  const auto loaded = [&](const Properties& config) {
+    boost::json::object definition = released;
+    narrow_released_publication(config, definition);
+    return definition;
+  };
+  boost::json::object narrowed = released;
+  narrowed.at("plugin_config").at("debezium").at("publication_autocreate_mode") = "filtered";
+  EXPECT_EQ(loaded({}), narrowed);
+  EXPECT_EQ(loaded({{"plugin.name", "decoderbufs"}}), narrowed);
+  EXPECT_EQ(loaded({{"plugin.name", "pgoutput"}}), released);
+  EXPECT_EQ(loaded({{"plugin.name", "${env:PLUGIN}"}}), released);
 }
 
 TEST(ConnectDebezium, MysqlPrefersTlsUnlessItIsDisabled) {

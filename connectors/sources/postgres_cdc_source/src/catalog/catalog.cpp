@@ -12,6 +12,7 @@ namespace sluice::postgres {
 namespace {
 
 constexpr int kRowFiltersVersion = 150000;
+constexpr std::size_t kNamedTablesMax = 10;
 constexpr std::size_t kHintTableListBytesMax = 1500;  // the daemon cuts a hint at 2048 bytes
 // The comment on a publication that a connector has created. The names of the slots follow, each after a space.
 constexpr std::string_view kManagedComment = "Managed by Sluice for the slots:";
@@ -46,6 +47,33 @@ void warn_of_renamed_exclusions(const CatalogListing& listing, const TableSelect
         fmt::format("table {} is not captured, because `{}` has excluded it under an earlier name", name, exclusion.entry),
         "To capture it, remove that entry from `exclude_tables`."};
   }
+}
+
+// A captured table has a warning of its own.
+void warn_of_uncaptured_tables(const TableDescriber& describer, Observation& seen) {
+  const CdcConfig& config = describer.config;
+  const CatalogListing& listing = describer.listing;
+  const cdc::PublicationMode mode = config.debezium.publication_mode;
+  // Earlier releases have created such a publication for Debezium configurations that now have the mode `filtered`.
+  const bool may_be_creator = mode == cdc::PublicationMode::kAllTables || (mode == cdc::PublicationMode::kFiltered && config.is_debezium());
+  if (!may_be_creator || config.snapshot_only || !listing.publication.all_tables || !listing.publication.all_changes) return;
+  std::vector<std::string> names;
+  for (const auto& [oid, table] : listing.tables) {
+    const ListedTable* level = &table;
+    while (level != nullptr && !seen.tables.contains(level->name.oid)) level = listing.parent(*level);
+    if (level == nullptr && table.kind == 'r' && table.logged && describer.harm_of_publishing(table, {})) names.push_back(table.name.sql());
+  }
+  if (names.empty()) return;
+  const std::size_t count = names.size();
+  names.resize(std::min(count, kNamedTablesMax));
+  seen.warnings[quote(config.publication)] = {
+      "postgres.replica_identity",
+      fmt::format("publication {} is FOR ALL TABLES, so PostgreSQL rejects UPDATE and DELETE on {} uncaptured table(s) without a replica "
+                  "identity: {}{}",
+                  config.publication, count, fmt::join(names, ", "), count > names.size() ? ", ..." : ""),
+      fmt::format("For each table, add a primary key or run ALTER TABLE {} REPLICA IDENTITY FULL. Or, in one transaction, drop the "
+                  "publication and create it again for only the captured tables.",
+                  names.front())};
 }
 
 }  // namespace
@@ -136,6 +164,7 @@ Observation Catalog::describe(const CdcState& state) {
   seen.warnings = std::move(selected.unmatched);
   seen.excluded = selected.excluded;
   warn_of_renamed_exclusions(listing, selected, seen);
+  warn_of_uncaptured_tables(describer, seen);
   if (!config_.snapshot_only) find_unwanted(describer, selected, seen);
   for (const std::string& entry : unused) {
     if (cdc::NamePattern::parse(entry)->has_wildcard()) continue;

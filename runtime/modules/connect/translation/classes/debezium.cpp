@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // Debezium's connectors for PostgreSQL and MySQL, on postgres_cdc_source and mysql_cdc_source.
+#include <strings.h>
+
 #include <fmt/format.h>
 
 #include "runtime/modules/connect/translation/classes/classes.hpp"
 #include "runtime/modules/connect/translation/classes/debezium_common.hpp"
+#include "runtime/modules/connect/translation/translate.hpp"
 
 namespace sluice::connect {
 namespace {
@@ -59,6 +62,20 @@ void translate_debezium_postgres_connection(Job& job) {
     keys.ignore(key, "it is for MySQL");
 }
 
+// Debezium creates a publication only for pgoutput, which is not its default plugin.
+bool debezium_uses_publication(Keys& keys) {
+  return strcasecmp(keys.take("plugin.name", "decoderbufs").c_str(), "pgoutput") == 0;
+}
+
+// A publication FOR ALL TABLES makes PostgreSQL reject updates and deletes on every table without a replica identity.
+std::string debezium_publication_mode(Keys& keys) {
+  constexpr std::string_view kKey = "publication.autocreate.mode";
+  std::string mode = keys.take_choice(kKey, {"all_tables", "filtered", "disabled", "no_tables"});
+  if (debezium_uses_publication(keys) || mode != "all_tables") return mode;
+  keys.ignore(kKey, "it is for plugin.name=pgoutput; Sluice publishes only the captured tables");
+  return "filtered";
+}
+
 void translate_debezium_publication(Job& job) {
   Keys& keys = job.keys;
   const std::string slot = keys.take("slot.name", "debezium");
@@ -74,7 +91,7 @@ void translate_debezium_publication(Job& job) {
     keys.refuse("publication.name", "the name must have 1 to 63 bytes");
   job.plugin_config["publication"] = publication;
 
-  const std::string mode = keys.take_choice("publication.autocreate.mode", {"all_tables", "filtered", "disabled", "no_tables"});
+  const std::string mode = debezium_publication_mode(keys);
   boost::json::object& options = subtable(job.plugin_config, "debezium");
   options["publication_autocreate_mode"] = mode;
   options["publish_via_partition_root"] = keys.take_bool("publish.via.partition.root", false);
@@ -93,7 +110,6 @@ void translate_debezium_postgres(Job& job) {
   translate_debezium_postgres_connection(job);
   translate_debezium_capture(job, "schema");
   translate_debezium_publication(job);
-  keys.harmless("plugin.name", "Sluice always uses pgoutput, which gives the same events");
   keys.harmless("include.schema.changes", "Debezium writes no schema changes for PostgreSQL");
   keys.harmless("database.server.id", "Debezium ignores it for PostgreSQL");
   for (const char* key :
@@ -153,6 +169,16 @@ void translate_debezium_mysql(Job& job) {
 }
 
 }  // namespace
+
+void narrow_released_publication(const Properties& config, boost::json::object& definition) {
+  boost::system::error_code ignored;
+  boost::json::value* const settings = definition.if_contains("plugin_config");
+  boost::json::value* const mode = settings == nullptr ? nullptr : settings->find_pointer("/debezium/publication_autocreate_mode", ignored);
+  Keys keys(config);
+  // A config provider may supply the value pgoutput.
+  if (mode == nullptr || *mode != "all_tables" || keys.peek("plugin.name").value_or("").contains("${")) return;
+  if (!debezium_uses_publication(keys)) *mode = "filtered";
+}
 
 std::vector<ConnectorClass> debezium_classes() {
   return {{.names = {"io.debezium.connector.postgresql.PostgresConnector"},
