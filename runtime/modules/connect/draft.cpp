@@ -57,7 +57,7 @@ Draft draft_definition(const Properties& config, const DraftOptions& options) {
   if (translation.accepted() && translation.key != connector_key(config.at("name")))
     refuse_translation(translation, "name", "a name cannot begin or end with white space");
   if (!translation.accepted()) return draft;
-  json::object values = translation.has_resolved_values ? deferred_definition(config, translation) : translation.definition;
+  json::object values = translation.is_deferred ? deferred_definition(config, translation) : translation.definition;
   // A connector with local files cannot move, and Connect has no key that names a node.
   if (options.daemon.cluster && values.at("plugin").get_string().starts_with("file_"))
     values["node"] = options.node.empty() ? options.daemon.cluster->node : options.node;
@@ -85,7 +85,7 @@ std::expected<json::object, std::string> translate_deferred(const json::value& t
   const auto own = deferred_properties(table.get_object(), "config");
   const auto worker = deferred_properties(table.get_object(), "worker");
   if (!own || !worker) return std::unexpected(own ? worker.error() : own.error());
-  const Translation translation = translate(*own, *worker, std::ref(references));
+  const Translation translation = translate(*own, *worker, std::ref(references), Purpose::kRun);
   if (!translation.accepted()) return std::unexpected(translation.refusals());
   auto document = definitions::parse_document(translation.definition);
   if (!document) return std::unexpected(document.error().message);

@@ -60,6 +60,18 @@ class Entrances(unittest.TestCase):
             self.assertIn(problem, str(report["keys"]))
             self.assertIn(problem, body["message"])
 
+    def test_a_provided_host_cannot_change_the_rest_of_a_url(self):
+        config = {"connector.class": "ClickHouseSinkConnector", "topics": "t", "port": "1"}
+        for name, host, expected in ("plain", "127.0.0.1", 201), ("path", "127.0.0.1:1/x/", 400):
+            report, status, body = self.submit(name, config | {"hostname": self.provided(name, host)})
+            self.assertEqual((report["ok"], status), (expected == 201, expected), body)
+        self.assertIn("a host name is required", body["message"])
+
+    def test_only_the_daemon_must_be_able_to_read_a_provided_host(self):
+        report, status, body = self.submit("a", POSTGRES | {"database.hostname": f"${{file:{self.files}/absent:host}}"})
+        self.assertEqual((report["ok"], status), (True, 400), (report, body))
+        self.assertIn("cannot be resolved", body["message"])
+
     def test_the_dry_run_warns_of_what_only_a_file_may_do(self):
         self.daemon.write("outside", "url=jdbc:mysql://127.0.0.1:1/shop\n")
         for config in (POSTGRES | {"database.sslrootcert": f"{self.daemon.root}/ca.pem"}, POSTGRES | {"database.sslrootcert": f"{self.files}/a'/../../ca.pem"},

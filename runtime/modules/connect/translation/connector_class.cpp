@@ -40,6 +40,12 @@ boost::json::object& subtable(boost::json::object& parent, std::string_view name
   return member.is_object() ? member.get_object() : member.emplace_object();
 }
 
+void add_libpq_option(std::string& connection, std::string_view name, std::string_view value) {
+  connection += fmt::format("{}{}='", connection.empty() ? "" : " ", name);
+  for (const char c : value) connection.append(c == '\'' || c == '\\' ? 1 : 0, '\\').push_back(c);
+  connection += '\'';
+}
+
 std::string milliseconds_text(std::int64_t milliseconds) {
   return fmt::format("{}ms", milliseconds);
 }

@@ -73,6 +73,9 @@ std::optional<std::string> re2_pattern(Keys& keys, std::string_view key, std::st
 // Returns the table at `name`, and creates it if it is missing. Adding to `parent` invalidates the reference.
 boost::json::object& subtable(boost::json::object& parent, std::string_view name);
 
+// Appends NAME='VALUE' to a libpq connection string. Take the value with Keys::take() or Keys::take_embedded().
+void add_libpq_option(std::string& connection, std::string_view name, std::string_view value);
+
 // Formats a duration setting, such as "1500ms".
 [[nodiscard]] std::string milliseconds_text(std::int64_t milliseconds);
 

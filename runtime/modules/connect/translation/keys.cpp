@@ -79,6 +79,12 @@ std::optional<std::string> Keys::take_verbatim(std::string_view key) {
   return peek(key);
 }
 
+std::optional<std::string> Keys::take_embedded(std::string_view key) {
+  auto value = take_verbatim(key);
+  if (value && has_reference(*value)) embedded_references_.emplace(key);
+  return value;
+}
+
 std::optional<std::string> Keys::take(std::string_view key) {
   auto value = take_verbatim(key);
   if (!value || !has_reference(*value)) return value;

@@ -44,8 +44,11 @@ class Keys {
   // Refuses a missing or empty value.
   std::string require(std::string_view key);
   // Like take(), but the value may contain references, which the daemon resolves later: see has_reference(). Copy such a value into a
-  // setting without parsing, quoting or escaping it. Use this for passwords, users, hosts and URLs.
+  // setting without parsing, quoting or escaping it. Use this for passwords, users and whole URLs.
   std::optional<std::string> take_verbatim(std::string_view key);
+  // For a value that the class quotes or checks before it embeds it in a connection string or URL. A reference in it defers the
+  // translation until the daemon loads the connector. The class then runs again with the resolved value.
+  std::optional<std::string> take_embedded(std::string_view key);
   bool take_bool(std::string_view key, bool fallback);
   std::optional<std::int64_t> take_integer(std::string_view key, std::int64_t min = 0,
                                            std::int64_t max = std::numeric_limits<std::int64_t>::max());
@@ -67,6 +70,8 @@ class Keys {
   [[nodiscard]] bool is_used(std::string_view key) const { return results_.contains(key); }
   // Whether a take method or only() has looked at the value.
   [[nodiscard]] bool is_read(std::string_view key) const { return read_.contains(key); }
+  // The keys in which take_embedded() has met a reference.
+  [[nodiscard]] const std::set<std::string, std::less<>>& embedded_references() const { return embedded_references_; }
   [[nodiscard]] bool is_refused(std::string_view key) const;
   [[nodiscard]] bool has_refusal() const;
   // Sorted by key. A key that nothing used is unknown.
@@ -77,6 +82,7 @@ class Keys {
 
   Properties values_;
   std::set<std::string, std::less<>> read_;
+  std::set<std::string, std::less<>> embedded_references_;
   std::map<std::string, KeyResult, std::less<>> results_;
 };
 

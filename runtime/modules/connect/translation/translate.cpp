@@ -100,11 +100,12 @@ struct MarkedValues {
   Properties provided{};
   Keys keys{Properties()};  // of the latest round
 
-  // Resolves the values that the latest round read and refused. Returns whether there were any.
-  bool resolve_needed(const Providers& providers, const ResolveReference& resolve) {
+  // Resolves the values that the latest round needed. Returns whether there were any.
+  bool resolve_needed(const Providers& providers, const ResolveReference& resolve, Purpose purpose) {
     bool found = false;
     for (auto& [key, value] : values) {
-      const bool is_needed = has_reference(value) && keys.is_read(key) && keys.is_refused(key);
+      const bool is_needed = (has_reference(value) && keys.is_read(key) && keys.is_refused(key)) ||
+                             (purpose == Purpose::kRun && keys.embedded_references().contains(key));
       if (!is_needed || problems.contains(key) || key == "name" || key == "connector.class") continue;
       found = true;
       if (auto resolved = providers.resolved(value, resolve)) {
@@ -159,11 +160,16 @@ Translation translate_marked(MarkedValues& own, MarkedValues& inherited, Provide
 void keep_released_events(const boost::json::value& stored, boost::json::object& definition) {
   boost::system::error_code ignored;
   const boost::json::value* const envelope = stored.find_pointer("/plugin_config/envelope", ignored);
-  if (envelope == nullptr || *envelope != "debezium" || stored.find_pointer("/plugin_config/debezium/drop_in", ignored) != nullptr) return;
+  const boost::json::value* const drop_in = stored.find_pointer("/plugin_config/debezium/drop_in", ignored);
+  if (drop_in != nullptr ? *drop_in != false : envelope == nullptr || *envelope != "debezium") return;
   boost::json::value* const settings = definition.if_contains("plugin_config");
   boost::json::value* const options = settings == nullptr ? nullptr : settings->find_pointer("/debezium", ignored);
-  if (options == nullptr) return;
-  for (const char* key : {"drop_in", "replace_null_with_default"}) options->as_object().erase(key);
+  // A deferred definition has no settings yet. Those that are added here override its translation.
+  const bool is_deferred = settings == nullptr && definition.at("plugin").as_string().ends_with("_cdc_source");
+  for (const char* key : {"drop_in", "replace_null_with_default"}) {
+    if (is_deferred) subtable(subtable(definition, "plugin_config"), "debezium")[key] = false;
+    if (options != nullptr) options->as_object().erase(key);
+  }
 }
 
 std::string connector_key(std::string_view name) {
@@ -191,7 +197,7 @@ std::string Translation::refusals() const {
   return lines;
 }
 
-Translation translate(const Properties& config, const Properties& worker, const ResolveReference& resolve) {
+Translation translate(const Properties& config, const Properties& worker, const ResolveReference& resolve, Purpose purpose) {
   if (auto problem = size_or_encoding_problem(config)) return {.keys = {{"config", Use::kRefused, *std::move(problem)}}};
   if (auto problem = size_or_encoding_problem(worker)) return {.keys = {{"worker", Use::kRefused, *std::move(problem)}}};
   Providers providers(worker);
@@ -202,9 +208,10 @@ Translation translate(const Properties& config, const Properties& worker, const 
   // Each further round has fewer keys with references.
   for (bool has_resolved = false;; has_resolved = true) {
     Translation out = translate_marked(own, inherited, providers, worker);
-    out.has_resolved_values = has_resolved;
+    out.is_deferred = has_resolved || !own.keys.embedded_references().empty();
     out.provided = own.provided;
-    if (!resolve || (!own.resolve_needed(providers, resolve) && !inherited.resolve_needed(providers, resolve))) return out;
+    if (!resolve || (!own.resolve_needed(providers, resolve, purpose) && !inherited.resolve_needed(providers, resolve, purpose)))
+      return out;
   }
 }
 

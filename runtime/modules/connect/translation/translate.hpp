@@ -19,8 +19,8 @@ struct Translation {
   boost::json::object definition{};                 // as definitions::Document::values; empty after a refusal
   std::vector<KeyResult> keys{};
   std::vector<std::string> warnings{};
-  bool has_resolved_values = false;  // the definition holds values from config providers, so it must not be stored
-  Properties provided{};             // those of them that belong to the connector, by key
+  bool is_deferred = false;          // the definition depends on values from config providers, so it must not be stored
+  Properties provided{};             // the resolved values that belong to the connector, by key
   Properties used_worker{};          // the worker's properties that the result depends on
   boost::json::object incomplete{};  // what a supported class translated despite a refusal; it must not run
 
@@ -29,9 +29,13 @@ struct Translation {
   [[nodiscard]] std::string refusals() const;
 };
 
+// The references of Keys::take_embedded() are resolved only for a definition that runs, so that an import need not read them.
+enum class Purpose : std::uint8_t { kStore, kRun };
+
 // `config` includes `name`. `worker` holds the worker's properties. The definition still has to pass the daemon's validation.
 // A reference to a config provider stays a reference, unless a class must read its value. Without `resolve`, such a key is refused.
-[[nodiscard]] Translation translate(const Properties& config, const Properties& worker = {}, const ResolveReference& resolve = {});
+[[nodiscard]] Translation translate(const Properties& config, const Properties& worker = {}, const ResolveReference& resolve = {},
+                                    Purpose purpose = Purpose::kStore);
 
 // Adapts a definition that replaces `stored`. A Debezium source of release 0.3 stays without `drop_in`, which would change its events.
 void keep_released_events(const boost::json::value& stored, boost::json::object& definition);

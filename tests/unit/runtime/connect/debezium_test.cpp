@@ -64,10 +64,15 @@ TEST(ConnectDebezium, QuotesTheValuesOfTheConnectionString) {
             R"(host='db' port='5432' dbname='a\' host=\'b\\')");
 }
 
-TEST(ConnectDebezium, QuotesTheTextAroundAReference) {
-  EXPECT_EQ(debezium_postgres_job({{"database.dbname", "${env:DB}' host='b"}}).at("/plugin_config/connection"),
-            R"(host='db' port='5432' dbname='${env:DB}\' host=\'b')");
-  EXPECT_EQ(debezium_postgres_job({{"database.sslpassword", "${env:KEY}"}}).use("database.sslpassword"), "refused");
+TEST(ConnectDebezium, QuotesTheValuesOfConfigProviders) {
+  const Properties config{{"name", "job"},         {"connector.class", "PostgresConnector"}, {"database.hostname", "${env:A}"},
+                          {"database.user", "u"},  {"database.dbname", "${env:A}'"},         {"database.sslpassword", "${env:A}"},
+                          {"topic.prefix", "shop"}};
+  EXPECT_TRUE(translate(config).is_deferred);
+  const Translation running = translate(config, {}, [](const std::string&) { return std::string(R"(a' b='\)"); }, Purpose::kRun);
+  ASSERT_TRUE(running.accepted()) << running.refusals();
+  EXPECT_EQ(running.definition.at("plugin_config").at("connection"),
+            R"(host='a\' b=\'\\' port='5432' dbname='a\' b=\'\\\'' sslpassword='a\' b=\'\\')");
 }
 
 TEST(ConnectDebezium, TheStreamIsTheFirstPartOfThePrefix) {

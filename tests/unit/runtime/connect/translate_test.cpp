@@ -217,6 +217,11 @@ TEST(ConnectClasses, KeepTheEventsOfAReleasedDebeziumSource) {
   EXPECT_EQ(replacing(released), released);
   EXPECT_EQ(replacing(current), current);
   EXPECT_EQ(replacing(boost::json::object()), current);
+
+  boost::json::object deferred{{"plugin", "postgres_cdc_source"}};
+  keep_released_events(released, deferred);
+  EXPECT_EQ(deferred.at("plugin_config").at("debezium").at("drop_in"), false);
+  EXPECT_EQ(replacing(deferred), released);
 }
 
 TEST(ConnectClasses, RefuseOnlyTheLeftoverKeysThatTheOriginalKnows) {

@@ -24,7 +24,7 @@ Properties take_clickhouse_pairs(Keys& keys, std::string_view key) {
 
 void translate_clickhouse_login(Job& job) {
   Keys& keys = job.keys;
-  const std::string host = keys.take_verbatim("hostname").value_or("");
+  const std::string host = keys.take_embedded("hostname").value_or("");
   if (host.empty() || host.find_first_of("/@?# ") != std::string::npos)
     keys.refuse("hostname", "a host name is required, without a scheme or login");
   const bool uses_tls = keys.take_bool("ssl", false);

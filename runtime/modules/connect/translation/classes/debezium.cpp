@@ -25,34 +25,25 @@ void translate_debezium_login(Job& job) {
   if (const auto password = job.keys.take_verbatim("database.password")) job.plugin_config["password"] = *password;
 }
 
-void append_debezium_libpq_option(std::string& connection, std::string_view name, std::string_view value) {
-  if (value.empty()) return;
-  connection += fmt::format("{}{}='", connection.empty() ? "" : " ", name);
-  for (const char c : value) {
-    if (c == '\'' || c == '\\') connection += '\\';
-    connection += c;
-  }
-  connection += '\'';
-}
-
 void translate_debezium_postgres_connection(Job& job) {
   Keys& keys = job.keys;
   std::string connection;
-  const auto add = [&](std::string_view name, std::string_view value) { append_debezium_libpq_option(connection, name, value); };
-  add("host", require_debezium_value(keys, "database.hostname"));
-  add("port", has_reference(keys.peek("database.port").value_or(""))
-                  ? *keys.take_verbatim("database.port")
-                  : std::to_string(keys.take_integer("database.port", 1, kDebeziumPortMax).value_or(5432)));
-  const std::string database = require_debezium_value(keys, "database.dbname");
-  add("dbname", database);
+  const auto add = [&](std::string_view name, std::string_view key, bool is_required) {
+    const std::string value = keys.take_embedded(key).value_or("");
+    if (!value.empty()) add_libpq_option(connection, name, value);
+    if (value.empty() && is_required) keys.refuse(key, "a value is required");
+  };
+  add("host", "database.hostname", /*is_required=*/true);
+  add_libpq_option(connection, "port",
+                   has_reference(keys.peek("database.port").value_or(""))
+                       ? *keys.take_embedded("database.port")
+                       : std::to_string(keys.take_integer("database.port", 1, kDebeziumPortMax).value_or(5432)));
+  add("dbname", "database.dbname", /*is_required=*/true);
   if (keys.has("database.sslmode"))
-    add("sslmode", keys.take_choice("database.sslmode", {"prefer", "disable", "allow", "require", "verify-ca", "verify-full"}));
+    add_libpq_option(connection, "sslmode",
+                     keys.take_choice("database.sslmode", {"prefer", "disable", "allow", "require", "verify-ca", "verify-full"}));
   for (const char* name : {"sslrootcert", "sslcert", "sslkey", "sslpassword"})
-    add(name, keys.take_verbatim(fmt::format("database.{}", name)).value_or(""));
-  if (has_reference(keys.peek("database.sslpassword").value_or(""))) {
-    keys.refuse("database.sslpassword",
-                "a config provider's value cannot be quoted in the connection string; write the value here, or use an unencrypted key");
-  }
+    add(name, fmt::format("database.{}", name), /*is_required=*/false);
   job.plugin_config["connection"] = connection;
   translate_debezium_login(job);
   for (const char* key : {"database.include.list", "database.exclude.list", "database.whitelist", "database.blacklist"})

@@ -135,12 +135,6 @@ class JdbcUrl {
   std::set<std::string> after_password_;
 };
 
-void add_libpq_option(std::string& connection, std::string_view name, std::string_view value) {
-  connection += fmt::format("{}{}='", connection.empty() ? "" : " ", name);
-  for (const char c : value) connection.append(c == '\'' || c == '\\' ? 1 : 0, '\\').push_back(c);
-  connection += '\'';
-}
-
 void map_postgres_url(Job& job, JdbcUrl& url) {
   std::string hosts;
   std::string ports;
