@@ -3,6 +3,8 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/postgres/private_table.hpp"
+
 namespace sluice::pg_dump {
 
 using postgres::Rows, postgres::string_literal;
@@ -26,7 +28,8 @@ std::map<std::string, std::string> MoveRecords::read(std::string_view kind) cons
 
 void MoveRecords::create() {
   if (!exists_)
-    sql_.query(fmt::format("CREATE TABLE IF NOT EXISTS {} (kind text, name text, value text, PRIMARY KEY (kind, name))", table()));
+    postgres::create_private_table(
+        sql_, table(), fmt::format("CREATE TABLE IF NOT EXISTS {} (kind text, name text, value text, PRIMARY KEY (kind, name))", table()));
   exists_ = true;
 }
 

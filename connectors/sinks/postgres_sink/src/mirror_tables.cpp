@@ -11,6 +11,7 @@
 #include "block_writer.hpp"
 #include "bulk_writer.hpp"
 #include "connectors/lib/postgres/expression_digest.hpp"
+#include "connectors/lib/postgres/private_table.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/postgres/table_case.hpp"
 #include "cures.hpp"
@@ -32,6 +33,16 @@ void use_stored_names(RowChange& change) {
   for (auto* const fields : {&change.values, &change.match}) {
     for (Field& field : *fields) field.name = stored_name(field.name);
   }
+}
+
+// Earlier releases gave these tables the default privileges, and no comment.
+void secure_earlier_tables(Connection& sql) {
+  const Rows tables = sql.query(R"(
+      SELECT oid::regclass, starts_with(relname, 'sluice_reload_') FROM pg_class
+      WHERE relname ~ '^sluice_(tables|held|suspended|move|reload_[0-9a-f]{16})$' AND relkind = 'r' AND relacl IS NOT NULL
+        AND pg_table_is_visible(oid) AND obj_description(oid, 'pg_class') IS NULL ORDER BY oid)");
+  for (int i = 0; i < tables.size(); ++i)
+    tables.flag(i, 1) ? make_private(sql, tables.text(i, 0)) : revoke_default_privileges(sql, tables.text(i, 0));
 }
 
 }  // namespace
@@ -112,14 +123,19 @@ bool MirrorTables::prepare_tracking() {
       "FROM unnest(ARRAY[$1, $2]) t, unnest('{SELECT,INSERT,UPDATE,DELETE}'::text[]) p",
       {std::string(sql::kTablesTable), std::string(sql::kHeldTable)});
   if (!facts.flag(0, 1)) return false;
+  secure_earlier_tables(sql_);
   if (config_.fire_triggers) resume_triggers();
   suspender_.show();
   if (facts.flag(0, 0)) return true;
-  query(fmt::format(R"(
-      SELECT pg_advisory_xact_lock(hashtext('sluice_offsets'));
-      CREATE TABLE IF NOT EXISTS {} (connector text, target text, state jsonb NOT NULL, PRIMARY KEY (connector, target));
-      CREATE TABLE IF NOT EXISTS {} (connector text, queue text, seq bigint, records bytea NOT NULL, PRIMARY KEY (connector, queue, seq)))",
-                    sql::kTablesTable, sql::kHeldTable));
+  const auto create = [&](const std::string& name, std::string_view columns) {
+    if (!query("SELECT to_regclass($1)", {name}).is_null(0, 0)) return;
+    create_private_table(
+        sql_, name,
+        fmt::format("SELECT pg_advisory_xact_lock(hashtext('sluice_offsets')); CREATE TABLE IF NOT EXISTS {} ({})", name, columns));
+  };
+  create(std::string(sql::kTablesTable), "connector text, target text, state jsonb NOT NULL, PRIMARY KEY (connector, target)");
+  create(std::string(sql::kHeldTable),
+         "connector text, queue text, seq bigint, records bytea NOT NULL, PRIMARY KEY (connector, queue, seq)");
   return true;
 }
 
@@ -281,8 +297,11 @@ void MirrorTables::begin_staging(const sql::TrackedTable& tracked) {
     if (column.key) append_item(key, checked_name(stored_name(column.target_name())));
   }
   drop_staging(tracked.target);
-  query(fmt::format("CREATE TABLE {0} AS SELECT {1} FROM {2} WITH NO DATA; ALTER TABLE {0} {3}", staging_name(tracked.target), key,
-                    qualified(tracked.target), key.empty() ? "REPLICA IDENTITY FULL" : fmt::format("ADD PRIMARY KEY ({})", key)));
+  const std::string staging = staging_name(tracked.target);
+  create_private_table(
+      sql_, staging,
+      fmt::format("CREATE TABLE {0} AS SELECT {1} FROM {2} WITH NO DATA; ALTER TABLE {0} {3}", staging, key, qualified(tracked.target),
+                  key.empty() ? "REPLICA IDENTITY FULL" : fmt::format("ADD PRIMARY KEY ({})", key)));
 }
 
 void MirrorTables::finish_staging(const sql::TrackedTable& tracked) {

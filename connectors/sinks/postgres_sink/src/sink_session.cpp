@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "block_writer.hpp"
+#include "connectors/lib/postgres/private_table.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "table_load.hpp"
 
@@ -81,10 +82,15 @@ void SinkSession::check() {
 }
 
 void SinkSession::create_offsets_table_if_missing() {
-  if (!sql_.query("SELECT to_regclass($1)", {quote(config_.offsets_table)}).is_null(0, 0)) return;
+  const std::string table = quote(config_.offsets_table);
+  if (!sql_.query("SELECT to_regclass($1)", {table}).is_null(0, 0)) {
+    if (!std::exchange(has_private_offsets_, true)) revoke_default_privileges(sql_, table);
+    return;
+  }
   // IF NOT EXISTS alone fails when two workers race.
-  sql_.query(fmt::format("SELECT pg_advisory_xact_lock(hashtext('sluice_offsets')); CREATE TABLE IF NOT EXISTS {} ({})",
-                         quote(config_.offsets_table), kOffsetColumns));
+  create_private_table(
+      sql_, table,
+      fmt::format("SELECT pg_advisory_xact_lock(hashtext('sluice_offsets')); CREATE TABLE IF NOT EXISTS {} ({})", table, kOffsetColumns));
 }
 
 std::string SinkSession::begin_direct_load(std::string_view connector) {

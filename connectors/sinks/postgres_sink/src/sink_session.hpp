@@ -76,6 +76,7 @@ class SinkSession final : public sql::Session {
   std::set<std::pair<std::string, TargetName>> checked_;  // by publication, in this transaction
   std::set<std::string> column_names_;                    // that fields refer to; they outlive a table's definition
   std::vector<std::string> key_;                          // of the current record
+  bool has_private_offsets_ = false;
 };
 
 }  // namespace sluice::postgres

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/postgres/private_table.hpp"
 #include "suspended_objects.hpp"
 #include "target_table.hpp"
 
@@ -147,7 +148,8 @@ void Suspender::suspend(const sql::TargetName& target, const std::string& table,
   if (records.empty()) return;
   has_suspended_ = true;
   next_show_ns_ = 0;
-  if (!has_suspended_table(sql_)) sql_.query(fmt::format(kCreateSuspendedTable, sql::kSuspendedTable));
+  if (!has_suspended_table(sql_))
+    create_private_table(sql_, std::string(sql::kSuspendedTable), fmt::format(kCreateSuspendedTable, sql::kSuspendedTable));
   sql_.query(fmt::format(kRecordSuspensions, sql::kSuspendedTable, records));
   // A mirror holds a locked table and retries. A one-off job would fail instead, so it waits longer.
   context_.is_one_off() ? static_cast<void>(sql_.query(statements)) : run_ddl(sql_, statements);

@@ -9,6 +9,7 @@
 #include <sluice/change/fingerprint.hpp>
 
 #include "column_types.hpp"
+#include "connectors/lib/postgres/private_table.hpp"
 #include "connectors/lib/sql/column_widening.hpp"
 #include "dependent_views.hpp"
 #include "sink_session.hpp"
@@ -181,6 +182,20 @@ bool TableLoad::publishes_new_tables() {
          !sql_.query("SELECT FROM pg_publication_namespace WHERE pnnspid = to_regnamespace($1)", {quote(schema_)}).empty();
 }
 
+void TableLoad::create_staging(std::string_view suffix, std::string_view columns, bool is_unlogged) {
+  const std::string table = qualified(staging(suffix));
+  create_private_table(sql_, table, fmt::format("CREATE {}TABLE {} ({})", is_unlogged ? "UNLOGGED " : "", table, columns));
+}
+
+// An earlier release gave its staging tables the default privileges.
+bool TableLoad::secure_staging(std::string_view suffix) {
+  const std::string table = staging(suffix);
+  if (!holds(table, "EXISTS (SELECT FROM aclexplode(relacl) WHERE grantee <> relowner)")) return true;
+  if (holds(table, "EXISTS (SELECT FROM aclexplode(relacl) WHERE grantee <> relowner AND privilege_type <> 'SELECT')")) return false;
+  make_private(sql_, qualified(table));
+  return true;
+}
+
 bool TableLoad::begin() {
   lock(staging());
   drop_abandoned();
@@ -199,8 +214,8 @@ bool TableLoad::begin() {
   sql_.query("BEGIN");
   if (sql_.query("SELECT to_regnamespace($1)", {quote(schema_)}).is_null(0, 0))
     sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl')); CREATE SCHEMA IF NOT EXISTS " + quote(schema_));
-  sql_.query(fmt::format("CREATE {0} {1} ({2}); CREATE {0} {3} ({4})", is_hidden ? "UNLOGGED TABLE" : "TABLE", qualified(staging()),
-                         columns, qualified(staging("_offsets")), kOffsetColumns));
+  create_staging("", columns, is_hidden);
+  create_staging("_offsets", kOffsetColumns, is_hidden);
   for (const Planned& column : plan) {
     if (column.new_type) {
       note_type(staging(), column, *column.new_type);
@@ -219,6 +234,7 @@ LoadState TableLoad::status(std::string_view token) {
     return state == "committed" ? LoadState::kPublished : state == "aborted" ? LoadState::kNone : LoadState::kUnknown;
   }
   if (holds(staging("_done"), "true")) return LoadState::kPublished;
+  if (!secure_staging("") || !secure_staging("_offsets")) return LoadState::kNone;
   return has_rows(staging()).value_or(false) && has_rows(staging("_offsets")).value_or(false) ? LoadState::kStaged : LoadState::kNone;
 }
 
@@ -345,9 +361,11 @@ void TableLoad::publish(std::uint64_t rows) {
       copy_rows(plan, is_ordered(staged));
     } else {
       sql_.query(fmt::format("ALTER TABLE {} RENAME TO {}", qualified(staging()), quote(target())));
+      grant_default_privileges(sql_, qualified(target()));
       mark_as_ours();
     }
-    sql_.query(fmt::format("CREATE UNLOGGED TABLE {} (); COMMIT", qualified(staging("_done"))));
+    create_staging("_done", "", /*is_unlogged=*/true);
+    sql_.query("COMMIT");
   } catch (const SqlError& error) {
     if (is_passing_fault(error)) throw;
     sql::refuse_load(error.what(), error.sqlstate().starts_with("23") ? sql::kBadRowsHint : "");

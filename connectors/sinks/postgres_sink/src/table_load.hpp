@@ -37,6 +37,9 @@ class TableLoad final : public sql::ServerLoad {
   [[nodiscard]] std::string staged_definition(const Planned& column, bool has_checks);
   [[nodiscard]] bool wants_direct(const Plan& plan);
   [[nodiscard]] bool publishes_new_tables();
+  void create_staging(std::string_view suffix, std::string_view columns, bool is_unlogged);
+  // Makes a staging table private. Returns false instead if another role may have changed it, so that the load starts over.
+  [[nodiscard]] bool secure_staging(std::string_view suffix);
   void note_type(const std::string& table, const Planned& column, const Type& type);
   void mark_as_ours();
   void check_no_cascade();

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+// Keeps a sink's own tables from other roles. They hold users' rows without the users' policies, and SQL that the sink runs later.
+// Each `table` is a quoted name.
+#pragma once
+
+#include <string>
+
+#include "connectors/lib/postgres/connection.hpp"
+
+namespace sluice::postgres {
+
+// Runs `statement`, which creates the table, and calls make_private in the same transaction.
+void create_private_table(Connection& sql, const std::string& table, const std::string& statement);
+
+// Revokes the other roles' privileges on the table and its identity sequence. Does nothing unless the user owns the table.
+void make_private(Connection& sql, const std::string& table);
+
+// Revokes the default privileges on a bookkeeping table that an earlier release has created. It does so once, so later grants stay.
+// A role keeps them if another sink's user may write the table through it.
+void revoke_default_privileges(Connection& sql, const std::string& table);
+
+// Gives a private table the privileges of a new table in its schema.
+void grant_default_privileges(Connection& sql, const std::string& table);
+
+}  // namespace sluice::postgres
