@@ -23,9 +23,9 @@ using ByKey = std::map<std::string, Definition*>;
 constexpr const char* kDumpedTables = R"(
     SELECT 'TABLE ' || nspname || '.' || c.relname, c.oid::regclass::text, c.relkind = 'p',
       (SELECT 'TABLE ' || nspname || '.' || relname FROM pg_class r JOIN pg_namespace s ON s.oid = r.relnamespace
-       WHERE c.relispartition AND r.oid = pg_partition_root(c.oid))
+       WHERE c.relispartition AND r.oid = pg_partition_root(c.oid)), NOT c.relrowsecurity
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.relkind IN ('r', 'p') AND c.oid >= 16384
-    UNION ALL SELECT 'TYPE ' || nspname || '.' || typname, t.oid::regtype::text, false, NULL
+    UNION ALL SELECT 'TYPE ' || nspname || '.' || typname, t.oid::regtype::text, false, NULL, false
     FROM pg_type t JOIN pg_namespace n ON n.oid = typnamespace WHERE typtype = 'e')";
 
 constexpr const char* kDumpedParts = R"(
@@ -75,8 +75,8 @@ constexpr const char* kEarlyIndexes = R"(
            OR x.reloptions IS NOT NULL OR indisclustered OR indisexclusion OR NOT indimmediate))";
 
 constexpr auto kSwitchTypes =
-    std::to_array<std::string_view>({"FK CONSTRAINT", "CHECK CONSTRAINT", "TRIGGER", "EVENT TRIGGER", "RULE", "POLICY", "ROW SECURITY",
-                                     "ACL", "DEFAULT ACL", "PUBLICATION", "PUBLICATION TABLE", "PUBLICATION TABLES IN SCHEMA"});
+    std::to_array<std::string_view>({"FK CONSTRAINT", "CHECK CONSTRAINT", "TRIGGER", "EVENT TRIGGER", "RULE", "POLICY", "ACL",
+                                     "DEFAULT ACL", "PUBLICATION", "PUBLICATION TABLE", "PUBLICATION TABLES IN SCHEMA"});
 
 std::string key_in(const Rows& rows, int row, int column) {
   std::string key = rows.text(row, column);
@@ -98,6 +98,7 @@ void add_catalog_facts(Connection& sql, std::vector<Definition>& definitions) {
     table.object = rows.text(i, 1);
     table.is_partitioned = rows.flag(i, 2);
     table.root = key_in(rows, i, 3);
+    table.lacks_row_security = rows.flag(i, 4);
   });
   for_dumped_rows(sql.query(kDumpedParts), by_key, [](Definition& table, const Rows& rows, int i) {
     table.parts.push_back({.kind = rows.text(i, 1),
@@ -125,6 +126,8 @@ Stage stage_of(const Entry& entry, Stage previous) {
   if (entry.type == "COMMENT" || entry.type == "SECURITY LABEL") return previous;
   // pg_dump completes a view by this rule if the view needs a primary key.
   if (entry.type == "RULE" && entry.name.ends_with(" _RETURN")) return Stage::kIndexes;
+  // Without policies, it hides all rows from other roles until the switch.
+  if (entry.type == "ROW SECURITY") return Stage::kTables;
   if (std::ranges::count(kSwitchTypes, entry.type) > 0) return Stage::kSwitch;
   return entry.is_post_data ? Stage::kIndexes : Stage::kTables;
 }
@@ -133,6 +136,36 @@ Stage stage_of(const Entry& entry, Stage previous) {
 bool is_sources_own(const Entry& entry) {
   if (entry.type == "COMMENT") return entry.name.starts_with("PUBLICATION sluice_");
   return entry.type.starts_with("PUBLICATION") && entry.name.starts_with("sluice_");
+}
+
+std::string name_of_entry(const Entry& entry) {
+  return (entry.schema == "-" ? "" : entry.schema + '.') + entry.name;
+}
+
+// The facts that one entry of a dump gives about another. Both are by name_of_entry.
+struct RelatedEntries {
+  std::map<std::string, std::string> forced_tables;  // the start of the statement that forces row security
+  std::set<std::string> owned_sequences;
+
+  explicit RelatedEntries(const std::vector<Entry>& entries) {
+    constexpr std::string_view kForce = " FORCE ROW LEVEL SECURITY;";
+    for (const Entry& entry : entries) {
+      if (entry.type == "SEQUENCE OWNED BY") owned_sequences.insert(name_of_entry(entry));
+      if (entry.type != "TABLE") continue;
+      for (const std::string& line : split_lines(entry.sql)) {
+        if (line.ends_with(kForce)) forced_tables[name_of_entry(entry)] = line.substr(0, line.size() - kForce.size());
+      }
+    }
+  }
+};
+
+// pg_dump forces row security when it creates the table. That would also hide the rows from the move, so it waits for the switch.
+void defer_forced_row_security(const std::string& name, const std::string& alter_table, std::vector<Definition>& definitions) {
+  definitions.back().sql.insert(0, alter_table + " NO FORCE ROW LEVEL SECURITY;\n");
+  definitions.push_back({.type = "FORCED ROW SECURITY",
+                         .key = "FORCED ROW SECURITY " + name,
+                         .sql = alter_table + " FORCE ROW LEVEL SECURITY;",
+                         .stage = Stage::kSwitch});
 }
 
 }  // namespace
@@ -147,6 +180,7 @@ Definition Definition::from_json(JsonValue value) {
                         .constraint = text(value, "constraint"),
                         .root = text(value, "root"),
                         .is_partitioned = value["partitioned"].exists(),
+                        .lacks_row_security = value["open"].exists(),
                         .has_forced_policy = value["forced"].exists(),
                         .query = text(value, "query")};
   for (const JsonValue part : value["parts"]) {
@@ -178,7 +212,8 @@ std::string Definition::to_json() const {
   }
   return fmt::format(R"({{"stage":{}{}{}{}{}{}{}{}{},"parts":[{}]}})", static_cast<int>(stage), member("type", type), member("key", key),
                      member("sql", sql), member("object", object), member("constraint", constraint), member("root", root),
-                     flag("partitioned", is_partitioned) + flag("forced", has_forced_policy), member("query", query), list);
+                     flag("partitioned", is_partitioned) + flag("open", lacks_row_security) + flag("forced", has_forced_policy),
+                     member("query", query), list);
 }
 
 const Part* Definition::part(std::string_view kind, std::string_view name) const {
@@ -196,14 +231,21 @@ std::vector<Definition> read_definitions(Connection& sql, const Context& context
 
   std::map<std::string, int> uses;
   Stage stage = Stage::kTables;
-  for (const Entry& entry : parse_dump(dump_schema(sql, context, excluded))) {
+  const std::vector<Entry> entries = parse_dump(dump_schema(sql, context, excluded));
+  const RelatedEntries related(entries);
+  for (const Entry& entry : entries) {
     if (is_sources_own(entry)) continue;
-    std::string key = entry.type + ' ' + (entry.schema == "-" ? "" : entry.schema + '.') + entry.name;
+    const std::string name = name_of_entry(entry);
+    std::string key = entry.type + ' ' + name;
     // Operators and default privileges can share a name.
     if (const int count = ++uses[key]; count > 1) key += fmt::format(" ({})", count);
     stage = stage_of(entry, stage);
     if (!entry.sql.empty()) definitions.push_back({.type = entry.type, .key = key, .sql = entry.sql, .stage = stage});
-    if (!entry.owner_sql.empty())
+    if (entry.type == "ROW SECURITY" && related.forced_tables.contains(name))
+      defer_forced_row_security(name, related.forced_tables.at(name), definitions);
+    // The sequence of a column has its table's owner, and the server refuses to give it another.
+    const bool follows_table = entry.type == "SEQUENCE" && related.owned_sequences.contains(name);
+    if (!entry.owner_sql.empty() && !follows_table)
       definitions.push_back({.type = "OWNER", .key = "OWNER of " + key, .sql = entry.owner_sql, .stage = Stage::kSwitch});
   }
 

@@ -32,7 +32,7 @@ struct Part {
 };
 
 struct Definition {
-  std::string type = {};  // pg_dump's, or "OWNER", "SEQUENCE SET" or "EXTENSION ROWS"
+  std::string type = {};  // pg_dump's, or "OWNER", "FORCED ROW SECURITY", "SEQUENCE SET" or "EXTENSION ROWS"
   std::string key = {};   // the type and the name; unique in a database
   std::string sql = {};
   Stage stage = Stage::kTables;
@@ -40,6 +40,7 @@ struct Definition {
   std::string constraint = {};  // quoted
   std::string root = {};        // of a partition: the key of its partitioned table
   bool is_partitioned = false;
+  bool lacks_row_security = false;
   bool has_forced_policy = false;  // a foreign key has a table whose owner cannot see all rows
   std::vector<Part> parts = {};
   // For a foreign key, it lists the values without a parent. For a sequence or an extension's rows, it has a row if `sql` is needed.

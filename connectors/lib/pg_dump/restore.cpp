@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/pg_dump/hidden_tables.hpp"
+
 namespace sluice::pg_dump {
 namespace {
 
@@ -84,7 +86,11 @@ bool Restore::can_have_table(const Definition& source) {
 
 std::vector<std::string> Restore::plan(const Definition& source) {
   if (source.stage > options_.stage || unvalidated_.contains(source.key) || !can_have_table(source)) return {};
-  if (source.type != "SEQUENCE SET" && source.type != "EXTENSION ROWS") return diff_.statements(source);
+  if (source.type != "SEQUENCE SET" && source.type != "EXTENSION ROWS") {
+    std::vector<std::string> statements = diff_.statements(source);
+    if (source.type == "TABLE" && options_.stage == Stage::kSwitch) reveal_table(source, diff_, statements);
+    return statements;
+  }
   if (source.type == "SEQUENCE SET") result_.add_name("sequences", source.object);
   try {
     if (sql_.query(source.query).empty()) return {};
@@ -97,7 +103,7 @@ std::vector<std::string> Restore::plan(const Definition& source) {
 std::string Restore::unvalidated(const Definition& key, std::string& validation) {
   const std::size_t start = key.sql.find("ADD CONSTRAINT " + key.constraint);
   if (key.type != "FK CONSTRAINT" || key.sql.ends_with(" NOT VALID;") || start == std::string::npos) return key.sql;
-  // Such a key can be validated only before row security is enabled.
+  // Such a key can be validated only before row security is forced.
   if (key.has_forced_policy && sql_.query("SELECT FROM pg_roles WHERE rolname = current_user AND (rolsuper OR rolbypassrls)").empty())
     return key.sql;
   const Rows tables = sql_.query(

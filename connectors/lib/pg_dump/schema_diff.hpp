@@ -20,6 +20,7 @@ class SchemaDiff {
   // Null if the target lacks it.
   [[nodiscard]] const Definition* find(const std::string& key) const;
   [[nodiscard]] const std::map<std::string, Definition>& target() const { return target_; }
+  [[nodiscard]] bool was_created(const std::string& key) const { return created_.contains(key); }
   [[nodiscard]] bool is_equal(const Definition& source) const;
   // Whether the target's object is the source's once statements() have run.
   [[nodiscard]] bool becomes_equal(const Definition& source) const;

@@ -109,6 +109,7 @@ class MoveTarget {
     bool must_analyze = flag("analyze") && flag("apply");
     std::int64_t position = arguments_["next"].as_int64().value_or(0);
     const std::uint64_t deadline = postgres::deadline_after(context_, kRehearsalPageTime);
+    if (stage == Stage::kTables && flag("apply")) sql_.query(records_.set("sink", context_.connector_key(), ""));
     if (stage == Stage::kSwitch) add_source_notes();
     for (const JsonValue item : source_["definitions"]) {
       if (flag("rehearse") && context_.monotonic_ns() >= deadline) {

@@ -88,11 +88,11 @@ class MoveCase(CopyCase):
         self.assertEqual(self.new(application), self.old(application))
         self.assertEqual((self.sql("TABLE pg_replication_slots"), self.work_directories()), ("", []))
 
-    def follow(self, source, *options, until="Ready to finish"):
+    def follow(self, source, *options, until="Ready to finish", target=NEW):
         """Returns the process once it has printed `until`."""
         log = self.root / "follow.log"
         with log.open("w") as file:
-            process = self.start(source, NEW, "--follow", *options, stderr=file)
+            process = self.start(source, target, "--follow", *options, stderr=file)
         wait_for(lambda: process.poll() is not None or until in log.read_text(), until, seconds=120)
         self.printed = log.read_text()
         self.assertIn(until, self.printed)
@@ -102,6 +102,6 @@ class MoveCase(CopyCase):
         process.send_signal(signal.SIGINT)
         return self.finish(process)[0]
 
-    def finish_copy(self, source=OLD):
-        out, _ = self.finish(self.start(source, NEW, "--finish", "--json"))
+    def finish_copy(self, source=OLD, target=NEW):
+        out, _ = self.finish(self.start(source, target, "--finish", "--json"))
         return json.loads(out)

@@ -10,6 +10,7 @@
 
 #include "block_writer.hpp"
 #include "bulk_writer.hpp"
+#include "connectors/lib/pg_dump/hidden_tables.hpp"
 #include "connectors/lib/postgres/expression_digest.hpp"
 #include "connectors/lib/postgres/private_table.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
@@ -264,7 +265,9 @@ std::string MirrorTables::follow(const sql::SchemaChange& change) {
   if (change.refills && !config_.fire_triggers) suspender_.adopt(qualified(change.target));
   if (config_.fits_values()) EnumTypes(sql_, config_, context_).follow(change);
   const bool had_key = !table(change.target).primary_key().empty();
+  const bool is_new = query("SELECT to_regclass($1)", {qualified(change.target)}).is_null(0, 0);
   std::string lost = SchemaFollower(sql_, config_, change).run();
+  if (is_new) pg_dump::hide_new_table(sql_, context_, qualified(change.target));
   writer_.forget();
   has_new_key_ = change.refills && !had_key && !table(change.target).primary_key().empty() && is_empty(change.target);
   return lost;

@@ -14,7 +14,7 @@ constexpr std::size_t kIndexedTextBytesMax = 512;
 
 constexpr const char* kTableFacts = R"(
     SELECT c.oid,
-      relkind = 'r' AND NOT relrowsecurity AND NOT relhasrules
+      relkind = 'r' AND NOT row_security_active(c.oid) AND NOT relhasrules
       AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgenabled::text IN
         ('A', CASE current_setting('session_replication_role') WHEN 'replica' THEN 'R' ELSE 'O' END))
       AND (SELECT count(*) FILTER (WHERE indisunique) <= 1 AND bool_or(indisexclusion OR indisunique AND (
