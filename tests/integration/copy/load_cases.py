@@ -102,6 +102,45 @@ class Loads(LoadHelpers):
         self.load("id,code\n1,007\n", "--type", "code=bigint")
         self.assertEqual(self.rows(), "1|7")
 
+    def test_a_replace_makes_identifiers_text(self):
+        for name, content, options, rows in [("t.csv", "id,v\n1,10115\n2,01067\n", [], "1|10115\n2|01067"),
+                                             ("t.csv", "id,v\n1,5\n2,none\n3,0012345678\n", ["--bad-rows", "bad.jsonl"], "1|5\n2|none\n3|0012345678"),
+                                             ("t.csv", "id,v\n1,+4930123\n", [], "1|+4930123"),
+                                             ("t.jsonl", '{"id": 1, "v": "01067"}\n', [], "1|01067")]:
+            with self.subTest(content):
+                self.sql("DROP TABLE IF EXISTS t")
+                self.load("id,v\n1,10115\n", "--key", "v")
+                plan = self.load(content, "--replace", *options, name=name)["plan"]
+                self.assertRegex(plan["columns"][1]["note"], r'^was .*; text because of "[0+]')
+                self.assertEqual(self.rows(), rows)
+        self.load("id,v\n2,007\n", "--append")
+        self.assertEqual(self.rows(), "1|01067\n2|007")
+
+    def test_a_guessed_type_changes_no_identifier(self):
+        self.load("id,v\n1,10115\n", "--key", "id")
+        for mode in ("--append", "--upsert"):
+            for code in ("+49", "12E3"):
+                self.assertIn(f'"{code}" would be changed', self.refused(f"id,v\n2,{code}\n", mode))
+        self.assertEqual(self.rows(), "1|10115")
+        self.load("id,v\n2,+49\n3,007\n", "--append", "--type", "v=int64")
+        self.assertEqual(self.sql("SELECT v FROM t ORDER BY id"), "10115\n49\n7")
+        self.assert_clean()
+
+    def test_numbers_that_look_like_text_still_fill_a_guessed_type(self):
+        self.load("id,n,amount\n1,1,0.5\n")
+        for mode in ("--append", "--replace"):
+            self.load('id,n,amount\n2,"1,234,567",+2\n3,0,\n4,none,\n', mode, "--bad-rows", "bad.jsonl")
+            self.assertEqual([bad["row"] for bad in self.bad_rows()], [3])
+        self.load('{"id": 5, "n": "10", "amount": "0.5"}\n', "--append", name="t.jsonl")
+        self.assertEqual(self.sql("SELECT n FROM t ORDER BY n").split(), ["0", "10", "1234567"])
+        self.assertEqual(float(self.sql("SELECT max(amount) FROM t")), 2)
+
+    def test_the_users_own_type_converts_a_leading_zero_and_says_so(self):
+        self.sql("CREATE TABLE t (id int, v int)")
+        for name, content in {"t.csv": "id,v\n1,09\n", "t.jsonl": '{"id": 1, "v": "09"}\n'}.items():
+            self.assertIn('must convert "09"', self.load(content, "--replace", name=name)["plan"]["columns"][1]["note"])
+            self.assertEqual(self.rows(), "1|9")
+
     def test_an_upsert_keeps_the_last_row_of_a_key(self):
         self.load("id,v,w\n1,a,x\n2,b,x\n1,c,x\n", "--upsert", "--key", "id")
         self.load("id,v\n2,d\n3,e\n3,f\n", "--upsert")
@@ -202,6 +241,23 @@ class Loads(LoadHelpers):
 
 class ServerLoads(Loads):
     """A test class also supplies `become()`, which changes `url` to a new user with these privileges on the table `t`."""
+
+    def test_a_guessed_type_drops_no_leading_zero(self):
+        self.load("id,v,amount\n1,10115,250.5\n", "--key", "id")
+        before = self.rows()
+        for mode in ("--append", "--upsert"):
+            self.assertRegex(self.refused("id,v\n2,5\n3,01067\n", mode), '"01067" would be changed.*--type .v=text')
+        for name, content in {"t.csv": "id,amount\n2,008.4\n", "t.jsonl": '{"id": 2, "v": "01067"}\n', "t.avro": avro_file("t", 2, "01067")}.items():
+            self.assertIn("would be changed", self.refused(content, "--append", name=name))
+        self.assertIn("would be changed", self.refusal("t.avro", self.url, "--replace"))
+        self.sql("ALTER TABLE t ADD mine int")
+        self.assertIn("would be changed", self.refused("id,v\n2,01067\n", "--replace"))
+        self.sql("ALTER TABLE t DROP mine")
+        self.assertEqual(self.rows(), before)
+        self.load("id,v\n2,5\n3,01067\n", "--append", "--bad-rows", "bad.jsonl")
+        self.assertEqual(([bad["row"] for bad in self.bad_rows()], self.rows()), ([2], before + "\n2|5|"))
+        self.copy("t.avro", self.url, "--replace", "--type", "v=text")
+        self.assertEqual(self.rows(), "2|01067|")
 
     def test_a_user_who_may_only_insert(self):
         self.sql(CHECKED)

@@ -52,7 +52,9 @@ PlanColumn read_plan_column(JsonValue column) {
                        .is_base64 = spelling["base64"].as_bool() == true,
                        .is_free_form = spelling["free_form"].as_bool() == true},
           .form = read_value_form(column["form"].text()),
-          .original = std::string(column["original"].text())};
+          .original = std::string(column["original"].text()),
+          .rejects_padded = column["rejects_padded"].as_bool() == true,
+          .rejects_codes = column["rejects_codes"].as_bool() == true};
 }
 
 FileLayout read_file_layout(JsonValue layout) {

@@ -39,6 +39,9 @@ struct PlanColumn {
   ColumnSpelling spelling = {};
   ValueForm form = ValueForm::kPlain;
   std::string original = {};  // the input column whose text, unless it is null, replaces the value
+  // For a column of numbers: a text that may be an identifier is a bad row.
+  bool rejects_padded = false;  // 007
+  bool rejects_codes = false;   // +49 or 12E3
 };
 
 struct FileLayout {

@@ -26,6 +26,13 @@ bool is_text_kind(TypeKind kind) {
   return kind == TypeKind::kString || kind == TypeKind::kOther || kind == TypeKind::kUnknown;
 }
 
+[[noreturn]] void reject_identifier(const PlanColumn& column, std::string_view text) {
+  throw BadRow(
+      fmt::format("column {0:?} holds numbers, so {1:?} would be changed. To keep it, alter the column to text, or load all rows again "
+                  "with --replace --type '{0}=text'. To store a number, pass --type '{0}={2}'",
+                  column.source, text.substr(0, 60), format_type(column.type)));
+}
+
 blocks::Cell planned_number(const PlanColumn& column, std::string_view text, std::string& scratch) {
   const char separator = column.spelling.decimal_separator;
   const bool is_integer = values::is_integer_kind(column.type.kind);
@@ -34,6 +41,7 @@ blocks::Cell planned_number(const PlanColumn& column, std::string_view text, std
   // MySQL's booleans are integers.
   if (column.spelling.found == TypeKind::kBool) return {CellKind::kBare, trim_cell(text).size() == 4 ? "1" : "0"};
   const std::optional<SpeltNumber> number = read_spelt_number(trim_cell(text), separator == ',' ? ',' : '.');
+  if (number ? column.rejects_codes && number->may_be_code : column.rejects_padded && is_zero_padded(text)) reject_identifier(column, text);
   if (!number && separator == ',' && text.find('.') != std::string_view::npos)
     throw BadRow(fmt::format("column {:?} has decimal commas, but also {:.60}", column.source, text));
   if (!number || (number->is_grouped && separator == '\0')) return {CellKind::kQuoted, text};

@@ -162,6 +162,16 @@ std::optional<SpeltNumber> read_spelt_number(std::string_view text, char separat
   return number;
 }
 
+bool is_zero_padded(std::string_view text) {
+  SpellingCursor in{trim_cell(text)};
+  in.take_any("+-");
+  if (!in.skip("0") || in.digits().empty()) return false;
+  if (in.skip(".")) in.digits();
+  if (in.take_any("eE") == '\0') return in.rest.empty();
+  in.take_any("+-");
+  return !in.digits().empty() && in.rest.empty();
+}
+
 void SpeltNumber::append(bool is_float, std::string& out) const {
   std::string digits;
   std::ranges::copy_if(whole, std::back_inserter(digits), is_ascii_digit);

@@ -26,6 +26,8 @@ struct SpeltNumber {
 
 // `separator` is the decimal point or comma. The other one, a space or an apostrophe may group thousands. 007 is not a number.
 [[nodiscard]] std::optional<SpeltNumber> read_spelt_number(std::string_view text, char separator);
+// Whether the text, such as 007 or -01.5, is a number except for its leading zeros.
+[[nodiscard]] bool is_zero_padded(std::string_view text);
 
 // Sets of the orders that the parts of a date can have.
 inline constexpr unsigned kDayFirst = 1;

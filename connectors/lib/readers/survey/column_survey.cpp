@@ -63,6 +63,11 @@ const ColumnSurvey::Example& ColumnSurvey::example(Form form) const {
   return *std::ranges::find(examples_, form, &Example::form);
 }
 
+std::string ColumnSurvey::example_json(Form form) const {
+  const Example& cell = example(form);
+  return fmt::format(R"({{"text":{},"file":{},"line":{}}})", json_quoted(cell.text), json_quoted(*cell.place.file), cell.place.line);
+}
+
 void ColumnSurvey::add_plain_number(const PlainNumber& number, std::string_view text, const Place& place) {
   const auto whole = static_cast<int>(number.whole_digits);
   const auto scale = static_cast<int>(number.scale);
@@ -125,6 +130,11 @@ bool ColumnSurvey::add_spelt_time(std::string_view text, const Place& place) {
 }
 
 void ColumnSurvey::add_text(std::string_view text, const Place& place) {
+  // Such a cell is itself text, so only the first text and later cells need this check.
+  const auto note_padding = [&] {
+    if (text.front() <= '0' && !has(kPadded) && is_zero_padded(text)) note_first(kPadded, text, place);
+  };
+  if (has(kText)) note_padding();
   if (has(kText) && has(kNumber) && !may_show_convention(text)) return;
   const bool may_be_iso = text.size() >= 10 && text[4] == '-';
   if (const TypeKind kind = may_be_iso ? kind_of_time(text) : TypeKind::kString; kind != TypeKind::kString)
@@ -143,6 +153,7 @@ void ColumnSurvey::add_text(std::string_view text, const Place& place) {
     return;
   } else if (const std::string_view trimmed = trim_cell(text); !add_spelt_number(trimmed, place)) {
     if (!add_spelt_time(trimmed, place)) note(is_boolean_word(trimmed) ? kBoolean : kText, text, place);
+    note_padding();
     return;
   }
   for (const Digits& digits : digits_) {
@@ -286,11 +297,9 @@ ColumnSurvey::Verdict ColumnSurvey::conclude_values(const Conventions& conventio
     verdict.type = {.kind = TypeKind::kDecimal};
     verdict.spelling.is_free_form = true;
   } else if (obstacle) {
-    const Example& cell = example(*obstacle);
     verdict.spelling.is_free_form = has_json_value_;
     if (has_json_string_ && !has_json_value_ && kinds.front() == kText) return verdict;
-    verdict.forced_by =
-        fmt::format(R"({{"text":{},"file":{},"line":{}}})", json_quoted(cell.text), json_quoted(*cell.place.file), cell.place.line);
+    verdict.forced_by = example_json(*obstacle);
   } else if (kinds.front() == kTimestamp || kinds.front() == kZoned) {
     verdict.type = {.kind = has(kZoned) ? TypeKind::kTimestampTz : TypeKind::kTimestamp, .scale = 6};
   } else if (kinds.front() != kNumber) {
@@ -308,6 +317,10 @@ ColumnSurvey::Verdict ColumnSurvey::conclude(const Conventions& conventions, con
     verdict.type = forms_ == 0 ? *described_ : values::common_type(*described_, verdict.type).value_or(Type{.kind = TypeKind::kString});
     verdict.spelling.is_iso = false;
     if (!has(kNumber) && options.decimal_separator == DecimalSeparator::kAuto) verdict.spelling.decimal_separator = '\0';
+  }
+  if (verdict.type.kind == TypeKind::kString) {
+    if (has(kPadded)) verdict.padded = example_json(kPadded);
+    if (has(kCode) && digits_[0].scale == 0 && !has(kExponent) && !has(kSigned)) verdict.code = example_json(kCode);
   }
   verdict.spelling.found = verdict.type.kind;
   verdict.spelling.is_plain =

@@ -37,6 +37,8 @@ class ColumnSurvey {
     std::string guess = {};
     std::string forced_by = {};  // JSON, or empty
     std::string tie = {};        // JSON, or empty
+    std::string padded = {};     // JSON of a text cell such as 007, or empty
+    std::string code = {};       // JSON of a text cell such as +49, or empty
   };
 
   void add(const CsvCell& cell, const Place& place) {
@@ -90,6 +92,8 @@ class ColumnSurvey {
     kOtherOrder,
     kShortYear,
     kRespelt,
+    // Text.
+    kPadded,  // 007
   };
   struct Example {
     Form form;
@@ -110,6 +114,7 @@ class ColumnSurvey {
   }
   void note_first(Form form, std::string_view text, const Place& place);
   [[nodiscard]] const Example& example(Form form) const;
+  [[nodiscard]] std::string example_json(Form form) const;
   void add_text(std::string_view text, const Place& place);
   void add_plain_number(const PlainNumber& number, std::string_view text, const Place& place);
   [[nodiscard]] bool add_spelt_number(std::string_view text, const Place& place);

@@ -127,6 +127,8 @@ class TableSurvey {
     if (verdict.is_typed_by_option) json += ",\"typed_by_option\":true";
     if (!verdict.guess.empty()) json += ",\"guess\":" + json_quoted(verdict.guess);
     if (!verdict.forced_by.empty()) json += ",\"forced_by\":" + verdict.forced_by;
+    if (!verdict.padded.empty()) json += ",\"padded\":" + verdict.padded;
+    if (!verdict.code.empty()) json += ",\"code\":" + verdict.code;
     if (!verdict.tie.empty()) json += ",\"tie\":" + verdict.tie;
     return json + "}";
   }

@@ -242,7 +242,7 @@ void TableLoad::check_can_swap() {
   if (attached.empty() && exists(staging("_done"))) return;
   sql::refuse_load(fmt::format("cannot change the column types of table {}, because {}", target(),
                                attached.empty() ? "the user may not create and drop tables" : "it has triggers or foreign keys"),
-                   "Keep a column's type with --type COLUMN=text, or alter the table.");
+                   "Keep a column's type with --type COLUMN=TYPE, or alter the table.");
 }
 
 bool TableLoad::begin() {

@@ -26,6 +26,7 @@ constexpr std::size_t kShownValueBytesMax = 60;
 }
 
 bool has_leading_zero(std::string_view text) {
+  while (!text.empty() && (text[0] == ' ' || text[0] == '\t' || text[0] == '+' || text[0] == '-')) text.remove_prefix(1);
   return text.size() > 1 && text[0] == '0' && text[1] >= '0' && text[1] <= '9';
 }
 
@@ -243,9 +244,9 @@ bool RowWriter::convert_exactly(std::size_t at, const blocks::Cell& cell) {
 
 Fit RowWriter::decode(const Slot& slot, JsonValue field) {
   const TypeKind kind = slot.storage.kind;
-  const Fit fit = decoder_.decode(field, slot.storage, description_.has_database_text, decoded_);
+  Fit fit = decoder_.decode(field, slot.storage, description_.has_database_text, decoded_);
   if (slot.storage.notation || (kind != TypeKind::kBool && !values::is_number_kind(kind))) return fit;
-  if (fit == Fit::kReplaced && field.text() != ".") return decode_text(usual_spelling(field.text(), kind), slot.storage, decoded_);
+  if (fit == Fit::kReplaced && field.text() != ".") fit = decode_text(usual_spelling(field.text(), kind), slot.storage, decoded_);
   // Sluice would have chosen text for 007.
   return slot.is_earlier && has_leading_zero(field.text()) ? std::max(fit, Fit::kRounded) : fit;
 }

@@ -69,6 +69,11 @@ TypeKind plan_kind(std::string_view type) {
   return kind >= TypeKind::kInt16 && kind <= TypeKind::kDecimal ? TypeKind::kDecimal : kind;
 }
 
+bool is_integer_plan_type(std::string_view type) {
+  const TypeKind kind = plan_type(type).kind;
+  return kind >= TypeKind::kInt16 && kind <= TypeKind::kInt64;
+}
+
 std::string plan_string(const json::value& object, std::string_view member) {
   const json::value& value = value_field(object, member);
   return value.is_string() ? std::string(value.get_string()) : "";
@@ -78,6 +83,13 @@ std::vector<std::string> plan_strings(const json::array& objects, std::string_vi
   std::vector<std::string> strings;
   for (const json::value& object : objects) strings.push_back(plan_string(object, member));
   return strings;
+}
+
+// A cell of the surveyed column that may be an identifier, and that the type would change. Null if the survey has seen none.
+const json::value* changed_identifier(const json::value& surveyed, std::string_view type) {
+  if (plan_kind(type) != TypeKind::kDecimal) return nullptr;
+  const json::value* const padded = surveyed.as_object().if_contains("padded");
+  return padded != nullptr || !is_integer_plan_type(type) ? padded : surveyed.as_object().if_contains("code");
 }
 
 class LoadPlanner {
@@ -210,9 +222,15 @@ class LoadPlanner {
     // Otherwise a regular load would change a column's type whenever its texts happen to be numbers.
     const bool leaves_text =
         plan_kind(declared) == TypeKind::kString && !is_same_kind && value_field(*column.surveyed, "typed_by_option") == true;
-    column.is_retyped =
-        options_.replace && value_field(table_, "is_ours") == true && (column.is_requested ? column.type != declared : leaves_text);
+    const bool needs_text = changed_identifier(*column.surveyed, declared) != nullptr;
+    column.is_retyped = options_.replace && value_field(table_, "is_ours") == true &&
+                        (column.is_requested ? column.type != declared : leaves_text || needs_text);
     if (column.is_retyped) return {};
+    // Only the user may decide that 007 is a number. The source checks each value, because the survey reads no values of Parquet or Avro.
+    if (!column.is_requested && kind == TypeKind::kString && value_field(*column.existing, "widens") == true) {
+      column.surveyed->as_object()["rejects_padded"] = true;
+      column.surveyed->as_object()["rejects_codes"] = is_integer_plan_type(declared);
+    }
     if (column.is_requested && !is_same_kind) {
       return fail(Errc::kInvalidArgument,
                   fmt::format("column {} of table {} already has the type {}; alter or drop the table, or leave out --type", column.name,
@@ -249,15 +267,17 @@ class LoadPlanner {
     if (column.is_retyped) parts.push_back("was " + plan_string(*column.existing, "native"));
     if (value_field(surveyed, "guess").is_string() && (!is_text || (is_inferred && value_field(surveyed, "forced_by").is_null())))
       parts.push_back(plan_string(surveyed, "guess"));
+    const json::value* const identifier =
+        changed_identifier(surveyed, column.is_retyped && !column.is_requested ? plan_string(*column.existing, "type") : column.type);
     if (const json::value& tie = value_field(surveyed, "tie"); is_inferred && !tie.is_null()) {
       std::vector<std::string> settings;
       for (const json::value& choice : array_field(tie, "choices")) {
         for (const json::value& setting : array_field(choice, "options")) settings.emplace_back(setting.as_string());
       }
       parts.push_back(fmt::format("{}; choose with --source-option {}", plan_string(tie, "text"), fmt::join(settings, " or ")));
-    } else if (const json::value& cell = value_field(surveyed, "forced_by");
-               (is_inferred || plan_kind(column.type) == TypeKind::kDecimal) && !cell.is_null()) {
-      parts.push_back(fmt::format("{} \"{}\" in line {} of {}", is_inferred ? "text because of" : "the table must convert",
+    } else if (const json::value& cell = identifier != nullptr ? *identifier : value_field(surveyed, "forced_by");
+               (is_inferred || identifier != nullptr || plan_kind(column.type) == TypeKind::kDecimal) && !cell.is_null()) {
+      parts.push_back(fmt::format("{} \"{}\" in line {} of {}", is_inferred || is_text ? "text because of" : "the table must convert",
                                   shorten(plan_string(cell, "text"), kPlanCellColumnsMax), number_or_zero(cell, "line"),
                                   std::filesystem::path(plan_string(cell, "file")).filename().string()));
     }
