@@ -226,16 +226,15 @@ bool has_privilege(const Connection::Rows& grants, std::string_view privilege, c
 
 // The server hides an object from a user who has no privilege on it.
 void read_database(Connection& sql, std::vector<cutover::Note>& notes) {
-  for (const auto& row : sql.query(R"(
-      SELECT 'Views are not translated', CONVERT(table_name USING utf8mb4) COLLATE utf8mb4_bin FROM information_schema.tables
-        WHERE table_schema = DATABASE() AND table_type = 'VIEW'
-      UNION SELECT 'No column takes its values from the sequence', table_name FROM information_schema.tables
-        WHERE table_schema = DATABASE() AND table_type = 'SEQUENCE'
-      UNION SELECT 'Routines are not translated', routine_name FROM information_schema.routines WHERE routine_schema = DATABASE()
-      UNION SELECT 'Events are not translated', event_name FROM information_schema.events WHERE event_schema = DATABASE()
-      ORDER BY 1, 2)")) {
-    notes.push_back({row.at(0), row.at(1)});
-  }
+  // A UNION of these names fails with lower_case_table_names, which gives some of them an explicit collation.
+  const auto list = [&](const char* reason, const char* column, const char* rows) {
+    for (const auto& row : sql.query(fmt::format("SELECT {} FROM information_schema.{} ORDER BY 1", column, rows)))
+      notes.push_back({reason, row.at(0)});
+  };
+  list("Events are not translated", "event_name", "events WHERE event_schema = DATABASE()");
+  list("No column takes its values from the sequence", "table_name", "tables WHERE table_schema = DATABASE() AND table_type = 'SEQUENCE'");
+  list("Routines are not translated", "routine_name", "routines WHERE routine_schema = DATABASE()");
+  list("Views are not translated", "table_name", "tables WHERE table_schema = DATABASE() AND table_type = 'VIEW'");
   const Connection::Rows grants = sql.query("SHOW GRANTS");
   const std::string database = sql.query("SELECT DATABASE()").at(0).at(0);
   for (const auto& [privilege, objects] :
