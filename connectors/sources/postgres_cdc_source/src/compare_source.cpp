@@ -105,12 +105,20 @@ std::string CdcSource::act_detached(const Config& given, Context& context, const
   if (request.name == pg_dump::kMove.name) return pg_dump::move_from(sql, context, request, facts_for_move(sql, config, selection));
   debezium::refuse_filtered_comparison(config.debezium, "postgres.action");
   const debezium::NameFilter lists(config.debezium);
+  // A move describes its tables before the source has published them.
+  const TableSelection::Result described = request.name == cutover::kSchema.name
+                                               ? selection.select(sql, CatalogListing(sql, config.publication), CdcState())
+                                               : TableSelection::Result();
   const auto open = [&](const std::string& schema, const std::string& name) {
     if (!lists.selects_table(schema, name)) compare::reject_request(fmt::format("table {}.{} is not captured", schema, name));
     Rows rows = published_columns(sql, config.publication, schema, name);
     const bool may_lack_publication =
         config.snapshot_only || (request.name == cdc::kSampleRows.name && selection.selects_name({.schema = schema, .name = name}));
     if (rows.empty() && may_lack_publication) rows = columns_before_publication(sql, config.publication, schema, name);
+    if (rows.empty() && !described.tables.empty()) {
+      Rows all = columns_before_publication(sql, /*publication=*/"", schema, name);
+      if (!all.empty() && described.tables.contains(static_cast<Oid>(all.number(0, 0)))) rows = std::move(all);
+    }
     if (rows.empty() && config.publication.empty()) compare::reject_request(fmt::format("the source has no table {}.{}", schema, name));
     if (rows.empty()) compare::reject_request(fmt::format("table {}.{} is not in publication {}", schema, name, config.publication));
     const TableName table{.oid = static_cast<Oid>(rows.number(0, 0)), .schema = schema, .name = name};
