@@ -8,6 +8,8 @@ sluice_python_test(Copy.move move_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_B
 sluice_python_test(Copy.move_followed move_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} Followed)
 sluice_python_test(Copy.move_roles move_roles_test.py PYTHON /usr/bin/python3)
 sluice_python_test(Copy.move_software move_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} OtherSoftware)
+sluice_python_test(Copy.move_into_mariadb mysql_move_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} IntoMariadb)
+sluice_python_test(Copy.move_lower_case mysql_move_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} LowerCaseNames)
 foreach(group IN ITEMS ClickHouse MongoDB OpenSearch)
   string(TOLOWER ${group} name)
   sluice_python_test(Copy.${name} destinations_test.py PYTHON /usr/bin/python3 ARGS ${CMAKE_BINARY_DIR} ${group})
