@@ -87,5 +87,9 @@ class BackupsOf055c8a1a(sample.ApiSampleTest, BackupTest):
         self.restore("backup")
 
 
+class BackupsOf159045b9(BackupsOf055c8a1a):
+    release, feature_level = "159045b9", 4
+
+
 if __name__ == "__main__":
     main()

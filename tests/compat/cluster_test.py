@@ -38,5 +38,13 @@ class ClusterBackupOf055c8a1a(ClusterBackupOf3522de02):
     release, feature_level = "055c8a1a", 3
 
 
+class ClusterOf159045b9(ClusterOfAeaeaf7):
+    release, feature_level = "159045b9", 4
+
+
+class ClusterBackupOf159045b9(ClusterBackupOf3522de02):
+    release, feature_level = "159045b9", 4
+
+
 if __name__ == "__main__":
     main()

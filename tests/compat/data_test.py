@@ -75,5 +75,9 @@ class DataOf055c8a1a(sample.ApiSampleTest, DataOfAeaeaf7):
     pass
 
 
+class DataOf159045b9(DataOf055c8a1a):
+    release, feature_level = "159045b9", 4
+
+
 if __name__ == "__main__":
     main()

@@ -154,7 +154,8 @@ class KafkaSampleTest(SampleTest):
     def assert_content(self, node):
         super().assert_content(node)
         self.assertEqual(read(node, "topics/s/c")["options"]["cleanup"], "compact")
-        records = eventually(lambda: node.records("s/c"), "the records of s/c")
+        # A kill can interrupt the last compaction pass.
+        records = eventually(lambda: len(found := node.records("s/c")) <= 10 and found, "the compacted records of s/c")
         self.assertEqual([(record["offset"], record["key"], int(record["payload"])) for record in records],
                          [(n, f"k{n % 10}", n) for n in range(99_990, 100_000)])
         self.assertEqual([(row["topic"], row["committed_offset"]) for row in read(node, "groups/readers")["partitions"]], [("s/z", 1000)])
