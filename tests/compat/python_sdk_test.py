@@ -18,7 +18,7 @@ from tests.support.connector_files import toml
 from tests.support.daemon import Daemon
 
 HERE = Path(__file__).parent
-RELEASES = (HERE / "3522de02", HERE / "055c8a1a")
+RELEASES = (HERE / "3522de02", HERE / "055c8a1a", HERE / "159045b9")
 
 
 class CurrentSdk(unittest.TestCase):
@@ -60,7 +60,7 @@ class SdkOf3522de02(unittest.TestCase):
             shutil.copy(BUILD / "bin" / program, prefix / "bin")
         sample.extract(self.release / "python-sdk.tar.xz", prefix / "share/sluice")
         self.plugins = prefix / "plugins"
-        for plugin in {*RELEASES[0].glob("*_plugin.py"), *self.release.glob("*_plugin.py")}:
+        for plugin in (path for release in RELEASES[:RELEASES.index(self.release) + 1] for path in release.glob("*_plugin.py")):
             shutil.copyfile(plugin, self.plugins / plugin.name)
         self.daemon = self.enterContext(Daemon(prefix))
         self.daemon.write("sluice.toml", self.daemon.read("sluice.toml") + f'python = {toml(sys.executable)}\nprobe_timeout = "1m"\n')
@@ -131,6 +131,20 @@ class SdkOf3522de02(unittest.TestCase):
 class SdkOf055c8a1a(SdkOf3522de02):
     release, version = RELEASES[1], "0.3.0"
     cursors = SdkOf3522de02.cursors | dict.fromkeys(("next_token", "numbered", "newest_first", "lookback"), "listing_plugin")
+
+
+class SdkOf159045b9(SdkOf055c8a1a):
+    release, version = RELEASES[2], "0.4.0"
+
+    def test_its_sink_takes_row_blocks(self):
+        """The SDK parses them with this build's library."""
+        shutil.copytree(BUILD / "lib/sluice", self.daemon.build / "lib/sluice")
+        shutil.copy(BUILD / "plugins/file_source.so", self.plugins)
+        self.daemon.write("in.csv", "id,name\n" + "".join(f"{n},Zürich {n}\n" for n in range(100)))
+        self.deploy("rows", "source", "file_source", "t", paths=["../in.csv"], format="csv")
+        self.deploy("blocks", "sink", "blocks_plugin", "t", file=str(self.daemon.root / "out.ndjson"))
+        self.daemon.command("run", "--until-drained", "--strict")
+        self.assertEqual(self.lines(), [[0, 100, ["id", "name"], {"id": "0", "name": "Zürich 0"}]])
 
 
 if __name__ == "__main__":
