@@ -17,7 +17,7 @@ from tests.support.command_line import BUILD, PROGRAM, main
 
 HERE = Path(__file__).parent
 # The files of each release set the keys that it added.
-RELEASES = ("aeaeaf7", "3522de02", "055c8a1a")
+RELEASES = ("aeaeaf7", "3522de02", "055c8a1a", "159045b9")
 
 
 def dotted_keys(value, prefix=""):
@@ -101,6 +101,18 @@ class ReleasedConfiguration(unittest.TestCase):
             with self.subTest(plugin):
                 (connector,) = json.loads(self.assert_succeeds(HERE, "plugin", "inspect", plugin, "--json"))["connectors"]
                 self.assertEqual(edition_2_rules(tomllib.loads(connector["config_schema"].get("x-sluice-job", ""))), pinned)
+
+    def test_a_job_file_keeps_its_connectors_and_topics(self):
+        """The offsets and states of a running job belong to these names."""
+        root = self.copy("159045b9")
+        expansion = json.loads(self.assert_succeeds(root, "check", "jobs/every_key.toml", "--expand", "--json"))["expansion"]
+        found = {entry["definition"]["key"]: [entry["definition"][name] for name in ("edition", "streams")] for entry in expansion}
+        self.assertEqual(found, json.loads((root / "jobs/every_key.json").read_text()))
+
+    def test_a_stored_connect_configuration_is_accepted(self):
+        root = self.copy("159045b9")
+        (root / "sluice.toml").write_text('data_dir = "data"\nconnectors_dir = "translated.d"\n')
+        self.assertEqual(self.assert_expands_to_itself(root, "sluice.toml"), 1)
 
     def test_transforms_and_formats_give_the_released_output(self):
         for release in RELEASES:

@@ -6,7 +6,7 @@ from pathlib import Path
 from tests.compat import surface
 from tests.support.command_line import main
 
-RELEASES = ("aeaeaf7", "3522de02", "055c8a1a")
+RELEASES = ("aeaeaf7", "3522de02", "055c8a1a", "159045b9")
 
 
 class ReleasedKafkaSurface(unittest.TestCase):

@@ -2,13 +2,14 @@
 """Prints the public names of a build as a pin file. Usage: surface.py BUILD [--kafka]"""
 import sys
 
-from tests.compat.observe import access, cluster, commands, connect, declarations, jobs, kafka, kafka_api, management, mirror, pipeline, registry
+from tests.compat.observe import (access, cluster, commands, connect, declarations, job_files, jobs, kafka, kafka_api, loads, management, mirror, moves,
+                                  pipeline, registry)
 from tests.compat.observe.facts import Facts
 
 
 def observe() -> Facts:
     facts = Facts()
-    for scenario in commands, declarations, pipeline, management, access, kafka_api, registry, connect, jobs, mirror, cluster:
+    for scenario in commands, declarations, pipeline, management, access, kafka_api, registry, connect, jobs, job_files, loads, mirror, moves, cluster:
         scenario.observe(facts)
     return facts
 

@@ -17,8 +17,8 @@ def flag_facts(options):
             if "required" not in notes:
                 yield f"{name}:optional"
             for note in notes:
-                # An absolute path depends on the machine.
-                if default := re.fullmatch(r"default: ([-\w.][-\w./]*)", note):
+                # An absolute path depends on the machine, and the newest edition on the release.
+                if name != "--edition" and (default := re.fullmatch(r"default: ([-\w.][-\w./]*)", note)):
                     yield f"{name}:default={default[1]}"
                 if note.startswith("one of: "):
                     yield from (f"{name}={choice}" for choice in note.removeprefix("one of: ").split(", "))

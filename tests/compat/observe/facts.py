@@ -9,7 +9,7 @@ import re
 
 JSON_TYPES = {bool: "bool", int: "number", float: "number", str: "string", list: "array", dict: "object"}
 # The keys below these fields are data, or come and go. The plugin, configuration and OpenAPI pins cover them.
-OPAQUE = (".config_schema", ".definition", ".health_cause")
+OPAQUE = (".config_schema", ".definition", ".health_cause", ".job.examples", ".job.defaults")
 # In a cluster, an election or a rebalance can fill or empty these fields at any moment.
 TRANSIENT = re.compile(r"\.(last_error|problems?|conditions|waiting|standby|plugin_metrics|partitions|source|splits|topics)[.\[]")
 

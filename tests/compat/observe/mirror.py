@@ -41,5 +41,5 @@ def observe(facts):
             scenario.cli(f"mirror {command}")
         scenario.cli("connector snapshot capture public.items")
         copies(facts, server, daemon)
-        for command in "cutover capture mirror", "cutover capture mirror --yes":
+        for command in "cutover capture mirror", "cutover capture mirror --prepare", "cutover capture mirror --yes":
             scenario.cli(f"mirror {command}")

@@ -19,6 +19,7 @@ def content_of(record):
 
 class CaptureSample(Sample):
     source_type = PostgresSource
+    source_key = "capture"
     capture_settings = {}
 
     @property
@@ -62,14 +63,14 @@ class CaptureSample(Sample):
     def wait_for_position(self):
         """Waits until the log has every committed transaction."""
         def position():
-            return self.daemon.post("connectors/capture/actions/position")
+            return self.daemon.post(f"connectors/{self.source_key}/actions/position")
 
         current = self.wait(position, "the source's position")["current"]
         self.wait(lambda: position()["stored"] >= current, "the source to catch up")
 
     def wait_for_capture(self):
         self.wait_for_position()
-        self.wait(lambda: set(self.table_states("capture").values()) <= {"streaming", "held"}, "the end of the snapshots")
+        self.wait(lambda: set(self.table_states(self.source_key).values()) <= {"streaming", "held"}, "the end of the snapshots")
         self.wait_for_position()
 
     def wait_for_sink(self):

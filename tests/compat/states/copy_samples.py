@@ -4,7 +4,10 @@ import contextlib
 import ctypes
 import json
 import os
+import re
+import shutil
 import signal
+import sqlite3
 import subprocess
 
 from tests.compat.states.every_type import CSV, POSTGRES
@@ -12,20 +15,22 @@ from tests.compat.states.local_samples import INPUT, rebind, reserve_input
 from tests.compat.states.postgres_mirror_samples import PostgresTarget, target_server
 from tests.compat.states.sample import Sample, pack
 from tests.compat.states.source_databases import ManagedPostgresSource
+from tests.compat.states.sql_dump import describe_sqlite, dump_postgres
 from tests.support.waiting import wait_for
 
 # The name of a work directory is a hash of the addresses. With a service file, they have no port.
 SHOP, WAREHOUSE = "postgres://127.0.0.1/shop?service=source", "postgres://127.0.0.1/warehouse?service=target"
 SCHEMA = POSTGRES.preamble + POSTGRES.create("items") + POSTGRES.insert("items", 1)
 ROWS = 12_000  # more than one batch
-# Blocks the last row of the table `numbers`, which the copy creates.
+# Blocks the last row of the table `numbers`, or of a load's staging table, which the copy creates.
 GATE = f"""
 CREATE SCHEMA gate;
 CREATE FUNCTION gate.block() RETURNS boolean LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_sleep(600); RETURN true; END $$;
-CREATE FUNCTION gate.attach() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN
-    IF EXISTS (SELECT FROM pg_event_trigger_ddl_commands() WHERE object_identity = 'public.numbers') THEN
-        ALTER TABLE public.numbers ADD CHECK (id <> {ROWS} OR gate.block());
-    END IF;
+CREATE FUNCTION gate.attach() RETURNS event_trigger LANGUAGE plpgsql AS $$ DECLARE name text; BEGIN
+    FOR name IN SELECT object_identity FROM pg_event_trigger_ddl_commands() JOIN pg_attribute ON attrelid = objid AND attname = 'id'
+                WHERE object_identity ~ '^public.(numbers$|sluice_load_)' AND object_type = 'table' LOOP
+        EXECUTE format('ALTER TABLE %s ADD CHECK (id <> {ROWS} OR gate.block())', name);
+    END LOOP;
 END $$;
 CREATE EVENT TRIGGER gate ON ddl_command_end WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION gate.attach();
 ALTER EVENT TRIGGER gate ENABLE ALWAYS;
@@ -34,7 +39,7 @@ BLOCKED = "FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
 
 
 def input_digest(path):
-    """What version 0.3 stores to recognize an input file. It depends on the inode."""
+    """What versions 0.3 and 0.4 store to recognize an input file. It depends on the inode."""
     status = path.stat()
     text = f"{path} {status.st_ino} {status.st_size} {status.st_mtime_ns // 10**9}.{status.st_mtime_ns % 10**9}\n".encode()
     xxh3 = ctypes.CFUNCTYPE(ctypes.c_uint64, ctypes.c_char_p, ctypes.c_size_t)(("XXH3_64bits", ctypes.CDLL("libxxhash.so.0")))
@@ -43,6 +48,7 @@ def input_digest(path):
 
 class Copy(PostgresTarget, Sample):
     arguments: tuple
+    more_files = ()  # of the work directory
 
     def setUp(self):
         super().setUp()
@@ -85,7 +91,7 @@ class Copy(PostgresTarget, Sample):
         return json.loads((self.work() / "attempt.json").read_text())
 
     def save(self):
-        pack(self.release / self.archive, self.work(), "attempt.json", "sluice.toml", "connectors.d")
+        pack(self.release / self.archive, self.work(), "attempt.json", "sluice.toml", "connectors.d", *self.more_files)
         return {"directory": self.work().name, "target": self.dump()}
 
     def restore(self):
@@ -113,9 +119,10 @@ class Killed(Copy):
     """The release got SIGKILL between two batches of the table `numbers`."""
 
     total: int
+    gate = GATE
 
     def interrupt(self):
-        self.sql(GATE)
+        self.sql(self.gate)
         self.start()
         self.wait_for_copy(lambda: self.sql(f"SELECT pid {BLOCKED}"), "the last row")
         self.process.kill()
@@ -173,7 +180,7 @@ class KilledFile(Killed):
     def restore(self):
         """Gives the attempt and the source's state the inode of the new input file."""
         frozen = super().restore()
-        source = (self.work() / "connectors.d/file_source.toml").read_text()
+        source = re.sub(r'[^"]+(?=/plan\.json")', str(self.work()), (self.work() / "connectors.d/file_source.toml").read_text())
         self.daemon.deploy("source", f"enabled = false\n{source}")
         with self.open_log():
             state = self.daemon.run_json("state", "show", "source")
@@ -186,6 +193,80 @@ class KilledFile(Killed):
             self.daemon.command("connector", "resume", "source")
         (self.work() / "attempt.json").write_text(json.dumps(self.attempt() | {"input": input_digest(self.path)}))
         return frozen
+
+
+class Load(KilledFile):
+    """The release got SIGKILL while it filled the staging table of a load."""
+
+    file, arguments, more_files = "load-new.json.xz", (KilledFile.path, WAREHOUSE, "--snake-case", "--key", "id"), ("plan.json",)
+    old_rows, staged_rows = 0, range(1, ROWS)
+
+    def staging_tables(self):
+        return self.sql("SELECT tablename FROM pg_tables WHERE tablename ~ '^sluice_load_' ORDER BY 1").split()
+
+    def proceed(self):
+        staging = self.staging_tables()
+        self.assertIn(int(self.sql(f"SELECT count(*) FROM {staging[0]}")), self.staged_rows)
+        self.start()
+        summary = self.finish()
+        self.assertEqual((summary["resumed"], summary["rows"], summary["warnings"]), (True, ROWS, []))
+        self.assertEqual(self.sql("SELECT count(*), count(DISTINCT id) FROM numbers"), "{0}|{0}".format(ROWS + self.old_rows))
+        self.assertEqual((set(staging) & set(self.staging_tables()), list(self.copies.iterdir())), (set(), []))
+        return {name: table | {"rows": table["rows"][:2] + table["rows"][-2:]} for name, table in self.described_tables().items()}
+
+
+class AppendingLoad(Load):
+    """The release got SIGKILL while it published the staged rows. The user's table has a row and lacks most columns."""
+
+    file, arguments = "load-append.json.xz", (KilledFile.path, WAREHOUSE, "--append")
+    old_rows, staged_rows = 1, [ROWS]
+    gate = """
+        CREATE TABLE numbers (id integer, unit_price numeric(6, 2), origin text DEFAULT 'file'); INSERT INTO numbers VALUES (0, 1, 'user');
+        CREATE SCHEMA gate; CREATE FUNCTION gate.block() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(600); RETURN NULL; END';
+        CREATE TRIGGER gate AFTER INSERT ON numbers EXECUTE FUNCTION gate.block();"""
+
+
+class SqliteLoad(Load):
+    """The archive has the database file."""
+
+    database = INPUT / "shop.db"
+    file, arguments, more_files = "load-sqlite.json.xz", (KilledFile.path, database), ("plan.json", "shop.db")
+
+    def sql(self, script):
+        with contextlib.closing(sqlite3.connect(self.database)) as connection:
+            return "\n".join("|".join(map(str, row)) for row in connection.execute(script))
+
+    def staging_tables(self):
+        return self.sql("SELECT name FROM sqlite_schema WHERE type = 'table' AND name GLOB 'sluice_load_*' ORDER BY 1").split()
+
+    def described_tables(self):
+        return describe_sqlite(self.database)
+
+    def interrupt(self):
+        """A read transaction keeps the load from its next commit."""
+        def holds_first_batch():
+            connection.executescript("BEGIN")  # ends the previous transaction
+            names = connection.execute("SELECT name FROM sqlite_schema WHERE name GLOB 'sluice_load_*' ORDER BY 1").fetchone()
+            return names and connection.execute(f"SELECT 1 FROM {names[0]}").fetchone()
+
+        with contextlib.closing(sqlite3.connect(self.database, timeout=0)) as connection:
+            self.start()
+            wait_for(holds_first_batch, "the first batch", interval=0.001, tolerate=(sqlite3.OperationalError,))
+            self.process.kill()
+            self.process.wait()
+
+    def dump(self):
+        return None
+
+    def save(self):
+        self.staging_tables()  # rolls back the killed transaction
+        shutil.copy(self.database, self.work())
+        frozen = super().save()
+        (self.work() / "shop.db").unlink()
+        return frozen
+
+    def load(self, dump):
+        shutil.move(self.work() / "shop.db", self.database)
 
 
 class Follow(Copy):
@@ -240,3 +321,59 @@ class Follow(Copy):
         self.create_source(SCHEMA, self.attempt()["slot"])
         self.source.restore(self.DELIVERED, None)
         self.assertEqual(self.proceed(), frozen["tables"])
+
+
+class Move(Copy):
+    """The release got SIGINT after `Ready to finish`. The target still lacks the trigger, the policy and the foreign key."""
+
+    file, arguments = "move.json.xz", (SHOP, WAREHOUSE, "--with-schema", "--follow")
+    OBJECTS = SCHEMA + """
+        CREATE TABLE orders (id serial PRIMARY KEY, item integer REFERENCES items, note text CHECK (note <> ''), stamps integer DEFAULT 0);
+        CREATE INDEX ON orders (item);
+        CREATE FUNCTION stamp() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.stamps = NEW.stamps + 1; RETURN NEW; END';
+        CREATE TRIGGER stamp BEFORE INSERT OR UPDATE ON orders FOR EACH ROW EXECUTE FUNCTION stamp();
+        CREATE VIEW notes AS SELECT note FROM orders;
+        ALTER TABLE orders ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON orders USING (item = 1);
+        INSERT INTO orders (item, note) VALUES (1, 'copied'), (2, 'copied');"""
+    DELIVERED = "INSERT INTO orders (item, note) VALUES (3, 'delivered');"
+    UNREAD = POSTGRES.insert("items", 4) + "INSERT INTO orders (item, note) VALUES (4, 'unread'); DELETE FROM orders WHERE id = 2;"
+
+    def follow(self, changes=""):
+        self.start()
+        self.wait_for_copy(lambda: self.attempt_exists() and self.attempt()["move"].get("compared"), "a move that is ready")
+        self.source.sql(changes)
+        self.process.send_signal(signal.SIGINT)
+        self.assertTrue(self.finish()["caught_up"])
+
+    def attempt_exists(self):
+        return any(self.copies.glob("*/attempt.json"))
+
+    def proceed(self):
+        """Afterwards both databases have the same dump, so neither has anything of Sluice's."""
+        self.source.sql(self.UNREAD)
+        first_row = self.first_row("orders")
+        self.start("--finish")
+        self.assertEqual(self.finish()["warnings"], [])
+        self.assertEqual(self.first_row("orders"), first_row, "a new snapshot")
+        self.assertEqual(*(sorted(dump_postgres(*end)) for end in ((target_server(), self.target), (self.source.server, "shop"))))
+        self.assertEqual((self.source.sql("TABLE pg_replication_slots"), list(self.copies.iterdir())), ("", []))
+
+    def record(self):
+        """As for Follow, the first run only chooses the slot's name."""
+        self.create_source(self.OBJECTS)
+        self.follow()
+        slot = self.attempt()["slot"]
+        shutil.rmtree(self.work())
+        self.empty_target()
+        self.create_source(self.OBJECTS, slot)
+        self.source.begin()
+        self.follow(self.DELIVERED)
+        self.source.save(None)
+        self.freeze(**self.save())
+        self.proceed()
+
+    def test_finish_completes_the_move(self):
+        self.restore()
+        self.create_source(self.OBJECTS, self.attempt()["slot"])
+        self.source.restore(self.DELIVERED, None)
+        self.proceed()

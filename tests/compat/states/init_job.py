@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Jobs with the connector files that a release's `sluice init` wrote."""
+"""Jobs with the connector files that a release's `sluice init` wrote, and the same jobs from a job file."""
 import json
 import tomllib
 
@@ -55,7 +55,7 @@ class InitMirror(InitSample):
         self.start_daemon()
 
     def settle(self, table):
-        self.wait(lambda: table in self.table_states("capture"), f"the table {table}")
+        self.wait(lambda: table in self.table_states(self.source_key), f"the table {table}")
         self.wait_for_capture()
         self.wait_for_sink()
 
@@ -69,7 +69,7 @@ class InitMirror(InitSample):
         self.settle("later")
         events = [json.loads(record["payload"]) for records in self.read_topics(topic_ends).values() for record in records if record["payload"]]
         self.assertEqual("".join(event["op"] for event in events if event["source"]["table"] == "items"), "cccdcu", "a snapshot or a repeated event")
-        self.assertEqual((self.warnings("capture"), self.warnings(), self.dead_lettered()), ([], [], 0))
+        self.assertEqual((self.warnings(self.source_key), self.warnings(), self.dead_lettered()), ([], [], 0))
         tables = self.described_tables()
         self.assertEqual([len(tables[name]["rows"]) for name in sorted(tables)], [8, 3])
         return tables
@@ -100,3 +100,26 @@ class InitMirror(InitSample):
         self.load(frozen["target"])
         self.source.restore(self.delivered + self.undelivered, self.files)
         self.assertEqual(self.proceed(frozen["files"], frozen["topic_ends"]), frozen["tables"])
+
+
+class JobSource(ManagedPostgresSource):
+    """Has the slot that the job `test` derives from its name."""
+
+    def __init__(self, case, schema):
+        super().__init__(case, schema, "sluice_test")
+
+
+class JobFileMirror(InitMirror):
+    """The job file `test.toml` has only the two addresses and a short interval. A subclass supplies the sink's address in `address`."""
+
+    name, source_key, source_type = "test_sink", "test_source", JobSource
+    edition: str  # the file's first line
+    address: dict
+
+    def init(self, source, sink):
+        return {"source": {"plugin": source}, "sink": {"plugin": sink}}
+
+    def start_job(self, files):
+        source = files["source"] | {"connection": self.source.settings["connection"], "idle_interval": "200ms"}
+        self.daemon.deploy("test", f"{self.edition}\nsource = {toml(source)}\nsink = {toml(files['sink'] | self.address)}\n")
+        self.start_daemon()

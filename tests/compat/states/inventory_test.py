@@ -9,7 +9,7 @@ STATELESS = {"webhook_source", "mqtt_sink", "null_sink"}
 BUNDLED = {path.parent.name: path.parent for kind in ("sources", "sinks") for path in sample.ROOT.glob(f"connectors/{kind}/*/CMakeLists.txt")}
 # No release has written their state. They need samples as soon as a release's surface names them.
 SURFACES = "".join(path.read_text(encoding="utf-8") for path in sample.HERE.parent.glob("*/surface.txt"))
-UNRELEASED = {name for name in ("mongodb_source", "sqlite_sink", "sqlite_source") if name not in SURFACES}
+UNRELEASED = {name for name in BUNDLED if f"plugin_config: {name}\t" not in SURFACES}
 
 
 class Inventory(unittest.TestCase):

@@ -1,14 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """The samples of connectors that need no server."""
 import base64
+import contextlib
 import fcntl
 import json
 import os
 import shutil
 import socket
+import sqlite3
 from pathlib import Path
 
-from tests.compat.states.sample import SinkSample, SourceSample, rows
+from tests.compat.states.sample import SLOW, SinkSample, SourceSample, rows
 from tests.support.catalogue import ndjson
 from tests.support.ports import reserve_port
 
@@ -167,6 +169,36 @@ class Syslog(SourceSample):
         self.daemon.start()
         self.wait_until_running()
         self.expect_healthy()
+
+
+class Sqlite(SourceSample):
+    plugin, file = "sqlite_source", "sqlite_source.json"
+
+    def setUp(self):
+        super().setUp()
+        self.settings = {"path": str(self.daemon.root / "shop.db"), "table": "items"}
+        self.sql("CREATE TABLE items (id INTEGER PRIMARY KEY, text TEXT);" +
+                 "".join("INSERT INTO items VALUES ({id}, '{text}');".format(**row) for row in rows(0, 30)))
+
+    def sql(self, script):
+        with contextlib.closing(sqlite3.connect(self.settings["path"])) as database:
+            database.executescript(script)
+
+    def record(self):
+        self.connect(self.settings, SLOW)
+        self.freeze(state=self.state_after(3), emitted=len(self.read()))
+        self.assertLess(len(self.read()), 30)
+
+    def test_skips_the_emitted_rows(self):
+        frozen = self.thaw()
+        self.resume_from(frozen["state"], self.settings)
+        self.expect_exactly(rows(frozen["emitted"], 30))
+
+    def test_stops_if_an_emitted_row_has_changed(self):
+        self.sql("UPDATE items SET text = 'changed' WHERE id = 1")
+        self.resume_from(self.thaw()["state"], self.settings)
+        self.wait_for_error("sqlite.error")
+        self.assertEqual(self.read(), [])
 
 
 class Output(SinkSample):

@@ -5,13 +5,13 @@ import re
 import unittest
 
 from tests.compat.states.capture import WHOLE_TRANSACTIONS
-from tests.compat.states.init_job import InitMirror
+from tests.compat.states.init_job import InitMirror, JobFileMirror
 from tests.compat.states.mirror_job import DebeziumJob, SqlMirrorJob
 from tests.compat.states.source_databases import MysqlSource, postgres_rows
 from tests.compat.states.sql_dump import dump_postgres
 from tests.support.postgres_server import Postgres
 
-# What versions 0.2 and 0.3 store to recognize a target table. Both values depend on OIDs, which a dump does not keep.
+# What versions 0.2 to 0.4 store to recognize a target table. Both values depend on OIDs, which a dump does not keep.
 IDENTITIES = """
 SELECT c.oid, hashtextextended(concat(
     (SELECT string_agg(concat_ws(' ', attnum, attname, atttypid, atttypmod, attgenerated, attidentity), ',' ORDER BY attnum)
@@ -28,6 +28,7 @@ def target_server():
 
 class PostgresTarget:
     plugin = "postgres_sink"
+    order = "id"  # of the rows in `described_tables`
 
     def setUp(self):
         super().setUp()
@@ -57,7 +58,7 @@ class PostgresTarget:
         def describe(table):
             types = self.sql(f"SELECT attname, format_type(atttypid, atttypmod), attnotnull FROM pg_attribute WHERE attrelid = '{table}'::regclass "
                              f"AND attnum > 0 ORDER BY attnum; SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = '{table}'::regclass")
-            return {"types": types.splitlines(), "rows": self.sql(f"SET TimeZone = 'UTC'; COPY (TABLE {table} ORDER BY id) TO STDOUT").split("\n")}
+            return {"types": types.splitlines(), "rows": self.sql(f"SET TimeZone = 'UTC'; COPY (TABLE {table} ORDER BY {self.order}) TO STDOUT").split("\n")}
 
         return {table: describe(table) for table in self.sql("SELECT relid::regclass FROM pg_stat_user_tables WHERE relname !~ '^sluice_'").split()}
 
@@ -84,3 +85,11 @@ class InitFromPostgres(PostgresTarget, InitMirror):
 
 class InitFromMysql(PostgresTarget, InitMirror):
     file, source_type = "mysql-to-postgres-init.json.xz", MysqlSource
+
+
+class JobFile(PostgresTarget, JobFileMirror):
+    file, edition = "postgres-to-postgres-job.json.xz", ""
+
+    @property
+    def address(self):
+        return {"connection": self.settings["connection"]}

@@ -86,12 +86,13 @@ class Sample(catalogue.Case):
     def unpack(self, archive, folder=None):
         catalogue.run("tar", "--extract", "--no-same-owner", "--file", self.release / archive, "--directory", folder or self.daemon.root)
 
-    def pause(self, key=name):
+    def pause(self, key=None):
+        key = key or self.name
         self.daemon.command("connector", "pause", key)
         self.wait(lambda: self.daemon.status(key)["state"] == "paused", "the pause")
 
-    def warnings(self, key=name):
-        return [condition for condition in self.daemon.status(key)["conditions"] if condition["severity"] != "info"]
+    def warnings(self, key=None):
+        return [condition for condition in self.daemon.status(key or self.name)["conditions"] if condition["severity"] != "info"]
 
     def topic_ends(self):
         """The next offset in the first partition of each topic of the stream `test`."""

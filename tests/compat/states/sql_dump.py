@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Dumps a database as the lines of a script that recreates it."""
+"""Dumps a database as the lines of a script that recreates it, or describes its tables."""
+import contextlib
 import re
+import sqlite3
 
 
 def dump_postgres(server, database):
@@ -26,3 +28,15 @@ def dump_mysql(sql):
         lines += ("\n".join(sql(f"SHOW CREATE TABLE `{table}`")).split("\t", 1)[1] + ";").splitlines()
         lines += [f"INSERT INTO `{table}` VALUES ({row});" for row in mysql_rows(sql, table)]
     return lines
+
+
+def describe_sqlite(path):
+    """Returns the `types` and the `rows` of each table but Sluice's own. A value's literal shows its storage class."""
+    def describe(table):
+        columns = [column[1:] for column in database.execute(f'PRAGMA table_info("{table}")')]
+        return {"types": ["|".join(map(str, column)) for column in columns],
+                "rows": [repr(row) for row in database.execute(f'SELECT * FROM "{table}" ORDER BY rowid')]}
+
+    with contextlib.closing(sqlite3.connect(path)) as database:
+        tables = database.execute("SELECT name FROM sqlite_schema WHERE type = 'table' AND name NOT GLOB '*sluice_*' ORDER BY 1").fetchall()
+        return {table: describe(table) for table, in tables}
