@@ -10,11 +10,11 @@ cd "$(dirname "$0")/../../.."
 release=${1:?usage: install.sh RELEASE [--optimised]}
 target=${SLUICE_PREVIOUS_BUILD:-${XDG_CACHE_HOME:-$HOME/.cache}/sluice/release-$release}
 preset=quick
-programs=(sluice sluice-plugin-host random_source null_sink file_sink)
+programs=(sluice sluice-plugin-host random_source null_sink file_sink file_source)
 if [[ -z ${SLUICE_PREVIOUS_BUILD:-} && (${2:-} == --optimised || -d $target-optimised) ]]; then
   target+=-optimised
   preset=release
-  programs+=(file_source postgres_cdc_source)
+  programs+=(postgres_cdc_source)
 fi
 
 if [[ -z ${SLUICE_PREVIOUS_BUILD:-} && ! -d $target ]]; then

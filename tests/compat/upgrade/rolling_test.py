@@ -23,7 +23,7 @@ from tests.support.kafka_listener import KafkaCluster, kafka_address
 from tests.support.kafka_wire import Wire
 
 NEW = Path(sys.argv[1]).resolve()
-RELEASES = ("aeaeaf7", "3522de02", "055c8a1a")
+RELEASES = ("aeaeaf7", "3522de02", "055c8a1a", "159045b9")
 RELEASE = sys.argv.pop(2) if sys.argv[2:] and sys.argv[2] in RELEASES else sys.exit(f"usage: rolling_test.py BUILD {'|'.join(RELEASES)} [-k NAME]")
 OLD = Path(subprocess.check_output([Path(__file__).parent / "install.sh", RELEASE], text=True).strip())
 
@@ -347,13 +347,14 @@ class From055c8a1a(From3522de02):
 
     cluster_type = ApiCluster
     plugins = (*RollingUpgrade.plugins, "file_sink")
+    level = 3  # of the previous release
 
     def form(self, build):
         self.schemas, self.posted = {}, {}
         (self.cluster.root / "output").mkdir()
         large_state.deploy(self.cluster, partitions=1)
         super().form(build)
-        self.await_level(3)
+        self.await_level(self.level)
         self.use_apis(self.nodes[0])
 
     def use_apis(self, writer):
@@ -396,8 +397,42 @@ class From055c8a1a(From3522de02):
             large_state.check_every_step_once(self.nodes[0])
 
 
+class From159045b9(From055c8a1a):
+    """The releases also exchange row blocks, and run a job file that names no edition."""
+
+    plugins = (*From055c8a1a.plugins, "file_source")
+    level = 4
+
+    def form(self, build):
+        self.blocks = BlockJob(self.cluster)
+        self.cluster.deploy("ticks", '[source]\nplugin = "random_source"\n[sink]\nplugin = "null_sink"\n')
+        super().form(build)
+        self.blocks.write(500)
+        self.blocks.check()
+        self.assertGreater(block_entries(self.nodes[0], self.cluster.root / "first_backup"), 0)
+
+    def roll(self, node, build, wipe=False):
+        self.blocks.write(500)
+        super().roll(node, build, wipe)
+        self.blocks.check()
+        for key in "ticks_source", "ticks_sink":
+            eventually(lambda: node.post(f"connectors/{key}/move", node=node.name), "the move")
+        end = eventually(lambda: node.get("topics/ticks/ticks"), "the job's topic")["partitions"][0]["next_offset"]
+        eventually(lambda: node.delivered("ticks_sink") > end, "new records of the job")
+
+    def finish_upgrade(self):
+        self.raise_level(self.nodes[2])
+
+    def check_load(self):
+        super().check_load()
+        self.blocks.write(500)
+        self.blocks.check()
+        self.assertTrue(eventually(lambda: self.nodes[0].get("connectors/ticks_sink/audit"), "the audit")["consistent"])
+
+
 def load_tests(loader, *_):
-    return loader.loadTestsFromTestCase({"aeaeaf7": FromAeaeaf7, "3522de02": From3522de02, "055c8a1a": From055c8a1a}[RELEASE])
+    cases = {"aeaeaf7": FromAeaeaf7, "3522de02": From3522de02, "055c8a1a": From055c8a1a, "159045b9": From159045b9}
+    return loader.loadTestsFromTestCase(cases[RELEASE])
 
 
 if __name__ == "__main__":
