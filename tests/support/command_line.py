@@ -6,7 +6,7 @@ import unittest
 from pathlib import Path
 
 if len(sys.argv) < 2:
-    sys.exit("missing argument: the build directory, such as build/dev")
+    sys.exit("missing argument: the build directory, such as build/plain")
 
 BUILD = Path(os.path.abspath(sys.argv[1]))
 PROGRAM = str(BUILD / "bin/sluice")

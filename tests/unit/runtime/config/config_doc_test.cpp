@@ -21,7 +21,7 @@ std::string document(const std::string& path = kDocument) {
   return out.str();
 }
 
-// After a change of the schema: SLUICE_UPDATE_DOCS=1 build/dev/bin/unit_runtime_config --gtest_filter='ConfigReference.*'
+// After a change of the schema: SLUICE_UPDATE_DOCS=1 build/plain/bin/unit_runtime_config --gtest_filter='ConfigReference.*'
 TEST(ConfigReference, HasExactlyTheTablesOfTheSchema) {
   Schema daemon = daemon_schema();
   Schema& defaults = *std::ranges::find(daemon.members, "defaults", &Schema::name);
