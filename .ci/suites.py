@@ -184,8 +184,10 @@ def run_tests(tests: dict[str, Test], folder: Path, parallel: int = POOL_SIZE, d
     return status
 
 
-def set_up(suites: list[Suite], part: str) -> None:
+def set_up(suites: list[Suite], part: str, deadline: float | None) -> None:
     for command in dict.fromkeys(command for suite in suites for command in suite.setup + (suite.long_setup if part != "core" else [])):
+        if deadline is not None and time.time() >= deadline:
+            return  # no test will start
         subprocess.run(command, shell=True, check=True)
 
 
@@ -208,9 +210,9 @@ def main() -> int:
     arguments = parser.parse_args()
 
     if arguments.command == "run":
-        deadline = None if arguments.start_within is None else time.time() + arguments.start_within
+        deadline = None if arguments.start_within is None else int(time.time()) + arguments.start_within
         chosen = [suites[name] for name in arguments.suites]
-        set_up(chosen, arguments.part)
+        set_up(chosen, arguments.part, deadline)
         registered = registered_tests(arguments.build, "-LE", "^job$")  # a quick job repeats one case of another test
         tests = {name: test for suite in chosen for check in suite.checks(arguments.part) for name, test in resolve(check, registered).items()}
         return run_tests(tests, arguments.build / "suites" / arguments.part, deadline=deadline)
