@@ -6,9 +6,10 @@ import os
 import random
 import re
 import sys
+from functools import cache
 from pathlib import Path
 
-from changes import CODE_SUFFIXES, BuildGraph, changed_files, component
+from changes import CODE_SUFFIXES, BuildGraph, changed_files, component, git_files
 from suites import Test, registered_tests, run_tests
 
 SHARES = 4
@@ -29,20 +30,33 @@ def test_programs(graph: BuildGraph) -> dict[str, set[Path]]:
     return {name: graph.sources(name) for name in names}
 
 
-def included_components(sources: set[Path]) -> set[Path]:
-    headers = {Path(name) for source in sources for name in re.findall(r'^#include "(.+)"', source.read_text(), re.MULTILINE)}
-    return {component(header) for header in headers if header.exists()}
+@cache
+def includers() -> dict[Path, set[Path]]:
+    """Maps each component to the files that include one of its headers by its path from the root."""
+    found: dict[Path, set[Path]] = {}
+    for file in git_files("ls-files", "*.cpp", "*.hpp"):
+        for header in re.findall(r'^#include "(.+)"', file.read_text() if file.exists() else "", re.MULTILINE):
+            if Path(header).exists():
+                found.setdefault(component(Path(header)), set()).add(file)
+    return found
+
+
+def programs_for(folder: Path, programs: dict[str, set[Path]], visited: frozenset[Path] = frozenset()) -> set[str]:
+    """A folder's tests lie in folders of its name. Without any in tests/unit, those that include its headers count too, or else those of its users."""
+    found = {name for name, sources in programs.items() if any(folder.name in source.parent.parts for source in sources)}
+    if ("tests/unit" / folder).is_dir():
+        return found
+    files = includers().get(folder, set())
+    found |= {name for name, sources in programs.items() if sources & files}
+    users = {component(file) for file in files if file.parts[0] != "tests"} - visited - {folder}
+    return found or {name for user in users for name in programs_for(user, programs, visited | {folder})}
 
 
 def touched(programs: dict[str, set[Path]], files: set[Path]) -> set[str]:
-    """Selects the programs that lie in a changed folder or are named after it. A folder without its own in tests/unit also selects the programs that include its headers."""
+    """Selects the programs that have a source in a changed folder, and those that test one."""
     code = {file for file in files if file.suffix in CODE_SUFFIXES}
-    folders = {component(file) for file in code if file.parts[0] != "tests"}
-    without_tests = {folder for folder in folders if not ("tests/unit" / folder).is_dir()}
-    return {name for name, sources in programs.items()
-            if {source.parent for source in sources} & {file.parent for file in code}
-            or {part for source in sources for part in source.parent.parts} & {folder.name for folder in folders}
-            or included_components(sources) & without_tests}
+    changed = {name for name, sources in programs.items() if {source.parent for source in sources} & {file.parent for file in code}}
+    return changed.union(*(programs_for(folder, programs) for folder in {component(file) for file in code if file.parts[0] != "tests"}))
 
 
 def share(programs: dict[str, set[Path]], seed: str) -> set[str]:

@@ -125,12 +125,14 @@ class SanitizedPrograms(unittest.TestCase):
         return sanitized.touched(self.programs, {Path(file)})
 
     def test_a_folder_selects_its_own_programs(self):
-        self.assertEqual(self.selected("core/base/error.hpp") - {"unit_runtime_base"}, {"unit_core_base"})
-        self.assertEqual(self.selected("runtime/pipeline/sink/lane.cpp"), {"unit_runtime_pipeline", "integration_pipeline"})
-        self.assertEqual(self.selected("connectors/sinks/file_sink/src/output.cpp"), {"file_sink_test"})
-        self.assertEqual(self.selected("sdk/src/pure/utf8.cpp"), {"unit_sdk", "unit_sdk_change", "unit_sdk_mirror"})
+        for file, own in {"core/base/error.hpp": {"unit_core_base"},
+                          "runtime/pipeline/sink/lane.cpp": {"unit_runtime_pipeline", "integration_pipeline"},
+                          "connectors/sinks/file_sink/src/output.cpp": {"file_sink_test"},
+                          "sdk/src/pure/utf8.cpp": {"unit_sdk", "unit_sdk_change", "unit_sdk_mirror"}}.items():
+            self.assertLessEqual(own, self.selected(file), file)
+            self.assertNotIn("unit_core_log", self.selected(file), file)
 
-    def test_a_folder_without_tests_selects_the_programs_that_include_it(self):
+    def test_a_folder_without_tests_selects_the_programs_that_reach_it(self):
         self.assertIn("unit_runtime_transform", self.selected(min(Path("codec/binary").rglob("*.cpp"))))
         self.assertIn("unit_runtime_http", self.selected(min(Path("runtime/api/http").glob("*.cpp"))))
         self.assertIn("file_source_test", self.selected("connectors/lib/readers/csv_rows.cpp"))
