@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Database connectors that are posted to Connect's REST API, on Debian's PostgreSQL and MariaDB."""
 import json
+import re
 import unittest
 
 from tests.support.command_line import BUILD, main
@@ -72,11 +73,14 @@ class Publications(unittest.TestCase):
     def sql(self, script):
         return self.server.sql("postgres", script)
 
-    def post(self, name, changes):
+    def put(self, name, changes):
         call(self.daemon, f"PUT /connectors/{name}/config", {
             "connector.class": "PostgresConnector", "database.hostname": "127.0.0.1", "database.port": self.server.env["PGPORT"],
             "database.user": "postgres", "database.password": self.server.env["PGPASSWORD"], "database.dbname": "postgres",
             "topic.prefix": name, "slot.name": name, **changes})
+
+    def post(self, name, changes):
+        self.put(name, changes)
         self.arrives(name, "first")
 
     def arrives(self, name, row):
@@ -95,6 +99,38 @@ class Publications(unittest.TestCase):
             self.arrives(name, f"after {name}")
             self.assertEqual(["links" in text for text in self.problems(name)], [True] if name == "unlisted" else [])
         self.assertEqual(self.sql("DELETE FROM links RETURNING n"), "5")
+
+    def test_a_new_table_keeps_its_first_rows_and_an_old_one_gets_no_snapshot(self):
+        def rows(name, table):
+            return sorted(set(re.findall(r"row\d", self.daemon.run("consume", f"{name}/public.{table}")[1])))
+
+        def create(table):
+            self.sql(f"BEGIN; CREATE TABLE {table} (id text PRIMARY KEY); INSERT INTO {table} VALUES ('row1'); COMMIT")
+
+        def complete(table, expected):
+            for name in modes:
+                wait_for(lambda name=name: self.sql(f"SELECT 1 FROM pg_publication_tables WHERE pubname = '{name}' AND tablename = '{table}'"), table)
+            self.sql(f"INSERT INTO {table} VALUES ('row2')")
+            for name in modes:
+                wait_for(lambda name=name: rows(name, table) == expected, f"{expected} in {name}/{table}", interval=0.2)
+
+        def configure(tables):
+            for mode in modes:
+                self.put(mode, {"snapshot.mode": mode, "publication.name": mode, "table.include.list": tables})
+
+        modes = "initial", "no_data"
+        create("old")
+        configure("public.items,public.new_.*")
+        for mode in modes:
+            self.daemon.wait_for_log(f"streaming from slot {mode}")
+        create("new_while_running")
+        complete("new_while_running", ["row1", "row2"])
+        self.daemon.stop()
+        create("new_while_stopped")
+        self.daemon.start()
+        complete("new_while_stopped", ["row1", "row2"])
+        configure("public.items,public.new_.*,public.old")
+        complete("old", ["row2"])
 
     def test_a_publication_for_all_tables_names_the_tables_that_it_blocks_until_it_is_replaced(self):
         for plugin in "pgoutput", "decoderbufs":

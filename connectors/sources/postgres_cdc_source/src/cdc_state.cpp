@@ -234,10 +234,11 @@ std::string CdcState::encode() const {
     if (revision > capture->revision) requests.push_back(oid);
   }
   const std::string head = fmt::format(
-      R"({{"slot":{},"system_id":{},"generation":{},"lsn":{},"index":{},"last_snapshot_lsn":0,"epoch":{},"fork":{},)"
+      R"({{"slot":{},"system_id":{},"generation":{},"lsn":{},"index":{},"last_snapshot_lsn":0,"epoch":{},"fork":{},"next_oid":{},)"
       R"("timeline":[{},{}],"unseen":[{}],"requests":[{}],"snapshots":{{)",
       cdc::json_quote(capture->slot), cdc::json_quote(capture->system_id), cdc::json_quote(capture->generation), position.lsn,
-      position.index, capture->epoch, capture->fork, latest->timeline.id, latest->timeline.start, unseen, fmt::join(requests, ","));
+      position.index, capture->epoch, capture->fork, capture->next_oid, latest->timeline.id, latest->timeline.start, unseen,
+      fmt::join(requests, ","));
   const std::string tail = fmt::format("}}{}{}{}{}}}", capture->encoded_excluded, capture->dropped.encode(),
                                        debezium::encode_signal_cursor(capture->signal_cursor), at_rest ? R"(,"at_rest":true)" : "");
   return capture->encoded_tables.between(head, capture->tables, tail);
@@ -258,6 +259,7 @@ CdcState CdcState::decode(std::string_view text, Latest& latest) {
   stored.generation = state_text(root["generation"]);
   stored.epoch = optional_number(root["epoch"]);
   stored.fork = optional_number(root["fork"]);
+  stored.next_oid = static_cast<Oid>(optional_number(root["next_oid"]));
   stored.signal_cursor = root["signal_cursor"].text();
   state.at_rest = root["at_rest"].as_bool().value_or(false);
   for (const JsonValue table : root["snapshots"]) state.put(decode_table(table));

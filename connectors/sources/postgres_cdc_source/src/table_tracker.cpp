@@ -106,6 +106,8 @@ void TableTracker::receive(Observation observation) {
     if (known && known->shape) continue;
     add_table(table, *latest_, previous.get());
   }
+  const Oid next_oid = (latest_->existing.empty() ? 0 : *latest_->existing.rbegin()) + 1;
+  if (next_oid != state_.capture->next_oid) state_.edit().next_oid = next_oid;
 }
 
 void TableTracker::observe_again() {
@@ -125,13 +127,14 @@ void TableTracker::add_table(const std::shared_ptr<const TableDefinition>& table
   state_.put({.name = table->name, .legacy_lsn = complete ? legacy->legacy_lsn : 0});
   adopt(table, from);
   if (complete && config_.whole_transactions) reread(oid, "`whole_transactions` changed");
-  const bool was_created = previous != nullptr && !previous->existing.contains(oid);
+  const Oid next_oid = state_.capture->next_oid;
+  const bool was_created = previous != nullptr ? !previous->existing.contains(oid) : next_oid != 0 && oid >= next_oid;
   const bool is_filtered = config_.debezium.publication_mode == cdc::PublicationMode::kFiltered;
-  const bool streams_every_row =
-      was_created && !is_filtered && previous->publishes_all && from.publishes_all && table->published && !table->partitioned;
-  if (complete || !config_.snapshot || (streams_every_row && !reload)) return;
+  const bool streams_every_row = previous != nullptr && was_created && !is_filtered && previous->publishes_all && from.publishes_all &&
+                                 table->published && !table->partitioned;
   // The stream lacks the rows that were written before the source published the table.
   const bool is_published_late = was_created && is_filtered && !from.publishes_all;
+  if (complete || (!config_.snapshot && !is_published_late) || (streams_every_row && !reload)) return;
   if (config_.debezium.drop_in && !is_first_observation_ && !is_published_late) return omit_snapshot(oid, "it is new to the connector");
   state_.update(oid, [&](TableState& t) {
     t.step = Step::kWaiting;
