@@ -144,12 +144,13 @@ class MirrorJob(contextlib.ExitStack):
                      if complaint.names(table) and self.state(complaint.connector, table) == "held"), None)
 
     def topic_ends(self):
-        return {topic["name"]: topic["partitions"][0]["next_offset"] for topic in self.daemon.get("topics")["topics"]}
+        return {topic["name"]: topic["partitions"][0]["next_offset"] for topic in self.daemon.get("topics")["topics"]
+                if not topic["name"].startswith("dlq/secrets.")}
 
     def records(self, dead=False):
         """The number of events in the log, or of dead letters."""
         return sum(partition["records"] for topic in self.daemon.get("topics")["topics"] for partition in topic["partitions"]
-                   if topic["name"].startswith("dlq/") == dead)
+                   if (topic["name"].startswith("dlq/dlq.") if dead else not topic["name"].startswith("dlq/")))
 
     def reached(self, position, ends):
         """Whether the source has stored this position, no snapshot is running, and the sink has applied or held the events so far.

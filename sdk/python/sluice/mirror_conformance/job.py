@@ -126,5 +126,5 @@ class Job:
             if status["state"] != "running":
                 complaints.append(f"{key} is {status['state']}: {status.get('last_error') or ''}")
         complaints += [f"{topic['name']} has dead letters" for topic in self.get("topics")["topics"]
-                       if topic["name"].startswith("dlq/") and any(partition["records"] for partition in topic["partitions"])]
+                       if topic["name"].startswith("dlq/dlq.") and any(partition["records"] for partition in topic["partitions"])]
         return Status(states[0], states[1], complaints)
