@@ -216,7 +216,7 @@ class TablesWithoutKeys(PreparedCase):
         job.sink["native_types"] = True
         tables = (*self.LOADED, "coded", "unused")
         job.start().converges(*tables)
-        commands = job.target("SELECT * FROM audit.ddl WHERE command !~ 'sluice_(offsets|tables)'")
+        commands = job.target("SELECT * FROM audit.ddl WHERE command !~ 'sluice_(offsets|tables|held)'")
         self.assertEqual([command for command, _ in commands if not re.search('ADD PRIMARY KEY|DROP CONSTRAINT "\\w+_pkey"', command)], [])
         self.assertEqual(sorted(re.search(r'"(\w+)" ADD', command)[1] for command, rows in commands if rows), list(self.LOADED))
         job.source("UPDATE typed SET c = upper(c) WHERE a < 9; UPDATE named SET c = upper(c) WHERE c < 'ann11'; UPDATE coded SET v = 1")
