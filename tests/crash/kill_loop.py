@@ -142,13 +142,14 @@ def crash_points(root):
     logs = glob.glob(os.path.join(data, "groups/*/*.log"))
     groups = glob.glob(os.path.join(data, "groups/*"))
     out = os.path.join(root, "out")
+    outputs = [os.path.join(out, "lines.ndjson"), *sidecar_paths(out)]  # by name, because a kill during a rotation leaves no active file
     paths = lambda names: [argument for name in names for argument in ("-P", name)]
     writes = "write,pwrite64,writev,pwritev,pwritev2"
     renames = "rename,renameat,renameat2"
     yield "mid-append", [*paths(logs), "-e", f"inject={writes}:signal=KILL:when={{n}}"], (1, 2, 5, 20)
     yield "after append, before commit", [*paths(logs), "-e", "inject=fdatasync,fsync:signal=KILL:when={n}"], (1, 2, 7, 19)
-    yield "mid-write of the sink", [*paths(glob.glob(os.path.join(out, "*"))), "-e", f"inject={writes}:signal=KILL:when={{n}}"], (1, 2, 9)
-    yield "sync of the sink", [*paths(glob.glob(os.path.join(out, "*"))), "-e", "inject=fdatasync,fsync:signal=KILL:when={n}"], (1, 4)
+    yield "mid-write of the sink", [*paths(outputs), "-e", f"inject={writes}:signal=KILL:when={{n}}"], (1, 2, 9)
+    yield "sync of the sink", [*paths(outputs), "-e", "inject=fdatasync,fsync:signal=KILL:when={n}"], (1, 4)
     yield "mid-sidecar", [*paths(sidecar_paths(out)), "-e", f"inject={renames}:signal=KILL:when={{n}}"], (1, 2, 6)
     yield "mid-roll", [*paths(groups), "-e", "inject=fsync,fdatasync:signal=KILL:when={n}"], (1, 2, 3)
     yield STOP_POINT, [*paths(checkpoint_paths(groups)), "-e", f"inject={renames}:signal=KILL:when={{n}}"], (1, 2, 3)
