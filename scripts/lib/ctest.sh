@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
 # Runs CTest for scripts/test.sh and .ci/run. It needs stages.sh.
 
 # run_tests KIND BUILD CTEST_ARGUMENT...: fails if a test fails or is skipped, or if fewer run than tests/count_floor requires of KIND.
