@@ -13,8 +13,9 @@ work=$root/.quickstart
 build=build/plain  # scripts/test.sh continues this build
 
 # Whether the process that the pid file names is our daemon: after a reboot the number may be anybody's.
+# The command line decides, because scripts/test.sh replaces the program's file while the daemon runs.
 runs() {  # pid file
-  [ -f "$1" ] && [[ $(readlink "/proc/$(cat "$1")/exe" 2>/dev/null | sed 's/ (deleted)$//') = "$root"/build/*/bin/sluice ]]
+  [ -f "$1" ] && grep -qszxF -- "$1" "/proc/$(cat "$1")/cmdline"
 }
 
 stop_daemon() {  # pid file
