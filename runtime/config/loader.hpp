@@ -63,8 +63,12 @@ struct RejectedConnector {
   std::string message;  // every error of this definition, one a line, each with its place
 };
 
-// The contents of the files that remember job files. See jobs/history.hpp.
-using JobRecords = std::map<std::filesystem::path, std::string>;
+// A file that remembers a job file. See jobs/history.hpp.
+struct JobRecord {
+  std::string text{};
+  std::string notice{};  // to log when the text is stored
+};
+using JobRecords = std::map<std::filesystem::path, JobRecord>;
 
 struct ConnectorSet {
   std::vector<ConnectorConfig> connectors;  // by key

@@ -30,6 +30,9 @@ std::vector<std::string> changed_start_settings(const config::DaemonConfig& runn
 }
 
 void remember_jobs(const config::ConnectorSet& set) {
+  for (const auto& [path, record] : set.job_records) {
+    if (!record.notice.empty()) logging::Logger().info("{}", record.notice);
+  }
   if (const auto stored = config::store_job_records(set.job_records); !stored)
     logging::Logger().warn("a later edit of a job file cannot be compared with this run: {}", stored.error().message());
 }

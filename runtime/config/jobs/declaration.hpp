@@ -15,7 +15,9 @@
 
 namespace sluice::config {
 
-inline constexpr std::int64_t kNewestEdition = 2;
+inline constexpr std::int64_t kNewestEdition = 3;
+// Of a job file without the key `edition`.
+inline constexpr std::int64_t kUnnamedJobEdition = 2;
 
 enum class RecordKind : std::uint8_t { kBytes, kObjects, kRows, kChanges };
 

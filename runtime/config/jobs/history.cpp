@@ -15,6 +15,8 @@ namespace fs = std::filesystem;
 namespace json = boost::json;
 namespace {
 
+constexpr std::string_view kLacksEdition = "lacks_edition";
+
 std::vector<fs::path> directory_entries(const fs::path& directory) {
   std::vector<fs::path> paths;
   std::error_code error;
@@ -34,6 +36,7 @@ json::object record_of(const JobFile& job, const ExpandedJob& expanded) {
   json::object record{{"file", fs::path(job.origin.file).filename().string()}, {"holds_server_objects", expanded.holds_server_objects}};
   record["plugins"] = std::move(plugins);
   record["fixed_settings"] = expanded.fixed_settings;
+  if (!job.names_edition) record[kLacksEdition] = true;
   return record;
 }
 
@@ -115,7 +118,12 @@ JobHistory::Review JobHistory::review(const JobFile& job, const ExpandedJob& exp
   Review review{.earlier_name = job.name};
   const auto known = records_.find(job.name);
   if (known != records_.end() && known->second.path == path && known->second.values == now) return review;
-  review.updates[path] = json::serialize(now);
+  review.updates[path].text = json::serialize(now);
+  if (!job.names_edition && (known == records_.end() || !known->second.values.contains(kLacksEdition))) {
+    review.updates[path].notice = fmt::format(
+        "{} names no edition, so it has the defaults of edition {}; write `edition = {}` in the first line of a new job file",
+        recorded_text(now, "file"), job.edition, kNewestEdition);
+  }
   review_other_names(job, now, names, review, findings);
   if (known == records_.end()) return review;
   const json::object& before = known->second.values;
@@ -161,16 +169,16 @@ void JobHistory::review_other_names(const JobFile& job, const json::object& now,
       warn_of_server_objects(job, name, before, findings);
       json::object retired = before;
       retired["retired"] = true;
-      review.updates[record.path] = json::serialize(retired);
+      review.updates[record.path].text = json::serialize(retired);
     }
   }
 }
 
 Result<void> store_job_records(const JobRecords& records) {
-  for (const auto& [path, text] : records) {
+  for (const auto& [path, record] : records) {
     std::error_code reported_by_write;
     fs::create_directory(path.parent_path(), reported_by_write);
-    SLUICE_CHECK(files::write_atomically(path, text + "\n"));
+    SLUICE_CHECK(files::write_atomically(path, record.text + "\n"));
   }
   return {};
 }

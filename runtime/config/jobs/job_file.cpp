@@ -93,8 +93,11 @@ std::string job_name(const Tree& document) {
 }
 
 std::optional<JobFile> read_job_file(const Tree& document, std::vector<Finding>& findings) {
-  JobFile job{
-      .name = job_name(document), .is_named = document.find("name") != nullptr, .edition = kNewestEdition, .origin = document.origin};
+  JobFile job{.name = job_name(document),
+              .is_named = document.find("name") != nullptr,
+              .edition = kUnnamedJobEdition,
+              .names_edition = document.find("edition") != nullptr,
+              .origin = document.origin};
   report_unknown_job_keys(document, findings);
   if (job.name.empty()) findings.push_back(invalid_job_name(document));
   if (const Tree* edition = document.find("edition")) {

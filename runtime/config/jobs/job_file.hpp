@@ -22,6 +22,7 @@ struct JobFile {
   std::string name{};
   bool is_named = false;  // by `name`, and not only by the file
   std::int64_t edition = 0;
+  bool names_edition = false;
   std::vector<End> ends{};  // the source, then at least one sink
   Tree::Array transforms{};
   Tree topic{};
