@@ -12,11 +12,34 @@
 namespace sluice::mysql {
 namespace {
 
+void set_limits(Column& column, const ColumnType& type) {
+  constexpr int kUint64Digits = 20;
+  values::Storage& held = column.storage;
+  if (const unsigned bits = type.integer_bits(); bits == 64 && type.is_unsigned) {
+    held = {.kind = TypeKind::kDecimal, .precision = kUint64Digits, .has_non_finite = false};
+  } else if (bits != 0 && bits != 64 && (held.kind != TypeKind::kBool || !column.chosen)) {
+    held.kind = type.is_unsigned ? TypeKind::kInt64 : column.kind;
+    held.max = (std::int64_t{1} << (type.is_unsigned ? bits : bits - 1)) - 1;
+    held.min = -held.max - 1;
+  }
+  if (type.is_unsigned) held.min = 0;
+  column.is_approximate = (held.kind == TypeKind::kFloat || held.kind == TypeKind::kDouble) && type.length == 0;
+  column.is_padded = type.base == "char";
+  if (held.kind == TypeKind::kFloat || held.kind == TypeKind::kDouble || type.base.ends_with("char")) {
+    held.precision = static_cast<int>(type.length);
+    held.scale = static_cast<int>(type.scale);
+  } else if ((held.kind == TypeKind::kString || held.kind == TypeKind::kBinary) && type.length != 0) {
+    held.max = type.length;
+    if (type.base == "binary") held.min = type.length;
+  }
+}
+
 void describe_values(Column& column, const ColumnType& type, std::string_view comment) {
   column.kind = type.kind();
   column.base_type = type.base;
   column.storage = type.storage();
   column.chosen = sql::type_in_comment(comment);
+  set_limits(column, type);
   if (!column.chosen) return;
   if (column.chosen->accepts_count) column.storage.count_digits = column.chosen->scale;
   if (column.chosen->kind != TypeKind::kList || type.name != "json") return;
@@ -54,6 +77,9 @@ Table::Table(Connection& sql, std::string_view name, Use use) : name_(name), quo
   for (const auto& row : sql.query("SHOW INDEX FROM " + quoted_ + " WHERE Non_unique = 0")) {
     unique_indexes_[row.at(2)].insert(row.at(7).empty() ? find(row.at(4)) : nullptr);
   }
+  if (const auto key = unique_indexes_.find("PRIMARY"); key != unique_indexes_.end() && !key->second.contains(nullptr)) {
+    for (const Column* const part : key->second) key_names_.push_back(part->name);
+  }
   if (use == Use::kRead) return;
   const auto transactional = sql.query(
       "SELECT 1 FROM information_schema.tables JOIN information_schema.engines USING (engine) "
@@ -78,13 +104,6 @@ const Table::Definition* Table::definition(std::string_view name) const {
 const Column& Table::require(std::string_view name) const {
   if (const Column* column = find(name)) return *column;
   throw ConnectorError("mysql.setup", fmt::format("table {} has no column {}", quoted_, quote_name(name)), {.hint = "Add the column."});
-}
-
-const Table::Key& Table::primary_key() const {
-  const auto found = unique_indexes_.find("PRIMARY");
-  if (found != unique_indexes_.end() && !found->second.contains(nullptr)) return found->second;
-  throw ConnectorError("mysql.setup", fmt::format("table {} has no primary key of whole columns to upsert by", quoted_),
-                       {.hint = "Add one, or set `key_columns` to the columns of a unique index."});
 }
 
 bool Table::has_unique(const Key& key) const {

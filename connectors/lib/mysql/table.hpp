@@ -9,13 +9,14 @@
 #include "connectors/lib/mysql/column_type.hpp"
 #include "connectors/lib/mysql/connection.hpp"
 #include "connectors/lib/sql/record_decoder.hpp"
+#include "connectors/lib/sql/table_planner.hpp"
 
 namespace sluice::mysql {
 
 using sql::Column;
 
 // The definition of a table, as the server reports it.
-class Table {
+class Table final : public sql::PlannedTable {
  public:
   using Key = std::set<const Column*>;  // contains null for a prefix or an expression
   struct Definition {
@@ -41,11 +42,13 @@ class Table {
   [[nodiscard]] const std::string& create_statement() const { return create_; }
   // Ignores ASCII case, as the server does. Returns null if there is no such column.
   [[nodiscard]] const Column* find(std::string_view name) const;
+  [[nodiscard]] const Column* column(std::string_view name) const override { return find(name); }
+  // Empty unless the primary key has only whole columns.
+  [[nodiscard]] const std::vector<std::string>& key_names() const override { return key_names_; }
   [[nodiscard]] const Definition* definition(std::string_view name) const;
   [[nodiscard]] const Definitions& definitions() const { return columns_; }
   // Throws ConnectorError instead.
   [[nodiscard]] const Column& require(std::string_view name) const;
-  [[nodiscard]] const Key& primary_key() const;
   [[nodiscard]] const std::map<std::string, Key>& unique_indexes() const { return unique_indexes_; }
   [[nodiscard]] bool has_unique(const Key& key) const;
   // Whether the column's collation can equate different texts.
@@ -60,6 +63,7 @@ class Table {
   std::string create_;
   Definitions columns_;
   std::map<std::string, Key> unique_indexes_;
+  std::vector<std::string> key_names_;
   bool case_insensitive_key_ = false;
 };
 

@@ -7,9 +7,6 @@
 #include <string_view>
 
 #include <sluice/change/table.hpp>
-#include <sluice/mirror/column_plan.hpp>
-
-#include "connectors/lib/sql/sink_settings.hpp"
 
 namespace sluice::sql {
 
@@ -18,10 +15,6 @@ namespace sluice::sql {
 [[nodiscard]] std::string type_comment(const Type& type);
 // Nothing for any other comment.
 [[nodiscard]] std::optional<Type> type_in_comment(std::string_view comment);
-// `described` may be null, and must outlive the result.
-[[nodiscard]] mirror::PlanPolicy load_policy(const SinkSettings& settings, const TableSchema* described);
-// The key of a new table. Without `native_types`, it has the order of the columns.
-[[nodiscard]] std::vector<std::string> described_key(const SinkSettings& settings, const TableSchema& described);
 // The type with at most microseconds, which is all that both databases store.
 [[nodiscard]] Type with_microseconds(Type type);
 

@@ -51,26 +51,26 @@ RowChange* RecordDecoder::decode(const Record& record, std::string_view topic, A
 }
 
 void RecordDecoder::follow_description(const Record& record) {
-  description_ = descriptions_.read(record);
-  if (description_ == nullptr || description_->name.empty()) reject("the record has no description that names its table");
-  const std::string_view name = description_->name;
+  const TableSchema* const description = descriptions_.read(record);
+  if (description == nullptr || description->name.empty()) reject("the record has no description that names its table");
+  const std::string_view name = description->name;
   const std::size_t dot = name.find('.');
   row_.schema = name.substr(0, dot == std::string_view::npos ? 0 : dot);
   row_.table = name.substr(dot + 1);
   row_.source_columns = {};
   const bool needs_key = settings_.mode != Mode::kInsert || record.is_tombstone();
-  if (needs_key && std::ranges::none_of(description_->columns, &TableColumn::key)) reject("the record's description has no key");
+  if (needs_key && std::ranges::none_of(description->columns, &TableColumn::key)) reject("the record's description has no key");
   if (settings_.mode != Mode::kUpdate) return;
   row_.operation = ChangeOperation::kUpdate;
   row_.row_may_be_missing = true;
 }
 
-void RecordDecoder::add_key(const Record& record, std::string_view name, bool is_whole_key, const Column* column) {
+void RecordDecoder::add_key(const Record& record, std::string_view name, bool is_whole_key) {
   const auto names_column = [&](std::string_view other) {
     return other == name || (dialect_.names_ignore_case && std::ranges::equal(other, name, {}, ascii_lower, ascii_lower));
   };
   const auto found = std::ranges::find_if(last_->values, names_column, &Field::name);
-  Field key{.name = name, .bytes = record.key_or_empty(), .column = column};
+  Field key{.name = name, .bytes = record.key_or_empty()};
   bool has_value = true;
   if (found != last_->values.end()) {
     key = *found;

@@ -13,7 +13,9 @@
 #include <sluice/values/times.hpp>
 #include <sluice/values/widening.hpp>
 
+#include "connectors/lib/sql/row_origin.hpp"
 #include "connectors/lib/sql/text.hpp"
+#include "connectors/lib/sql/value_check.hpp"
 
 namespace sluice::sql {
 namespace {
@@ -97,7 +99,8 @@ void append_stored_text(const values::Value& value, ValueSyntax syntax, std::str
   }
 }
 
-std::vector<std::string> RowFitter::fit_row(RowChange& change, bool has_database_text, const TableSchema* described) {
+std::vector<std::string> RowFitter::fit_row(RowChange& change, const TableSchema* described) {
+  const bool has_database_text = sql::has_database_text(change);
   if (settings_.load.has_plan()) {
     start_row(settings_.load_target);
     for (Field& field : change.values) fit_loaded(field, has_database_text, described);
@@ -122,6 +125,22 @@ std::vector<std::string> RowFitter::fit_row(RowChange& change, bool has_database
     }
   }
   return add_originals(change.values);
+}
+
+bool RowFitter::forbids_rounding(const Column& column, const RowChange& change) const {
+  if (settings_.allow_rounding || column.generated || !may_round(column)) return false;
+  if (settings_.mode == Mode::kCdc || settings_.load.has_plan()) return true;
+  if (column.chosen && settings_.fits_values()) return false;
+  return !column.is_approximate || !settings_.allow_approximation || !change.source_columns.empty();
+}
+
+const Field* RowFitter::find_rounded(const std::vector<Field>& fields, const RowChange& change) const {
+  const bool has_database_text = sql::has_database_text(change);
+  const auto found = std::ranges::find_if(fields, [&](const Field& field) {
+    return field.column != nullptr && forbids_rounding(*field.column, change) &&
+           check_fit(field.value, *field.column, has_database_text) == Fit::kRounded;
+  });
+  return found == fields.end() ? nullptr : &*found;
 }
 
 // A load keeps an original only where Sluice chose the column's type for such values. The server judges any other misfit.

@@ -22,7 +22,8 @@ enum class ValueSyntax : std::uint8_t { kPostgres, kMysql };
 // Appends a value that is not null as the server reads it. Bytes are not encoded.
 void append_stored_text(const values::Value& value, ValueSyntax syntax, std::string& out);
 
-// Replaces each value that does not fit its column, and adds a field with the original. Fields need their Field::column.
+// Decides what happens to a value that does not fit its column: it is replaced and its original is kept, the row is rejected, or the
+// server may round it. Fields need their Field::column.
 // Changed fields point into this object until the next row starts.
 class RowFitter {
  public:
@@ -30,7 +31,11 @@ class RowFitter {
       : settings_(settings), syntax_(syntax), report_(context) {}
 
   // Fits a row outside `cdc` mode to the columns whose type the sink chose. Returns as add_originals does. Throws RecordError.
-  [[nodiscard]] std::vector<std::string> fit_row(RowChange& change, bool has_database_text, const TableSchema* described);
+  [[nodiscard]] std::vector<std::string> fit_row(RowChange& change, const TableSchema* described);
+  // Whether the settings forbid the server to round this row's value for the column, which the fitter has left unchanged.
+  [[nodiscard]] bool forbids_rounding(const Column& column, const RowChange& change) const;
+  // The first such value that the server would round, or null.
+  [[nodiscard]] const Field* find_rounded(const std::vector<Field>& fields, const RowChange& change) const;
 
   void start_row(std::string_view table);
   // Gives the field the nearest value that `storage` holds.

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include <sluice/binding.hpp>
+#include <sluice/change/row_describer.hpp>
 
 #include "connectors/lib/sql/load_settings.hpp"
 
@@ -41,6 +42,9 @@ struct SinkSettings {
   bool apply_truncates = true;
   bool create_tables = false;
   bool native_types = false;
+  bool infer_types = false;
+  bool allow_rounding = false;
+  bool allow_approximation = true;
   bool drop_columns = true;
   bool keep_existing_rows = false;
 
@@ -59,6 +63,12 @@ struct SinkSettings {
   static void bind_description(Binding<C>& b) {
     b.template optional<bool>("native_types", &C::native_types, false,
                               "With `create_tables`, prefer native types to text, and keep a value that does not fit beside its column.");
+    b.template optional<bool>("infer_types", &C::infer_types, false, kInferTypesDescription);
+    b.template optional<bool>("allow_rounding", &C::allow_rounding, false,
+                              "Let the server round a value to fit a column that you created, instead of rejecting the row.");
+    b.template optional<bool>("allow_approximation", &C::allow_approximation, true,
+                              "Like `allow_rounding`, but only for a value that does not come from a database, in a column of floats or "
+                              "of PostgreSQL's finest times.");
     b.template optional<bool>("follow_description", &C::follow_description, false,
                               "Take each record's table and key from its header `sluice.schema`. A tombstone then deletes in every mode.");
     b.template optional<Creation>("create_scope", &C::create_scope, Creation::kAll,

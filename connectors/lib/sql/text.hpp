@@ -28,6 +28,10 @@ inline void append_item(std::string& list, std::string_view item, std::string_vi
   return bytes;
 }
 
+[[nodiscard]] constexpr bool has_character(std::string_view text, char c) {
+  return text.find(c) != std::string_view::npos;
+}
+
 // The digits after the first point of a number or time, without trailing zeros.
 [[nodiscard]] constexpr std::int64_t fraction_digits(std::string_view text) {
   const std::size_t point = text.find('.');

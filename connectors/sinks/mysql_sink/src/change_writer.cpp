@@ -9,6 +9,7 @@
 
 #include <sluice/change/fingerprint.hpp>
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
+#include "connectors/lib/sql/row_origin.hpp"
 #include "table_state.hpp"
 
 namespace sluice::mysql_sink {
@@ -65,14 +66,16 @@ void ChangeWriter::prepare(const Table& table, RowChange& change) {
   } else {
     for (Field& field : change.match) field.column = &table.require(field.name);
   }
-  if (settings_.mode != Mode::kCdc || (change.source_columns.empty() && !change.needs_value_check)) return;
+  if (settings_.mode != Mode::kCdc || (change.source_columns.empty() && !sql::lacks_exact_types(change))) return;
   auto& fits = fits_[&table];
   auto fit = fits.find(change.source_columns);
   if (fit == fits.end()) {
     // A MySQL source usually has the same collation, and a collision holds the table.
     if (change.source_columns.find(cdc::kMysqlTypePrefix) == std::string_view::npos) warn_about_collation(table);
-    const bool fits_values = settings_.fits_values() && (change.is_debezium || DdlNote::is_on(table));
-    fit = fits.try_emplace(std::string(change.source_columns), table, change.source_columns, exact_collation_, fitter_, fits_values).first;
+    const bool fits_values = settings_.fits_values() && (sql::has_debezium_schema(change) || DdlNote::is_on(table));
+    fit = fits.try_emplace(std::string(change.source_columns), table, change.source_columns, exact_collation_, fitter_, fits_values,
+                           settings_.allow_rounding)
+              .first;
   }
   add_originals(table, fit->second.apply(change));
 }
@@ -99,12 +102,16 @@ void ChangeWriter::add_originals(const Table& table, const std::vector<std::stri
 }
 
 void ChangeWriter::write(const Table& table, RowChange& change, const TableSchema* described) {
-  if (settings_.mode != Mode::kCdc)
-    add_originals(table, fitter_.fit_row(change, change.has_postgres_text || !change.source_columns.empty(), described));
+  if (settings_.mode != Mode::kCdc) {
+    add_originals(table, fitter_.fit_row(change, described));
+    if (const Field* const rounded = fitter_.find_rounded(change.values, change)) {
+      const std::string& type = table.definition(rounded->column->name)->type.name;
+      throw RecordError("mysql.record", fmt::format("the value for column {} would be rounded to fit {}", rounded->column->quoted, type),
+                        {.hint = "Widen the column, or set `allow_rounding = true`."});
+    }
+  }
   for (const Field& field : change.values) {
-    if (settings_.load.has_plan() && field.value.exists()) check_exact(table, field, /*is_fitted=*/false);
-    if (field.column->kind == TypeKind::kBinary && !change.has_postgres_text && change.source_columns.empty())
-      base64_.check(table.quoted(), field);
+    if (field.column->kind == TypeKind::kBinary && !sql::has_database_text(change)) base64_.check(table.quoted(), field);
   }
   // Records whose fields differ only in order can then share a statement.
   std::ranges::sort(change.values, {}, &Field::column);

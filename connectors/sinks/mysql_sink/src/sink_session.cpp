@@ -92,52 +92,31 @@ bool SinkSession::is_table_fault(const ConnectorError& error) const {
   return error.outcome().code == "mysql.setup" || (response != nullptr && response->sqlstate().starts_with("42"));
 }
 
+bool SinkSession::aim_event(RowChange& change) {
+  const bool truncates = change.operation == ChangeOperation::kTruncate;
+  if (truncates && !settings_.apply_truncates) return false;
+  TargetName target = mirror_.target_of(change.schema, change.table);
+  if (change.source != nullptr) mirror_.check_is_not_source(target, *change.source);
+  change.table = event_table_ = std::move(target.table);
+  return !truncates || !settings_.create_tables || row_tables_.exists(change.table);
+}
+
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool /*first_attempt*/) {
-  if (settings_.follow_description) return apply_described(record, *decoder_.decode(record, topic, applied));
   const bool mirrors = settings_.mode == Mode::kCdc;
   // The table comes first, so that no record is dead-lettered while the table is missing.
-  const Table* table = mirrors || settings_.create_tables ? nullptr : &writer_.table(decoder_.table_or(topic));
+  if (!mirrors && !settings_.create_tables && !settings_.follow_description) std::ignore = writer_.table(decoder_.table_or(topic));
   RowChange* const change = engine_.decode(*this, decoder_, record, topic, applied);
-  if (change == nullptr || (change->operation == ChangeOperation::kTruncate && !settings_.apply_truncates)) return;
-  if (mirrors) {
-    const TargetName target = mirror_.target_of(change->schema, change->table);
-    if (change->source != nullptr) mirror_.check_is_not_source(target, *change->source);
-    if (settings_.create_tables && change->operation == ChangeOperation::kTruncate && !debezium_.exists(target.table)) return;
-    if (settings_.create_tables && change->is_debezium) debezium_.adapt(target.table, *change);
-    table = &writer_.table(target.table);
-    if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) {
-      writer_.prepare(*table, *removal);
-      writer_.write(*table, *removal);
-    }
-  } else if (settings_.create_tables) {
-    table = row_tables_.adapt(record, *change);
-    if (table == nullptr) return;
+  if (change == nullptr || (mirrors && !aim_event(*change))) return;
+  if (settings_.follow_description && !change->schema.empty() && change->schema != settings_.database)
+    reject_record(fmt::format("table {} is in the database {}, not in `database`", quote_name(change->table), quote_name(change->schema)));
+  if (!preparer_.prepare(record, *change)) return;
+  const Table& table = writer_.table(change->table);
+  if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) {
+    writer_.prepare(table, *removal);
+    writer_.write(table, *removal);
   }
-  writer_.prepare(*table, *change);
-  if (settings_.mode == Mode::kUpsert && change->operation != ChangeOperation::kInsert) add_upsert_key(*table, record);
-  writer_.write(*table, *change, row_tables_.description());
-}
-
-void SinkSession::apply_described(const Record& record, RowChange& change) {
-  if (!change.schema.empty() && change.schema != settings_.database)
-    reject_record(fmt::format("table {} is in the database {}, not in `database`", quote_name(change.table), quote_name(change.schema)));
-  const Table* const table = settings_.create_tables ? row_tables_.adapt(record, change) : &writer_.table(change.table);
-  if (table == nullptr) return;
-  writer_.prepare(*table, change);
-  for (const TableColumn& described : decoder_.description().columns) {
-    if (!described.key || change.operation == ChangeOperation::kInsert) continue;
-    const Column& column = table->require(described.name);
-    decoder_.add_key(record, column.name, /*is_whole_key=*/false, &column);
-  }
-  writer_.write(*table, change, row_tables_.description());
-}
-
-void SinkSession::add_upsert_key(const Table& table, const Record& record) {
-  const auto add = [&](const Column& column, std::size_t key_size) { decoder_.add_key(record, column.name, key_size == 1, &column); };
-  for (const std::string& name : settings_.key_columns) add(table.require(name), settings_.key_columns.size());
-  if (!settings_.key_columns.empty()) return;
-  const Table::Key& key = table.primary_key();
-  for (const Column* column : key) add(*column, key.size());
+  writer_.prepare(table, *change);
+  writer_.write(table, *change, preparer_.source().declared);
 }
 
 }  // namespace sluice::mysql_sink

@@ -5,7 +5,6 @@
 
 #include "change_writer.hpp"
 #include "connectors/lib/sql/mirror/mirror.hpp"
-#include "debezium_ddl.hpp"
 #include "mirror_tables.hpp"
 #include "row_tables.hpp"
 #include "settings.hpp"
@@ -43,8 +42,8 @@ class SinkSession final : public sql::Session {
   [[nodiscard]] sql::MirrorTarget* mirror() override { return &mirror_; }
 
  private:
-  void apply_described(const Record& record, RowChange& change);
-  void add_upsert_key(const Table& table, const Record& record);
+  // Gives a change event its table's name. Returns false if the event needs no statement.
+  [[nodiscard]] bool aim_event(RowChange& change);
 
   const Settings& settings_;
   const Context& context_;
@@ -53,8 +52,14 @@ class SinkSession final : public sql::Session {
   sql::RecordDecoder decoder_{kDialect, settings_, context_};
   ChangeWriter writer_{sql_, settings_, context_};
   MirrorTables mirror_{*this, sql_, settings_, context_, writer_};
-  DebeziumDdl debezium_{sql_, settings_, writer_};
   RowTables row_tables_{sql_, settings_, writer_};
+  sql::RowPreparer preparer_{{.setup_error = "mysql.setup", .names = {.is_possible = RowTables::is_possible_name}},
+                             settings_,
+                             context_,
+                             decoder_,
+                             row_tables_.planner(),
+                             row_tables_};
+  std::string event_table_;
   std::uint64_t tables_expire_ns_ = 0;  // definitions are read again from time to time, to see added columns
 };
 

@@ -111,7 +111,7 @@ std::vector<std::string> TableLoad::new_definitions(const LoadedTable& table, co
                        .type = column.new_type.value_or(Type{.kind = TypeKind::kString}),
                        .key = table.exists ? std::ranges::count(table.key, column.name) > 0 : column.is_key});
   }
-  std::vector<std::string> definitions = definitions_.define_columns(columns, nullptr);
+  std::vector<std::string> definitions = definitions_.define_columns(columns, {});
   for (std::size_t i = 0; i < plan.size(); ++i) {
     if (!plan[i].new_type) {
       definitions[i].clear();

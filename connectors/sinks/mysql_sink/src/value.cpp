@@ -9,10 +9,10 @@
 #include <sluice/time/time_parser.hpp>
 #include <sluice/utf8.hpp>
 #include <sluice/values/bytes.hpp>
-#include <sluice/values/numbers.hpp>
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/sql/binary_values.hpp"
+#include "connectors/lib/sql/row_origin.hpp"
 #include "json_literal.hpp"
 #include "value.hpp"
 
@@ -68,26 +68,6 @@ void append_json_literal(const Connection& connection, std::string_view text, st
 
 }  // namespace
 
-void check_exact(const Table& table, const Field& field, bool is_fitted) {
-  const Table::Definition* const column = table.definition(field.name);
-  const std::string_view text = field.value.text();
-  if (column == nullptr || (is_fitted && column->column.chosen) || field.value.as_int64()) return;
-  const mysql::ColumnType& type = column->type;
-  bool is_rounded = false;
-  if (type.base == "decimal" || type.integer_bits() != 0) {
-    const auto number = values::split_number(text, values::NumberSyntax::kSql);
-    is_rounded = number && number->scale() > type.scale;
-  } else if (type.base == "date") {
-    is_rounded =
-        text.find(':') != std::string_view::npos && text.find_first_of("123456789", text.find_first_of("T ")) != std::string_view::npos;
-  } else if (column->column.kind == TypeKind::kTimestamp || type.base == "time") {
-    is_rounded = sql::fraction_digits(text) > type.length;
-  }
-  if (!is_rounded) return;
-  throw RecordError("mysql.record", fmt::format("the value for column {} would be rounded to fit {}", column->column.quoted, type.name),
-                    {.hint = "Widen the column. Without `create_tables`, the server rounds."});
-}
-
 void append_value(const Connection& connection, const RowChange& change, const Field& cell, std::string& sql) {
   const JsonKind json = cell.value.kind();
   const TypeKind kind = cell.column->kind;
@@ -104,7 +84,7 @@ void append_value(const Connection& connection, const RowChange& change, const F
   } else if (text == "0" && cell.column->base_type == "year") {
     sql += text;  // '0' means 2000
   } else if (kind == TypeKind::kBinary) {
-    append_binary((change.has_postgres_text || !change.source_columns.empty()) && !cell.is_payload, text, sql);
+    append_binary(sql::has_database_text(change) && !cell.is_payload, text, sql);
   } else if (json == JsonKind::kMissing && !is_utf8(text)) {
     reject_record(fmt::format("the value for column {} is not UTF-8; use a BLOB column for binary data", cell.column->quoted));
   } else if (kind == TypeKind::kJson) {

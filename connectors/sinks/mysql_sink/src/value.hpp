@@ -10,10 +10,6 @@ namespace sluice::mysql_sink {
 using mysql::ColumnType, mysql::Connection, mysql::lower_case, mysql::quote_name, mysql::reject_record, mysql::Table;
 using sql::Column, sql::Field, sql::RowChange;
 
-// Throws RecordError for a value that the server would round, which it does silently even in strict mode. With `is_fitted`, a
-// sql::RowFitter will see to the columns whose type the sink chose.
-void check_exact(const Table& table, const Field& field, bool is_fitted);
-
 // Appends a field of `change` as a literal that suits its column. Throws RecordError.
 void append_value(const Connection& connection, const RowChange& change, const Field& cell, std::string& sql);
 

@@ -14,6 +14,7 @@
 #include <sluice/values/widening.hpp>
 
 #include "array_json.hpp"
+#include "connectors/lib/sql/value_check.hpp"
 #include "schema_plan.hpp"
 
 namespace sluice::mysql_sink {
@@ -39,45 +40,11 @@ std::optional<std::string> money_to_decimal(std::string_view text) {
   return text.find_first_of("-(") == std::string_view::npos ? amount : '-' + amount;
 }
 
-template <typename Float>
-bool survives_as(std::string_view text, const values::Number& number) {
-  const auto value = parse<Float>(text);
-  const std::string shortest = value ? fmt::format("{}", *value) : "";
-  const auto stored = values::split_number(shortest);
-  return stored && stored->has_same_magnitude(number);
-}
-
-bool fits_integer(const ColumnType& type, values::Number number) {
-  constexpr int kUint64Digits = 20;
-  if (number.scale() > 0 || number.whole_digits() > kUint64Digits) return false;
-  if (number.count == 0) return true;
-  const bool negative = std::exchange(number.negative, false);
-  std::string digits;
-  values::append_rounded(number, 0, digits);
-  const auto magnitude = parse<std::uint64_t>(digits);
-  const unsigned bits = type.integer_bits() - (type.is_unsigned ? 0 : 1);
-  return magnitude && !(negative && type.is_unsigned) && (bits == 64 || (*magnitude - (negative ? 1 : 0)) >> bits == 0);
-}
-
-// The server drops trailing spaces that do not fit, even in strict mode.
-bool fits_text(const ColumnType& type, bool is_padded, std::string_view text) {
-  if (type.base == "char" && !is_padded && text.ends_with(' ')) return false;
-  if (type.length == 0 || std::ssize(text) <= type.length) return true;
-  if (type.base.ends_with("text")) return false;
-  if (is_padded) text = text.substr(0, text.find_last_not_of(' ') + 1);
-  return std::ranges::count_if(text, [](char c) { return (static_cast<unsigned char>(c) & 0xC0U) != 0x80U; }) <= type.length;
-}
-
-bool fits_bytes(const ColumnType& type, TypeKind source, std::string_view text) {
-  const std::int64_t size = source == TypeKind::kBinary ? (std::ssize(text) / 2) - 1 : std::ssize(text);
-  return type.base == "binary" ? size == type.length : type.length == 0 || size <= type.length;
-}
-
 }  // namespace
 
 ValueFit::ValueFit(const Table& table, std::string_view source_columns, std::string_view collation, sql::RowFitter& fitter,
-                   bool fits_values)
-    : table_(table), collation_(collation), fitter_(fitter) {
+                   bool fits_values, bool allows_rounding)
+    : table_(table), collation_(collation), fitter_(fitter), allows_rounding_(allows_rounding) {
   const std::vector<sql::TrackedColumn> columns = mirror::track_columns(source_columns);
   const std::vector<std::string> types = map_types(columns, {.native_types = fits_values});
   for (std::size_t i = 0; i < columns.size(); ++i) {
@@ -122,6 +89,11 @@ void ValueFit::apply(Field& field, bool is_key) {
     reject(pair->second);
 }
 
+values::Fit ValueFit::check(const Pair& pair, std::string_view text) const {
+  const values::Fit fit = sql::check_fit(text, pair.target->column, /*has_database_text=*/pair.source.type.kind != TypeKind::kString);
+  return fit == values::Fit::kRounded && allows_rounding_ && !pair.key && !pair.allows_misfits ? values::Fit::kExact : fit;
+}
+
 bool ValueFit::convert_array(const Pair& pair, Field& field) {
   std::string_view text = field.value.text();
   const bool drops_bounds = pair.allows_misfits && text.starts_with('[');
@@ -140,8 +112,12 @@ bool ValueFit::convert(const Pair& pair, Field& field) {
   const std::string_view text = field.value.text();
   if (type.name == "json" && source == TypeKind::kList) return convert_array(pair, field);
   if (type.name == "json" && pair.allows_misfits) return !type.is_too_deep(text);
-  if (kind == TypeKind::kString) return fits_text(type, pair.source.oid == oid::kBpchar, text);
-  if (kind == TypeKind::kBinary) return fits_bytes(type, source, text);
+  if (kind == TypeKind::kString && text.ends_with(' ')) {
+    // CHAR drops the spaces, which have no meaning only in PostgreSQL's own CHAR.
+    if (pair.source.oid == oid::kBpchar) return check(pair, text.substr(0, text.find_last_not_of(' ') + 1)) == values::Fit::kExact;
+    if (type.base == "char") return false;
+  }
+  if (kind == TypeKind::kString || kind == TypeKind::kBinary) return check(pair, text) == values::Fit::kExact;
   if (pair.storage.notation && (pair.allows_misfits || pair.allows_respelling)) return false;  // the fitter reads it
   if (type.name == pair.source.mariadb_type || (type.base == "set" && pair.mapped.starts_with("set("))) return true;
   if (values::is_number_kind(kind)) return convert_number(pair, field);
@@ -169,14 +145,12 @@ bool ValueFit::convert_number(const Pair& pair, Field& field) {
     // "7" and "07" are different keys.
     if (const auto integer = parse<std::int64_t>(text); !integer || std::to_string(*integer) != text) return false;
   }
-  const auto number = values::split_number(text, values::NumberSyntax::kSql);
-  if (!number) return false;
-  if (type.integer_bits() != 0) return fits_integer(type, *number);
-  if (type.length != 0 && (number->scale() > type.scale || number->whole_digits() > type.length - type.scale)) return false;
-  if (type.base == "decimal") return true;
-  if (type.base == "double") return source == TypeKind::kDouble || survives_as<double>(text, *number);
+  if (!values::split_number(text, values::NumberSyntax::kSql)) return false;
+  const bool is_same_double = source == TypeKind::kDouble && type.name == "double";
+  if (!is_same_double && check(pair, text) != values::Fit::kExact) return false;
+  if (type.base != "float") return true;
   const auto value = parse<float>(text);
-  if (!value || (source != TypeKind::kFloat && !survives_as<float>(text, *number))) return false;
+  if (!value) return false;
   // The server reads a double, and the shortest text of the largest float is above its range.
   replace(field, fmt::format("{:.17e}", static_cast<double>(*value)));
   return true;
@@ -186,14 +160,14 @@ bool ValueFit::convert_time(const Pair& pair, Field& field) {
   const ColumnType& type = pair.target->type;
   const TypeKind source = pair.source.type.kind;
   const std::string_view text = field.value.text();
-  if (sql::fraction_digits(text) > type.length || (pair.key && source == TypeKind::kString && pair.source.oid != oid::kBpchar))
+  // MySQL also stores zero dates, and times beyond a day.
+  if (check(pair, text) == values::Fit::kRounded || (pair.key && source == TypeKind::kString && pair.source.oid != oid::kBpchar))
     return false;
-  if (pair.mapped.empty() && type.base == "date") return text.find_first_of("123456789", kDateLength) == std::string_view::npos;
   if (!values::is_time_kind(source) || source == TypeKind::kTime) return true;
   if (type.base == "time" || text.size() < kDateLength || text[4] != '-' || text.ends_with("BC")) return false;
   if (type.base != "date" || source == TypeKind::kDate) return true;
   replace(field, std::string(text.substr(0, kDateLength)));
-  return text.find("00:00:00") == kDateLength + 1;
+  return true;
 }
 
 void ValueFit::replace(Field& field, std::string text) {

@@ -13,12 +13,13 @@
 
 namespace sluice::mysql_sink {
 
-// Converts the values of one PostgreSQL table for the columns of its target. A value that the server would change is
+// Converts the values of one PostgreSQL table for the columns of its target. A value that fails sql::check_fit is
 // rejected, or goes to the RowFitter if the sink has chosen its column's type.
 class ValueFit {
  public:
   // `table` outlives this object. `collation` is named in hints. Without `source_columns`, only numbers and times are checked.
-  ValueFit(const Table& table, std::string_view source_columns, std::string_view collation, sql::RowFitter& fitter, bool fits_values);
+  ValueFit(const Table& table, std::string_view source_columns, std::string_view collation, sql::RowFitter& fitter, bool fits_values,
+           bool allows_rounding);
 
   // Converted fields point into this object until the next call. Throws RecordError with the migration as its hint.
   // Returns the columns of originals that the table must gain first.
@@ -38,6 +39,7 @@ class ValueFit {
   void apply(Field& field, bool is_key);
   // Returns false if the value does not fit.
   [[nodiscard]] bool convert(const Pair& pair, Field& field);
+  [[nodiscard]] values::Fit check(const Pair& pair, std::string_view text) const;
   [[nodiscard]] bool convert_array(const Pair& pair, Field& field);
   [[nodiscard]] bool convert_number(const Pair& pair, Field& field);
   [[nodiscard]] bool convert_time(const Pair& pair, Field& field);
@@ -47,6 +49,7 @@ class ValueFit {
   const Table& table_;
   const std::string collation_;
   sql::RowFitter& fitter_;
+  const bool allows_rounding_;
   std::map<std::string, Pair, std::less<>> pairs_;
   std::deque<std::string> converted_;
 };

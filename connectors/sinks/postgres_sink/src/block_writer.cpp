@@ -5,8 +5,6 @@
 
 #include <sluice/blocks/typed.hpp>
 
-#include "mysql_values.hpp"
-
 namespace sluice::postgres {
 
 BlockWriter::BlockWriter(ChangeWriter& changes, const SinkConfig& config, const Options& options)
@@ -92,15 +90,11 @@ void BlockWriter::plan(const blocks::Block& block) {
     const Column& column = *changes_.current_->table->column(parameter.column);
     const bool is_database_bytes = column.storage.kind == TypeKind::kBinary && statement.fields_are_text();
     if (config_.mode != Mode::kCdc && config_.fits_values() && column.chosen && !is_database_bytes) rule.storage = column.storage;
-    const TableSchema* const described = options_.change.described;
+    const TableSchema* const described = options_.change.source ? options_.change.source->declared : nullptr;
     const TableColumn* const source = described == nullptr ? nullptr : described->find(change_.values[parameter.field].name);
     rule.is_converted = rule.storage && source != nullptr && (source->type.kind == TypeKind::kString || source->type.notation);
-    if (!changes_.rejects_rounding(change_, options_.change)) continue;
-    if (std::ranges::count(statement.narrowed_reals(change_, described), parameter.field) > 0) rule.is_converted = true;
-    rule.forbids_time = std::ranges::count(statement.date_values(), parameter.field) > 0;
-    for (const auto& [field, scale] : statement.scaled_values()) {
-      if (field == parameter.field) rule.scale = scale;
-    }
+    rule.has_database_text = statement.fields_are_text();
+    if (options_.change.source && changes_.fitter_.forbids_rounding(column, change_)) rule.checked = column;
   }
 }
 

@@ -7,9 +7,11 @@
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/numbers.hpp>
 #include <sluice/values/times.hpp>
+#include <sluice/values/widening.hpp>
 
 #include "binary_format.hpp"
 #include "connectors/lib/sql/text.hpp"
+#include "connectors/lib/sql/value_check.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -89,9 +91,15 @@ bool fits_unchanged(std::string_view text, UsualNumber number, const values::Sto
   }
 }
 
-bool is_within_scale(std::string_view text, UsualNumber number, int scale) {
-  if (number) return number.fraction <= scale;
-  return !values::split_number(text, values::NumberSyntax::kSql) && sql::fraction_digits(text) <= scale;
+bool is_stored_exactly(const values::Storage& storage, blocks::Encoding encoding, std::string_view bytes) {
+  using enum blocks::Encoding;
+  if (values::is_integer_kind(storage.kind)) return encoding >= kInt16 && encoding <= kInt64;
+  if (storage.kind == TypeKind::kFloat) return encoding == kFloat;
+  if (storage.kind == TypeKind::kDouble) return encoding == kDouble;
+  if (storage.kind == TypeKind::kDecimal) return encoding == kNumeric && blocks::Numeric(bytes).scale <= storage.scale;
+  if (storage.kind == TypeKind::kDate) return encoding == kDate;
+  if (!values::is_time_kind(storage.kind) || (encoding != kTime && encoding != kTimestamp && encoding != kTimestampTz)) return false;
+  return storage.scale >= 6 || blocks::read_big_endian<std::int64_t>(bytes.data()) % values::counts_per_second(6 - storage.scale) == 0;
 }
 
 }  // namespace
@@ -104,26 +112,25 @@ bool CellRule::passes_typed(blocks::Encoding encoding, std::string_view bytes) c
   using enum blocks::Encoding;
   if (is_converted || quotes_strings || storage) return false;
   if (kind == TypeKind::kBinary) return encoding == kBytes;
-  if (forbids_time) return encoding == kDate;
-  if (!scale) return true;
-  if (encoding == kNumeric) return blocks::Numeric(bytes).scale <= *scale;
-  if ((encoding != kTime && encoding != kTimestamp && encoding != kTimestampTz) || *scale < 0) return false;
-  return *scale >= 6 || blocks::read_big_endian<std::int64_t>(bytes.data()) % values::counts_per_second(6 - *scale) == 0;
+  return !checked || is_stored_exactly(checked->storage, encoding, bytes);
 }
 
 bool CellRule::passes(const blocks::Cell& cell, EncodedCell& encoded) const {
   if (cell.kind == blocks::CellKind::kNull) return true;
   const std::string_view text = cell.text;
   const bool is_bare = cell.kind == blocks::CellKind::kBare;
-  const UsualNumber number = is_bare || storage || scale ? measure_usual_number(text) : UsualNumber();
+  const UsualNumber number =
+      is_bare || storage || (checked && checked->storage.kind <= TypeKind::kDecimal) ? measure_usual_number(text) : UsualNumber();
   if (is_bare && !number && !is_json_bool(text) && !values::split_number(text, values::NumberSyntax::kJson)) return false;
   if (!is_sent) return is_utf8(text);
   if (is_converted || (quotes_strings && !is_bare) || (may_have_nul && has_nul(text))) return false;
   if (storage) return fits_unchanged(text, number, *storage, encoded);
   if (kind == TypeKind::kBinary) return text.starts_with('\\');
   if (kind == TypeKind::kTimestamp && text.starts_with("0000")) return false;
-  if (forbids_time && text.find(':') != std::string_view::npos) return false;
-  return !scale || (kind != TypeKind::kList && is_within_scale(text, number, *scale));
+  if (!checked) return true;
+  const TypeKind held = checked->storage.kind;
+  if (number && (values::is_integer_kind(held) || held == TypeKind::kDecimal)) return number.fraction <= checked->storage.scale;
+  return sql::check_fit(text, *checked, has_database_text) != values::Fit::kRounded;
 }
 
 }  // namespace sluice::postgres

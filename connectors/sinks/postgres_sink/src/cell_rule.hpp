@@ -5,7 +5,8 @@
 #include <string_view>
 
 #include <sluice/blocks/block.hpp>
-#include <sluice/values/storage.hpp>
+
+#include "connectors/lib/sql/target_column.hpp"
 
 namespace sluice::postgres {
 
@@ -22,8 +23,8 @@ struct CellRule {
   bool may_have_nul = false;
   bool takes_uuid_bytes = false;  // see uuid_text
   bool is_converted = false;      // ChangeWriter has to convert or check every value
-  bool forbids_time = false;
-  std::optional<int> scale = {};                // more fraction digits are rejected
+  bool has_database_text = false;
+  std::optional<sql::Column> checked = {};      // a value that it would round is rejected
   std::optional<values::Storage> storage = {};  // sql::RowFitter fits the values to it
 
   // If the check has to encode the cell, it stores the result in `encoded`.

@@ -3,6 +3,7 @@
 
 #include <deque>
 #include <map>
+#include <optional>
 #include <string>
 #include <unordered_map>
 
@@ -21,11 +22,11 @@ class ChangeWriter {
     std::string_view staging = {};      // write this table, in the current schema, instead of the change's
     std::string_view source_slot = {};  // see TargetTable::truncate
     bool atomic = false;
-    bool in_sets = false;                    // the caller needs to know only whether a change failed, and not which
-    bool locates = false;                    // use RowLocators; the caller calls drop_unused_locators regularly
-    const TableSchema* described = nullptr;  // see TargetTable::adapt
-    bool in_block = false;                   // many like rows follow
-    std::string_view column_options = {};    // see TargetTable::adapt
+    bool in_sets = false;  // the caller needs to know only whether a change failed, and not which
+    bool locates = false;  // use RowLocators; the caller calls drop_unused_locators regularly
+    // Unset in a mirror that has compared the source's types with the target's, so that no value needs a check.
+    std::optional<sql::RowSource> source = {};
+    bool in_block = false;  // many like rows follow
   };
 
   ChangeWriter(Connection& sql, const SinkConfig& config, const Context& context)
@@ -55,11 +56,15 @@ class ChangeWriter {
   struct Cached {
     const TargetTable* table;
     Statement statement;
+    mutable std::vector<const Column*> columns = {};  // of the change's values
+    mutable std::uint64_t generation = 0;             // of the table, for `columns`
   };
 
-  [[nodiscard]] bool rejects_rounding(const RowChange& change, const Options& options) const;
+  static void find_columns(const Cached& cached, RowChange& change);
   // Returns true if the change has gained fields.
-  [[nodiscard]] bool fit_values(const TargetTable& target, RowChange& change, const TableSchema* described);
+  [[nodiscard]] bool fit_values(const Cached& cached, RowChange& change, const TableSchema* described);
+  // Throws for a value that the server would change, or would reject without naming its column.
+  void check_values(const Cached& cached, RowChange& change, const Options& options);
   [[nodiscard]] const Cached& statement(const RowChange& change, const Options& options, std::string_view locator);
 
   Connection& sql_;

@@ -25,7 +25,6 @@ void SinkConfig::bind(Binding<SinkConfig>& b) {
   bind_description(b);
   b.optional<bool>("drop_columns", &SinkConfig::drop_columns, true,
                    "With `create_tables` in `cdc` mode, drop a column that the source has dropped.");
-  b.optional("allow_rounding", &SinkConfig::allow_rounding, false, "Accept target columns that are coarser than the source's.");
   b.optional("replace_nul", &SinkConfig::replace_nul, false, "Store U+2400 for each NUL character in text and jsonb values.");
   b.optional("fire_triggers", &SinkConfig::fire_triggers, false, "In `cdc` mode, let the target's triggers and foreign keys act.");
   b.optional<bool>("ignore_unknown_fields", &SinkConfig::ignore_unknown_fields, false, "Drop fields that have no column.");

@@ -13,7 +13,6 @@ using sql::Mode;
 struct SinkConfig : ConnectionConfig, sql::SinkSettings {
   std::string schema;
   bool fire_triggers = false;
-  bool allow_rounding = false;
   bool replace_nul = false;
 
   static void bind(Binding<SinkConfig>& b);

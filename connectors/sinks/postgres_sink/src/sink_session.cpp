@@ -13,34 +13,18 @@
 namespace sluice::postgres {
 namespace {
 
-bool is_short_name(std::string_view name) {
-  return name.size() <= kIdentifierBytesMax;
-}
-
-bool is_free_name(std::string_view name) {
-  using std::string_view_literals::operator""sv;
-  if (name.size() != 4) return is_short_name(name) && name != "tableoid"sv;
-  return (name[0] != 'x' && name[0] != 'c') || (name.substr(1) != "min"sv && name.substr(1) != "max"sv && name != "ctid"sv);
-}
-
-std::string replace_taken_name(std::string_view name) {
-  return is_short_name(name) ? sql::unreserved_name(name) : sql::checksummed_name(name);
-}
-
-constexpr sql::StoredNames::Rule kShortNames{.is_possible = is_short_name};
-constexpr sql::StoredNames::Rule kFreeNames{.is_possible = is_free_name, .replacement = replace_taken_name};
+constexpr sql::RowPreparer::Database kRowDatabase{
+    .setup_error = "postgres.setup", .names = {.is_possible = is_free_name, .replacement = free_column_name}, .plans_record_key = true};
 
 }  // namespace
-
-std::string free_column_name(std::string_view field) {
-  return is_free_name(field) ? std::string(field) : replace_taken_name(field);
-}
 
 SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::Mirror& engine)
     : config_(config),
       engine_(engine),
       sql_(config, context),
       decoder_(kDialect, config, context),
+      planner_(plan_rules(config)),
+      preparer_(kRowDatabase, config, context, decoder_, planner_, *this),
       writer_(sql_, config, context),
       mirror_(*this, sql_, config, context, writer_) {
   sql_.set_up(Workload::kSink);
@@ -151,7 +135,8 @@ void SinkSession::match_other_case(RowChange& change) {
 }
 
 // PostgreSQL has cut the long names in a table that its owner created.
-void SinkSession::match_cut_names(RowChange& change) {
+void SinkSession::match_names(RowChange& change) {
+  if (config_.follow_description ? config_.may_add_column() : config_.create_tables) return;
   for (Field& field : change.values) {
     const std::string_view name = field.value.exists() ? field.value.key() : "";
     if (name.size() <= kIdentifierBytesMax) continue;
@@ -160,114 +145,41 @@ void SinkSession::match_cut_names(RowChange& change) {
   }
 }
 
+const sql::PlannedTable* SinkSession::find(const RowChange& change) {
+  TargetTable& target = writer_.table(change.schema, change.table);
+  if (target.exists()) return &target;
+  writer_.finish();
+  target.load();
+  if (!config_.may_create_table()) target.require_exists();
+  return target.exists() ? &target : nullptr;
+}
+
+void SinkSession::adapt(const RowChange& change, const sql::RowSource& source) {
+  writer_.finish();
+  if (writer_.table(change.schema, change.table).adapt(change, source, /*may_widen=*/true)) writer_.forget();
+}
+
 void SinkSession::apply(const Record& record, std::string_view topic, AppliedChanges& applied, bool first_attempt) {
   RowChange* const change = engine_.decode(*this, decoder_, record, topic, applied);
   if (change == nullptr) return;
   if (!config_.schema.empty()) change->schema = config_.schema;
-  if (config_.follow_description) return apply_described(record, *change);
-  const TableSchema* const described = prepare(record, *change);
+  if (config_.mode == Mode::kCdc) match_other_case(*change);
+  check_is_not_source(*change);
+  if (!preparer_.prepare(record, *change)) return;
   if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) writer_.write(*removal, {});
-  writer_.write(*change, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader), .described = described});
+  writer_.write(*change, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader), .source = preparer_.source()});
 }
 
 std::uint32_t SinkSession::apply_block(const Record& first, const BlockRows& rows, std::string_view topic) {
   AppliedChanges unused;
   RowChange& change = *decoder_.decode(first, topic, unused);
   change.schema = config_.schema;
-  const TableSchema* const described = prepare(first, change);
-  const BlockWriter::Options options{.change = {.optimistic = true, .described = described},
-                                     .widens_for_values = widens_for_values(change, described)};
+  if (!preparer_.prepare(first, change)) return 1;
+  const bool is_undescribed = preparer_.source().declared == nullptr && change.source_columns.empty();
+  const BlockWriter::Options options{
+      .change = {.optimistic = true, .source = preparer_.source()},
+      .widens_for_values = is_undescribed && planner_.rules().may_retype && (planner_.rules().follows_values || !config_.native_types)};
   return BlockWriter(writer_, config_, options).write(change, rows) ? rows.count : 1;
-}
-
-const TableSchema* SinkSession::prepare(const Record& record, RowChange& change) {
-  if (!config_.payload_column.empty()) change.source_columns = {};
-  if (config_.mode == Mode::kCdc) match_other_case(change);
-  check_is_not_source(change);
-  const TableSchema* described = description_of(record, change);
-  const std::string_view header = described != nullptr ? header_or_empty(record, cdc::kTableSchemaHeader) : "";
-  if (config_.mode != Mode::kCdc && (described != nullptr || change.source_columns.empty()))
-    described = names_.rename(change, described, header.empty() ? kShortNames : kFreeNames);
-  if (config_.mode != Mode::kCdc && !config_.create_tables) match_cut_names(change);
-  key_ = key_names(record, change, described);  // a copy, because reloading the table's definition would invalidate the names
-  for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1);
-  if (config_.load.has_plan()) return described;
-  if (described != nullptr && !header.empty() && !record.is_tombstone()) widen_columns(change, *described, header);
-  if (widens_for_values(change, described)) widen_for_values(change);
-  return described;
-}
-
-bool SinkSession::widens_for_values(const RowChange& change, const TableSchema* described) const {
-  return described == nullptr && config_.create_tables && !config_.native_types && config_.mode != Mode::kCdc &&
-         change.source_columns.empty();
-}
-
-void SinkSession::apply_described(const Record& record, RowChange& change) {
-  const TableSchema* const described = names_.rename(change, &decoder_.description(), kFreeNames);
-  if (!config_.may_add_column()) match_cut_names(change);
-  // The key alone would create a table without its other columns.
-  if (record.is_tombstone() && config_.may_create_table() && !writer_.table(change.schema, change.table).exists()) return;
-  for (const TableColumn& column : described->columns) {
-    if (column.key && change.operation != ChangeOperation::kInsert) decoder_.add_key(record, column.name, /*is_whole_key=*/false);
-  }
-  writer_.write(change, {.described = described, .column_options = header_or_empty(record, cdc::kColumnOptionsHeader)});
-}
-
-const TableSchema* SinkSession::description_of(const Record& record, const RowChange& change) {
-  if (!config_.create_tables || config_.mode == Mode::kCdc || !config_.payload_column.empty()) return nullptr;
-  if (!header_or_empty(record, cdc::kTableSchemaHeader).empty()) return schemas_.read(record);
-  const auto has_field = [&](std::string_view name) { return std::ranges::count(change.values, name, &Field::name) > 0; };
-  // A database's columns describe the rows inside an envelope.
-  const bool is_envelope = !header_or_empty(record, cdc::kConnectColumnsHeader).empty() && has_field("op") && has_field("source");
-  return change.source_columns.empty() && !is_envelope ? schemas_.read(record) : nullptr;
-}
-
-void SinkSession::widen_columns(const RowChange& change, const TableSchema& described, std::string_view header) {
-  TargetTable& target = writer_.table(change.schema, change.table);
-  if (target.fitted_description() == header) return;
-  if (!target.exists()) {
-    writer_.finish();
-    target.adapt(change, &described);
-  }
-  if (target.wider_columns(described).empty()) return target.set_fitted_description(header);
-  writer_.finish();
-  target.widen(described);
-  writer_.forget();
-}
-
-void SinkSession::widen_for_values(const RowChange& change) {
-  TargetTable& target = writer_.table(change.schema, change.table);
-  const TableSchema needed = target.converted_fields(change);
-  if (needed.columns.empty()) return;
-  writer_.finish();
-  target.widen(needed);
-  writer_.forget();
-}
-
-bool SinkSession::is_described_without_key(const Record& record, const RowChange& change) {
-  if (!config_.create_tables || !config_.payload_column.empty() || record.is_tombstone()) return false;
-  if (change.source_columns.empty() ? header_or_empty(record, cdc::kTableSchemaHeader).empty() : record.has_key()) return false;
-  return std::ranges::none_of(schemas_.read(record)->columns, &TableColumn::key);
-}
-
-const std::vector<std::string>& SinkSession::key_names(const Record& record, RowChange& change, const TableSchema* described) {
-  if (config_.mode != Mode::kUpsert || !config_.key_columns.empty()) return config_.key_columns;
-  TargetTable& target = writer_.table(change.schema, change.table);
-  if (!target.primary_key().empty()) return target.primary_key();
-  const bool appends = is_described_without_key(record, change);
-  if (!appends || !target.exists()) {
-    writer_.finish();
-    target.adapt(change, described, /*may_lack_key=*/appends);
-  }
-  if (target.primary_key().empty() && appends) {
-    change.operation = ChangeOperation::kInsert;
-    return target.primary_key();
-  }
-  if (target.primary_key().empty()) {
-    throw ConnectorError("postgres.setup", fmt::format("table {} has no primary key to upsert by", target.sql_name()),
-                         {.hint = "Add one, or set `key_columns` to the columns of a unique index."});
-  }
-  return target.primary_key();
 }
 
 void SinkSession::rollback(bool /*first_attempt*/) {

@@ -6,7 +6,6 @@
 
 #include "change_writer.hpp"
 #include "connectors/lib/sql/mirror/mirror.hpp"
-#include "connectors/lib/sql/stored_names.hpp"
 #include "mirror_tables.hpp"
 
 namespace sluice::postgres {
@@ -26,10 +25,7 @@ inline constexpr std::string_view kOffsetColumns = R"(
     connector text, topic text, partition integer, incarnation numeric, cluster_id text, next_offset bigint NOT NULL,
     applied jsonb, updated_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (connector, topic, partition, incarnation, cluster_id))";
 
-// The column of a described field. It differs if the field's name is too long or reserved.
-[[nodiscard]] std::string free_column_name(std::string_view field);
-
-class SinkSession final : public sql::Session {
+class SinkSession final : public sql::Session, private sql::TableEditor {
  public:
   SinkSession(const SinkConfig& config, const Context& context, sql::Mirror& engine);
 
@@ -50,32 +46,22 @@ class SinkSession final : public sql::Session {
   [[nodiscard]] sql::MirrorTarget* mirror() override { return &mirror_; }
 
  private:
-  // Gives the change its names and key, and widens its table. Returns its description, as description_of does.
-  [[nodiscard]] const TableSchema* prepare(const Record& record, RowChange& change);
-  [[nodiscard]] bool widens_for_values(const RowChange& change, const TableSchema* described) const;
-  void apply_described(const Record& record, RowChange& change);
-  // Null if the change's own source columns describe it, or if no column will be created from a description.
-  [[nodiscard]] const TableSchema* description_of(const Record& record, const RowChange& change);
-  // Makes the change an insert if neither its description nor its table has a key.
-  [[nodiscard]] const std::vector<std::string>& key_names(const Record& record, RowChange& change, const TableSchema* described);
-  [[nodiscard]] bool is_described_without_key(const Record& record, const RowChange& change);
-  void widen_columns(const RowChange& change, const TableSchema& described, std::string_view header);
-  void widen_for_values(const RowChange& change);
+  [[nodiscard]] const sql::PlannedTable* find(const RowChange& change) override;
+  void adapt(const RowChange& change, const sql::RowSource& source) override;
+  void match_names(RowChange& change) override;
   void check_is_not_source(const RowChange& change);
   void match_other_case(RowChange& change);
-  void match_cut_names(RowChange& change);
 
   const SinkConfig& config_;
   sql::Mirror& engine_;
   Connection sql_;
   sql::RecordDecoder decoder_;
-  TableSchemaReader schemas_;
-  sql::StoredNames names_;
+  const sql::TablePlanner planner_;
+  sql::RowPreparer preparer_;
   ChangeWriter writer_;
   MirrorTables mirror_;
   std::set<std::pair<std::string, TargetName>> checked_;  // by publication, in this transaction
   std::set<std::string> column_names_;                    // that fields refer to; they outlive a table's definition
-  std::vector<std::string> key_;                          // of the current record
   bool has_private_offsets_ = false;
 };
 

@@ -9,7 +9,7 @@
 
 #include "connectors/lib/postgres/stored_text.hpp"
 #include "connectors/lib/sql/binary_values.hpp"
-#include "mysql_values.hpp"
+#include "connectors/lib/sql/row_origin.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -65,7 +65,7 @@ std::string_view field_as_text(const Field& field, TypeKind target, bool is_text
 
 // From another source, a zero date is bad input, which the server rejects.
 bool is_mysql_zero_date(const RowChange& change, const Field& field) {
-  return sql::is_zero_date(field.value.text()) && is_from_mysql(change);
+  return sql::is_zero_date(field.value.text()) && sql::is_from_mysql(change);
 }
 
 // Replaces or rejects NUL characters. `text` may point into `scratch`.
@@ -144,7 +144,7 @@ Statement::Statement(const TargetTable& table, const RowChange& change, bool fie
     needs_row_ = true;
   } else {
     build_insert(table, change);
-    if (config.load.has_plan()) follow_load(table, change, config.load);
+    if (config.load.has_plan() && change.operation == ChangeOperation::kUpsert) build_load_upsert(table, change);
   }
   if (locate_.empty()) return;
   constexpr std::string_view kWith = "WITH ";
@@ -165,35 +165,8 @@ std::string Statement::parameter(bool from_match, std::size_t field, const Colum
                          .is_jsonb = column.base_type == "jsonb",
                          .is_uuid = column.base_type == "uuid",
                          .column = column.name});
-  if (!from_match && (column.base_type == "date" || column.base_type == "date[]")) date_values_.push_back(field);
-  const std::string& type = column.base_type;
-  // Outside a database's text, an interval's fraction may be one of hours or days.
-  const bool is_scaled_interval = fields_are_text_ && type.starts_with("interval") && type.find('(') != std::string::npos;
-  const bool may_have_scale =
-      is_scaled_interval || type.starts_with("numeric(") || type.starts_with("timestamp(") || type.starts_with("time(");
-  if (!from_match && may_have_scale) scaled_values_.emplace_back(field, std::stoi(type.substr(type.find_last_of("(,") + 1)));
-  if (!from_match && (type == "real" || type == "real[]")) real_values_.push_back(field);
   if (!from_match && column.kind == TypeKind::kBinary) binary_values_.push_back(field);
   return fmt::format("${}", parameters_.size());
-}
-
-const std::vector<std::size_t>& Statement::narrowed_reals(const RowChange& change, const TableSchema* described) const {
-  if (real_values_.empty() || change.source_columns == source_columns_) return narrowed_reals_;
-  const auto columns = describe_columns(change.source_columns);
-  source_columns_ = change.source_columns;
-  narrowed_reals_.clear();
-  if (columns.empty()) return narrowed_reals_;
-  for (const std::size_t position : real_values_) {
-    const std::string_view name = change.values[position].name;
-    const auto source = std::ranges::find(columns, name, &ColumnDescription::name);
-    // Only the description has the names and types after the transforms.
-    const TableColumn* const transformed = described != nullptr ? described->find(name) : nullptr;
-    if (transformed == nullptr && source == columns.end()) continue;
-    const Type type = transformed != nullptr ? transformed->type : type_of(*source);
-    const TypeKind kind = type.kind == TypeKind::kList ? type.children.at(0).kind : type.kind;
-    if (kind == TypeKind::kDouble || kind == TypeKind::kDecimal) narrowed_reals_.push_back(position);
-  }
-  return narrowed_reals_;
 }
 
 void Statement::build_insert(const TargetTable& table, const RowChange& change) {
@@ -223,18 +196,8 @@ void Statement::build_insert(const TargetTable& table, const RowChange& change) 
   sql_ += conflict_clause_;
 }
 
-void Statement::follow_load(const TargetTable& table, const RowChange& change, const sql::LoadSettings& load) {
-  constexpr int kDefaultTimeScale = 6;
-  for (const Parameter& sent : parameters_) {
-    const Column& column = *table.column(sent.column);
-    // The fitter has already checked the values of most columns whose type Sluice chose.
-    const auto is_fitted = [&](const sql::LoadColumn& planned) { return planned.name == column.name && planned.is_inferred; };
-    if (column.chosen && !load.direct && load.key.empty() && std::ranges::any_of(load.columns, is_fitted)) continue;
-    if (column.base_type.starts_with("timestamp ") || column.base_type.starts_with("time "))
-      scaled_values_.emplace_back(sent.field, kDefaultTimeScale);
-  }
-  if (change.operation != ChangeOperation::kUpsert) return;
-  // ON CONFLICT would check the required columns that the row lacks, even if its key exists. The load has locked the table.
+// ON CONFLICT would check the required columns that the row lacks, even if its key exists. The load has locked the table.
+void Statement::build_load_upsert(const TargetTable& table, const RowChange& change) {
   std::string names;
   std::string values;
   std::string set;

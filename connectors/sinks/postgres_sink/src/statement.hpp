@@ -2,13 +2,16 @@
 #pragma once
 
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "target_table.hpp"
 
 namespace sluice::postgres {
 
+// The text for a uuid column. The server reads the 32 digits of a BINARY(16), but not their prefix.
+[[nodiscard]] constexpr std::string_view uuid_text(std::string_view text) {
+  return text.starts_with("\\x") ? text.substr(2) : text;
+}
 // The SQL literal for a value of a bulk change, which is JSON. It is converted like the value of a row event.
 [[nodiscard]] std::string value_literal(std::string_view json, const Column& column, const SinkConfig& config);
 // The expression by which RowLocators finds a row. `texts` lists the row's values as text.
@@ -38,12 +41,6 @@ class Statement {
   [[nodiscard]] const std::string& copy_sql() const { return copy_sql_; }
   // The positions in RowChange::values of the fields for bytea columns.
   [[nodiscard]] const std::vector<std::size_t>& binary_values() const { return binary_values_; }
-  // The same for columns of dates without a time.
-  [[nodiscard]] const std::vector<std::size_t>& date_values() const { return date_values_; }
-  // The same for numbers and times with a declared number of fraction digits, each with that number.
-  [[nodiscard]] const std::vector<std::pair<std::size_t, int>>& scaled_values() const { return scaled_values_; }
-  // The same for `real` columns whose type in the source database is a double or a decimal. The source can alter it between two changes.
-  [[nodiscard]] const std::vector<std::size_t>& narrowed_reals(const RowChange& change, const TableSchema* described) const;
   // Whether the change is lost unless the statement finds a row.
   [[nodiscard]] bool needs_row() const { return needs_row_; }
   [[nodiscard]] const std::vector<Parameter>& parameters() const { return parameters_; }
@@ -56,7 +53,7 @@ class Statement {
  private:
   [[nodiscard]] std::string parameter(bool from_match, std::size_t field, const Column& column);
   void build_insert(const TargetTable& table, const RowChange& change);
-  void follow_load(const TargetTable& table, const RowChange& change, const sql::LoadSettings& load);
+  void build_load_upsert(const TargetTable& table, const RowChange& change);
   void build_merge(const TargetTable& table, const RowChange& change);
   [[nodiscard]] std::string select(const TargetTable& table) const;
   [[nodiscard]] std::string assignments(const TargetTable& table, const RowChange& change);
@@ -70,11 +67,6 @@ class Statement {
   bool is_plain_ = true;
   std::vector<Parameter> parameters_;
   std::vector<std::size_t> binary_values_;
-  std::vector<std::size_t> date_values_;
-  std::vector<std::pair<std::size_t, int>> scaled_values_;
-  std::vector<std::size_t> real_values_;
-  mutable std::vector<std::size_t> narrowed_reals_;
-  mutable std::string source_columns_;  // for which narrowed_reals_ is valid
   std::string sql_;
   std::string copy_sql_;
   std::string conflict_clause_;

@@ -2,12 +2,10 @@
 #include "target_table.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include <fmt/format.h>
 #include <sluice/change/columns_header.hpp>
-#include <sluice/values/numbers.hpp>
 
 #include "column_types.hpp"
 #include "connectors/lib/postgres/stored_text.hpp"
@@ -20,55 +18,36 @@
 namespace sluice::postgres {
 namespace {
 
-std::string_view inferred_type(JsonValue value) {
-  switch (value.kind()) {
-    case JsonKind::kBool:
-      return "boolean";
-    case JsonKind::kNumber:
-      return "numeric";
-    case JsonKind::kArray:
-    case JsonKind::kObject:
-      return "jsonb";
-    default:
-      return "text";
-  }
-}
-
-// The server would drop the time.
-bool is_date_with_time(const Type& type, JsonValue value) {
-  return type.kind == TypeKind::kDate && value.text().find(':') != std::string_view::npos;
-}
-
-// The server rejects the remaining values of another kind.
-bool would_be_converted(TypeKind column, JsonValue value) {
-  if (value.kind() != JsonKind::kString && (value.kind() != JsonKind::kNumber || column != TypeKind::kBool)) return false;
-  constexpr std::string_view kSpace = " \t\n\r\f\v";
-  const std::string_view text = value.text();
-  const std::size_t first = text.find_first_not_of(kSpace);
-  if (first == std::string_view::npos) return false;
-  const std::string word = sql::lower_case(text.substr(first, text.find_last_not_of(kSpace) + 1 - first));
-  if (column == TypeKind::kBool) {
-    constexpr auto kWords = std::to_array<std::string_view>({"true", "false", "yes", "no", "on", "off", "1", "0"});
-    return text != "true" && text != "false" &&
-           std::ranges::any_of(kWords, [&](std::string_view whole) { return whole.starts_with(word); });
-  }
-  if (column != TypeKind::kDecimal ||
-      !values::split_number(std::string_view(word).substr(word.starts_with('+') ? 1 : 0), values::NumberSyntax::kSql))
-    return false;
-  const std::string_view digits = text.substr(text.starts_with('-') ? 1 : 0);
-  const bool has_leading_zero = digits.size() > 1 && digits[0] == '0' && digits[1] != '.';
-  return has_leading_zero || digits.starts_with('.') || digits.ends_with('.') ||
-         digits.find_first_not_of("0123456789.") != std::string_view::npos;
-}
-
-// The described key, or else the one that the source's table has.
-std::vector<std::string> source_key(const std::vector<ColumnDescription>& source_columns, std::vector<std::string> key) {
-  if (!key.empty()) return key;
-  for (const ColumnDescription& column : sql::ordered_key(source_columns)) key.push_back(column.name);
-  return key;
-}
+constexpr std::size_t kColumnsMax = 1600;
 
 }  // namespace
+
+bool is_free_name(std::string_view field) {
+  using std::string_view_literals::operator""sv;
+  if (field.size() != 4) return field.size() <= kIdentifierBytesMax && field != "tableoid"sv;
+  return (field[0] != 'x' && field[0] != 'c') || (field.substr(1) != "min"sv && field.substr(1) != "max"sv && field != "ctid"sv);
+}
+
+std::string free_column_name(std::string_view field) {
+  if (is_free_name(field)) return std::string(field);
+  return field.size() <= kIdentifierBytesMax ? sql::unreserved_name(field) : sql::checksummed_name(field);
+}
+
+void check_fields(const std::vector<Field>& fields) {
+  if (fields.size() > kColumnsMax) reject_record("the record has more than 1600 fields, PostgreSQL's column limit");
+  std::set<std::string_view> seen;
+  for (const Field& field : fields) {
+    if (!seen.insert(field.name).second) reject_record(fmt::format("field {} appears twice", quote(field.name)));
+  }
+}
+
+sql::PlanRules plan_rules(const SinkConfig& config) {
+  // Kafka Connect's JDBC sinks change no column's type.
+  return sql::plan_rules(config, {.may_retype = !config.follow_description,
+                                  .inference = {.finds_times = false, .skips_nulls = false, .integer = TypeKind::kDecimal},
+                                  .follows_values = false,
+                                  .copies_source_table = true});
+}
 
 TypeKind kind_of(std::string_view output_function) {
   if (output_function == "json_out" || output_function == "jsonb_out") return TypeKind::kJson;
@@ -151,7 +130,7 @@ void TargetTable::load() {
                                {table.text(0, 0)});
   columns_.clear();
   loose_columns_.clear();
-  fitted_description_.clear();
+  ++generation_;
   for (int i = 0; i < rows.size(); ++i) {
     if (rows.flag(i, 6)) loose_columns_.insert(rows.text(i, 0));
     // The comment outlasts an ALTER TYPE by the table's owner, whose choice stays.
@@ -166,26 +145,21 @@ void TargetTable::load() {
                                  .identity_always = rows.flag(i, 4),
                                  .base_type = rows.text(i, 5),
                                  .is_key = std::ranges::count(primary_key_, rows.view(i, 0)) > 0,
-                                 .chosen = chosen,
-                                 .storage = chosen ? storage_for(*chosen) : values::Storage()};
+                                 .chosen = chosen};
   }
   for (auto& [name, each] : columns_) {
+    set_limits(each);
+    if (each.chosen && config_.fits_values()) each.storage = storage_for(*each.chosen);
     if (each.kind == TypeKind::kJson && config_.load.sends_text(name)) each.kind = TypeKind::kOther;
     each.originals = column(values::original_column(name));
     needs_fitting_ = needs_fitting_ || each.originals != nullptr || (each.chosen && config_.fits_values());
   }
 }
 
-bool TargetTable::is_native(std::string_view name, const Type& type) const {
-  if (type.kind == TypeKind::kList && !type.children.empty()) return is_native(name, type.children[0]);
-  return config_.native_types && (type.kind == TypeKind::kBinary || std::ranges::count(primary_key_, name) == 0);
-}
-
-mirror::FoundTable TargetTable::found() const {
-  mirror::FoundTable table;
-  for (const auto& [name, each] : columns_)
-    table.columns.push_back({.name = name, .type = each.chosen.value_or(Type()), .key = each.is_key, .is_fixed = !each.chosen});
-  return table;
+bool TargetTable::is_native(const TableColumn& wanted) const {
+  const Type* type = &wanted.type;
+  while (type->kind == TypeKind::kList && !type->children.empty()) type = type->children.data();
+  return config_.native_types && (type->kind == TypeKind::kBinary || !wanted.key);
 }
 
 const Column* TargetTable::column(std::string_view name) const {
@@ -206,54 +180,21 @@ void TargetTable::require_exists() const {
       {.hint = config_.create_tables ? "Create it, or remove `create_scope`." : "Create it, or set `create_tables = true`."});
 }
 
-std::string TargetTable::choose_type(std::string_view name, const Type& type, bool has_database_text) {
-  const auto [id, modifier] = column_type_for(type, has_database_text, is_native(name, type));
-  const Type& element = is_native(name, type) && type.kind == TypeKind::kList ? type.children.at(0) : type;
-  const bool has_comment = !has_database_text && id != oid::kText && sql::has_type_comment(element.kind, is_native(name, type));
+std::string TargetTable::choose_type(const TableColumn& wanted, bool has_database_text) {
+  const Type& type = wanted.type;
+  const auto [id, modifier] = column_type_for(type, has_database_text, is_native(wanted));
+  const Type& element = is_native(wanted) && type.kind == TypeKind::kList ? type.children.at(0) : type;
+  const bool has_comment = !has_database_text && id != oid::kText && sql::has_type_comment(element.kind, is_native(wanted));
   const std::string comment = has_comment ? sql::type_comment(type) : "";
-  if (has_comment || column(name) != nullptr)
-    comments_ += fmt::format("; COMMENT ON COLUMN {}.{} IS {}", sql_name_, checked_name(name), string_literal(comment));
+  if (has_comment || column(wanted.name) != nullptr)
+    comments_ += fmt::format("; COMMENT ON COLUMN {}.{} IS {}", sql_name_, checked_name(wanted.name), string_literal(comment));
+  if (id == oid::kText || id == oid::kJsonb) return id == oid::kText ? "text" : "jsonb";
   return resolve_type(sql_, std::to_string(id), std::to_string(modifier));
 }
 
 void TargetTable::apply_definitions(const std::string& statement) {
   sql_.query(statement + std::exchange(comments_, {}));
   load();
-}
-
-std::vector<TableColumn> TargetTable::wider_columns(const TableSchema& described) const {
-  std::vector<mirror::PlanColumn> wanted;
-  wanted.reserve(described.columns.size());
-  for (const TableColumn& each : described.columns) wanted.push_back({.name = each.name, .type = each.type});
-  const mirror::FoundTable table = found();
-  std::vector<TableColumn> wider;
-  for (const mirror::ColumnStep& step : mirror::plan({}, wanted, table, sql::load_policy(config_, &described)).steps) {
-    const auto stored = [&](const Type& type) { return column_type_for(type, /*has_database_text=*/false, is_native(step.name, type)); };
-    if (step.kind == mirror::ColumnStep::Kind::kRetype && stored(step.type) != stored(step.found->type))
-      wider.push_back({.name = step.name, .type = step.type});
-  }
-  return wider;
-}
-
-TableSchema TargetTable::converted_fields(const RowChange& change) const {
-  TableSchema table;
-  for (const Field& field : change.values) {
-    const Column* const target = column(field.name);
-    if (target != nullptr && target->chosen && would_be_converted(target->chosen->kind, field.value))
-      table.columns.push_back({.name = std::string(field.name), .type = {.kind = TypeKind::kString}});
-  }
-  return table;
-}
-
-void TargetTable::widen(const TableSchema& described) {
-  sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
-  load();
-  std::string actions;
-  for (const TableColumn& column : wider_columns(described)) {
-    const std::string type = choose_type(column.name, column.type, /*has_database_text=*/false);
-    append_item(actions, fmt::format("ALTER {0} TYPE {1} USING {0}::text::{1}", quote(column.name), type));
-  }
-  if (!actions.empty()) apply_definitions(fmt::format("ALTER TABLE {} {}", sql_name_, actions));
 }
 
 std::string TargetTable::with_options(std::string_view name, std::string type, const sql::ColumnOptions& options) {
@@ -267,99 +208,84 @@ std::string TargetTable::with_options(std::string_view name, std::string type, c
   return fmt::format("{} DEFAULT {}", type, value_literal(json, added, config_));
 }
 
-std::string TargetTable::define(const Field& field, const std::vector<ColumnDescription>& source_columns, const TableSchema* described,
-                                const sql::ColumnOptions* options) {
-  std::string type(field.name == config_.payload_column ? "jsonb" : inferred_type(field.value));
-  const auto source = std::ranges::find(source_columns, field.name, &ColumnDescription::name);
-  const TableColumn* const column = described != nullptr ? described->find(field.name) : nullptr;
-  if (source != source_columns.end() && (described == nullptr || (column != nullptr && column->type == type_of(*source)))) {
-    type = resolve_type(sql_, source->native_type, source->native_modifier, source->base_type, source->base_modifier);
-    if (type == "text" && config_.native_types && source->base_modifier == cdc::kTextArrayModifier) type = "text[]";
-  } else if (column != nullptr && column->type.kind != TypeKind::kUnknown &&
-             ((is_native(field.name, column->type) && !described->has_database_text) || !is_date_with_time(column->type, field.value))) {
-    type = choose_type(field.name, column->type, described->has_database_text);
-  } else if (described == nullptr && config_.mode != Mode::kCdc && source_columns.empty() && (type == "boolean" || type == "numeric")) {
-    type = choose_type(field.name, {.kind = type == "boolean" ? TypeKind::kBool : TypeKind::kDecimal}, /*has_database_text=*/false);
-  }
-  return fmt::format("{} {}", checked_name(field.name), options != nullptr ? with_options(field.name, type, *options) : type);
+std::string TargetTable::source_type(const ColumnDescription& source) {
+  const std::string type = resolve_type(sql_, source.native_type, source.native_modifier, source.base_type, source.base_modifier);
+  return type == "text" && config_.native_types && source.base_modifier == cdc::kTextArrayModifier ? "text[]" : type;
 }
 
-void TargetTable::create(const RowChange& change, const std::vector<ColumnDescription>& source_columns, const TableSchema* described,
-                         bool may_lack_key, const sql::ColumnOptions& options) {
+std::string TargetTable::define(sql::PlannedColumn planned, const RowChange& change, const sql::RowSource& source) {
+  TableColumn& wanted = planned.wanted;
+  const bool is_mirror = config_.mode == Mode::kCdc;
+  if (!is_mirror) wanted.name = free_column_name(wanted.name);
+  if (wanted.name == config_.payload_column) wanted.type = {.kind = TypeKind::kJson};
+  const bool has_database_text =
+      source.declared != nullptr ? source.declared->has_database_text : is_mirror || !change.source_columns.empty();
+  const std::string type = planned.source ? source_type(*planned.source) : choose_type(wanted, has_database_text);
+  return fmt::format("{} {}", checked_name(wanted.name), with_options(wanted.name, type, {source.column_options, source.declared}));
+}
+
+void TargetTable::create(const sql::TablePlan& plan, const RowChange& change, const sql::RowSource& source) {
   std::string columns;
   std::string key;
-  for (const std::string& name : config_.key_columns) append_item(key, quote(name));
-  const bool derive_key = key.empty() && (config_.mode != Mode::kInsert || config_.follow_description);
-  if (described != nullptr) {
-    std::vector<std::string> names = config_.key_columns;
-    if (derive_key) names = source_key(source_columns, sql::described_key(config_, *described));
-    primary_key_ = names;
-    for (const std::string& name : names) {
-      if (derive_key) append_item(key, checked_name(name));
-      if (std::ranges::count(change.values, name, &Field::name) > 0) continue;
-      const auto in_key = std::ranges::find(change.match, name, &Field::name);
-      append_item(columns, define(in_key != change.match.end() ? *in_key : Field{.name = name}, source_columns, described));
-    }
-    for (const Field& field : change.values) append_item(columns, define(field, source_columns, described, &options));
-  } else if (!change.source_columns.empty() && !change.is_debezium) {
-    for (const ColumnDescription& source : source_columns) append_item(columns, define({.name = source.name}, source_columns));
-    for (const ColumnDescription& source : sql::ordered_key(source_columns)) {
-      if (derive_key) append_item(key, quote(source.name));
-    }
-  } else {
-    // The columns of a Debezium event are those from before the transforms, so they give only the types.
-    for (const Field& field : change.match) {
-      if (std::ranges::count(change.values, field.name, &Field::name) == 0 && (change.values.empty() || !change.match_whole_row))
-        append_item(columns, define(field, source_columns));
-    }
-    for (const Field& field : change.values) append_item(columns, define(field, source_columns));
-    for (const Field& field : change.match) {
-      if (derive_key && !change.match_whole_row) append_item(key, checked_name(field.name));
-    }
-  }
-  if (key.empty() && config_.mode == Mode::kUpsert && !may_lack_key)
-    throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
+  for (const sql::PlannedColumn& planned : plan.columns) append_item(columns, define(planned, change, source));
+  for (const std::string& name : plan.key) append_item(key, checked_name(config_.mode == Mode::kCdc ? name : free_column_name(name)));
   if (!key.empty()) append_item(columns, fmt::format("PRIMARY KEY ({})", key));
   if (sql_.query("SELECT to_regnamespace($1)", {quote(schema_)}).is_null(0, 0)) sql_.query("CREATE SCHEMA IF NOT EXISTS " + quote(schema_));
   apply_definitions(fmt::format("CREATE TABLE IF NOT EXISTS {} ({})", sql_name_, columns));
 }
 
-void TargetTable::adapt(const RowChange& change, const TableSchema* described, bool may_lack_key, std::string_view column_options) {
-  const auto source_columns = describe_columns(change.source_columns);
-  const auto missing = [this](const Field& field) { return column(field.name) == nullptr; };
-  if (exists_ && std::ranges::none_of(change.values, missing) && std::ranges::none_of(change.match, missing)) return;
-  // Workers that race to create a table would get a unique violation, which looks like a bad record.
-  if (config_.create_tables) sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
-  load();
-  const sql::ColumnOptions options(column_options, described);
-  if (!exists_ && config_.may_create_table()) create(change, source_columns, described, may_lack_key, options);
-  require_exists();
-  std::vector<mirror::PlanColumn> wanted;
-  std::vector<const Field*> sources;
-  for (const auto* fields : {&change.values, &change.match}) {
-    for (const Field& field : *fields) {
-      const bool essential = (fields == &change.match && !change.match_whole_row) || !field.value.exists();
-      if (config_.ignore_unknown_fields && !essential) continue;
-      wanted.push_back({.name = std::string(field.name), .key = essential});
-      sources.push_back(&field);
+bool TargetTable::alter(const sql::TablePlan& plan, const RowChange& change, const sql::RowSource& source) {
+  std::string actions;
+  bool retypes = false;
+  for (const sql::PlannedColumn& planned : plan.columns) {
+    const TableColumn& wanted = planned.wanted;
+    const auto stored = [&](const Type& type) { return column_type_for(type, /*has_database_text=*/false, is_native(wanted)); };
+    if (planned.present == nullptr) {
+      append_item(actions, "ADD COLUMN IF NOT EXISTS " + define(planned, change, source));
+    } else if (stored(wanted.type) == stored(planned.present->chosen.value_or(Type()))) {
+      columns_.at(wanted.name).chosen = wanted.type;  // the column holds both types
+    } else {
+      const std::string type = choose_type(wanted, /*has_database_text=*/false);
+      append_item(actions, fmt::format("ALTER {0} TYPE {1} USING {0}::text::{1}", quote(wanted.name), type));
+      retypes = true;
     }
   }
-  const mirror::FoundTable table = found();
-  std::string actions;
-  for (const mirror::ColumnStep& step : mirror::plan({}, wanted, table, {.may_add = config_.may_add_column(), .may_retype = false}).steps) {
-    if (step.is_refused) {
-      const std::string text = fmt::format("table {} has no column {}", sql_name_, checked_name(step.name));
+  if (!actions.empty()) apply_definitions(fmt::format("ALTER TABLE {} {}", sql_name_, actions));
+  return retypes;
+}
+
+void TargetTable::require_columns(const RowChange& change) const {
+  for (const auto* fields : {&change.values, &change.match}) {
+    for (const Field& field : *fields) {
+      const bool is_essential = (fields == &change.match && !change.match_whole_row) || !field.value.exists();
+      if (column(field.name) != nullptr || (config_.ignore_unknown_fields && !is_essential)) continue;
+      const std::string text = fmt::format("table {} has no column {}", sql_name_, checked_name(field.name));
       const ErrorDetail detail{.hint = config_.create_tables ? "Add the column, or remove `create_scope`."
                                                              : "Add the column, or set `create_tables` or `ignore_unknown_fields`."};
       // After a schema change at the source, every following record would fail too.
-      if (step.wanted->key || !change.source_columns.empty() || config_.mode == Mode::kCdc)
+      if (is_essential || !change.source_columns.empty() || config_.mode == Mode::kCdc)
         throw ConnectorError("postgres.setup", text, detail);
       throw RecordError("postgres.record", text, detail);
     }
-    const Field& field = *sources.at(static_cast<std::size_t>(step.wanted - wanted.data()));
-    append_item(actions, "ADD COLUMN IF NOT EXISTS " + define(field, source_columns, described, &options));
   }
-  if (!actions.empty()) apply_definitions(fmt::format("ALTER TABLE {} {}", sql_name_, actions));
+}
+
+bool TargetTable::adapt(const RowChange& change, const sql::RowSource& source, bool may_widen) {
+  const auto missing = [this](const Field& field) { return column(field.name) == nullptr; };
+  if (!may_widen && exists_ && std::ranges::none_of(change.values, missing) && std::ranges::none_of(change.match, missing)) return false;
+  check_fields(change.values);
+  // Workers that race to create a table would get a unique violation, which looks like a bad record.
+  if (config_.create_tables) sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
+  comments_.clear();
+  load();
+  sql::PlanRules rules = plan_rules(config_);
+  rules.may_retype = rules.may_retype && may_widen;
+  const sql::TablePlanner planner(std::move(rules));
+  if (!exists_ && config_.may_create_table()) create(planner.plan(change, source.declared, nullptr), change, source);
+  require_exists();
+  const bool retypes = alter(planner.plan(change, source.declared, this), change, source);
+  require_columns(change);
+  return retypes;
 }
 
 void TargetTable::adapt_like(const TargetTable& model, const RowChange& change) {
@@ -417,7 +343,7 @@ void TargetTable::add_source_key(const RowChange& change) {
       append_item(key, present->quoted);
       continue;
     }
-    append_item(actions, "ADD COLUMN IF NOT EXISTS " + define({.name = source.name}, source_columns));
+    append_item(actions, fmt::format("ADD COLUMN IF NOT EXISTS {} {}", checked_name(source.name), source_type(source)));
     append_item(key, quote(source.name));
   }
   if (key.empty() || has_unique_index(literals)) return;

@@ -6,12 +6,9 @@
 #include <string>
 #include <vector>
 
-#include <sluice/change/table_schema.hpp>
-#include <sluice/mirror/column_plan.hpp>
-
 #include "connectors/lib/postgres/row_format.hpp"
 #include "connectors/lib/sql/column_options.hpp"
-#include "connectors/lib/sql/record_decoder.hpp"
+#include "connectors/lib/sql/row_preparer.hpp"
 #include "sink_config.hpp"
 
 namespace sluice::postgres {
@@ -24,6 +21,11 @@ using sql::Column, sql::Field, sql::RowChange;
 
 // The quoted name. Throws RecordError if PostgreSQL would shorten it.
 [[nodiscard]] std::string checked_name(std::string_view name);
+// The column of a field outside `cdc` mode. It differs if the field's name is too long or reserved.
+[[nodiscard]] std::string free_column_name(std::string_view field);
+[[nodiscard]] bool is_free_name(std::string_view field);
+// Throws RecordError if no table can have these columns.
+void check_fields(const std::vector<Field>& fields);
 // The target's spelling of a source column's type, or text if the target has no such type.
 [[nodiscard]] std::string resolve_type(Connection& sql, const std::string& native_type, const std::string& native_modifier,
                                        const std::string& base_type = {}, const std::string& base_modifier = {});
@@ -36,25 +38,18 @@ inline constexpr const char* kActiveStates = "('A', CASE current_setting('sessio
 // Runs a statement that needs a strong lock. A mirror waits only briefly, because the table's readers and all other tables wait meanwhile.
 void run_ddl(Connection& sql, const std::string& statement);
 
-// The definition of one target table, and the DDL that adapts it to records.
-class TargetTable {
+[[nodiscard]] sql::PlanRules plan_rules(const SinkConfig& config);
+
+// The definition of one target table, and the DDL that carries out a sql::TablePlan.
+class TargetTable final : public sql::PlannedTable {
  public:
   // An empty schema means the current one. The table need not exist.
   TargetTable(Connection& sql, const SinkConfig& config, std::string_view schema, std::string_view name);
 
-  // Creates the table or its missing columns if the configuration allows. Throws if the change still does not fit.
-  // `described` takes precedence over the change's source columns. `column_options` is the value of cdc::kColumnOptionsHeader.
-  void adapt(const RowChange& change, const TableSchema* described = nullptr, bool may_lack_key = false,
-             std::string_view column_options = {});
-  // The columns whose type the sink has chosen and that are too narrow for the description, with their new types.
-  [[nodiscard]] std::vector<TableColumn> wider_columns(const TableSchema& described) const;
-  // Describes as text the fields whose value the server would convert to the type that the sink has chosen, as it makes 7 of "007".
-  [[nodiscard]] TableSchema converted_fields(const RowChange& change) const;
-  // Alters the wider_columns. Prepared statements for the table are outdated afterwards.
-  void widen(const TableSchema& described);
-  // The header of a description that needs no wider column. Reloading the definition clears it.
-  [[nodiscard]] const std::string& fitted_description() const { return fitted_description_; }
-  void set_fitted_description(std::string_view header) { fitted_description_ = header; }
+  // Creates the table, or adds and widens its columns, if the configuration allows. Throws if a field still has no column.
+  // Returns true if a column has another type, which outdates the prepared statements for the table.
+  bool adapt(const RowChange& change, const sql::RowSource& source = {}, bool may_widen = false);
+  void load();
   // Adds the columns of `model` that the change needs and this table lacks, and takes over the types of the others.
   void adapt_like(const TargetTable& model, const RowChange& change);
   void require_exists() const;
@@ -64,13 +59,15 @@ class TargetTable {
   // Returns false if this definition has seen the same lookup before.
   [[nodiscard]] bool note_lookup(const std::string& expressions) { return lookups_.insert(expressions).second; }
 
-  // Null if there is no such column.
-  [[nodiscard]] const Column* column(std::string_view name) const;
+  // The result is valid until generation() changes.
+  [[nodiscard]] const Column* column(std::string_view name) const override;
+  [[nodiscard]] std::uint64_t generation() const { return generation_; }
   // Like column, but falls back to the only column that differs by case.
   [[nodiscard]] const Column* column_in_any_case(std::string_view name) const;
   [[nodiscard]] bool exists() const { return exists_; }
   [[nodiscard]] const std::string& sql_name() const { return sql_name_; }
   [[nodiscard]] const std::vector<std::string>& primary_key() const { return primary_key_; }
+  [[nodiscard]] const std::vector<std::string>& key_names() const override { return primary_key_; }
   // The name for UPDATE, DELETE and TRUNCATE. It covers partitions, but not tables that inherit from this one.
   [[nodiscard]] const std::string& own_rows() const { return own_rows_; }
   [[nodiscard]] const std::map<std::string, Column, std::less<>>& columns() const { return columns_; }
@@ -82,19 +79,19 @@ class TargetTable {
   [[nodiscard]] bool needs_fitting() const { return needs_fitting_; }
 
  private:
-  // A key must hold every value exactly, so it is native only if it has bytes.
-  [[nodiscard]] bool is_native(std::string_view name, const Type& type) const;
-  [[nodiscard]] mirror::FoundTable found() const;
-  void load();
   [[nodiscard]] bool has_unique_index(const std::string& name_literals);
   void add_source_key(const RowChange& change);
-  void create(const RowChange& change, const std::vector<ColumnDescription>& source_columns, const TableSchema* described,
-              bool may_lack_key, const sql::ColumnOptions& options);
-  // Runs DDL with the comments of the columns that define has chosen, and reloads the definition.
+  void create(const sql::TablePlan& plan, const RowChange& change, const sql::RowSource& source);
+  // Returns true if it has retyped a column.
+  [[nodiscard]] bool alter(const sql::TablePlan& plan, const RowChange& change, const sql::RowSource& source);
+  void require_columns(const RowChange& change) const;
+  // Runs DDL with the comments of the columns that choose_type has chosen, and reloads the definition.
   void apply_definitions(const std::string& statement);
-  [[nodiscard]] std::string choose_type(std::string_view name, const Type& type, bool has_database_text);
-  [[nodiscard]] std::string define(const Field& field, const std::vector<ColumnDescription>& source_columns,
-                                   const TableSchema* described = nullptr, const sql::ColumnOptions* options = nullptr);
+  // A key must hold every value exactly, so it is native only if it has bytes.
+  [[nodiscard]] bool is_native(const TableColumn& wanted) const;
+  [[nodiscard]] std::string choose_type(const TableColumn& wanted, bool has_database_text);
+  [[nodiscard]] std::string source_type(const ColumnDescription& source);
+  [[nodiscard]] std::string define(sql::PlannedColumn planned, const RowChange& change, const sql::RowSource& source);
   // The column's type, followed by its DEFAULT clause.
   [[nodiscard]] std::string with_options(std::string_view name, std::string type, const sql::ColumnOptions& options);
 
@@ -111,7 +108,7 @@ class TargetTable {
   std::map<std::string, Column, std::less<>> columns_;
   std::vector<std::string> primary_key_;
   std::string comments_;  // statements that follow the next DDL
-  std::string fitted_description_;
+  std::uint64_t generation_ = 0;
   std::set<std::string> lookups_;
   std::set<std::string> loose_columns_;
 };

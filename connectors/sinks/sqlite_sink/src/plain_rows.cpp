@@ -45,15 +45,16 @@ RowWriter& PlainRows::writer_for(const Batch& batch, const Record& record) {
     if (const std::string_view cause = header_or_empty(record, sql::kBadRowHeader); !cause.empty())
       throw RecordError("sqlite.rejected", std::string(cause));
     const bool has_template = !settings_.load.has_plan() && settings_.table.find('{') != std::string::npos;
-    if (!has_template) return writers_.try_emplace("", target_, misfits_, *load_rules_).first->second;
+    if (!has_template) return writers_.try_emplace("", target_, context_, misfits_, *load_rules_).first->second;
   }
   const std::string table = target_.table_of(batch, record);
   const WriteRules rules{.table = table,
                          .shown = table,
                          .upserts = settings_.mode == sql::Mode::kUpsert,
                          .key = settings_.key_columns,
-                         .alters = settings_.create_tables};
-  return writers_.try_emplace(sql::lower_case(table), target_, misfits_, rules).first->second;
+                         .alters = settings_.create_tables,
+                         .infers_types = settings_.infer_types};
+  return writers_.try_emplace(sql::lower_case(table), target_, context_, misfits_, rules).first->second;
 }
 
 void PlainRows::in_savepoint(const std::function<void()>& work) {

@@ -10,7 +10,7 @@ class PlainRows {
  public:
   // The arguments outlive this object.
   PlainRows(Target& target, const Settings& settings, const Context& context)
-      : target_(target), settings_(settings), connector_(context.connector_key()), misfits_(context) {}
+      : target_(target), settings_(settings), context_(context), connector_(context.connector_key()), misfits_(context) {}
 
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next);
   void write(const Batch& batch, WriteResult& result);
@@ -32,6 +32,7 @@ class PlainRows {
 
   Target& target_;
   const Settings& settings_;
+  const Context& context_;
   const std::string connector_;
   std::string cluster_;
   values::MisfitReport misfits_;

@@ -45,10 +45,25 @@ std::string usual_spelling(std::string_view given, TypeKind kind) {
   return text;
 }
 
+// A column without a type stores each value as it comes. REAL divides as decimals do, which NUMERIC does not.
+sql::PlanRules plan_rules(const WriteRules& rules) {
+  return {.may_add = rules.alters,
+          .may_retype = false,
+          .ignores_case = true,
+          .key = rules.key,
+          .guesses = rules.infers_types,
+          .inference = {.finds_times = rules.infers_types, .fraction = TypeKind::kDouble}};
+}
+
 }  // namespace
 
-RowWriter::RowWriter(Database& database, values::MisfitReport& misfits, WriteRules rules)
-    : database_(database), misfits_(misfits), rules_(std::move(rules)), table_(read_definition(database, rules_.table)) {
+RowWriter::RowWriter(Database& database, const Context& context, values::MisfitReport& misfits, WriteRules rules)
+    : database_(database),
+      context_(context),
+      misfits_(misfits),
+      rules_(std::move(rules)),
+      planner_(plan_rules(rules_)),
+      table_(read_definition(database, rules_.table)) {
   if (rules_.upserts && rules_.key.empty()) rules_.key = table_.key;
 }
 
@@ -60,7 +75,7 @@ void RowWriter::describe(const Record& record) {
     description_ = *found;
     slots_.clear();
   }
-  if (rules_.upserts && rules_.key.empty()) rules_.key = key_names(description_.columns);
+  if (rules_.upserts && rules_.key.empty()) rules_.key = sluice::key_names(description_.columns);
 }
 
 Type RowWriter::described_type(std::string_view field) const {
@@ -93,8 +108,10 @@ void RowWriter::erase(const Record& tombstone) {
   std::string quoted;
   append_json_string(key, quoted);
   const JsonValue parsed = document_.parse(is_object ? key : quoted);
+  change_.values.clear();
+  for (const std::string& name : rules_.key) change_.values.push_back({.name = name});
   do {
-    prepare(rules_.key);
+    prepare();
   } while (!std::ranges::all_of(rules_.key, [&](const std::string& name) {
     return convert(static_cast<std::size_t>(&name - rules_.key.data()), is_object ? parsed[name] : parsed);
   }));
@@ -113,7 +130,13 @@ void RowWriter::erase(const Record& tombstone) {
 
 void RowWriter::write(const Record& first, const BlockRows& rows) {
   describe(first);
-  prepare(rows.block.shape().columns);
+  change_.values.clear();
+  for (const std::string& name : rows.block.shape().columns) change_.values.push_back({.name = name});
+  if (rules_.infers_types) {
+    const JsonValue row = document_.parse(first.payload_or_empty());
+    for (sql::Field& field : change_.values) field.value = row[field.name];
+  }
+  prepare();
   std::vector<blocks::Cursor> cursors = rows.cursors();
   std::optional<blocks::Expander> expander;
   std::uint32_t expanded = 0;
@@ -131,20 +154,28 @@ void RowWriter::write(const Record& first, const BlockRows& rows) {
   }
 }
 
-void RowWriter::write_object(JsonValue row, std::string_view json_nulls) {
+void RowWriter::read_fields(JsonValue row) {
   if (row.kind() != JsonKind::kObject) reject_row("the payload is not a JSON object");
-  fields_.clear();
-  for (const JsonValue field : row) fields_.push_back(field);
-  bool is_prepared = !slots_.empty() && std::ranges::equal(fields_, slots_, {}, &JsonValue::key, &Slot::field);
-  do {
-    if (!std::exchange(is_prepared, true)) {
-      std::vector<std::string> names;
-      for (const JsonValue field : row) names.emplace_back(field.key());
-      prepare(names);
+  change_.values.clear();
+  for (const JsonValue field : row) change_.values.push_back({.name = field.key(), .value = field});
+  if (!slots_.empty() && std::ranges::equal(change_.values, slots_, {}, &sql::Field::name, &Slot::field)) return;
+  planner_.drop_untyped_nulls(change_, &description_, this);
+  if (slots_.empty() || !std::ranges::equal(change_.values, slots_, {}, &sql::Field::name, &Slot::field)) prepare();
+}
+
+void RowWriter::write_object(JsonValue row, std::string_view json_nulls) {
+  read_fields(row);
+  const std::vector<sql::Field>& fields = change_.values;
+  row_misfits_.clear();
+  for (std::size_t i = 0; i < fields.size();) {
+    if (convert(i, fields[i].value)) {
+      ++i;
+      continue;
     }
+    prepare();
     row_misfits_.clear();
-    for (std::size_t i = 0; i < fields_.size() && is_prepared; ++i) is_prepared = convert(i, fields_[i]);
-  } while (!is_prepared);
+    i = 0;
+  }
   if (!json_nulls.empty()) {
     JsonDocument names;
     for (const JsonValue name : names.parse(json_nulls)) {
@@ -156,38 +187,50 @@ void RowWriter::write_object(JsonValue row, std::string_view json_nulls) {
     misfits_.add(rules_.shown, slots_[at].field, fit);
     // The source's own original is closer to the truth.
     if (Value& original = values_[*slots_[at].original]; std::holds_alternative<std::nullptr_t>(original))
-      values::append_original(fields_[at], original.emplace<std::string>());
+      values::append_original(fields[at].value, original.emplace<std::string>());
   }
   store();
 }
 
-void RowWriter::define(const std::vector<std::string>& fields) {
+// The planner needs only to know that the column exists.
+const sql::Column* RowWriter::column(std::string_view name) const {
+  static const sql::Column kPresent;
+  return table_.find(name) != nullptr ? &kPresent : nullptr;
+}
+
+void RowWriter::define() {
   const bool exists = table_.exists();
   if (!exists && !rules_.alters) throw ConnectorError(kError, "table " + rules_.shown + " does not exist", {.hint = "Create it."});
-  for (std::size_t i = 0; i < fields.size(); ++i) {
-    const std::string& field = fields[i];
-    if (has_name(std::span(fields).first(i), field)) reject_row("the row has two fields for column " + quote(field));
-    if (table_.find(field) != nullptr) continue;
-    if (!rules_.alters || field.find('\0') != std::string::npos)
-      reject_row(fmt::format("table {} has no column {}", rules_.shown, quote(field)));
-    const Column column{.name = field, .declared = declared_type(described_type(field))};
-    exists ? add_column(database_, table_, column) : table_.columns.push_back(column);
+  for (const sql::PlannedColumn& planned : planner_.plan(change_, &description_, exists ? this : nullptr).columns) {
+    if (sql::has_character(planned.wanted.name, '\0')) reject_row("a column's name cannot have a NUL character");
+    const Column added{.name = planned.wanted.name, .declared = declared_type(planned.wanted.type)};
+    exists ? add_column(database_, table_, added) : table_.columns.push_back(added);
+  }
+  for (const sql::Field& field : change_.values) {
+    if (table_.find(field.name) == nullptr) reject_row(fmt::format("table {} has no column {}", rules_.shown, quote(field.name)));
   }
   if (exists) return;
-  if (fields.empty()) reject_row("the first row of a table has no fields");
+  if (change_.values.empty()) reject_row("the first row of a table has no fields");
   table_.key = rules_.key;
   table_.is_ours = true;
   create_table(database_, table_);
 }
 
-void RowWriter::prepare(const std::vector<std::string>& fields) {
+void RowWriter::prepare() {
   slots_.clear();
-  if (rules_.upserts && rules_.key.empty() && description_.columns.empty())
-    throw ConnectorError(kError, "table " + rules_.shown + " has no key for the mode `upsert`", {.hint = "Set `key_columns`."});
+  if (rules_.upserts && rules_.key.empty()) {
+    const TableSchema* const declared = description_.columns.empty() ? nullptr : &description_;
+    sql::allow_appending(declared, rules_.shown, rules_.infers_types, kError, context_);
+  }
+  std::vector<std::string> fields;
+  for (const sql::Field& field : change_.values) {
+    if (has_name(fields, field.name)) reject_row("the row has two fields for column " + quote(field.name));
+    fields.emplace_back(field.name);
+  }
   for (const std::string& name : rules_.key) {
     if (!has_name(fields, name)) reject_row("the row has no value for the key column " + quote(name));
   }
-  define(fields);
+  define();
   std::vector<std::string> columns = fields;
   for (const std::string& field : fields) {
     const Type source = described_type(field);
@@ -251,6 +294,20 @@ Fit RowWriter::decode(const Slot& slot, JsonValue field) {
   return slot.is_earlier && has_leading_zero(field.text()) ? std::max(fit, Fit::kRounded) : fit;
 }
 
+bool RowWriter::widen(const Slot& slot, JsonValue field) {
+  const TypeKind kind = slot.storage.kind;
+  if (kind != TypeKind::kInt64 && (kind != TypeKind::kDate || slot.is_key)) return false;
+  const sql::Column present{.name = slot.field, .quoted = {}, .chosen = Type{.kind = kind}, .storage = slot.storage};
+  const std::optional<Type> wider = planner_.type_for_misfit(present, field);
+  if (!wider) return false;
+  table_.find(slot.field)->declared = declared_type(*wider);
+  rebuild_table(database_, table_);
+  // Times compare as text.
+  if (kind == TypeKind::kDate)
+    database_.run(fmt::format("UPDATE {0} SET {1} = {1} || ' 00:00:00' WHERE length({1}) = 10", quote(table_.name), quote(slot.field)));
+  return true;
+}
+
 bool RowWriter::convert(std::size_t at, JsonValue field) {
   const Slot& slot = slots_[at];
   if (slot.is_key && (field.is_null() || !field.exists())) reject_row("the row has no value for the key column " + quote(slot.field));
@@ -270,18 +327,13 @@ bool RowWriter::convert(std::size_t at, JsonValue field) {
   values_[at] = stored_value(decoded_);
   if (spelling != nullptr && !decoded_.is_null()) spell_like(*spelling, std::get<std::string>(values_[at]));
   if (fit == Fit::kExact) return true;
-  Column& column = *table_.find(slot.field);
-  if (column.declared.empty() && !slot.is_ours) {
+  if (table_.find(slot.field)->declared.empty() && !slot.is_ours) {
     values_[at] = untyped_value(field);
     return true;
   }
   const bool is_integer = slot.storage.kind == TypeKind::kInt64;
   const bool is_padded = slot.is_earlier && has_leading_zero(field.text());
-  if (is_integer && slot.is_earlier && !is_padded && values::split_number(field.text())) {
-    column.declared = "NUMERIC";
-    rebuild_table(database_, table_);
-    return false;
-  }
+  if (slot.is_earlier && !is_padded && widen(slot, field)) return false;
   const bool is_nan = field.text() == "NaN" && values::is_number_kind(slot.storage.kind);
   const bool loses_clock = slot.storage.kind == TypeKind::kDate && fit == Fit::kRounded;
   const bool has_other_type = (is_integer && !is_padded) || loses_clock || (decoded_.is_null() && !is_nan);

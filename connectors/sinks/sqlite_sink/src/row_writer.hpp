@@ -5,6 +5,7 @@
 #include <sluice/values/decoder.hpp>
 #include <sluice/values/misfit_report.hpp>
 
+#include "connectors/lib/sql/table_planner.hpp"
 #include "tables.hpp"
 
 namespace sluice::sqlite {
@@ -15,15 +16,16 @@ struct WriteRules {
   bool upserts = false;
   std::vector<std::string> key = {};          // if empty, that of the table or of the description
   bool alters = true;                         // creates the table, and adds and widens columns
+  bool infers_types = false;                  // otherwise the column of an undescribed field has no type
   bool is_load = false;                       // rejects a value of another type, instead of keeping its original
   bool has_users_types = false;               // a staging table with the types of a table that Sluice has not created
   std::vector<std::string> new_columns = {};  // whose types this load has chosen
 };
 
 // Writes plain rows into one table, during one transaction. A row's fault is a RecordError, and leaves no row behind.
-class RowWriter {
+class RowWriter final : private sql::PlannedTable {
  public:
-  RowWriter(Database& database, values::MisfitReport& misfits, WriteRules rules);
+  RowWriter(Database& database, const Context& context, values::MisfitReport& misfits, WriteRules rules);
 
   void write(const Record& record);
   // The block must have plain rows and constant headers. `first` is one of them.
@@ -44,8 +46,14 @@ class RowWriter {
   void describe(const Record& record);
   void erase(const Record& tombstone);
   void write_object(JsonValue row, std::string_view json_nulls = {});
-  void prepare(const std::vector<std::string>& fields);
-  void define(const std::vector<std::string>& fields);
+  void read_fields(JsonValue row);
+  // Adapts the table, the slots and the statements to the fields of `change_`.
+  void prepare();
+  void define();
+  // Returns false if the planner has no wider type for the value.
+  [[nodiscard]] bool widen(const Slot& slot, JsonValue field);
+  [[nodiscard]] const sql::Column* column(std::string_view name) const override;
+  [[nodiscard]] const std::vector<std::string>& key_names() const override { return table_.key; }
   [[nodiscard]] Value sample_of(const std::string& column);
   [[nodiscard]] Type described_type(std::string_view field) const;
   // Returns false if it has changed the table, so that the row must be converted again.
@@ -58,15 +66,17 @@ class RowWriter {
   [[noreturn]] void reject(const Slot& slot, JsonValue field) const;
 
   Database& database_;
+  const Context& context_;
   values::MisfitReport& misfits_;
   WriteRules rules_;
+  const sql::TablePlanner planner_;
   Definition table_;
   TableSchemaReader descriptions_;
   TableSchema description_;
   std::vector<Slot> slots_;    // empty until prepare
   std::vector<Value> values_;  // of the slots, and then of their columns of originals
   std::vector<std::pair<std::size_t, values::Fit>> row_misfits_;
-  std::vector<JsonValue> fields_;
+  sql::RowChange change_;  // only its values
   Database::Statement insert_;
   Database::Statement update_;  // tried first in an upsert
   JsonDocument document_;

@@ -13,6 +13,7 @@ struct Settings : mirror::SinkSettings {
   sql::Mode mode = sql::Mode::kInsert;
   std::string table;
   std::vector<std::string> key_columns;
+  bool infer_types = false;
   std::string load_json;
   sql::LoadSettings load;
 
@@ -24,6 +25,7 @@ struct Settings : mirror::SinkSettings {
     b.optional("table", &Settings::table, "{plain_name}", {.min = 1, .max = 1024}, "The table's name, or a template for it.");
     b.optional("key_columns", &Settings::key_columns, {}, {.min = 0, .max = 32},
                "The key in `upsert` mode. The default is the table's primary key, or else the source's key.");
+    b.optional("infer_types", &Settings::infer_types, false, kInferTypesDescription);
     b.optional("load", &Settings::load_json, "", {.min = 0, .max = 1U << 24U}, sql::kLoadSettingDescription);
     bind_mirror(b);
     b.normalize([](Settings& settings) { settings.load = sql::LoadSettings::parse(settings.load_json); });

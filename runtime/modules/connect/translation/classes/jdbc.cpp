@@ -51,7 +51,7 @@ void finish_jdbc_sink(Job& job, const JdbcDatabase& database, boost::json::objec
   job.plugin_config["follow_description"] = true;
   // Only an insert changes the table when it is repeated.
   job.plugin_config["store_offsets"] = mode == "insert" ? "if_allowed" : "never";
-  if (!database.is_mysql) job.plugin_config["allow_rounding"] = true;
+  job.plugin_config["allow_rounding"] = true;
   if (row["key"] == "record_key") job.key_format = kByteArrayConverter;  // table_row has written the key
   row["dialect"] = database.is_mysql ? "mysql" : "postgres";
   row["database"] = database.name;

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "mysql_values.hpp"
+#include "misfit_errors.hpp"
 
 #include <algorithm>
 
 #include <fmt/format.h>
 
-#include <sluice/change/table_info.hpp>
 #include <sluice/values/numbers.hpp>
-#include <sluice/values/times.hpp>
+#include <sluice/values/widening.hpp>
+
+#include "connectors/lib/sql/value_check.hpp"
+#include "statement.hpp"
 
 namespace sluice::postgres {
 namespace {
@@ -21,25 +23,8 @@ std::string excerpt_of(std::string_view text) {
   return std::string(text.substr(0, size)) + "...";
 }
 
-bool exceeds_integer(std::string_view text, std::string_view type) {
-  if (text.empty() || text.find_first_not_of("-0123456789") != std::string_view::npos) return false;
-  const std::int64_t limit = type == "smallint" ? INT16_MAX : type == "integer" ? INT32_MAX : INT64_MAX;
-  const auto value = values::parse_integer(text);
-  return !value || *value > limit || *value < -limit - 1;
-}
-
-// MySQL allows the year, month and day 0, and in one mode any day up to 31.
-bool is_impossible_date(std::string_view text) {
-  constexpr std::size_t kDateBytes = 10;
-  const bool is_date = text.size() >= kDateBytes && text[4] == '-' && text[7] == '-';
-  return is_date && !sql::is_zero_date(text) && (text.starts_with("0000") || !values::parse_date(text.substr(0, kDateBytes)));
-}
-
-bool is_outside_day(std::string_view text) {
-  const std::size_t colon = text.find(':');
-  const auto hours = colon == std::string_view::npos ? std::nullopt : values::parse_integer(text.substr(0, colon));
-  return hours &&
-         (text.starts_with('-') || *hours > 24 || (*hours == 24 && text.find_first_of("123456789", colon) != std::string_view::npos));
+bool is_out_of_range(const Column& column, JsonValue value) {
+  return sql::check_fit(value, column, /*has_database_text=*/true) == values::Fit::kReplaced;
 }
 
 // The type and conversion for ALTER TABLE that make the column hold the value. Empty if it does so already, or if only the server can tell.
@@ -49,10 +34,10 @@ std::string wider_type(const Column& column, JsonValue value) {
   const std::string_view text = value.text();
   if (type == "boolean" && value.kind() == JsonKind::kNumber && text != "0" && text != "1")
     return fmt::format("integer USING {}::integer", column.quoted);
-  if ((type == "smallint" || type == "integer" || type == "bigint") && exceeds_integer(text, type))
-    return exceeds_integer(text, "bigint") ? "numeric(20)" : "bigint";
-  if (column.kind == TypeKind::kTimestamp && is_impossible_date(text)) return "text";
-  if (type.ends_with("without time zone") && column.kind != TypeKind::kTimestamp && is_outside_day(text)) return "interval";
+  if (const TypeKind kind = column.storage.kind; is_out_of_range(column, value)) {
+    if (values::is_integer_kind(kind)) return values::parse_integer(text) ? "bigint" : "numeric(20)";
+    if (values::is_time_kind(kind)) return kind == TypeKind::kTime ? "interval" : "text";
+  }
   if (type != "uuid" || std::ranges::count_if(uuid_text(text), [](unsigned char c) { return std::isxdigit(c) != 0; }) == kUuidDigits)
     return "";
   return text.starts_with("\\x") ? fmt::format("bytea USING uuid_send({})", column.quoted) : "text";
@@ -67,14 +52,31 @@ std::string row_label(const TargetTable& table, const RowChange& change) {
 
 }  // namespace
 
-bool is_from_mysql(const RowChange& change) {
-  return change.is_from_mysql || change.source_columns.find(fmt::format("[\"{}", cdc::kMysqlTypePrefix)) != std::string_view::npos;
+void reject_rounded(const TargetTable& table, const Field& field, bool waits) {
+  const Column& column = *field.column;
+  if (waits) {
+    throw ConnectorError(
+        "postgres.setup",
+        fmt::format("column {} of table {} is {}, which would round a value of the source", column.quoted, table.sql_name(), column.type),
+        {.hint = "Give the column the source's type, or set `allow_rounding = true`."});
+  }
+  if (column.base_type == "date" || column.base_type == "date[]") {
+    throw RecordError(
+        "postgres.record", fmt::format("the value for the date column {} has a time of day", column.quoted),
+        {.hint = fmt::format("Run ALTER TABLE {} ALTER {} TYPE timestamptz{}, and redrive the record. `allow_rounding` drops the time.",
+                             table.sql_name(), column.quoted, column.kind == TypeKind::kList ? "[]" : "")});
+  }
+  throw RecordError("postgres.record", fmt::format("the value for column {} would be rounded to fit {}", column.quoted, column.type),
+                    {.hint = "Widen the column, or set `allow_rounding = true`."});
 }
 
-void check_mysql_values(const TargetTable& table, const RowChange& change) {
+void reject_out_of_range(const TargetTable& table, const RowChange& change, bool names_row) {
   for (const Field& field : change.values) {
-    const Column* const column = table.column(field.name);
+    const Column* const column = field.column;
     if (column == nullptr || column->generated || field.value.is_null()) continue;
+    if (!names_row && column->storage.kind == TypeKind::kString && is_out_of_range(*column, field.value))
+      reject_record(fmt::format("column {}: value too long for type {}", column->quoted, column->type));
+    if (!names_row) continue;
     const std::string wider = wider_type(*column, field.value);
     if (wider.empty()) continue;
     // The cut-over adds the identity and the default again.

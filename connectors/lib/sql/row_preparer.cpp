@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/row_preparer.hpp"
+
+#include <algorithm>
+
+#include <sluice/change/column_options.hpp>
+
+#include "connectors/lib/sql/row_origin.hpp"
+
+namespace sluice::sql {
+
+PlanRules plan_rules(const SinkSettings& settings, PlanRules released) {
+  PlanRules rules = std::move(released);
+  const bool is_mirror = settings.mode == Mode::kCdc;
+  rules.may_add = settings.may_add_column();
+  rules.may_retype = rules.may_retype && settings.create_tables && !is_mirror && !settings.load.has_plan();
+  rules.adds_only_essentials = settings.ignore_unknown_fields;
+  rules.native_types = settings.native_types;
+  rules.key = settings.key_columns;
+  rules.derives_key = settings.mode != Mode::kInsert || settings.follow_description;
+  if (!settings.infer_types) return rules;
+  rules.guesses = rules.follows_values = true;
+  // Only a migration of the source changes a mirror's column, so its first type must hold the later values.
+  rules.inference = is_mirror ? values::Inference{.finds_times = false, .integer = TypeKind::kDecimal} : values::Inference();
+  return rules;
+}
+
+const TableSchema* RowPreparer::read_description(const Record& record, const RowChange& change) {
+  if (!settings_.follow_description && (!settings_.create_tables || !settings_.payload_column.empty())) return nullptr;
+  const bool copies_source_table = planner_.rules().copies_source_table;
+  if (header_or_empty(record, cdc::kTableSchemaHeader).empty()) {
+    if (copies_source_table && !change.source_columns.empty()) return nullptr;
+    const auto has_field = [&](std::string_view name) { return std::ranges::count(change.values, name, &Field::name) > 0; };
+    // A database's columns describe the rows inside an envelope.
+    const bool may_be_envelope =
+        copies_source_table ? !header_or_empty(record, cdc::kConnectColumnsHeader).empty() : !record.headers().empty();
+    if (may_be_envelope && has_field("op") && has_field("source")) return nullptr;
+  }
+  return settings_.native_types && !copies_source_table ? schemas_.read_closest(record) : schemas_.read(record);
+}
+
+void RowPreparer::adapt_table(RowChange& change) {
+  if (!settings_.create_tables || settings_.load.has_plan()) return;
+  const PlannedTable* const table = tables_.find(change);
+  planner_.drop_untyped_nulls(change, source_.declared, table);
+  if (table == nullptr || !planner_.plan(change, source_.declared, table).is_empty()) tables_.adapt(change, source_);
+}
+
+void RowPreparer::choose_upsert_key(const Record& record, RowChange& change) {
+  if (const PlannedTable* const table = tables_.find(change)) {
+    key_ = table->key_names();
+  } else {
+    key_ = planner_.new_key(change, source_.declared);
+    for (std::string& name : key_) {
+      if (!database_.names.is_possible(name)) name = database_.names.replacement(name);
+    }
+  }
+  if (!key_.empty()) return;
+  const TableSchema* described = source_.declared;
+  if (described == nullptr && settings_.create_tables && !change.source_columns.empty() && !record.has_key())
+    described = schemas_.read(record);
+  if (record.is_tombstone() || (described != nullptr && std::ranges::any_of(described->columns, &TableColumn::key))) described = nullptr;
+  if (described == nullptr && tables_.find(change) == nullptr)
+    throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
+  if (described == nullptr || !appended_.contains(change.table)) {
+    allow_appending(described, change.table, settings_.infer_types, database_.setup_error, context_);
+    appended_.emplace(change.table);
+  }
+  change.operation = ChangeOperation::kInsert;
+}
+
+void RowPreparer::add_key(const Record& record) {
+  for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1 && !settings_.follow_description);
+}
+
+bool RowPreparer::prepare(const Record& record, RowChange& change) {
+  source_ = {};
+  if (settings_.mode == Mode::kCdc) {
+    const bool has_types = planner_.rules().copies_source_table || has_debezium_schema(change);
+    if (has_types && change.operation != ChangeOperation::kTruncate) adapt_table(change);
+    return true;
+  }
+  if (!settings_.payload_column.empty()) change.source_columns = {};
+  source_.declared = names_.rename(change, read_description(record, change), database_.names);
+  if (settings_.follow_description) source_.column_options = header_or_empty(record, cdc::kColumnOptionsHeader);
+  tables_.match_names(change);
+  // The key alone would create a table without its other columns.
+  if (record.is_tombstone() && tables_.find(change) == nullptr) return false;
+  if (!settings_.follow_description) {
+    key_ = settings_.key_columns;
+  } else {
+    key_ = change.operation == ChangeOperation::kInsert ? std::vector<std::string>() : key_names(source_.declared->columns);
+  }
+  const bool is_key_planned = !key_.empty() && (database_.plans_record_key || settings_.infer_types);
+  if (key_.empty() && settings_.mode == Mode::kUpsert) choose_upsert_key(record, change);
+  if (is_key_planned) add_key(record);
+  if (!record.is_tombstone()) adapt_table(change);
+  if (!is_key_planned) add_key(record);
+  return true;
+}
+
+}  // namespace sluice::sql

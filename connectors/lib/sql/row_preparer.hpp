@@ -1,0 +1,76 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/change/table_schema.hpp>
+
+#include "connectors/lib/sql/record_decoder.hpp"
+#include "connectors/lib/sql/stored_names.hpp"
+#include "connectors/lib/sql/table_planner.hpp"
+
+namespace sluice::sql {
+
+// What a record says about its row's columns.
+struct RowSource {
+  const TableSchema* declared = nullptr;  // with the stored names
+  std::string_view column_options = {};   // the value of cdc::kColumnOptionsHeader
+};
+
+// The tables of a database server.
+class TableEditor {
+ public:
+  virtual ~TableEditor() = default;
+
+  // Null if the table is missing and the sink may create it. The result is valid until the next call of adapt.
+  [[nodiscard]] virtual const PlannedTable* find(const RowChange& change) = 0;
+  // Locks the table against other workers, reads it again, and carries out the planner's plan. It may throw RepeatTransaction.
+  virtual void adapt(const RowChange& change, const RowSource& source) = 0;
+  // Gives fields the names of existing columns that the server has spelled differently.
+  virtual void match_names(RowChange& /*change*/) {}
+};
+
+// The rules of a sink with these settings. `released` has the database's own limits, and its choices before edition 3.
+[[nodiscard]] PlanRules plan_rules(const SinkSettings& settings, PlanRules released);
+
+// Takes a decoded row to its table: it finds the description, replaces impossible names, adds the key, and adapts the table.
+class RowPreparer {
+ public:
+  struct Database {
+    std::string_view setup_error;  // an error code
+    StoredNames::Rule names;
+    bool plans_record_key = false;  // before edition 3 too, a key column gets its type from the record's key
+  };
+
+  RowPreparer(const Database& database, const SinkSettings& settings, const Context& context, RecordDecoder& decoder,
+              const TablePlanner& planner, TableEditor& tables)
+      : database_(database), settings_(settings), context_(context), decoder_(decoder), planner_(planner), tables_(tables) {}
+
+  // `change` is the decoder's last result. Returns false if it needs no statement. Throws RecordError and ConnectorError.
+  [[nodiscard]] bool prepare(const Record& record, RowChange& change);
+  // Of the last prepared row.
+  [[nodiscard]] const RowSource& source() const { return source_; }
+
+ private:
+  [[nodiscard]] const TableSchema* read_description(const Record& record, const RowChange& change);
+  void adapt_table(RowChange& change);
+  void choose_upsert_key(const Record& record, RowChange& change);
+  void add_key(const Record& record);
+
+  const Database database_;
+  const SinkSettings& settings_;
+  const Context& context_;
+  RecordDecoder& decoder_;
+  const TablePlanner& planner_;
+  TableEditor& tables_;
+  TableSchemaReader schemas_;
+  StoredNames names_;
+  RowSource source_;
+  std::vector<std::string> key_;                 // of the current row; a copy, because adapting the table would invalidate the names
+  std::set<std::string, std::less<>> appended_;  // the tables that allow_appending has accepted
+};
+
+}  // namespace sluice::sql

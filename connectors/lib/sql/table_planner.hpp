@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+// Decides which table and columns a row needs, for every SQL sink. It does no I/O: a sink describes its table, and renders the plan.
+// A mirror of Sluice's own sources follows their migrations through mirror::plan instead.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <sluice/change/row_describer.hpp>
+#include <sluice/change_event.hpp>
+#include <sluice/context.hpp>
+
+#include "connectors/lib/sql/target_column.hpp"
+
+namespace sluice::sql {
+
+// An existing table.
+class PlannedTable {
+ public:
+  virtual ~PlannedTable() = default;
+
+  // Null if there is no such column.
+  [[nodiscard]] virtual const Column* column(std::string_view name) const = 0;
+  // Empty if there is none.
+  [[nodiscard]] virtual const std::vector<std::string>& key_names() const = 0;
+};
+
+// The defaults are the rules of edition 3.
+struct PlanRules {
+  bool may_add = true;
+  bool may_retype = true;
+  bool adds_only_essentials = false;  // an existing table gains no column for an ordinary field
+  bool ignores_case = false;
+  bool native_types = true;  // a column keeps its type for a value that does not fit; otherwise it becomes text
+  std::vector<std::string> key = {};
+  bool derives_key = false;  // without `key`, a new table gets that of its source
+
+  bool guesses = true;  // otherwise a field without a declared type gets the database's default
+  values::Inference inference = {};
+  bool follows_values = true;        // a column is widened for a value, and not only for a declared type
+  bool copies_source_table = false;  // the database can use the types of a source database, so a new table gets all of its columns
+  int open_digits = 0;               // the limits of a decimal without a precision; 0 if it has none
+  int open_scale = 0;
+};
+
+struct PlannedColumn {
+  TableColumn wanted = {};                       // the type kUnknown leaves the choice to the sink
+  std::optional<ColumnDescription> source = {};  // if it has the wanted type
+  const Column* present = nullptr;               // the column to widen
+};
+
+struct TablePlan {
+  bool creates = false;
+  std::vector<PlannedColumn> columns = {};
+  std::vector<std::string> key = {};  // of a new table
+
+  [[nodiscard]] bool is_empty() const { return !creates && columns.empty(); }
+};
+
+// In each function, `declared` is the row's description, or null.
+class TablePlanner {
+ public:
+  explicit TablePlanner(PlanRules rules) : rules_(std::move(rules)), describer_(rules_.inference) {}
+
+  // It only adds and widens, so earlier rows still fit. `table` is null if it is missing.
+  [[nodiscard]] TablePlan plan(const RowChange& change, const TableSchema* declared, const PlannedTable* table) const;
+  // The key that a new table would get.
+  [[nodiscard]] std::vector<std::string> new_key(const RowChange& change, const TableSchema* declared) const;
+  // Removes the nulls that have neither a column nor a type. A row keeps at least one field.
+  void drop_untyped_nulls(RowChange& change, const TableSchema* declared, const PlannedTable* table) const;
+  // The wider type that a column of numbers or times needs for this value. The column must have `chosen`.
+  [[nodiscard]] std::optional<Type> type_for_misfit(const Column& column, JsonValue value) const;
+  [[nodiscard]] const PlanRules& rules() const { return rules_; }
+
+ private:
+  [[nodiscard]] TablePlan plan_table(const RowChange& change, const TableSchema* declared) const;
+  [[nodiscard]] PlannedColumn new_column(const Field& field, bool is_key, const TableSchema* declared,
+                                         const std::vector<ColumnDescription>& source_columns) const;
+  [[nodiscard]] Type guess(JsonValue value) const;
+  // Nothing if the column certainly needs no change.
+  [[nodiscard]] std::optional<Type> needed_type(const Column& column, const Type* declared, JsonValue value) const;
+  [[nodiscard]] std::optional<Type> widened(const Column& column, const Type& needed, const TableSchema* declared, bool is_declared) const;
+
+  const PlanRules rules_;
+  const RowDescriber describer_;
+};
+
+// For an upsert into a table without a key, of rows that have none either. Returns if the sink may append them, as it does for a source
+// table without a key. The rows of a file get a warning with this code, or an error if `is_strict`. Throws ConnectorError.
+void allow_appending(const TableSchema* declared, std::string_view table, bool is_strict, std::string_view code, const Context& context);
+
+}  // namespace sluice::sql
