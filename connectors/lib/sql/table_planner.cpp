@@ -216,7 +216,8 @@ void allow_appending(const TableSchema* declared, std::string_view table, bool i
   if (declared != nullptr && (declared->has_database_text || !declared->name.empty())) return;
   const std::string text = "table " + std::string(table) + " has no primary key to upsert by";
   const std::string hint = R"(Add one, set `key_columns` to the columns of a unique index, or set `mode = "insert"`.)";
-  if (declared == nullptr || is_strict) throw ConnectorError(std::string(code), text, {.hint = hint});
+  if (declared == nullptr) throw ConnectorError(std::string(code), text, {.hint = hint});
+  if (is_strict) throw ConfigError("/key_columns", text, hint);
   context.set_condition(
       {.code = std::string(code), .subject = std::string(table), .text = text + ", so the rows are appended", .hint = hint});
 }

@@ -88,7 +88,7 @@ class TablePlanner {
 };
 
 // For an upsert into a table without a key, of rows that have none either. Returns if the sink may append them, as it does for a source
-// table without a key. The rows of a file get a warning with this code, or an error if `is_strict`. Throws ConnectorError.
+// table without a key. The rows of a file get a warning with this code, or an error if `is_strict`. Undescribed rows always get one.
 void allow_appending(const TableSchema* declared, std::string_view table, bool is_strict, std::string_view code, const Context& context);
 
 }  // namespace sluice::sql

@@ -145,7 +145,7 @@ class RowTables:
     def test_each_stream_has_its_own_key_and_names(self):
         self.deploy_sink(mode="upsert")
         self.deploy_stream("a", "by_id", 'table "a" key("id") struct<id: int64, v: string>', {"id": 1, "v": "old"}, {"id": 1, "v": "new"})
-        self.deploy_stream("b", "no_key", "struct<n: int64, tags: list<string>, doc: struct<a: int64>, f: double>",
+        self.deploy_stream("b", "no_key", 'table "b" struct<n: int64, tags: list<string>, doc: struct<a: int64>, f: double>',
                            *[{"n": 1, "tags": ["a"], "doc": {"a": 1}, "f": 0.5}] * 2)
         self.deploy_stream("c", "t" * 80, f'table "c" key("{LONG}1") struct<"{LONG}1": string, "{LONG}2": date>',
                            *[{LONG + "1": key, LONG + "2": "2024-01-01"} for key in "aAa"])
@@ -157,6 +157,28 @@ class RowTables:
         self.assertEqual(self.select("count(*)", table), [["2"]])
         key, day = self.types(table).items()
         self.assertRegex(f"{key[0]} {day[0]} {day[1]}", "^é{27}_[0-9a-f]{8} é{27}_[0-9a-f]{8} date$")
+
+    def test_an_upsert_of_a_file_without_a_key_is_not_silent(self):
+        self.daemon.write("csv-1", "id,v\n1,old\n1,new\n")
+        self.deploy_source("csv", "t", format="csv", **{"csv.infer_types": True})
+        self.deploy_sink(mode="upsert", infer_types=True)
+        self.assertIn("key_columns", self.run_job(code=1))
+        self.assertEqual(self.types("t"), {})
+        self.deploy_sink(mode="upsert")
+        self.assertIn("so the rows are appended", self.run_job(code=1))
+        self.assertEqual(self.select("v", "t ORDER BY v"), [["new"], ["old"]])
+
+    def test_inferred_columns_follow_later_values(self):
+        self.deploy_sink(mode="upsert", key_columns=["id"], native_types=True, infer_types=True)
+        rows = [{"id": 1, "n": 1, "quoted": 1, "day": "2026-03-01", "late": None, "never": None, "xmin": 5},
+                {"id": 2, "n": 2.5, "quoted": "2.5", "day": "2026-03-01T10:30:00Z", "late": 7, "never": None},
+                {"id": 3, "late": 9}, {"id": 3, "late": None}]
+        self.daemon.write("rows-1", "".join(json.dumps(row) + "\n" for row in rows))
+        self.deploy_source("rows", "t")
+        self.run_job()
+        self.assertEqual([name.rstrip("_") for name in self.types("t")], ["id", "n", "quoted", "day", "xmin", "late"])
+        self.assertEqual(self.select("id", "t WHERE n = 2.5 AND quoted = 2.5 AND day > '2026-03-01 10:00:00'"), [["2"]])
+        self.assertEqual(self.select("id, late", "t ORDER BY id"), [["1", None], ["2", "7"], ["3", None]])
 
 
 class PostgresTables(RowTables, unittest.TestCase):

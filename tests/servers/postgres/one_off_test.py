@@ -99,6 +99,21 @@ class OneOff(unittest.TestCase):
             self.assertEqual(self.server.sql(copy, rows.format(real, "")), exact)
         wait_for(lambda: self.count("finer_d") == 150, "the rounded rows")
 
+    def test_a_double_that_became_numeric_and_further_interval_fields_are_not_rounded(self):
+        source = self.database("wider_a", "CREATE TABLE t (id int PRIMARY KEY, x float8 DEFAULT 0.1, days interval day DEFAULT '2 days',"
+                                          "months interval year to month DEFAULT '14 months', minutes interval hour to minute DEFAULT '-1:05');"
+                                          "INSERT INTO t VALUES (1)")
+        self.deploy("rows", "postgres_source", table="t", cursor_columns=["id"], connection=source)
+        self.deploy("table", "postgres_sink", connection=self.database("wider_b"), create_tables=True)
+        self.job("--strict")
+        self.server.sql("wider_a", "ALTER TABLE t ALTER x TYPE numeric, ALTER days TYPE interval, ALTER months TYPE interval, ALTER minutes TYPE interval;"
+                                   "INSERT INTO t SELECT generate_series(2, 100);"
+                                   "UPDATE t SET x = 0.12345678901234567890123 WHERE id = 20; UPDATE t SET days = '24 hours' WHERE id = 40;"
+                                   "UPDATE t SET months = '30 days' WHERE id = 60; UPDATE t SET minutes = '1:05:01' WHERE id = 80")
+        self.assertIn("4 dead letter(s) with", self.job("--strict", code=1))
+        rows = "SELECT id, x::numeric, days, months, minutes FROM t WHERE id % 20 <> 0 OR id = 100 ORDER BY id"
+        self.assertEqual((self.count("wider_b"), self.server.sql("wider_b", rows)), (96, self.server.sql("wider_a", rows)))
+
     def test_a_file_fills_the_users_own_real_and_interval_columns(self):
         self.daemon.write("laps.csv", "r,span\n3.141592653589793,1.5 hours\n2.718281828459045,0.5 days\n")
         self.deploy("files", "file_source", paths=["../laps.csv"], format="csv")
