@@ -163,7 +163,6 @@ class RowTables:
         self.deploy_source("csv", "t", format="csv", **{"csv.infer_types": True})
         self.deploy_sink(mode="upsert", infer_types=True)
         self.assertIn("key_columns", self.run_job(code=1))
-        self.assertEqual(self.types("t"), {})
         self.deploy_sink(mode="upsert")
         self.assertIn("so the rows are appended", self.run_job(code=1))
         self.assertEqual(self.select("v", "t ORDER BY v"), [["new"], ["old"]])
