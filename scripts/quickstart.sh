@@ -82,6 +82,8 @@ config=$job/lines.toml
 mkdir -p "$job"
 python3 scripts/lib/snapshot.py "$input" "$job/input.log"
 cat >"$config" <<'TOML'
+edition = 3
+
 [source]
 plugin = "file_source"
 paths = ["input.log"]

@@ -59,6 +59,24 @@ def dotted(settings: Json, prefix: str = "") -> Iterator[tuple[str, object]]:
         yield from dotted(value, f"{prefix}{name}.") if isinstance(value, dict) else [(prefix + name, value)]
 
 
+def edition_of(entry: Json) -> int:
+    """Returns the edition of a [[defaults]] entry. Job files came with edition 2."""
+    return int(entry.get("edition", 2))
+
+
+def default_note(entry: Json, value: object, first_change: int) -> str:
+    """Returns the cell for a default of `entry`. `first_change` is the first edition that changes the default of the same key."""
+    modes = entry.get("when", {}).get("mode", [])
+    named = " or ".join(f"`{mode}`" for mode in ([modes] if isinstance(modes, str) else modes))
+    new = f"`{text(value)}`" + (f" in {named} mode" if named else "")
+    edition = edition_of(entry)
+    if entry.get("jobs_only"):
+        return f"{{}}; {new} in a [job]({EDITIONS}#job-files)" + (f" since edition {edition}" if edition > 2 else "")
+    if edition == 2:
+        return f"{new}; {{}} in [edition 1]({EDITIONS})"
+    return f"{new}; {'{}' if first_change == edition else 'differs'} before [edition {edition}]({EDITIONS})"
+
+
 def default_notes(schema: Json) -> dict[str, str]:
     """Returns, for each key whose default the job declaration changes, a text for its cell with {} for the schema's default."""
     declaration = tomllib.loads(schema.get("x-sluice-job", ""))
@@ -66,11 +84,11 @@ def default_notes(schema: Json) -> dict[str, str]:
                  for fragment in part.get(kind, {}).values()]
     derived = [key for fragment in fragments for key, _ in dotted(fragment.get("plugin_config", {}))]
     notes = dict.fromkeys(derived + declaration.get("unique_names", []), f"{{}}; a [job]({EDITIONS}#job-files) derives it")
-    for entry in sorted(reversed(declaration.get("defaults", [])), key=lambda entry: "edition" in entry and "jobs_only" in entry):
-        mode = f" in `{entry['when']['mode']}` mode" if "mode" in entry.get("when", {}) else ""
+    first_changes: dict[str, int] = {}
+    # Each key keeps the note of its last entry in this order: the newest edition, and within it the first entry of the declaration.
+    for entry in sorted(reversed(declaration.get("defaults", [])), key=lambda entry: (edition_of(entry), "edition" in entry and "jobs_only" in entry)):
         for key, value in dotted(entry.get("plugin_config", {})):
-            new = f"`{text(value)}`{mode}"
-            notes[key] = f"{{}}; {new} in a [job]({EDITIONS}#job-files)" if entry.get("jobs_only") else f"{new}; {{}} in [edition 1]({EDITIONS})"
+            notes[key] = default_note(entry, value, first_changes.setdefault(key, edition_of(entry)))
     return notes
 
 

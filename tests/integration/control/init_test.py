@@ -88,8 +88,14 @@ class Init(unittest.TestCase):
         self.assertNotIn("mirror_protocol", source["plugin_config"])
         self.assertNotIn("request_snapshots", sink)
 
+    def test_new_files_name_the_newest_edition(self):
+        for directory, options in ("pair", []), ("job", ["--job", "orders"]):
+            files = json.loads(self.init("file", "stdout", "--dir", directory, "--json", *options))["files"]
+            editions = {tomllib.loads((self.root / name).read_text()).get("edition") for name in files if not name.endswith("sluice.toml")}
+            self.assertEqual(editions, {3})
+
     def test_the_edition_chooses_the_names_of_tables(self):
-        for edition, table in ("1", "{topic}"), ("2", "{plain_name}"):
+        for edition, table in ("1", "{topic}"), ("2", "{plain_name}"), ("3", "{plain_name}"):
             result = json.loads(self.init("postgres_cdc", "clickhouse", "--edition", edition, "--dir", edition, "--json"))
             self.assertEqual(tomllib.loads((self.root / result["files"][-1]).read_text())["plugin_config"]["table"], table)
 

@@ -84,13 +84,20 @@ class ByItself(unittest.TestCase):
     def setUp(self):
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (self.root / "in.log").write_text("one\n")
-        self.assertIn("1 read", self.run_job("first.toml", LINES))
+        self.first_log = self.run_job("first.toml", LINES)
+        self.assertIn("1 read", self.first_log)
 
     def run_job(self, name, text, code=0):
         (self.root / name).write_text(text)
         done = subprocess.run([Path(BUILD, "bin/sluice"), "run", self.root / name, "--until-drained"], capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, code, done.stderr)
         return done.stderr
+
+    def test_a_missing_edition_is_logged_at_the_first_start_only(self):
+        self.assertEqual(self.first_log.count("first.toml names no edition, so it has the defaults of edition 2; write `edition = 3`"), 1)
+        self.assertNotIn("edition", self.run_job("first.toml", LINES))
+        self.assertNotIn("edition", self.run_job("first.toml", LINES.replace("[daemon]", '[sinks.other]\nplugin = "null_sink"\n[daemon]')))
+        self.assertNotIn("edition", self.run_job("second.toml", 'edition = 2\nname = "second"\n' + LINES.replace("out.txt", "two.txt")))
 
     def test_a_renamed_file_continues_under_its_old_name(self):
         (self.root / "first.toml").unlink()

@@ -80,8 +80,13 @@ class Syntax(unittest.TestCase):
         self.assertIn("world-readable", said)
         self.assertEqual(tomllib.loads("#" + said.split("# From")[1])["key"], "orders_source")
 
+    def test_a_file_without_an_edition_has_edition_2(self):
+        job = CAPTURE + POSTGRES
+        self.assertEqual(self.expand(job), self.expand("edition = 2\n" + job))
+        self.assertEqual([end["edition"] for end in self.expand(job) + self.expand("edition = 3\n" + job)], [2, 2, 3, 3])
+
     def test_an_older_edition_is_told_what_it_lacks(self):
-        self.assertRegex(self.check("edition = 1\n" + CAPTURE + POSTGRES, "--expand"), "edition = 2 would add .*create_tables = true")
+        self.assertRegex(self.check("edition = 1\n" + CAPTURE + POSTGRES, "--expand"), "edition = 3 would add .*create_tables = true")
 
     def test_mistakes_are_named_with_their_line(self):
         for text, message in (
@@ -94,7 +99,7 @@ class Syntax(unittest.TestCase):
             (CAPTURE + "[sink]\nplugin = 'influxdb_sink'", "accepts only JSON objects"),
             (CAPTURE + FILE.replace("archive", "source"), ":4:.*a name of its own"),
             (CAPTURE + "streams = []\n" + CLICKHOUSE, ":4:.*remove `streams`"),
-            ("edition = 3\n" + CAPTURE + CLICKHOUSE, ":1:.*from 1 to 2"),
+            ("edition = 4\n" + CAPTURE + CLICKHOUSE, ":1:.*from 1 to 3"),
             ("name = '../x'\n" + CAPTURE + CLICKHOUSE, ":1:.*needs a `name`"),
             ("data_dir = 'x'\n" + CAPTURE + CLICKHOUSE, r":1:.*\[daemon\]"),
             (CAPTURE + "".join(FILE.replace("archive", f"a{n}") for n in range(640)), "at most 64"),

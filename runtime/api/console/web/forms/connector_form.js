@@ -2,7 +2,7 @@
 // The form that creates a connector from one plugin.
 import { api } from '../data/api.js';
 import { monitor } from '../data/monitor.js';
-import { tomlString, tomlTable } from '../data/toml.js';
+import { EDITION_LINE, tomlString, tomlTable } from '../data/toml.js';
 import { field, form, select, submitButton } from '../ui/controls.js';
 import { toast } from '../ui/dialogs.js';
 import { h } from '../ui/dom.js';
@@ -43,7 +43,7 @@ function basicsEditor(plugin, connector, cluster) {
       };
       return [
         ...Object.entries(values).flatMap(([setting, value]) => (value ? `${setting} = ${tomlString(value)}` : [])),
-        'edition = 2',
+        EDITION_LINE,
         `streams = [${tomlTable([['stream', tomlString(stream)], [/[*?]/.test(name) ? 'topic_pattern' : 'topic', tomlString(name)]])}]`,
       ];
     },

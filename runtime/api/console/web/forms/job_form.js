@@ -2,7 +2,7 @@
 // The form that creates a job. Every request carries the same job file, which the daemon expands.
 import { api } from '../data/api.js';
 import { monitor } from '../data/monitor.js';
-import { tomlString, tomlTable } from '../data/toml.js';
+import { EDITION_LINE, tomlString, tomlTable } from '../data/toml.js';
 import { field, form, submitButton } from '../ui/controls.js';
 import { toast } from '../ui/dialogs.js';
 import { h } from '../ui/dom.js';
@@ -52,7 +52,7 @@ export function jobForm(plugins, cluster, signal) {
   function jobText() {
     const picked = tables.picked();
     const settings = source.entries().map(([key, value]) => [key, key === 'tables' && picked?.length ? `[${picked.map(tomlString)}]` : value]);
-    return `name = ${tomlString(name.value.trim())}\nsource = ${tomlTable(settings)}\nsink = ${tomlTable(sink.entries())}\n`;
+    return `${EDITION_LINE}\nname = ${tomlString(name.value.trim())}\nsource = ${tomlTable(settings)}\nsink = ${tomlTable(sink.entries())}\n`;
   }
 
   async function start() {
