@@ -103,7 +103,7 @@ class Manual(unittest.TestCase):
             self.sluice(*shown[1].split())
             self.assertEqual((self.job / shown[2]).read_text(), shown[3])
 
-    def test_each_connector_page_opens_with_a_valid_connector_file(self):
+    def test_each_connector_page_opens_with_a_valid_example(self):
         pages = sorted(SOURCE.glob("connectors/s*/*/README.md"))
         self.assertGreater(len(pages), 30)
         (self.job / "sluice.toml").write_text('data_dir = "data"\n')
