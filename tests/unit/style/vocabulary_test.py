@@ -94,7 +94,8 @@ class Vocabulary(unittest.TestCase):
         for name, keys in self.keys.items():
             with self.subTest(name):
                 example = tomllib.loads((self.folders[name] / "config.example.toml").read_text(encoding="utf-8"))
-                self.assertEqual(deprecated_settings(example.get("plugin_config", {}), keys), [])
+                settings = example.get(name.rpartition("_")[2]) or example.get("plugin_config", {})  # of a job file or a connector file
+                self.assertEqual(deprecated_settings(settings, keys), [])
 
     def test_init_writes_and_offers_no_deprecated_key(self):
         for name, keys in self.keys.items():
