@@ -218,6 +218,47 @@ class Tables(Job):
             self.assertEqual(target.rows("t"), [{"a": 2}, {"a": 3}])
 
 
+class SchemaSetting(Job):
+    @staticmethod
+    def change(table, key, snapshot="false"):
+        source = {"version": "3", "db": "shop", "schema": "public", "table": table, "snapshot": snapshot}
+        return record({"op": "c" if snapshot == "false" else "r", "before": None, "after": {"id": key}, "source": source}, {"id": key})
+
+    def move_to(self, schema, script="SELECT"):
+        self.daemon.kill()
+        self.target.sql(script)
+        self.daemon.deploy(self.target.name, sink_file(self.target, "", schema=schema))
+        self.daemon.start()
+        self.deliver(self.change(f"first_in_{schema}", 1, "last"))
+
+    def marked(self):
+        conditions = self.daemon.status(self.target.name)["conditions"]
+        return sorted(found["subject"] for found in conditions if found["code"] == "mirror.incomplete" and "first_in" not in found["subject"])
+
+    def test_tables_are_shown_until_a_snapshot_has_filled_them(self):
+        self.start(PostgresDatabase("CREATE SCHEMA b"), "")
+        self.deliver(*(self.change(table, 1, "first") for table in ("busy", "moved", "quiet", "single", "split")))
+        self.move_to("b", "ALTER TABLE moved SET SCHEMA b")
+        self.deliver(self.change("busy", 2), self.change("split", 2, "true"), self.change("split", 3, "last_in_data_collection"))
+        self.assertEqual(self.marked(), [f"public.{table} in b.{table}" for table in ("busy", "quiet", "single", "split")])
+        self.deliver(self.change("quiet", 1, "first"), self.change("single", 1, "last_in_data_collection"))
+        self.restart()
+        self.deliver(self.change("quiet", 2, "true"), self.change("quiet", 3, "last"))
+        self.assertEqual(self.marked(), ["public.busy in b.busy", "public.split in b.split"])
+        self.acknowledge("mirror.incomplete")
+        self.restart()
+        self.deliver(self.change("busy", 3))
+        self.assertEqual(self.marked(), [])
+
+    def test_a_table_that_has_missed_changes_is_shown_when_the_sink_returns_to_it(self):
+        self.start(PostgresDatabase("CREATE SCHEMA b"), "")
+        self.deliver(self.change("t", 1))
+        self.move_to("b")
+        self.move_to("public", "DROP SCHEMA b CASCADE")
+        self.deliver(self.change("t", 1, "last"))
+        self.assertEqual(self.marked(), ["public.t in public.t"])
+
+
 class Failovers(Job):
     def numbers(self):
         return [row["n"] for row in self.target.rows("t")]

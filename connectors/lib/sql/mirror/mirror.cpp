@@ -7,6 +7,8 @@
 
 #include <sluice/blocks/batch.hpp>
 
+#include "connectors/lib/sql/mirror/moved_tables.hpp"
+
 namespace sluice::sql {
 
 using mirror::Engine, mirror::Marks;
@@ -260,7 +262,8 @@ void Mirror::note_source(Session& sql, const Record& record, const RowChange& ch
   const std::string_view columns = change.is_debezium || change.source_columns.empty() ? untracked_.signature(record, change) : "";
   const bool is_current = (change.database.empty() || row.database == change.database) && (columns.empty() || row.columns == columns) &&
                           (!is_first || row.target == target().label());
-  if ((is_current && !truncates) || (may_merge && is_foreign())) return;
+  const bool refills = refill_after(row, record, change) != row.refill;
+  if ((is_current && !truncates && !refills) || (may_merge && is_foreign())) return;
   row = lock_source(*name);
   if (is_foreign()) {
     if (may_merge) return tracking_.sources.update(*name, row.encode());
@@ -278,6 +281,10 @@ void Mirror::note_source(Session& sql, const Record& record, const RowChange& ch
   if (truncates || is_foreign()) {
     row.columns.clear();
     tracking_.marks.clear({.source = *name});
+  }
+  if ((truncates || refills) && !row.left_behind.empty()) {
+    row.refill = truncates ? SourceRow::Refill::kNone : refill_after(row, record, change);
+    if (row.refill == SourceRow::Refill::kNone) tracking_.marks.clear(moved_copy(*name, row));
   }
   tracking_.marks.compare_columns({.source = *name}, row.columns, columns);
   if (!columns.empty()) row.columns = columns;

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "connectors/lib/sql/mirror/moved_tables.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
@@ -93,6 +94,7 @@ void MissedStarts::assign(const Assignment& part, bool is_new) {
     if (is_new && !placement.is_tracked) notes.lock(note, Gap().encode());
     if (schema_changed && placement.is_elsewhere) notes.set(note, Gap().encode());
   }
+  if (schema_changed && (!is_new || part.committed_next() > 0)) mark_moved_tables(tracking_, settings_);
   if (schema_changed) notes.set(schema_note, schema);
   const mirror::Copy copy{.source = partition};
   if (!notes.get(note)) {

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "connectors/lib/sql/mirror/mirror_target.hpp"
+#include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
 namespace {
@@ -97,16 +98,23 @@ void Tracking::follow(const TrackedTable& before, const TrackedTable& after) {
 }
 
 std::string SourceRow::encode() const {
-  return fmt::format(R"({{"database":{},"target":{},"columns":{}}})", cdc::json_quote(database), cdc::json_quote(target),
-                     cdc::json_quote(columns));
+  std::string moves;
+  for (const std::string& label : left_behind) append_item(moves, cdc::json_quote(label), ",");
+  if (!moves.empty()) moves = fmt::format(R"(,"refill":{},"left_behind":[{}])", static_cast<int>(refill), moves);
+  return fmt::format(R"({{"database":{},"target":{},"columns":{}{}}})", cdc::json_quote(database), cdc::json_quote(target),
+                     cdc::json_quote(columns), moves);
 }
 
 SourceRow SourceRow::decode(const std::string& name, std::string_view text) {
   JsonDocument document;
   const JsonValue root = mirror::parse_stored(document, name, text);
+  std::vector<std::string> left_behind;
+  for (const JsonValue label : root["left_behind"]) left_behind.emplace_back(label.text());
   return {.database = std::string(root["database"].text()),
           .target = std::string(root["target"].text()),
           .columns = std::string(root["columns"].text()),
+          .refill = static_cast<Refill>(root["refill"].as_int64().value_or(0)),
+          .left_behind = std::move(left_behind),
           .columns_changed = root["columns_changed"].as_bool().value_or(false),
           .lost_in_failover = root["lost_in_failover"].as_bool().value_or(false)};
 }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include <sluice/mirror/marks.hpp>
 #include <sluice/mirror/tracked_table.hpp>
@@ -58,9 +60,14 @@ struct Tracking {
 
 // A source table whose events have no table header.
 struct SourceRow {
+  // How far a snapshot has filled a new target. Targets store the numbers.
+  enum class Refill : std::uint8_t { kNone, kAwaited, kBegun, kStartMissed };
+
   std::string database = {};
   std::string target = {};   // TargetName::label; empty in a row that release 0.2.0 wrote
   std::string columns = {};  // UntrackedEvents::signature
+  Refill refill = Refill::kNone;
+  std::vector<std::string> left_behind = {};  // its earlier targets, which have missed changes
   // Earlier releases stored these in place of marks. They are never written.
   bool columns_changed = false;
   bool lost_in_failover = false;
