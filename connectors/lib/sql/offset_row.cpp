@@ -44,6 +44,7 @@ OffsetRow::OffsetRow(Session& sql, const Dialect& dialect, std::string_view tabl
       table_(quote(table, dialect.name_quote)),
       stream_(part.stream()),
       topic_(part.topic()),
+      partition_(part.partition()),
       connector_(connector),
       of_job_(fmt::format("cluster_id LIKE '{}%'", job_of(part.cluster_id()))) {
   sql.create_offsets_table_if_missing();
@@ -74,7 +75,7 @@ bool OffsetRow::was_cut_over(Session& sql) const {
               .empty();
 }
 
-Progress OffsetRow::lock(Session& sql) const {
+Progress OffsetRow::lock(Session& sql) {
   if (dialect_ == nullptr) return {.next_offset = committed_};
   const auto rows = sql.query(fmt::format("SELECT next_offset, applied FROM {} WHERE {} FOR UPDATE", table_, where_));
   if (rows.empty() && was_cut_over(sql)) {
@@ -90,16 +91,43 @@ Progress OffsetRow::lock(Session& sql) const {
     throw FatalError(std::string(dialect_->offset_error), text,
                      {.hint = std::string(rows.empty() ? dialect_->offset_missing_hint : kSeekHint)});
   }
-  return {.next_offset = std::stoull(rows[0][0]), .applied = rows[0][1].empty() ? AppliedChanges() : AppliedChanges::from_json(rows[0][1])};
+  applied_ = rows[0][1];
+  return {.next_offset = std::stoull(rows[0][0]), .applied = applied_.empty() ? AppliedChanges() : AppliedChanges::from_json(applied_)};
 }
 
-void OffsetRow::commit(Session& sql, const Progress& progress) {
+void OffsetRow::commit(Session& sql, const Progress& progress, bool keeps_note) {
   if (dialect_ != nullptr) {
-    sql.query(fmt::format("UPDATE {} SET next_offset = {}, applied = {}, updated_at = {} WHERE {}", table_, progress.next_offset,
-                          sql.literal(progress.applied.to_json()), dialect_->now, where_));
+    const std::string applied = keeps_note ? "" : fmt::format(" applied = {},", sql.literal(progress.applied.to_json()));
+    sql.query(fmt::format("UPDATE {} SET next_offset = {},{} updated_at = {} WHERE {}", table_, progress.next_offset, applied,
+                          dialect_->now, where_));
   }
   sql.query("COMMIT");
   committed_ = progress.next_offset;
+}
+
+bool OffsetNotes::has_note(const OrderedPartition& /*partition*/) const {
+  return own_.applied_.find(R"("offsets")") != std::string::npos;
+}
+
+// After a restore, or if the topic was created again, only the job's latest row has seen the latest writes.
+std::string OffsetNotes::lock_note(const OrderedPartition& partition) {
+  if (partition.number == own_.partition_ && partition.topic == own_.stream_ + '/' + own_.topic_) {
+    locked_[partition.name()] = own_.where_;
+    return own_.applied_;
+  }
+  const std::string filter = fmt::format("connector = {} AND topic = {} AND {} = {}", sql_.literal(own_.connector_),
+                                         sql_.literal(partition.topic), own_.dialect_->partition_column, partition.number);
+  const auto rows =
+      sql_.query(fmt::format("SELECT applied, incarnation, cluster_id FROM {} WHERE {} AND {} ORDER BY updated_at DESC FOR UPDATE",
+                             own_.table_, filter, own_.of_job_));
+  if (rows.empty()) return {};
+  locked_[partition.name()] =
+      fmt::format("{} AND incarnation = {} AND cluster_id = {}", filter, std::stoull(rows[0][1]), sql_.literal(rows[0][2]));
+  return rows[0][0];
+}
+
+void OffsetNotes::update_note(const OrderedPartition& partition, const std::string& note) {
+  sql_.query(fmt::format("UPDATE {} SET applied = {} WHERE {}", own_.table_, sql_.literal(note), locked_.at(partition.name())));
 }
 
 }  // namespace sluice::sql

@@ -2,10 +2,12 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 
 #include <sluice/mirror/store.hpp>
 
+#include "connectors/lib/sql/order_store.hpp"
 #include "connectors/lib/sql/session.hpp"
 
 namespace sluice::sql {
@@ -37,22 +39,44 @@ class OffsetRow {
 
   // Locks the row until the transaction ends. That serializes this instance with a deposed one, and with a commit still in flight.
   // Throws FatalError if the database has lost a commit.
-  [[nodiscard]] Progress lock(Session& sql) const;
-  // Stores the progress and commits the transaction.
-  void commit(Session& sql, const Progress& progress);
+  [[nodiscard]] Progress lock(Session& sql);
+  // Stores the progress and commits the transaction. `keeps_note` leaves the column `applied` to OffsetNotes.
+  void commit(Session& sql, const Progress& progress, bool keeps_note = false);
+  [[nodiscard]] bool is_stored() const { return dialect_ != nullptr; }
   [[nodiscard]] std::uint64_t committed() const { return committed_; }
 
  private:
+  friend class OffsetNotes;
+
   [[nodiscard]] bool was_cut_over(Session& sql) const;
 
   const Dialect* dialect_ = nullptr;  // outlives the row; null without a row
   std::string table_;
   std::string stream_;
   std::string topic_;
+  std::uint32_t partition_ = 0;
   std::string connector_;
   std::string of_job_;  // a condition
   std::string where_;
+  std::string applied_;  // as `lock` has read it
   std::uint64_t committed_ = 0;
+};
+
+// RetryOrder's notes outside `cdc` mode, during one transaction. They are in the column `applied`, which has no other use there, so they
+// need no further table, privilege or query.
+class OffsetNotes final : public OrderStore {
+ public:
+  // The transaction has locked `own`, which is stored.
+  OffsetNotes(Session& sql, const OffsetRow& own) : sql_(sql), own_(own) {}
+
+  [[nodiscard]] bool has_note(const OrderedPartition& partition) const override;
+  [[nodiscard]] std::string lock_note(const OrderedPartition& partition) override;
+  void update_note(const OrderedPartition& partition, const std::string& note) override;
+
+ private:
+  Session& sql_;
+  const OffsetRow& own_;
+  std::map<std::string, std::string> locked_;  // the condition that finds each row, by the partition's name
 };
 
 }  // namespace sluice::sql

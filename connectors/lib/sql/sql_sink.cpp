@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/sql/sql_sink.hpp"
 
-#include <algorithm>
-
 #include <fmt/format.h>
 
 #include <sluice/mirror/maintenance.hpp>
@@ -182,67 +180,26 @@ void SqlSink::write(const Batch& batch, WriteResult& result) {
     mirror_.observe(*session, batch);
     session_ = std::move(session);
   }
-  write_in_transactions(batch, result, [this](const Batch& records, std::uint32_t begin, std::uint32_t end, bool first_attempt) {
-    while (true) {
-      try {
-        if (settings_.load.direct) return write_direct(records, begin, end, first_attempt);
-        return transact(records, begin, end, first_attempt);
-      } catch (const RepeatTransaction&) {
-        if (context_.cancelled()) throw;
-      }
-    }
-  });
+  write_records(batch, result);
 }
 
-std::optional<Outcome> SqlSink::transact(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt) {
-  OffsetRow& offsets = offsets_.at(PartitionId(batch.stream(), batch.topic(), batch.partition()));
+bool SqlSink::settings_allow_blocks() const {
+  if (settings_.load.direct) return false;
+  if (settings_.mode == Mode::kCdc) return true;
+  return settings_.mode == Mode::kInsert && settings_.payload_column.empty() && !settings_.follow_description && !tables_.uses_content();
+}
+
+void SqlSink::write_blocks(const BlockBatch& batch, BlockResult& result) {
+  const std::scoped_lock lock(mutex_);
+  if (settings_.mode != Mode::kCdc) return write_plain_blocks(batch, result);
+  const Batch& firsts = batch.first_records();
+  if (firsts[0].is_redriven() || !mirror_.takes_block(batch[0])) return;
+  follow_acknowledgements();
+  if (mirror_.has_missed_start(firsts)) return;
   auto session = take_session("BEGIN");
-  if (settings_.mode == Mode::kCdc && mirror_.accepts(*session, batch, begin, end)) {
-    auto fault = mirror_.write(*session, offsets, batch, begin, end);
-    session_ = std::move(session);
-    return fault;
-  }
-  session->start_transaction();
-  mirror_.rejected().begin(batch, !first_attempt && batch[begin].offset() == batch[end - 1].offset());
-  Progress progress = offsets.lock(*session);
-  std::optional<Outcome> fault;
-  try {
-    std::uint32_t i = begin;
-    while (i < end && batch[i].offset() < progress.next_offset) ++i;
-    while (i < end) {
-      const Record record = settings_.mode == Mode::kCdc ? mirror_.untracked().take(batch, i, end) : batch[i++];
-      reject_bad_row(record);
-      session->apply(record, tables_.table_or_topic(batch, record), progress.applied, first_attempt);
-    }
-    session->flush();
-    progress.next_offset = std::max(progress.next_offset, batch[end - 1].offset() + 1);
-    mirror_.rejected().before_commit();
-    mirror_.marks().before_commit();
-    offsets.commit(*session, progress);  // a deferred constraint fails here
-  } catch (const RepeatTransaction&) {
-    session_ = std::move(session);
-    throw;
-  } catch (const RecordError& error) {
-    fault = error.outcome();
-  } catch (const ConnectorError& error) {
-    if (session->is_record_fault(error)) {
-      fault = RecordError(std::string(dialect_.record_error), session->record_fault_text(error)).outcome();
-    } else if (tables_.is_used() && session->is_table_fault(error)) {
-      // Only the records of that table wait, under the failure policy.
-      fault = error.outcome();
-      fault->scope = OutcomeScope::kRecord;
-    } else {
-      throw;
-    }
-  }
-  if (fault) {
-    session->rollback(first_attempt);
-    mirror_.rejected().after_rollback();
-    name_load_target(*fault);
-  }
-  mirror_.marks().raise();
+  const std::uint64_t next = mirror_.write_blocks(*session, offsets_of(firsts), batch);
   session_ = std::move(session);
-  return fault;
+  if (next > batch[0].offset) result.deliver_until(next);
 }
 
 }  // namespace sluice::sql

@@ -15,14 +15,15 @@
 #include "connectors/lib/sql/mirror/mirror.hpp"
 #include "connectors/lib/sql/offset_row.hpp"
 #include "connectors/lib/sql/table_template.hpp"
+#include "connectors/lib/sql/transaction_loop.hpp"
 
 namespace sluice::sql {
 
 inline constexpr Action kForgetOffsets{"forget_offsets", "Deletes a stopped sink's rows in the offsets table", ActionKind::kDetached, true};
 
-// Commits each batch together with its offset. If the database rejects a batch, halves it until the bad record is alone. Change
-// events that describe their table go through Mirror instead, which holds the table.
-class SqlSink : public Sink {
+// The sink of a database server. It runs TransactionLoop on a Session. Change events that describe their table go through Mirror instead,
+// which holds a table that rejects them.
+class SqlSink : public Sink, private TransactionLoop {
  public:
   void open() override;
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> resume_next) override;
@@ -37,7 +38,8 @@ class SqlSink : public Sink {
   // Writes through sessions of type `S`. `settings` derives from SinkSettings and has the retry keys `connect`.
   template <typename S, typename Settings>
   SqlSink(std::type_identity<S> /*session*/, const Dialect& dialect, const Settings& settings, Context& context)
-      : dialect_(dialect),
+      : TransactionLoop(context, dialect.record_error, settings.load.is_set),
+        dialect_(dialect),
         settings_(aimed<SinkSettings>(settings, context)),
         connect_retry_(settings.connect),
         context_(context),
@@ -63,31 +65,38 @@ class SqlSink : public Sink {
   }
   [[nodiscard]] OffsetRow open_offsets(Session& session, const Assignment& part);
   void note_skipped_records(const Assignment& part, std::uint64_t stored);
-  void reject_bad_row(const Record& record) const;
   // Replaces the name of the staging table.
   void name_load_target(Outcome& fault) const;
   void begin_direct(std::span<const Assignment> parts);
-  // Like transact, for a direct load.
-  [[nodiscard]] std::optional<Outcome> write_direct(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt);
 
   // Runs `statement` unless it is empty. The caller puts the session back on success, so that any exception closes the connection.
   [[nodiscard]] std::unique_ptr<Session> take_session(std::string_view statement);
-  // Writes the records [begin, end) in one transaction. Returns the error if one of them is at fault.
-  [[nodiscard]] std::optional<Outcome> transact(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt);
-  // Commits a prefix of the rows in the session's transaction, and returns the offset after it.
-  [[nodiscard]] std::uint64_t load_blocks(Session& session, OffsetRow& offsets, const BlockBatch& batch);
   // The work of `retrier_`.
   [[nodiscard]] bool maintain();
   void follow_acknowledgements();
+  [[nodiscard]] OffsetRow& offsets_of(const Batch& batch);
+
+  std::optional<Outcome> write_range(const Batch& batch, std::uint32_t begin, std::uint32_t end, bool first_attempt) final;
+  Progress begin_transaction(const Batch& batch) final;
+  OrderStore* order_store(const Batch& batch) final;
+  std::uint32_t apply_record(const Batch& batch, std::uint32_t index, std::uint32_t end, AppliedChanges& applied,
+                             const Attempt& attempt) final;
+  std::uint32_t apply_block(const BlockBatch& batch, std::uint32_t index) final;
+  void flush_rows() final { session_->flush(); }
+  void commit_transaction(const Batch& batch, const Progress& progress, std::uint64_t rows) final;
+  std::optional<Outcome> row_fault(const OutcomeError& error, const Attempt& attempt) final;
+  void roll_back(const Attempt& attempt) final;
+  void abandon(const std::exception& error) final;
 
   const Dialect dialect_;
   const SinkSettings settings_;
   const RetryKeys connect_retry_;
   Context& context_;
-  Mirror mirror_{dialect_, settings_, context_};
+  Mirror mirror_{dialect_, settings_, context_, retry_order()};
   const std::function<std::unique_ptr<Session>()> connect_;  // owns the settings that the session refers to
   std::unique_ptr<Session> session_;
   std::map<PartitionId, OffsetRow> offsets_;
+  std::optional<OffsetNotes> offset_notes_;  // of the current transaction
   TableTemplate tables_{settings_};
   bool direct_ = false;  // a direct load has begun
   std::string direct_token_;

@@ -39,10 +39,11 @@ void warn_untracked(const Context& context, std::string subject, std::string_vie
 
 }  // namespace
 
-Mirror::Mirror(const Dialect& dialect, const SinkSettings& settings, const Context& context)
+Mirror::Mirror(const Dialect& dialect, const SinkSettings& settings, const Context& context, RetryOrder& order)
     : dialect_(dialect),
       settings_(settings),
       context_(context),
+      order_(order),
       engine_({.record_error = std::string(dialect.record_error),
                .apply_truncates = settings.apply_truncates,
                .rename_tables = settings.create_tables,
@@ -73,7 +74,7 @@ void Mirror::assign(Session& sql, std::span<const Assignment> parts) {
   tracking_.mark_notes = SqlNotes(tracking_, "/marks/" + tracking_.job);
   if (has_acknowledgements()) follow_acknowledgements(sql);
   SqlStore store(use(sql));
-  rejected_.assign();
+  order_notes_.assign();
   std::map<std::string, std::string> applied;
   std::vector<std::string> topics;
   for (const Assignment& part : parts) {
@@ -163,14 +164,14 @@ std::string Mirror::choose_queue(const Assignment& part, const OffsetHistory& hi
   return owner == cdc::json_quote(tracking_.job) ? queue : queue + " in " + tracking_.job;
 }
 
-bool Mirror::accepts(Session& sql, const Batch& batch, std::uint32_t begin, std::uint32_t end) {
+bool Mirror::accepts(const Batch& batch, std::uint32_t begin, std::uint32_t end) {
   const auto tracked = [](const Record& record) {
     return !header_or_empty(record, cdc::kTableHeader).empty() || !header_or_empty(record, cdc::kMarkerHeader).empty();
   };
   bool any = false;
   for (std::uint32_t i = begin; i < end && !any; ++i) any = tracked(batch[i]);
   // Redriven dead letters are in no particular order.
-  if (!any || batch[begin].is_redriven() || sql.mirror() == nullptr) return false;
+  if (!any || batch[begin].is_redriven()) return false;
   if (!is_stored_)
     warn_untracked(context_, "", "the sink follows no schema changes, keeps no transactions whole, and dead-letters rejected rows");
   return is_stored_;
@@ -178,7 +179,7 @@ bool Mirror::accepts(Session& sql, const Batch& batch, std::uint32_t begin, std:
 
 std::optional<Outcome> Mirror::write(Session& sql, OffsetRow& offsets, const Batch& batch, std::uint32_t begin, std::uint32_t end) {
   SqlStore store(use(sql), /*has_begun=*/true, &offsets);
-  rejected_.forget(batch);
+  order_notes_.forget(ordered_partition(batch.abi()));
   auto fault = engine_.write({.target = *sql.mirror(), .store = store}, batch, begin, end, open_queues_.at(partition_name(batch)));
   tracking_.marks.raise();
   share_publications(store);
@@ -187,7 +188,7 @@ std::optional<Outcome> Mirror::write(Session& sql, OffsetRow& offsets, const Bat
 
 std::uint64_t Mirror::write_blocks(Session& sql, OffsetRow& offsets, const BlockBatch& batch) {
   SqlStore store(use(sql), /*has_begun=*/true, &offsets);
-  rejected_.forget(batch.first_records());
+  order_notes_.forget(ordered_partition(batch.first_records().abi()));
   const std::string& queue = open_queues_.at(partition_name(batch.first_records()));
   const std::uint64_t next = engine_.write_blocks({.target = *sql.mirror(), .store = store}, batch, queue);
   tracking_.marks.raise();
@@ -227,7 +228,7 @@ RowChange* Mirror::decode(Session& sql, RecordDecoder& decoder, const Record& re
 
 void Mirror::check_order(const Record& record, const RowChange& change) {
   const bool is_ignored = change.operation == ChangeOperation::kTruncate && !settings_.apply_truncates;
-  if (is_ignored || rejected_.admit(record, change)) return;
+  if (is_ignored || order_.admit_event(record, change)) return;
   const mirror::Copy copy{.source = source_label(change).value_or("")};
   // The warning must not replace an error.
   if (!unordered_.insert(copy.source).second || tracking_.marks.find_incomplete(copy)) return;
@@ -236,6 +237,16 @@ void Mirror::check_order(const Record& record, const RowChange& change) {
                        .text = fmt::format("a retried dead letter may have replaced a newer change of table {}", copy.source),
                        .hint = "Compare the retried rows with the source, or request a snapshot of the table.",
                        .is_uncertain = true});
+}
+
+bool Mirror::orders_rows() const {
+  return settings_.mode != Mode::kCdc && !settings_.load.is_set && (settings_.mode != Mode::kInsert || settings_.follow_description);
+}
+
+bool Mirror::admit_row(const Record& record, const RowChange& change) {
+  if (!orders_rows()) return true;
+  if (!settings_.follow_description) return order_.admit_row(record, change, settings_.key_columns);
+  return order_.admit_row(record, change, key_names(descriptions_.read(record)->columns));
 }
 
 SourceRow Mirror::lock_source(const std::string& name) {

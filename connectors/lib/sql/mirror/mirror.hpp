@@ -12,8 +12,9 @@
 #include <sluice/sink.hpp>
 
 #include "connectors/lib/sql/mirror/missed_starts.hpp"
-#include "connectors/lib/sql/mirror/rejected_events.hpp"
+#include "connectors/lib/sql/mirror/order_notes.hpp"
 #include "connectors/lib/sql/mirror/sql_store.hpp"
+#include "connectors/lib/sql/retry_order.hpp"
 
 namespace sluice::sql {
 
@@ -21,12 +22,12 @@ namespace sluice::sql {
 // A function that throws leaves the session unusable. One thread at a time.
 class Mirror {
  public:
-  Mirror(const Dialect& dialect, const SinkSettings& settings, const Context& context);
+  Mirror(const Dialect& dialect, const SinkSettings& settings, const Context& context, RetryOrder& order);
 
   // Prepares the tracking tables and shows the stored state of the partitions' tables. Call before their offset rows are created.
   void assign(Session& sql, std::span<const Assignment> parts);
   // Whether write must handle these records.
-  [[nodiscard]] bool accepts(Session& sql, const Batch& batch, std::uint32_t begin, std::uint32_t end);
+  [[nodiscard]] bool accepts(const Batch& batch, std::uint32_t begin, std::uint32_t end);
 
   // These four are like those of the engine. The session is in a transaction that has done nothing yet.
   [[nodiscard]] std::optional<Outcome> write(Session& sql, OffsetRow& offsets, const Batch& batch, std::uint32_t begin, std::uint32_t end);
@@ -48,10 +49,16 @@ class Mirror {
   void start_transaction(Session& sql);
   [[nodiscard]] RowChange* decode(Session& sql, RecordDecoder& decoder, const Record& record, std::string_view topic,
                                   AppliedChanges& applied);
+  // The session calls it for every record that `decode` has returned, as soon as the key is in `change.match`, and before it checks any
+  // value. The key may be missing if the settings or the description name it, or if a tombstone's table does not exist. Returns false if
+  // the record must be skipped. Throws RecordError.
+  [[nodiscard]] bool admit(const Record& record, const RowChange& change) { return !order_.concerns(record) || admit_row(record, change); }
+  // Whether the sink writes plain rows by their keys, and their dead letters can be retried.
+  [[nodiscard]] bool orders_rows() const;
   // For a transaction that does not go through write.
   [[nodiscard]] mirror::UntrackedEvents& untracked() { return untracked_; }
   [[nodiscard]] mirror::Marks& marks() { return tracking_.marks; }
-  [[nodiscard]] RejectedEvents& rejected() { return rejected_; }
+  [[nodiscard]] OrderStore* order_store() { return is_stored_ ? &order_notes_ : nullptr; }
 
  private:
   using Acknowledgements = std::pair<std::int64_t, std::int64_t>;
@@ -64,6 +71,7 @@ class Mirror {
   [[nodiscard]] SourceRow lock_source(const std::string& name);
   void note_source(Session& sql, const Record& record, const RowChange& change);
   void check_order(const Record& record, const RowChange& change);
+  [[nodiscard]] bool admit_row(const Record& record, const RowChange& change);
   // Records this job in its rows from release 0.2.0. `applied` has the job's source positions by topic.
   void adopt_tables(SqlStore& store, const std::map<std::string, std::string>& applied);
   // Copies each MySQL table's publication to the rows that release 0.2.0 wrote for the same database.
@@ -73,11 +81,13 @@ class Mirror {
   const Dialect& dialect_;
   const SinkSettings& settings_;
   const Context& context_;
+  RetryOrder& order_;
   Tracking tracking_{dialect_, context_, settings_.apply_truncates};
   mirror::Engine engine_;
   mirror::UntrackedEvents untracked_;
   MissedStarts missed_starts_{tracking_, settings_};
-  RejectedEvents rejected_{tracking_};
+  TrackedOrderNotes order_notes_{tracking_};
+  TableSchemaReader descriptions_;
   std::set<std::string> topics_;              // those that were assigned
   std::map<std::string, SourceRow> sources_;  // those that this transaction has read
   std::set<std::string> unordered_;           // the source tables that check_order has marked in this transaction

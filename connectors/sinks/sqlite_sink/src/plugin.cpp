@@ -2,7 +2,7 @@
 #include <sluice/compare/arguments.hpp>
 
 #include "connectors/lib/sql/load_target.hpp"
-#include "plain_rows.hpp"
+#include "transactions.hpp"
 
 namespace sluice::sqlite {
 
@@ -41,9 +41,11 @@ class SqliteSink final : public Sink {
     mirror_->assign(parts);
     mirror_->start_maintenance();
   }
-  void write(const Batch& batch, WriteResult& result) override { rows_ ? rows_->write(batch, result) : mirror_->write(batch, result); }
+  void write(const Batch& batch, WriteResult& result) override {
+    rows_ ? rows_->write_records(batch, result) : mirror_->write(batch, result);
+  }
   [[nodiscard]] bool takes_blocks() const override { return rows_ && !target_->names_use_content(); }
-  void write_blocks(const BlockBatch& batch, BlockResult& result) override { rows_->write_blocks(batch, result); }
+  void write_blocks(const BlockBatch& batch, BlockResult& result) override { rows_->write_plain_blocks(batch, result); }
   void revoke(std::span<const Assignment> parts) override {
     if (mirror_) mirror_->revoke(parts);
   }
@@ -67,7 +69,7 @@ class SqliteSink final : public Sink {
   const Config config_;
   Context& context_;
   std::optional<Target> target_;
-  std::optional<PlainRows> rows_;
+  std::optional<Transactions> rows_;
   std::optional<mirror::Mirror> mirror_;
 };
 
@@ -77,4 +79,4 @@ constexpr Code kSinkCodes[] = {{"sqlite.rejected", CodeKind::kInvalidInput,
 }  // namespace sluice::sqlite
 
 SLUICE_PLUGIN("sqlite_sink", SLUICE_SDK_VERSION, sluice::sqlite::SqliteSink);
-SLUICE_CODES(sluice::sqlite::kSinkCodes, sluice::sqlite::kCodes, sluice::kMirrorCodes);
+SLUICE_CODES(sluice::sqlite::kSinkCodes, sluice::sqlite::kCodes, sluice::sql::kRetryOrderCodes, sluice::kMirrorCodes);

@@ -5,6 +5,8 @@
 #include <charconv>
 
 #include <sluice/change/fingerprint.hpp>
+#include <sluice/json_document.hpp>
+#include <sluice/outcome.hpp>
 
 namespace sluice::mirror {
 namespace {
@@ -39,7 +41,27 @@ bool take_order_numbers(std::string_view& text, auto&... numbers) {
 }  // namespace
 
 UpsertOrder::UpsertOrder(std::string_view stored) {
-  if (!decode(stored)) rejections_.clear();
+  if (stored.starts_with('{')) {
+    decode_changes(stored);
+  } else if (!decode(stored)) {
+    rejections_.clear();
+  }
+}
+
+void UpsertOrder::decode_changes(std::string_view stored) {
+  JsonDocument document;
+  JsonValue root;
+  try {
+    root = document.parse(stored);
+  } catch (const RecordError&) {
+    return;
+  }
+  if (root["offsets"].kind() != JsonKind::kArray) return;
+  if (!decode(root["rows"].text())) return rejections_.clear();
+  log_ = root["log"].text();
+  for (const JsonValue offset : root["offsets"]) {
+    if (const std::int64_t number = offset.as_int64().value_or(-1); number >= 0) offsets_.insert(static_cast<std::uint64_t>(number));
+  }
 }
 
 bool UpsertOrder::decode(std::string_view stored) {
@@ -59,39 +81,78 @@ bool UpsertOrder::decode(std::string_view stored) {
 std::string UpsertOrder::encode() const {
   std::string out;
   for (const auto& [row, each] : rejections_) append_order_entry(out, 'r', row, each.number, each.source, each.first, each.written);
-  return out;
+  if (offsets_.empty()) return out;
+  std::string json = R"({"log":)";
+  append_json_string(log_, json);
+  json += R"(,"offsets":[)";
+  for (const std::uint64_t offset : offsets_) json.append(std::to_string(offset)).push_back(',');
+  json.back() = ']';
+  return json + R"(,"rows":")" + out + "\"}";
 }
 
-void UpsertOrder::reject(const Event& event) {
-  if (event.is_retried) return;
+void UpsertOrder::remember(const Event& event, std::size_t keys_max) {
   const std::uint64_t source = hash_of_upsert_source(event);
   Rejection& rejection = rejections_[hash_of_upsert_key(event)];
   if (rejection.source != source) rejection = {.source = source, .first = event.offset};
   rejection.number = ++rejection_count_;
-  if (rejections_.size() <= kOrderRejectionsMax) return;
+  if (rejections_.size() <= keys_max) return;
   rejections_.erase(std::ranges::min_element(rejections_, {}, [](const auto& entry) { return entry.second.number; }));
 }
 
+void UpsertOrder::reject(const Event& event) {
+  if (!event.is_retried) remember(event, kOrderRejectionsMax);
+}
+
+void UpsertOrder::reject_change(const Change& change) {
+  if (change.is_retried) return;
+  if (log_ != change.log) *this = UpsertOrder();
+  log_ = change.log;
+  const std::size_t keys_max = kOrderRejectionsMax * (1 + change.replacements.size());
+  for (const auto* const keys : {&change.replacements, &change.conflicts}) {
+    for (const std::string& key : *keys) remember({.key = key, .log = change.log, .offset = change.offset}, keys_max);
+  }
+  offsets_.insert(change.offset);
+  if (offsets_.size() > kOrderRejectionsMax) offsets_.erase(offsets_.begin());
+}
+
 UpsertOrder::Decision UpsertOrder::admit(const Event& event) {
-  const std::uint64_t row = hash_of_upsert_key(event);
-  if (event.is_retried) return admit_retried(row, event);
-  if (const auto found = rejections_.find(row); found != rejections_.end()) {
+  const Decision decision = event.is_retried ? decide_retry(event) : Decision::kWrite;
+  if (const auto found = rejections_.find(hash_of_upsert_key(event)); found != rejections_.end()) {
     if (found->second.source == hash_of_upsert_source(event)) {
       found->second.written = std::max(found->second.written, event.offset);
-    } else {
+    } else if (!event.is_retried) {
       rejections_.erase(found);
     }
   }
-  return Decision::kWrite;
+  return decision;
 }
 
-UpsertOrder::Decision UpsertOrder::admit_retried(std::uint64_t row, const Event& event) {
-  const auto found = rejections_.find(row);
+UpsertOrder::Decision UpsertOrder::admit_change(const Change& change) {
+  const Decision decision = change.is_retried ? decide_retry(change) : Decision::kWrite;
+  if (offsets_.empty() || decision == Decision::kSkip || decision == Decision::kRefuse) return decision;
+  // All writes after the last rejection count as one, so that a busy row does not change the state in every transaction.
+  const std::uint64_t offset = std::min(change.offset, *offsets_.rbegin() + 1);
+  for (const std::string& key : change.writes) static_cast<void>(admit({.key = key, .log = change.log, .offset = offset}));
+  return decision;
+}
+
+UpsertOrder::Decision UpsertOrder::decide_retry(const Event& event) const {
+  const auto found = rejections_.find(hash_of_upsert_key(event));
   if (found == rejections_.end() || found->second.source != hash_of_upsert_source(event)) return Decision::kUnorderedRetry;
-  Rejection& rejection = found->second;
-  if (rejection.written > event.offset) return Decision::kSkip;
-  rejection.written = event.offset;
-  return event.offset < rejection.first ? Decision::kUnorderedRetry : Decision::kWrite;
+  if (found->second.written > event.offset) return Decision::kSkip;
+  return event.offset < found->second.first ? Decision::kUnorderedRetry : Decision::kWrite;
+}
+
+UpsertOrder::Decision UpsertOrder::decide_retry(const Change& change) const {
+  const auto decide = [&](const std::string& key) { return decide_retry(Event{.key = key, .log = change.log, .offset = change.offset}); };
+  if (std::ranges::count(change.replacements, Decision::kSkip, decide) > 0) return Decision::kSkip;
+  bool is_ordered = log_ == change.log && offsets_.contains(change.offset);
+  for (const std::string& key : change.conflicts) {
+    const Decision decision = decide(key);
+    if (decision == Decision::kSkip && key != change.uncertain) return Decision::kRefuse;
+    is_ordered = is_ordered && decision == Decision::kWrite;
+  }
+  return is_ordered ? Decision::kWrite : Decision::kUnorderedRetry;
 }
 
 }  // namespace sluice::mirror
