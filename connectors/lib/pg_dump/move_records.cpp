@@ -28,8 +28,8 @@ std::map<std::string, std::string> MoveRecords::read(std::string_view kind) cons
 
 void MoveRecords::create() {
   if (!exists_)
-    postgres::create_private_table(
-        sql_, table(), fmt::format("CREATE TABLE IF NOT EXISTS {} (kind text, name text, value text, PRIMARY KEY (kind, name))", table()));
+    postgres::create_private_table(sql_, table(), "(kind text, name text, value text, PRIMARY KEY (kind, name))",
+                                   postgres::PrivateKind::kShared);
   exists_ = true;
 }
 

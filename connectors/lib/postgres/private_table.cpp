@@ -48,7 +48,12 @@ void mark_and_revoke(Connection& sql, const char* query, const std::string& tabl
 
 }  // namespace
 
-void create_private_table(Connection& sql, const std::string& table, const std::string& statement) {
+void create_private_table(Connection& sql, const std::string& table, std::string_view definition, PrivateKind kind) {
+  // IF NOT EXISTS alone fails when two workers race.
+  const std::string statement =
+      kind == PrivateKind::kShared
+          ? fmt::format("SELECT pg_advisory_xact_lock(hashtext('sluice_offsets')); CREATE TABLE IF NOT EXISTS {} {}", table, definition)
+          : fmt::format("CREATE {}TABLE {} {}", kind == PrivateKind::kUnlogged ? "UNLOGGED " : "", table, definition);
   const bool begins = PQtransactionStatus(sql.get()) == PQTRANS_IDLE;
   try {
     sql.query(begins ? "BEGIN; " + statement : statement);

@@ -3,14 +3,24 @@
 // Each `table` is a quoted name.
 #pragma once
 
+#include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "connectors/lib/postgres/connection.hpp"
 
 namespace sluice::postgres {
 
-// Runs `statement`, which creates the table, and calls make_private in the same transaction.
-void create_private_table(Connection& sql, const std::string& table, const std::string& statement);
+enum class PrivateKind : std::uint8_t {
+  kOrdinary,
+  kUnlogged,
+  kShared,  // other workers and connectors use it too, so it may exist
+};
+
+// Creates the table, and calls make_private in the same transaction. `definition` follows the name in the statement, and may end in
+// further statements.
+void create_private_table(Connection& sql, const std::string& table, std::string_view definition,
+                          PrivateKind kind = PrivateKind::kOrdinary);
 
 // Revokes the other roles' privileges on the table and its identity sequence. Does nothing unless the user owns the table.
 void make_private(Connection& sql, const std::string& table);

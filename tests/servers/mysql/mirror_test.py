@@ -193,6 +193,13 @@ class Targets(MysqlCase):
         job.wait(lambda: job.target.select("n", "items WHERE note IS NULL AND f = 100000") == [[3]], "the reload")
         self.assertCountEqual(job.target.select("n, note", "items"), [[1, "kept"], [1, "kept"], [2, "kept"], [3, None]])
 
+    def test_a_reload_works_if_the_server_requires_primary_keys(self):
+        job = self.mirror("CREATE TABLE items AS SELECT n FROM generate_series(1, 3) n; ALTER TABLE items REPLICA IDENTITY FULL")
+        job.target("DELETE FROM items WHERE n = 2; SET GLOBAL innodb_force_primary_key = ON")
+        self.addCleanup(job.target, "SET GLOBAL innodb_force_primary_key = OFF")
+        job.snapshot("items")
+        job.converges("items")
+
     def test_a_trigger_is_reported(self):
         job = self.job(THREE_ITEMS, target=ITEMS + "CREATE TRIGGER stamp BEFORE INSERT ON items FOR EACH ROW SET NEW.v = 'x'").start()
         job.complains("`items` has the trigger `stamp`")

@@ -36,10 +36,9 @@ class DdlConnection {
   Connection::Rows query(const std::string& statement) { return connection().query(statement); }
   // For reading the definition of a table that may be altered next. MySQL keeps the lock of SHOW COLUMNS until the transaction ends.
   [[nodiscard]] Connection& catalog() { return session_.is_mariadb() ? session_ : connection(); }
-
- private:
   [[nodiscard]] Connection& connection();
 
+ private:
   Connection& session_;
   const Settings& settings_;
   const Context& context_;

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "bulk_dialect.hpp"
+#include "connectors/lib/mysql/private_table.hpp"
 #include "schema_follower.hpp"
 #include "sink_session.hpp"
 
@@ -83,19 +84,20 @@ void MirrorTables::committed() {
 
 bool MirrorTables::prepare_tracking() {
   staging_.forget();
-  const std::map<std::string_view, std::string_view> definitions = {
-      {sql::kTablesTable, "target VARBINARY(2000), state MEDIUMBLOB NOT NULL, PRIMARY KEY (connector, target)"},
-      {sql::kHeldTable, "queue VARBINARY(2000), seq BIGINT UNSIGNED, records MEDIUMBLOB NOT NULL, PRIMARY KEY (connector, queue, seq)"}};
+  const std::array<mysql::PrivateTable, 2> tables{
+      {{.name = std::string(sql::kTablesTable),
+        .definitions = "connector VARBINARY(255), target VARBINARY(2000), state MEDIUMBLOB NOT NULL",
+        .primary_key = "connector, target",
+        .is_shared = true},
+       {.name = std::string(sql::kHeldTable),
+        .definitions = "connector VARBINARY(255), queue VARBINARY(2000), seq BIGINT UNSIGNED, records MEDIUMBLOB NOT NULL",
+        .primary_key = "connector, queue, seq",
+        .is_shared = true}}};
   try {
-    for (const auto& [name, columns] : definitions) {
-      // IF NOT EXISTS alone would need the CREATE privilege every time.
-      if (!TableState::read(sql_, name)) {
-        sql_.query(
-            fmt::format("CREATE TABLE IF NOT EXISTS {} (connector VARBINARY(255), {}) ENGINE=InnoDB ROW_FORMAT=DYNAMIC", name, columns));
-      }
-      const Table must_be_transactional(sql_, name);
+    for (const mysql::PrivateTable& table : tables) {
+      mysql::create_private_table(sql_, table);
       for (const std::string_view probe : {"INSERT INTO {0} SELECT * FROM {0}", "UPDATE {0} SET connector = ''", "DELETE FROM {0}"}) {
-        sql_.query(fmt::format(fmt::runtime(probe), name) + " WHERE FALSE");
+        sql_.query(fmt::format(fmt::runtime(probe), table.name) + " WHERE FALSE");
       }
     }
   } catch (const mysql::ServerError& error) {

@@ -7,6 +7,7 @@
 
 #include <sluice/values/storage.hpp>
 
+#include "connectors/lib/mysql/private_table.hpp"
 #include "schema_plan.hpp"
 #include "table_state.hpp"
 
@@ -36,19 +37,21 @@ void Staging::begin(const sql::TrackedTable& tracked) {
   const std::string name = sql::staging_table(tracked.target);
   const Table& live = writer_.table(tracked.target.table);
   std::string columns;
+  bool has_nullable_key = false;
   for (const sql::TrackedColumn& column : tracked.columns) {
     const Table::Definition* const target = live.definition(column.name);
     if (target == nullptr || target->column.generated) continue;
     sql::append_item(columns, define_like(*target));
+    has_nullable_key = has_nullable_key || (column.key && target->nullable);
     const Column* const originals = target->column.originals;
     if (originals != nullptr && std::ranges::count(tracked.columns, originals->name, &sql::TrackedColumn::name) == 0)
       sql::append_item(columns, define_like(*live.definition(originals->name)));
   }
-  if (const std::string key = key_list(tracked.columns); !key.empty())
-    sql::append_item(columns, fmt::format("UNIQUE sluice_key ({})", key));
+  const std::string key = key_list(tracked.columns);
+  if (has_nullable_key) sql::append_item(columns, fmt::format("UNIQUE sluice_key ({})", key));
   sql_.query(fmt::format("DELETE FROM {} {}", sql::kHeldTable, where_note(name)));
   if (TableState::read(sql_, name)) ddl_.query("DROP TABLE " + name);
-  ddl_.query(fmt::format("CREATE TABLE {} ({}) ENGINE=InnoDB ROW_FORMAT=DYNAMIC", name, columns));
+  mysql::create_private_table(ddl_.connection(), {.name = name, .definitions = columns, .primary_key = has_nullable_key ? "" : key});
   writer_.forget();
 }
 
@@ -69,7 +72,10 @@ void Staging::alter_like(const Table& live, const sql::TargetName& target) {
   std::string clauses;
   for (const auto& [lower_name, column] : staged.definitions()) {
     const Table::Definition* const wanted = live.definition(lower_name);
-    if (wanted != nullptr && define_like(*wanted) != define_like(column)) sql::append_item(clauses, "MODIFY " + define_like(*wanted));
+    if (wanted == nullptr) continue;
+    Table::Definition like = *wanted;
+    like.nullable = like.nullable && !column.column.is_key;
+    if (define_like(like) != define_like(column)) sql::append_item(clauses, "MODIFY " + define_like(like));
   }
   // A source adds a column of originals at the first value that needs it.
   for (const auto& [lower_name, column] : live.definitions()) {

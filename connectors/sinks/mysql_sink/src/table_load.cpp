@@ -10,6 +10,7 @@
 #include <sluice/change/fingerprint.hpp>
 
 #include "column_attributes.hpp"
+#include "connectors/lib/mysql/private_table.hpp"
 #include "schema_plan.hpp"
 
 namespace sluice::mysql_sink {
@@ -136,8 +137,9 @@ bool TableLoad::create_marker() {
     return false;
   }
   try {
-    for (const char* statement : {"CREATE TABLE {} (done INT PRIMARY KEY) ENGINE=InnoDB", "ALTER TABLE {} COMMENT ''",
-                                  "INSERT INTO {0} SELECT * FROM {0}", "UPDATE {} SET done = 1", "DELETE FROM {}"})
+    mysql::create_private_table(sql_, {.name = staging("_done"), .definitions = "done INT", .primary_key = "done"});
+    for (const char* statement :
+         {"ALTER TABLE {} COMMENT ''", "INSERT INTO {0} SELECT * FROM {0}", "UPDATE {} SET done = 1", "DELETE FROM {}"})
       sql_.query(fmt::format(fmt::runtime(statement), marker));
     return true;
   } catch (const mysql::ServerError& error) {
@@ -173,8 +175,8 @@ void TableLoad::create_staging(const LoadedTable& table, const Plan& plan) {
   }
   std::string columns;
   for (const std::string& definition : definitions) sql::append_item(columns, definition);
-  sql::append_item(columns, fmt::format("{} BIGINT AUTO_INCREMENT", sql::kLoadOrder));
-  sql_.query(fmt::format("CREATE TABLE {} {}", quote_name(staging()), table_definition(columns, sql::kLoadOrder)));
+  static_assert(mysql::kRowNumberColumn == sql::kLoadOrder);
+  mysql::create_private_table(sql_, {.name = staging(), .definitions = columns});
   if (load().mode != LoadMode::kUpsert) return;
   // The upsert's joins use this index if the target has none.
   const auto prefix = 700 / std::ssize(load().key);

@@ -130,9 +130,7 @@ bool MirrorTables::prepare_tracking() {
   if (facts.flag(0, 0)) return true;
   const auto create = [&](const std::string& name, std::string_view columns) {
     if (!query("SELECT to_regclass($1)", {name}).is_null(0, 0)) return;
-    create_private_table(
-        sql_, name,
-        fmt::format("SELECT pg_advisory_xact_lock(hashtext('sluice_offsets')); CREATE TABLE IF NOT EXISTS {} ({})", name, columns));
+    create_private_table(sql_, name, fmt::format("({})", columns), PrivateKind::kShared);
   };
   create(std::string(sql::kTablesTable), "connector text, target text, state jsonb NOT NULL, PRIMARY KEY (connector, target)");
   create(std::string(sql::kHeldTable),
@@ -301,10 +299,9 @@ void MirrorTables::begin_staging(const sql::TrackedTable& tracked) {
   }
   drop_staging(tracked.target);
   const std::string staging = staging_name(tracked.target);
-  create_private_table(
-      sql_, staging,
-      fmt::format("CREATE TABLE {0} AS SELECT {1} FROM {2} WITH NO DATA; ALTER TABLE {0} {3}", staging, key, qualified(tracked.target),
-                  key.empty() ? "REPLICA IDENTITY FULL" : fmt::format("ADD PRIMARY KEY ({})", key)));
+  create_private_table(sql_, staging,
+                       fmt::format("AS SELECT {1} FROM {2} WITH NO DATA; ALTER TABLE {0} {3}", staging, key, qualified(tracked.target),
+                                   key.empty() ? "REPLICA IDENTITY FULL" : fmt::format("ADD PRIMARY KEY ({})", key)));
 }
 
 void MirrorTables::finish_staging(const sql::TrackedTable& tracked) {

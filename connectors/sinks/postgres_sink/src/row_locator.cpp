@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <sluice/change/fingerprint.hpp>
 
+#include "connectors/lib/postgres/private_table.hpp"
+
 namespace sluice::postgres {
 namespace {
 
@@ -50,9 +52,10 @@ void RowLocators::fill(Locator& locator, const TargetTable& table, const RowChan
     if (const Column* const column = table.column(field.name)) append_item(texts, column->quoted + "::text");
   }
   if (first_fill_ns_ == 0) first_fill_ns_ = last_use_ns_;
-  sql_.query(
-      fmt::format("DROP TABLE IF EXISTS {0}; CREATE TABLE {0} AS SELECT {1} AS hash, tableoid AS relation, ctid AS place FROM {2}; "
-                  "CREATE INDEX ON {0} (hash, relation, place)",
+  sql_.query("DROP TABLE IF EXISTS " + locator.name);
+  create_private_table(
+      sql_, locator.name,
+      fmt::format("AS SELECT {1} AS hash, tableoid AS relation, ctid AS place FROM {2}; CREATE INDEX ON {0} (hash, relation, place)",
                   locator.name, row_hash(texts), table.own_rows()));
   // A locator does not help if most changes concern rows that are newer than it, as in a queue.
   const bool was_useless = locator.is_filled && locator.scans * 2 > locator.changes;

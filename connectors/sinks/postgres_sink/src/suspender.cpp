@@ -77,8 +77,8 @@ constexpr const char* kRecordSuspensions = R"(
       validates = old.validates OR excluded.validates, parent = excluded.parent, parts = excluded.parts, restored = false;)";
 
 // regclass follows a renamed table, and survives a dump.
-constexpr const char* kCreateSuspendedTable = R"(
-    CREATE TABLE {} (connector text NOT NULL, relation regclass, kind text, name text, action text NOT NULL, comment text,
+constexpr const char* kSuspendedColumns = R"(
+    (connector text NOT NULL, relation regclass, kind text, name text, action text NOT NULL, comment text,
       validates boolean NOT NULL, parent regclass, parts jsonb, restored boolean NOT NULL DEFAULT false,
       PRIMARY KEY (relation, kind, name)))";
 
@@ -148,8 +148,7 @@ void Suspender::suspend(const sql::TargetName& target, const std::string& table,
   if (records.empty()) return;
   has_suspended_ = true;
   next_show_ns_ = 0;
-  if (!has_suspended_table(sql_))
-    create_private_table(sql_, std::string(sql::kSuspendedTable), fmt::format(kCreateSuspendedTable, sql::kSuspendedTable));
+  if (!has_suspended_table(sql_)) create_private_table(sql_, std::string(sql::kSuspendedTable), kSuspendedColumns);
   sql_.query(fmt::format(kRecordSuspensions, sql::kSuspendedTable, records));
   // A mirror holds a locked table and retries. A one-off job would fail instead, so it waits longer.
   context_.is_one_off() ? static_cast<void>(sql_.query(statements)) : run_ddl(sql_, statements);

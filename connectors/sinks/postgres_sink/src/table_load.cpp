@@ -183,8 +183,8 @@ bool TableLoad::publishes_new_tables() {
 }
 
 void TableLoad::create_staging(std::string_view suffix, std::string_view columns, bool is_unlogged) {
-  const std::string table = qualified(staging(suffix));
-  create_private_table(sql_, table, fmt::format("CREATE {}TABLE {} ({})", is_unlogged ? "UNLOGGED " : "", table, columns));
+  create_private_table(sql_, qualified(staging(suffix)), fmt::format("({})", columns),
+                       is_unlogged ? PrivateKind::kUnlogged : PrivateKind::kOrdinary);
 }
 
 // An earlier release gave its staging tables the default privileges.

@@ -117,7 +117,7 @@ bool Load::begin() {
         if (target_.inspect("sluice_state")) target_.run("DELETE FROM sluice_state WHERE key GLOB 'copy*_' || ? || ':*'", {id});
       }
       if (!stages || status("") != sql::LoadState::kNone) return;
-      create_table(target_, staging_definition(read_definition(target_, table_)));
+      create_private_table(target_, staging_definition(read_definition(target_, table_)));
       target_.write_state(state_key_, "0");
     });
   });

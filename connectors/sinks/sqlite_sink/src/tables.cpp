@@ -80,6 +80,10 @@ void create_table(Database& database, const Definition& table) {
   database.run(fmt::format("CREATE TABLE {} {}", quote(table.name), definition_sql(table)));
 }
 
+void create_private_table(Database& database, const Definition& table, bool is_shared) {
+  database.run(fmt::format("CREATE TABLE {}{} {}", is_shared ? "IF NOT EXISTS " : "", quote(table.name), definition_sql(table)));
+}
+
 void add_column(Database& database, Definition& table, Column column) {
   const Column added{.name = column.name, .declared = table.is_strict ? strict_type(column.declared) : column.declared};
   database.run(fmt::format("ALTER TABLE {} ADD COLUMN {}", quote(table.name), column_sql(added)));
@@ -95,7 +99,7 @@ void rebuild_table(Database& database, const Definition& table) {
   std::vector<std::string> dependents;
   database.run("SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND type <> 'table' AND sql IS NOT NULL", {table.name},
                [&](sqlite3_stmt* row) { dependents.push_back(text_of(row, 0)); });
-  create_table(database, {.name = "sluice_rebuilt", .columns = table.columns, .key = table.key});
+  create_private_table(database, {.name = "sluice_rebuilt", .columns = table.columns, .key = table.key});
   database.run("INSERT INTO sluice_rebuilt SELECT * FROM " + quote(table.name));
   database.run("DROP TABLE " + quote(table.name));
   rename_table(database, "sluice_rebuilt", table.name);

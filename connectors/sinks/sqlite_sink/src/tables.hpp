@@ -33,6 +33,8 @@ struct Definition {
 // Empty for the default collation, and for a missing column.
 [[nodiscard]] std::string collation_of(Database& database, const std::string& table, const std::string& column);
 void create_table(Database& database, const Definition& table);
+// Creates one of the sink's own tables. It is declared like the others, because a staging table may be renamed. A shared one may exist.
+void create_private_table(Database& database, const Definition& table, bool is_shared = false);
 void add_column(Database& database, Definition& table, Column column);
 // Views and other tables keep the names that they refer to.
 void rename_table(Database& database, const std::string& from, const std::string& to);

@@ -57,6 +57,20 @@ std::optional<std::string> Target::read_state(const std::string& key) {
   return value;
 }
 
+void Target::write_state(const std::string& key, const std::optional<std::string>& value) {
+  static const Definition kState{
+      .name = "sluice_state", .columns = {{.name = "key", .declared = "TEXT"}, {.name = "value", .declared = "TEXT"}}, .key = {"key"}};
+  create_private_table(*this, kState, /*is_shared=*/true);
+  value ? run("REPLACE INTO sluice_state VALUES (?, ?)", {key, *value}) : run("DELETE FROM sluice_state WHERE key = ?", {key});
+}
+
+void Target::create(const mirror::Table& table) {
+  if (table.staging_for.empty()) return SqliteTarget::create(table);
+  Definition staging{.name = table.name, .key = key_names(table.columns)};
+  for (const TableColumn& column : table.columns) staging.columns.push_back({.name = column.name, .declared = sql_type(column.type)});
+  create_private_table(*this, staging);
+}
+
 void Target::forget(std::string_view connector) {
   if (!inspect("sluice_state")) return;
   run("DELETE FROM sluice_state WHERE instr(key, ?) = 1", {std::string(connector) + ':'});

@@ -17,6 +17,8 @@ class Target final : public sqlite_mirror::SqliteTarget {
   [[nodiscard]] bool names_use_content() const { return names_.uses_content(); }
   [[nodiscard]] std::vector<mirror::StoredColumn> stored_columns(const mirror::Table& table) override;
   [[nodiscard]] std::optional<std::string> read_state(const std::string& key) override;
+  void write_state(const std::string& key, const std::optional<std::string>& value) override;
+  void create(const mirror::Table& table) override;
   // Deletes a connector's state. The last connector also drops the state table.
   void forget(std::string_view connector);
   // Runs `work` in a transaction.
