@@ -2,9 +2,11 @@
 #include "connectors/lib/sql/row_preparer.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <sluice/change/column_options.hpp>
 
+#include "connectors/lib/sql/mirror/mirror.hpp"
 #include "connectors/lib/sql/row_origin.hpp"
 
 namespace sluice::sql {
@@ -69,8 +71,13 @@ void RowPreparer::choose_upsert_key(const Record& record, RowChange& change) {
   change.operation = ChangeOperation::kInsert;
 }
 
-void RowPreparer::add_key(const Record& record) {
-  for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1 && !settings_.follow_description);
+void RowPreparer::adapt_without_record_key(RowChange& change, std::size_t fields) {
+  const std::vector<Field> added(change.values.begin() + static_cast<std::ptrdiff_t>(fields), change.values.end());
+  std::vector<Field> match = std::exchange(change.match, {});
+  change.values.resize(fields);
+  adapt_table(change);
+  change.values.insert(change.values.end(), added.begin(), added.end());
+  change.match = std::move(match);
 }
 
 bool RowPreparer::prepare(const Record& record, RowChange& change) {
@@ -84,18 +91,25 @@ bool RowPreparer::prepare(const Record& record, RowChange& change) {
   source_.declared = names_.rename(change, read_description(record, change), database_.names);
   if (settings_.follow_description) source_.column_options = header_or_empty(record, cdc::kColumnOptionsHeader);
   tables_.match_names(change);
-  // The key alone would create a table without its other columns.
-  if (record.is_tombstone() && tables_.find(change) == nullptr) return false;
   if (!settings_.follow_description) {
     key_ = settings_.key_columns;
   } else {
-    key_ = change.operation == ChangeOperation::kInsert ? std::vector<std::string>() : key_names(source_.declared->columns);
+    key_ = key_names(source_.declared->columns);
   }
-  const bool is_key_planned = !key_.empty() && (database_.plans_record_key || settings_.infer_types);
+  // The key alone would create a table without its other columns.
+  if (record.is_tombstone() && tables_.find(change) == nullptr) {
+    static_cast<void>(order_.admit(record, change, key_));
+    return false;
+  }
+  const bool plans_record_key = settings_.infer_types || (database_.plans_record_key && !key_.empty());
   if (key_.empty() && settings_.mode == Mode::kUpsert) choose_upsert_key(record, change);
-  if (is_key_planned) add_key(record);
-  if (!record.is_tombstone()) adapt_table(change);
-  if (!is_key_planned) add_key(record);
+  const std::size_t fields = change.values.size();
+  if (!settings_.follow_description || change.operation != ChangeOperation::kInsert) {
+    for (const std::string& name : key_) decoder_.add_key(record, name, key_.size() == 1 && !settings_.follow_description);
+  }
+  if (!order_.admit(record, change, key_)) return false;
+  if (record.is_tombstone()) return true;
+  plans_record_key || change.values.size() == fields ? adapt_table(change) : adapt_without_record_key(change, fields);
   return true;
 }
 

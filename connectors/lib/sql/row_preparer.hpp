@@ -14,6 +14,8 @@
 
 namespace sluice::sql {
 
+class Mirror;
+
 // What a record says about its row's columns.
 struct RowSource {
   const TableSchema* declared = nullptr;  // with the stored names
@@ -36,7 +38,8 @@ class TableEditor {
 // The rules of a sink with these settings. `released` has the database's own limits, and its choices before edition 3.
 [[nodiscard]] PlanRules plan_rules(const SinkSettings& settings, PlanRules released);
 
-// Takes a decoded row to its table: it finds the description, replaces impossible names, adds the key, and adapts the table.
+// Takes a decoded row to its table: it finds the description, replaces impossible names, adds the key, orders a retry, and adapts
+// the table.
 class RowPreparer {
  public:
   struct Database {
@@ -45,9 +48,9 @@ class RowPreparer {
     bool plans_record_key = false;  // before edition 3 too, a key column gets its type from the record's key
   };
 
-  RowPreparer(const Database& database, const SinkSettings& settings, const Context& context, RecordDecoder& decoder,
+  RowPreparer(const Database& database, const SinkSettings& settings, const Context& context, RecordDecoder& decoder, Mirror& order,
               const TablePlanner& planner, TableEditor& tables)
-      : database_(database), settings_(settings), context_(context), decoder_(decoder), planner_(planner), tables_(tables) {}
+      : database_(database), settings_(settings), context_(context), decoder_(decoder), order_(order), planner_(planner), tables_(tables) {}
 
   // `change` is the decoder's last result. Returns false if it needs no statement. Throws RecordError and ConnectorError.
   [[nodiscard]] bool prepare(const Record& record, RowChange& change);
@@ -58,12 +61,14 @@ class RowPreparer {
   [[nodiscard]] const TableSchema* read_description(const Record& record, const RowChange& change);
   void adapt_table(RowChange& change);
   void choose_upsert_key(const Record& record, RowChange& change);
-  void add_key(const Record& record);
+  // Plans as if the row had only its first fields, and no key.
+  void adapt_without_record_key(RowChange& change, std::size_t fields);
 
   const Database database_;
   const SinkSettings& settings_;
   const Context& context_;
   RecordDecoder& decoder_;
+  Mirror& order_;
   const TablePlanner& planner_;
   TableEditor& tables_;
   TableSchemaReader schemas_;

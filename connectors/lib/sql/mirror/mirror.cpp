@@ -243,12 +243,6 @@ bool Mirror::orders_rows() const {
   return settings_.mode != Mode::kCdc && !settings_.load.is_set && (settings_.mode != Mode::kInsert || settings_.follow_description);
 }
 
-bool Mirror::admit_row(const Record& record, const RowChange& change) {
-  if (!orders_rows()) return true;
-  if (!settings_.follow_description) return order_.admit_row(record, change, settings_.key_columns);
-  return order_.admit_row(record, change, key_names(descriptions_.read(record)->columns));
-}
-
 SourceRow Mirror::lock_source(const std::string& name) {
   SourceRow row = SourceRow::decode(name, tracking_.sources.lock(name, "{}"));
   if (row.columns_changed) tracking_.marks.add(Marks::columns_changed({.source = name}));

@@ -49,10 +49,10 @@ class Mirror {
   void start_transaction(Session& sql);
   [[nodiscard]] RowChange* decode(Session& sql, RecordDecoder& decoder, const Record& record, std::string_view topic,
                                   AppliedChanges& applied);
-  // The session calls it for every record that `decode` has returned, as soon as the key is in `change.match`, and before it checks any
-  // value. The key may be missing if the settings or the description name it, or if a tombstone's table does not exist. Returns false if
-  // the record must be skipped. Throws RecordError.
-  [[nodiscard]] bool admit(const Record& record, const RowChange& change) { return !order_.concerns(record) || admit_row(record, change); }
+  // RetryOrder::admit_row, if the sink orders its rows.
+  [[nodiscard]] bool admit(const Record& record, const RowChange& change, std::span<const std::string> key) {
+    return !order_.concerns(record) || !orders_rows() || order_.admit_row(record, change, key);
+  }
   // Whether the sink writes plain rows by their keys, and their dead letters can be retried.
   [[nodiscard]] bool orders_rows() const;
   // For a transaction that does not go through write.
@@ -71,7 +71,6 @@ class Mirror {
   [[nodiscard]] SourceRow lock_source(const std::string& name);
   void note_source(Session& sql, const Record& record, const RowChange& change);
   void check_order(const Record& record, const RowChange& change);
-  [[nodiscard]] bool admit_row(const Record& record, const RowChange& change);
   // Records this job in its rows from release 0.2.0. `applied` has the job's source positions by topic.
   void adopt_tables(SqlStore& store, const std::map<std::string, std::string>& applied);
   // Copies each MySQL table's publication to the rows that release 0.2.0 wrote for the same database.
@@ -87,7 +86,6 @@ class Mirror {
   mirror::UntrackedEvents untracked_;
   MissedStarts missed_starts_{tracking_, settings_};
   TrackedOrderNotes order_notes_{tracking_};
-  TableSchemaReader descriptions_;
   std::set<std::string> topics_;              // those that were assigned
   std::map<std::string, SourceRow> sources_;  // those that this transaction has read
   std::set<std::string> unordered_;           // the source tables that check_order has marked in this transaction

@@ -60,12 +60,12 @@ void ChangeWriter::check_name(std::string_view name) const {
 }
 
 void ChangeWriter::prepare(const Table& table, RowChange& change) {
-  find_columns(table, change.values);
   if (change.match_whole_row) {
     find_columns(table, change.match);
   } else {
     for (Field& field : change.match) field.column = &table.require(field.name);
   }
+  find_columns(table, change.values);
   if (settings_.mode != Mode::kCdc || (change.source_columns.empty() && !sql::lacks_exact_types(change))) return;
   auto& fits = fits_[&table];
   auto fit = fits.find(change.source_columns);

@@ -17,4 +17,4 @@ constexpr sluice::Code kMysqlSinkCodes[] = {
 };
 
 SLUICE_PLUGIN("mysql_sink", SLUICE_SDK_VERSION, sluice::mysql_sink::MysqlSink);
-SLUICE_CODES(kMysqlSinkCodes, sluice::kMysqlCodes, sluice::kMirrorCodes);
+SLUICE_CODES(kMysqlSinkCodes, sluice::kMysqlCodes, sluice::sql::kRetryOrderCodes, sluice::kMirrorCodes);

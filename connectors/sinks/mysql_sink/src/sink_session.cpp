@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "connectors/lib/mysql/private_table.hpp"
 #include "table_load.hpp"
 
 namespace sluice::mysql_sink {
@@ -53,16 +54,12 @@ void SinkSession::check() {
 }
 
 void SinkSession::create_offsets_table_if_missing() {
-  const std::string& name = settings_.offsets_table;
-  // IF NOT EXISTS alone would need the CREATE privilege every time.
-  if (sql_.query("SELECT 1 FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = " + literal(name)).empty()) {
-    sql_.query(fmt::format(R"(CREATE TABLE IF NOT EXISTS {} (
+  mysql::create_private_table(sql_, {.name = settings_.offsets_table,
+                                     .definitions = R"(
         connector VARBINARY(255), topic VARBINARY(600), partition_id INT UNSIGNED, incarnation BIGINT UNSIGNED, cluster_id BINARY(32),
-        next_offset BIGINT UNSIGNED NOT NULL, applied MEDIUMBLOB NOT NULL, updated_at DATETIME(6) NOT NULL,
-        PRIMARY KEY (connector, topic, partition_id, incarnation, cluster_id)) ENGINE=InnoDB)",
-                           quote_name(name)));
-  }
-  const Table must_be_transactional(sql_, name);
+        next_offset BIGINT UNSIGNED NOT NULL, applied MEDIUMBLOB NOT NULL, updated_at DATETIME(6) NOT NULL)",
+                                     .primary_key = "connector, topic, partition_id, incarnation, cluster_id",
+                                     .is_shared = true});
 }
 
 std::string SinkSession::begin_direct_load(std::string_view connector) {

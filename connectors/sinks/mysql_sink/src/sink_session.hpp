@@ -57,6 +57,7 @@ class SinkSession final : public sql::Session {
                              settings_,
                              context_,
                              decoder_,
+                             engine_,
                              row_tables_.planner(),
                              row_tables_};
   std::string event_table_;

@@ -19,4 +19,4 @@ constexpr sluice::Code kPostgresSinkCodes[] = {
 };
 
 SLUICE_PLUGIN("postgres_sink", SLUICE_SDK_VERSION, sluice::postgres::PostgresSink);
-SLUICE_CODES(kPostgresSinkCodes, sluice::kPostgresCodes, sluice::kMirrorCodes);
+SLUICE_CODES(kPostgresSinkCodes, sluice::kPostgresCodes, sluice::sql::kRetryOrderCodes, sluice::kMirrorCodes);

@@ -24,7 +24,7 @@ SinkSession::SinkSession(const SinkConfig& config, const Context& context, sql::
       sql_(config, context),
       decoder_(kDialect, config, context),
       planner_(plan_rules(config)),
-      preparer_(kRowDatabase, config, context, decoder_, planner_, *this),
+      preparer_(kRowDatabase, config, context, decoder_, engine, planner_, *this),
       writer_(sql_, config, context),
       mirror_(*this, sql_, config, context, writer_) {
   sql_.set_up(Workload::kSink);
@@ -71,10 +71,7 @@ void SinkSession::create_offsets_table_if_missing() {
     if (!std::exchange(has_private_offsets_, true)) revoke_default_privileges(sql_, table);
     return;
   }
-  // IF NOT EXISTS alone fails when two workers race.
-  create_private_table(
-      sql_, table,
-      fmt::format("SELECT pg_advisory_xact_lock(hashtext('sluice_offsets')); CREATE TABLE IF NOT EXISTS {} ({})", table, kOffsetColumns));
+  create_private_table(sql_, table, fmt::format("({})", kOffsetColumns), PrivateKind::kShared);
 }
 
 std::string SinkSession::begin_direct_load(std::string_view connector) {

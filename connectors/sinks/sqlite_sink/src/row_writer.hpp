@@ -27,6 +27,11 @@ class RowWriter final : private sql::PlannedTable {
  public:
   RowWriter(Database& database, const Context& context, values::MisfitReport& misfits, WriteRules rules);
 
+  // The key columns of the record's row. Empty if it has none.
+  [[nodiscard]] const std::vector<std::string>& key_of(const Record& record) {
+    describe(record);
+    return rules_.key;
+  }
   void write(const Record& record);
   // The block must have plain rows and constant headers. `first` is one of them.
   void write(const Record& first, const BlockRows& rows);
