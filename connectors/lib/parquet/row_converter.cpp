@@ -15,8 +15,10 @@
 #include <sluice/values/array_text.hpp>
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/decoder.hpp>
+#include <sluice/values/inference.hpp>
 #include <sluice/values/scalars.hpp>
 #include <sluice/values/times.hpp>
+#include <sluice/values/widening.hpp>
 
 #include "connectors/lib/parquet/typed_cells.hpp"
 
@@ -24,6 +26,7 @@ namespace sluice::parquet {
 namespace {
 
 constexpr std::size_t kFieldNameBytesMax = 1024;
+constexpr int kNanosecondDigits = 9;
 constexpr const char* kDeclareHint = "declare the column in parquet.columns, for example as \"json\", or change it with a transform";
 
 [[noreturn]] void reject_fields(const std::string& text) {
@@ -55,6 +58,19 @@ std::optional<int> fitting_scale(std::string_view number) {
   return std::nullopt;
 }
 
+std::optional<values::Int128> parse_stored_decimal(std::string_view text, const Column& column) {
+  const auto value = values::parse_decimal(text, column.precision, column.scale);
+  return value && column.is_unsigned && (*value < 0 || *value > UINT64_MAX) ? std::nullopt : value;
+}
+
+// True if an inferred column does not give the value back as it was written, such as "007" in a column of numbers.
+bool is_of_another_kind(const Column& column, JsonKind kind, std::string_view text) {
+  if (column.origin != Origin::kInferred || column.type == TypeKind::kString) return false;
+  if (!values::is_time_kind(column.type)) return kind != (column.type == TypeKind::kBool ? JsonKind::kBool : JsonKind::kNumber);
+  const TypeKind written = values::kind_of_time(text, kNanosecondDigits);
+  return written != column.type && written != TypeKind::kDate;
+}
+
 // A JSON number without an exponent.
 bool is_plain_number(std::string_view text) {
   if (text.starts_with('-')) text.remove_prefix(1);
@@ -73,10 +89,11 @@ JsonValue only_element(JsonValue array) {
 
 }  // namespace
 
-SchemaPtr RowConverter::convert(const SchemaPtr& schema, JsonValue object, Row& row, std::string_view json_nulls) {
+SchemaPtr RowConverter::convert(const SchemaPtr& schema, JsonValue object, Row& row, std::string_view json_nulls, InferenceRules rules) {
   if (object.kind() != JsonKind::kObject) {
     throw RecordError("parquet.not_an_object", "a Parquet row must be a JSON object", {.hint = "parse the payload with a transform"});
   }
+  rules_ = rules;
   schema_ = schema.get();
   draft_.reset();
   row_ = &row;
@@ -94,6 +111,7 @@ SchemaPtr RowConverter::convert(const SchemaPtr& schema, JsonValue object, Row& 
 }
 
 bool RowConverter::append_cells(const Schema& schema, std::span<const ColumnId> members, std::span<blocks::Cursor> cursors, Row& row) {
+  rules_ = {};
   schema_ = &schema;
   draft_.reset();
   row_ = &row;
@@ -177,25 +195,37 @@ void RowConverter::reject(ColumnId id, JsonValue value) const {
       {.hint = kDeclareHint});
 }
 
-void RowConverter::infer(ColumnId id, JsonValue value, unsigned depth) {
-  const JsonKind kind = value.kind();
-  const std::string_view text = value.text();
-  TypeKind type = kind == JsonKind::kBool ? TypeKind::kBool : TypeKind::kString;
-  if (kind >= JsonKind::kArray) {
-    if (depth >= kDepthMax)
-      reject_fields(fmt::format("the field {:.200} is nested more than {} levels deep", schema_->path(id), kDepthMax));
-    type = kind == JsonKind::kArray ? TypeKind::kList : TypeKind::kStruct;
-  } else if (kind == JsonKind::kNumber && is_written_as_integer(text) && values::parse_integer(text)) {
-    type = TypeKind::kInt64;
-    draft()[id].is_guess = true;
-  } else if (kind == JsonKind::kNumber) {
-    const bool is_real = !is_written_as_integer(text) && values::parse_double(text);
-    const std::optional<int> scale = is_real ? std::nullopt : fitting_scale(text);
-    type = scale ? TypeKind::kDecimal : TypeKind::kDouble;
-    draft()[id].precision = kDecimalDigitsMax;
-    draft()[id].scale = scale.value_or(0);
+Type RowConverter::first_type(ColumnId id, JsonValue value) const {
+  if (rules_.known_types != nullptr) {
+    if (const auto known = rules_.known_types->find(schema_->path(id)); known != rules_.known_types->end()) return known->second;
   }
-  draft().set_type(id, type, Origin::kInferred);
+  // A key cannot be rounded, so it is a time only if microseconds hold it.
+  const bool is_text = is_original(column(id)) || (column(id).is_key && values::kind_of_time(value.text()) == TypeKind::kString);
+  Type type = values::infer_type(value, {.finds_times = rules_.infer_types && !is_text,
+                                         .fraction = TypeKind::kDouble,
+                                         .nested = value.kind() == JsonKind::kArray ? TypeKind::kList : TypeKind::kStruct});
+  const bool needs_digits = type.kind == TypeKind::kDecimal || (type.kind == TypeKind::kDouble && !values::parse_double(value.text()));
+  const std::optional<int> scale = needs_digits ? fitting_scale(value.text()) : std::nullopt;
+  return scale ? Type{.kind = TypeKind::kDecimal, .precision = kDecimalDigitsMax, .scale = *scale} : type;
+}
+
+void RowConverter::infer(ColumnId id, JsonValue value, unsigned depth) {
+  const Type type = first_type(id, value);
+  if (type.kind >= TypeKind::kList && depth >= kDepthMax)
+    reject_fields(fmt::format("the field {:.200} is nested more than {} levels deep", schema_->path(id), kDepthMax));
+  draft().set_type(id, type.kind, Origin::kInferred);
+  draft()[id].precision = type.precision;
+  draft()[id].scale = type.scale;
+  draft()[id].is_guess = type.is_guess;
+}
+
+// Only a row's own fields have originals, so that of a struct or list is its whole JSON.
+bool RowConverter::keeps_original(ColumnId id) const {
+  const Column& target = column(id);
+  if (target.keeps_original) return true;
+  if (!rules_.infer_types || target.origin != Origin::kInferred || fit_ || is_original(target)) return false;
+  const Column& row = column(target.parent);
+  return target.parent == kRoot || (row.parent == kRoot && row.origin == Origin::kDatabase);
 }
 
 void RowConverter::add(ColumnId id, JsonValue value, unsigned depth) {
@@ -235,8 +265,14 @@ void RowConverter::add_nearest(ColumnId id, JsonKind kind, std::string_view text
   const Column& target = column(id);
   nearest_.reset();
   // add_binary has refused the text on purpose, and a guessed integer must stay exact as a double.
-  const bool has_nearest = kind < JsonKind::kArray && target.type != kBinary && !target.is_guess;
+  // An inferred date must stay in the range of a timestamp.
+  const bool has_nearest = kind < JsonKind::kArray && target.type != kBinary && !target.is_guess && !target.widens_to_timestamp();
   fit_ = std::max(*fit_, has_nearest ? values::decode_scalar(text, storage_of(target), nearest_) : values::Fit::kReplaced);
+  if (is_of_another_kind(target, kind, text)) fit_ = std::max(*fit_, values::Fit::kRounded);
+  if (target.is_unsigned && !parse_stored_decimal(nearest_.text, target)) {
+    nearest_.reset();
+    fit_ = values::Fit::kReplaced;
+  }
   if (nearest_.is_null()) {
     add_null(id);
   } else if (target.type == kString) {
@@ -297,7 +333,7 @@ void RowConverter::add_member(ColumnId id, JsonValue value, unsigned depth) {
       return;
     }
   }
-  column(id).keeps_original ? add_keeping_original(id, value, depth) : add(id, value, depth);
+  keeps_original(id) ? add_keeping_original(id, value, depth) : add(id, value, depth);
 }
 
 void RowConverter::add_members(ColumnId id, JsonValue object, unsigned depth) {
@@ -402,6 +438,7 @@ bool RowConverter::add_scalar(ColumnId id, JsonKind kind, std::string_view text)
     const bool is_numeric = target.type >= TypeKind::kInt32 && target.type <= TypeKind::kDecimal;
     const JsonKind other = target.type == TypeKind::kBool ? JsonKind::kBool : JsonKind::kString;
     if (kind != (is_numeric && !non_finite ? JsonKind::kNumber : other)) return false;
+    if (values::is_time_kind(target.type)) return add_inferred_time(id, text);
   }
   switch (target.type) {
     case TypeKind::kBool:
@@ -415,7 +452,7 @@ bool RowConverter::add_scalar(ColumnId id, JsonKind kind, std::string_view text)
     case TypeKind::kDouble:
       return add_fixed(id, values::parse_double(text));
     case TypeKind::kDecimal:
-      return add_fixed(id, values::parse_decimal(text, target.precision, target.scale));
+      return add_fixed(id, parse_stored_decimal(text, target));
     case TypeKind::kString:
       return add_bytes(id, text);
     case TypeKind::kBinary:
@@ -435,6 +472,12 @@ bool RowConverter::add_inferred_integer(ColumnId id, std::string_view text) {
   const auto real = is_written_as_integer(text) ? std::nullopt : values::parse_double(text);
   if (real) draft().settle(id, TypeKind::kDouble);
   return add_fixed(id, real);
+}
+
+bool RowConverter::add_inferred_time(ColumnId id, std::string_view text) {
+  const TypeKind written = values::kind_of_time(text, kNanosecondDigits);
+  if (column(id).widens_to_timestamp() && is_timestamp(written)) draft().settle(id, written);
+  return written == column(id).type && add_time(id, JsonKind::kString, text);
 }
 
 bool RowConverter::add_time(ColumnId id, JsonKind kind, std::string_view text) {

@@ -6,6 +6,7 @@
 #include <sluice/blocks/block.hpp>
 #include <sluice/json_document.hpp>
 
+#include "connectors/lib/parquet/file_layout.hpp"
 #include "connectors/lib/parquet/row.hpp"
 
 namespace sluice::parquet {
@@ -13,6 +14,12 @@ namespace sluice::parquet {
 inline constexpr std::int64_t kExactInDouble = std::int64_t{1} << 53;
 // A JSON array of the columns that may hold JSON's null. In them, a null is that document, and nested documents are text.
 inline constexpr std::string_view kJsonNullsHeader = "sluice.json_nulls";
+
+// How to treat the columns that nothing describes.
+struct InferenceRules {
+  bool infer_types = false;                  // a string can be a time, and a value that does not fit keeps its original
+  const TypesByPath* known_types = nullptr;  // these take precedence over the first value
+};
 
 // Converts JSON objects to rows, and infers the columns that a schema lacks. One thread at a time.
 class RowConverter {
@@ -22,7 +29,8 @@ class RowConverter {
   // Returns `schema` itself, or an extended copy. In the second case, rows that were converted earlier, and `row`, must be converted again.
   // Throws RecordError if a value does not fit its column, unless that keeps originals.
   // `json_nulls` is the value of kJsonNullsHeader, or empty.
-  [[nodiscard]] SchemaPtr convert(const SchemaPtr& schema, JsonValue object, Row& row, std::string_view json_nulls = {});
+  [[nodiscard]] SchemaPtr convert(const SchemaPtr& schema, JsonValue object, Row& row, std::string_view json_nulls = {},
+                                  InferenceRules rules = {});
   // Appends the next cell of each cursor to `row`, as the value of a struct's member. Returns false, and leaves the cursors and the row
   // unusable, unless every value fits its column exactly as that is.
   [[nodiscard]] bool append_cells(const Schema& schema, std::span<const ColumnId> members, std::span<blocks::Cursor> cursors, Row& row);
@@ -48,6 +56,7 @@ class RowConverter {
   [[nodiscard]] bool add_array_items(ColumnId id, std::string_view text);
   [[nodiscard]] bool add_scalar(ColumnId id, JsonKind kind, std::string_view text);
   [[nodiscard]] bool add_inferred_integer(ColumnId id, std::string_view text);
+  [[nodiscard]] bool add_inferred_time(ColumnId id, std::string_view text);
   [[nodiscard]] bool add_time(ColumnId id, JsonKind kind, std::string_view text);
   [[nodiscard]] bool add_binary(ColumnId id, std::string_view text);
   void add_json(ColumnId id, JsonValue value);
@@ -56,10 +65,13 @@ class RowConverter {
   bool add_fixed(ColumnId id, const std::optional<T>& value);
   bool add_bytes(ColumnId id, std::string_view bytes);
   [[nodiscard]] ColumnId find_member(ColumnId parent, std::size_t position, std::string_view name);
+  [[nodiscard]] bool keeps_original(ColumnId id) const;
+  [[nodiscard]] Type first_type(ColumnId id, JsonValue value) const;
   void infer(ColumnId id, JsonValue value, unsigned depth);
   [[noreturn]] void reject(ColumnId id, JsonValue value) const;
 
   std::size_t max_columns_;
+  InferenceRules rules_;
   const Schema* schema_ = nullptr;
   std::shared_ptr<Schema> draft_;
   Row* row_ = nullptr;

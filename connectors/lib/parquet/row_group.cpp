@@ -7,6 +7,8 @@
 #include <bit>
 #include <cstring>
 
+#include <sluice/blocks/typed.hpp>
+
 namespace sluice::parquet {
 namespace {
 
@@ -33,7 +35,7 @@ std::size_t fixed_width(const Column& column) {
     case TypeKind::kTimestampTz:
       return 8;
     case TypeKind::kDecimal:
-      return 16;
+      return column.is_unsigned ? 8 : 16;
     default:
       return 0;
   }
@@ -44,6 +46,7 @@ std::string arrow_format(const Column& column) {
   static constexpr std::array kFormats{"n", "",  "b", "",    "i",  "l",  "f",  "g",  "d",  "u",
                                        "z", "u", "",  "tdD", "tt", "ts", "ts", "+l", "+m", "+s"};
   std::string format = kFormats[static_cast<std::size_t>(column.type)];
+  if (column.is_unsigned) return "L";
   if (column.type == TypeKind::kDecimal) return fmt::format("d:{},{}", column.precision, column.scale);
   if (column.type >= TypeKind::kTime && column.type <= TypeKind::kTimestampTz) format += "mun"[(column.scale / 3) - 1];
   if (column.type == TypeKind::kTimestamp) format += ':';
@@ -57,6 +60,17 @@ void convert_integers_to_doubles(ColumnBytes& values) {
     std::memcpy(&integer, values.data() + at, 8);
     const auto real = static_cast<double>(integer);
     std::memcpy(values.data() + at, &real, 8);
+  }
+}
+
+void convert_dates_to_timestamps(ColumnBytes& values) {
+  const std::size_t count = values.size() / 4;
+  values.resize(count * 8);
+  for (std::size_t i = count; i-- > 0;) {
+    std::int32_t days = 0;
+    std::memcpy(&days, values.data() + (i * 4), 4);
+    const std::int64_t microseconds = days * blocks::kDayMicroseconds;  // an inferred date has a year of four digits
+    std::memcpy(values.data() + (i * 8), &microseconds, 8);
   }
 }
 
@@ -85,6 +99,7 @@ void RowGroup::extend(SchemaPtr schema) {
     Buffers& buffers = buffers_[id];
     if (column.type == TypeKind::kDouble && buffers.width != 0 && (*schema_)[id].type != TypeKind::kDouble)
       convert_integers_to_doubles(buffers.values);
+    if (is_timestamp(column.type) && buffers.width == 4) convert_dates_to_timestamps(buffers.values);
     buffers.width = fixed_width(column);
     buffers.has_offsets = buffers.width == 0 && column.type != TypeKind::kUnknown && column.type != TypeKind::kStruct;
     // A list's elements may be nulls from before their type was known.
@@ -185,12 +200,12 @@ ExportedRows::Node& ExportedRows::add_node(Node* parent, const char* name, std::
   return node;
 }
 
-void ExportedRows::add_nulls(Node* parent, const char* name, TypeKind type, std::size_t length) {
+void ExportedRows::add_nulls(Node* parent, const char* name, const Type& type, std::size_t length) {
   // One block of zeros serves as the validity bits, the offsets and the values.
   std::vector<const void*> pointers;
   if (zeros_.empty() || zeros_.back().size() <= length) zeros_.emplace_back(length + 1);
-  if (type != TypeKind::kUnknown) pointers.assign(type == TypeKind::kString ? 3 : 2, zeros_.back().data());
-  add_node(parent, name, arrow_format({.type = type}), length, std::move(pointers));
+  if (type.kind != TypeKind::kUnknown) pointers.assign(type.kind == TypeKind::kString ? 3 : 2, zeros_.back().data());
+  add_node(parent, name, arrow_format({.type = type.kind, .scale = type.scale}), length, std::move(pointers));
 }
 
 void ExportedRows::add_column(Node* parent, ColumnId id, const FileLayout& layout) {
@@ -217,7 +232,7 @@ void ExportedRows::add_column(Node* parent, ColumnId id, const FileLayout& layou
   if (column.type == TypeKind::kMap) node->child_schemas.front()->flags = node->child_arrays.front()->null_count = 0;
   // Parquet has no group without members.
   if (column.type == TypeKind::kStruct && node->child_schemas.empty())
-    add_nulls(node, "_empty", layout.allows_null_type ? TypeKind::kUnknown : TypeKind::kString, buffers.length);
+    add_nulls(node, "_empty", {.kind = layout.allows_null_type ? TypeKind::kUnknown : TypeKind::kString}, buffers.length);
 }
 
 }  // namespace sluice::parquet

@@ -68,7 +68,7 @@ class ExportedRows {
 
   Node& add_node(Node* parent, const char* name, std::string format, std::size_t length, std::vector<const void*> buffers);
   void add_column(Node* parent, ColumnId id, const FileLayout& layout);
-  void add_nulls(Node* parent, const char* name, TypeKind type, std::size_t length);
+  void add_nulls(Node* parent, const char* name, const Type& type, std::size_t length);
 
   RowGroup& group_;
   std::deque<Node> nodes_;

@@ -9,12 +9,16 @@
 namespace sluice::parquet {
 namespace {
 
+constexpr int kMicrosecondDigits = 6;
 constexpr int kUnboundedScale = 18;
+// Query engines add the scales of two factors, so with 18 a product overflows at 100.
+constexpr int kNarrowScale = 9;
 
 // Gives up fraction digits for whole ones, but only those after the 18th.
-Type widest_decimal(const Type& type) {
+Type widest_decimal(const Type& type, bool is_narrow) {
   const int scale = std::min(type.scale, std::max(kUnboundedScale, kDecimalDigitsMax - (type.precision - type.scale)));
-  return {.kind = TypeKind::kDecimal, .precision = kDecimalDigitsMax, .scale = type.precision == 0 ? kUnboundedScale : scale};
+  const int open_scale = is_narrow ? kNarrowScale : kUnboundedScale;
+  return {.kind = TypeKind::kDecimal, .precision = kDecimalDigitsMax, .scale = type.precision == 0 ? open_scale : scale};
 }
 
 }  // namespace
@@ -27,15 +31,16 @@ values::Storage storage_of(const Column& column) {
           .notation = column.notation};
 }
 
-Type stored_type(const Type& type, bool has_database_text, bool native_types) {
+Type stored_type(const Type& type, bool has_database_text, TypeSettings settings) {
   using enum TypeKind;
   Type stored = type;
-  for (Type& child : stored.children) child = stored_type(child, has_database_text, native_types);
+  for (Type& child : stored.children) child = stored_type(child, has_database_text, settings);
   switch (type.kind) {
     case kInt16:
       return {.kind = kInt32, .notation = type.notation};
     case kDecimal:
-      if (native_types && (type.precision == 0 || type.precision > kDecimalDigitsMax)) return widest_decimal(type);
+      if (settings.native_types && (type.precision == 0 || type.precision > kDecimalDigitsMax))
+        return widest_decimal(type, settings.narrow_numbers);
       if (type.precision == 0 && !has_database_text) return {.kind = kDouble};
       return type.precision < 1 || type.precision > kDecimalDigitsMax ? Type{.kind = kString} : stored;
     case kOther:
@@ -88,6 +93,7 @@ void Schema::declare(ColumnId id, const Type& type, Origin origin) {
   // Each partition stores the inferred types at its own time, so the later type can come second.
   const bool is_later = origin == Origin::kInferred && !type.is_guess && (type.kind == TypeKind::kInt64 || type.kind == TypeKind::kDouble);
   if (columns_[id].is_guess && is_later) settle(id, type.kind);
+  if (origin == Origin::kInferred && columns_[id].widens_to_timestamp() && is_timestamp(type.kind)) settle(id, type.kind);
   if (columns_[id].type != type.kind || type.kind < TypeKind::kList) return;
   if (type.kind != TypeKind::kStruct) return declare(columns_[id].children.back(), type.children.back(), origin);
   for (std::size_t i = 0; i < type.children.size(); ++i) declare(member(id, type.names[i]), type.children[i], origin);
@@ -105,6 +111,7 @@ void Schema::declare(ColumnId id, std::string_view text, Origin origin) {
 void Schema::settle(ColumnId id, TypeKind type) {
   columns_[id].type = type;
   columns_[id].is_guess = false;
+  if (is_timestamp(type)) columns_[id].scale = kMicrosecondDigits;
 }
 
 void Schema::list_absent_members(std::string_view name) {

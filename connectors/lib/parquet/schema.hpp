@@ -34,11 +34,26 @@ struct Column {
   std::vector<ColumnId> children{};  // a struct's members, a list's element, or a map's key and value
   std::map<std::string, ColumnId, std::less<>> members{};
   Notation notation{};
+  bool is_unsigned = false;  // this decimal(20,0) is stored as an unsigned 64-bit integer
+  bool is_key = false;
+
+  [[nodiscard]] bool widens_to_timestamp() const { return type == TypeKind::kDate && origin == Origin::kInferred; }
+};
+
+[[nodiscard]] constexpr bool is_timestamp(TypeKind kind) {
+  return kind == TypeKind::kTimestamp || kind == TypeKind::kTimestampTz;
+}
+
+// The settings that choose the types of a dataset. It keeps those that it began with, so that its files agree.
+struct TypeSettings {
+  bool native_types = false;
+  bool narrow_numbers = false;  // only with native_types
+  bool infer_types = false;
 };
 
 // The Parquet type of a described type. A decimal without a precision, or with more than 38 digits, gets 38 digits with `native_types`.
 // Otherwise it is a string, or a double if it has no precision and is not from a database.
-[[nodiscard]] Type stored_type(const Type& type, bool has_database_text, bool native_types = false);
+[[nodiscard]] Type stored_type(const Type& type, bool has_database_text, TypeSettings settings = {});
 // What a column of a scalar type holds.
 [[nodiscard]] values::Storage storage_of(const Column& column);
 
@@ -60,7 +75,7 @@ class Schema {
   void declare(ColumnId id, const Type& type, Origin origin);
   // The same for a text such as "list<decimal(10,2)>". It also throws for a type that would have to be stored as another.
   void declare(ColumnId id, std::string_view text, Origin origin);
-  // Gives a guessed integer its final type.
+  // Gives a guessed integer its final type, or turns an inferred date into a timestamp.
   void settle(ColumnId id, TypeKind type);
 
   // Adds a list column in which each row names those of the root's current members that its record lacks.

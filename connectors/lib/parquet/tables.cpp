@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "connectors/lib/parquet/tables.hpp"
 
+#include <algorithm>
+
 #include <sluice/change/closest_type.hpp>
 #include <sluice/outcome.hpp>
 
@@ -10,6 +12,7 @@ namespace sluice::parquet {
 namespace {
 
 constexpr std::size_t kDescriptionBytesMax = 2 << 20;
+constexpr int kUnsignedDigits = 20;
 
 TableSchema table_of_database(std::string_view columns) {
   TableSchema table;
@@ -19,10 +22,16 @@ TableSchema table_of_database(std::string_view columns) {
 }
 
 // Rounding a key could merge two rows, so one that declares more digits than Parquet's decimal has stays text.
-Type stored_type_of(const TableColumn& column, bool has_database_text, bool native_types) {
-  if (native_types && column.key && column.type != Type{.kind = TypeKind::kDecimal})
+Type stored_type_of(const TableColumn& column, bool has_database_text, TypeSettings types) {
+  if (types.native_types && column.key && column.type != Type{.kind = TypeKind::kDecimal})
     return stored_type(column.type, /*has_database_text=*/true);
-  return stored_type(column.type, has_database_text, native_types);
+  return stored_type(column.type, has_database_text, types);
+}
+
+bool is_partial(const TableSchema& table) {
+  return table.name.empty() && std::ranges::none_of(table.columns, [](const TableColumn& column) {
+           return column.key || column.type.kind == TypeKind::kUnknown;
+         });
 }
 
 }  // namespace
@@ -67,20 +76,21 @@ bool Tables::keeps_original(const TableColumn& column) const {
          !column.name.starts_with(values::kOriginalPrefix);
 }
 
-SchemaPtr Tables::build_rows(const TableSchema& table, bool native_types) const {
+SchemaPtr Tables::build_rows(const TableSchema& table, TypeSettings types) const {
   const auto schema = std::make_shared<Schema>();
   for (const TableColumn& column : table.columns) schema->member(kRoot, column.name);
   declare_configured(*schema, kRoot);
   for (const TableColumn& column : table.columns) {
     const ColumnId id = schema->member(kRoot, column.name);
-    schema->declare(id, stored_type_of(column, /*has_database_text=*/false, native_types), Origin::kDeclared);
-    (*schema)[id].keeps_original = native_types && keeps_original(column);
+    schema->declare(id, stored_type_of(column, /*has_database_text=*/false, types), Origin::kDeclared);
+    (*schema)[id].keeps_original = types.native_types && keeps_original(column);
+    (*schema)[id].is_key = column.key;
   }
   return schema;
 }
 
-SchemaPtr Tables::build(Description kind, const TableSchema& table, JsonValue payload, bool native_types) const {
-  if (kind == Description::kTypes || kind == Description::kTableSchema) return build_rows(table, native_types);
+SchemaPtr Tables::build(Description kind, const TableSchema& table, JsonValue payload, TypeSettings types) const {
+  if (kind == Description::kTypes || kind == Description::kTableSchema) return build_rows(table, types);
   const auto schema = std::make_shared<Schema>();
   std::vector<ColumnId> rows{kRoot};
   if (kind == Description::kEnvelopeColumns) rows = {schema->member(kRoot, "before"), schema->member(kRoot, "after")};
@@ -88,13 +98,13 @@ SchemaPtr Tables::build(Description kind, const TableSchema& table, JsonValue pa
     schema->set_type(row, TypeKind::kStruct, Origin::kDatabase);
     for (const TableColumn& column : table.columns) {
       const auto configured = settings_.columns.find(column.name);
-      const Type source = stored_type_of(column, /*has_database_text=*/true, native_types);
+      const Type source = stored_type_of(column, /*has_database_text=*/true, types);
       const Type type = configured != settings_.columns.end() ? parse_type(configured->second) : source;
       const bool is_json_text = type.kind == TypeKind::kJson && source == type;
       const Origin origin = configured == settings_.columns.end() || is_json_text ? Origin::kDatabase : Origin::kDeclared;
       const ColumnId id = schema->member(row, column.name);
       schema->declare(id, type, origin);
-      (*schema)[id].keeps_original = native_types && keeps_original(column);
+      (*schema)[id].keeps_original = types.native_types && keeps_original(column);
     }
   }
   // unwrap_envelope removes an unchanged TOAST value, which must not pass for a null.
@@ -107,12 +117,24 @@ SchemaPtr Tables::build(Description kind, const TableSchema& table, JsonValue pa
   return schema;
 }
 
+// A transform or `parquet.columns` may have given the column another type.
+void Tables::mark_unsigned(Schema& schema, std::string_view database_columns) const {
+  for (const ColumnDescription& source : describe_columns(database_columns)) {
+    if (source.native_type != "mysql:bigint unsigned" || settings_.columns.contains(source.name)) continue;
+    for (ColumnId id = 0; id < schema.size(); ++id) {
+      Column& column = schema[id];
+      if (column.name == source.name && column.type == TypeKind::kDecimal && column.precision == kUnsignedDigits && column.scale == 0)
+        column.is_unsigned = true;
+    }
+  }
+}
+
 const TablePtr& Tables::find(const Record& record, JsonValue payload, Rules rules) {
   if (record.headers().empty()) return undescribed_;
   std::string_view text = header_or_empty(record, cdc::kColumnsHeader);
   const bool is_change = text.empty() || !header_or_empty(record, cdc::kGenerationHeader).empty();
   if (text.empty()) text = header_or_empty(record, cdc::kConnectColumnsHeader);
-  const std::string_view database = rules.native_types ? text : std::string_view();
+  const std::string_view database = rules.types.native_types ? text : std::string_view();
   Description kind = is_change ? Description::kUnwrappedColumns : Description::kColumns;
   if (!text.empty() && is_change_envelope(payload)) kind = Description::kEnvelopeColumns;
   if (rules.has_whole_rows) kind = Description::kColumns;
@@ -126,14 +148,19 @@ const TablePtr& Tables::find(const Record& record, JsonValue payload, Rules rule
       !table_schema.empty() && (text.empty() ? rules.follows_schema : rules.corrects_schema && kind != Description::kEnvelopeColumns);
   if (uses_table_schema) text = table_schema;
   if (text.empty()) return undescribed_;
-  key_.assign({static_cast<char>(kind), static_cast<char>(uses_table_schema), static_cast<char>(rules.native_types)}).append(text);
+  key_.assign({static_cast<char>(kind), static_cast<char>(uses_table_schema), static_cast<char>(rules.types.native_types),
+               static_cast<char>(rules.types.narrow_numbers)})
+      .append(text);
   if (uses_table_schema) key_ += database;
   if (const auto found = described_.find(key_); found != described_.end()) return found->second;
-  SchemaPtr schema;
+  Table built{.is_described = true, .has_table_schema = kind == Description::kTableSchema};
   try {
     TableSchema table = uses_table_schema || kind == Description::kTypes ? parse_table_schema(text) : table_of_database(text);
     cdc::use_closest_types(database, table);
-    schema = build(kind, table, payload, rules.native_types);
+    const auto schema = std::make_shared<Schema>(*build(kind, table, payload, rules.types));
+    if (rules.types.narrow_numbers) mark_unsigned(*schema, database);
+    built.schema = schema;
+    built.is_partial = built.has_table_schema && is_partial(table);
   } catch (const std::invalid_argument& error) {
     const std::string header(uses_table_schema ? cdc::kTableSchemaHeader : cdc::kTypesHeader);
     throw RecordError("parquet.invalid_fields", "the header " + header + " is invalid: " + error.what());
@@ -143,8 +170,7 @@ const TablePtr& Tables::find(const Record& record, JsonValue payload, Rules rule
     described_bytes_ = 0;
   }
   described_bytes_ += key_.size();
-  return described_[key_] = std::make_shared<Table>(
-             Table{.schema = std::move(schema), .is_described = true, .has_table_schema = kind == Description::kTableSchema});
+  return described_[key_] = std::make_shared<Table>(std::move(built));
 }
 
 }  // namespace sluice::parquet

@@ -15,6 +15,7 @@ struct Table {
   SchemaPtr schema{};  // replaced when inference extends it
   bool is_described = false;
   bool has_table_schema = false;  // cdc::kTableSchemaHeader describes it
+  bool is_partial = false;        // it has no name, no key and no `auto`, as when a transform describes only the fields that it writes
 };
 using TablePtr = std::shared_ptr<Table>;
 
@@ -28,7 +29,7 @@ class Tables {
     bool follows_schema = false;   // cdc::kTableSchemaHeader counts if it is the only description
     bool corrects_schema = false;  // it counts beside an older header, which a transform has made wrong
     bool has_whole_rows = false;   // the payload is a row of a snapshot
-    bool native_types = false;
+    TypeSettings types{};
   };
 
   // Throws RecordError if the record's description is invalid.
@@ -44,9 +45,10 @@ class Tables {
  private:
   enum class Description : char { kColumns = 'c', kUnwrappedColumns = 'u', kEnvelopeColumns = 'e', kTypes = 't', kTableSchema = 's' };
 
-  [[nodiscard]] SchemaPtr build(Description kind, const TableSchema& table, JsonValue payload, bool native_types) const;
-  [[nodiscard]] SchemaPtr build_rows(const TableSchema& table, bool native_types) const;
+  [[nodiscard]] SchemaPtr build(Description kind, const TableSchema& table, JsonValue payload, TypeSettings types) const;
+  [[nodiscard]] SchemaPtr build_rows(const TableSchema& table, TypeSettings types) const;
   [[nodiscard]] bool keeps_original(const TableColumn& column) const;
+  void mark_unsigned(Schema& schema, std::string_view database_columns) const;
   void declare_configured(Schema& schema, ColumnId row) const;
 
   const WriterSettings& settings_;

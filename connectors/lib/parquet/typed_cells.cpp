@@ -71,7 +71,7 @@ bool convert_typed_cell(blocks::Encoding encoding, std::string_view bytes, const
     case Encoding::kDouble:
       return type == TypeKind::kDouble && set_finite(read_big_endian<double>(bytes.data()), cell);
     case Encoding::kNumeric:
-      return type == TypeKind::kDecimal && set_decimal(blocks::Numeric(bytes), column, cell);
+      return type == TypeKind::kDecimal && !column.is_unsigned && set_decimal(blocks::Numeric(bytes), column, cell);
     case Encoding::kDate: {
       const auto days = read_big_endian<std::int32_t>(bytes.data());
       return type == TypeKind::kDate && days >= kUsualDaysBegin && days < kUsualDaysEnd && set_fixed(days + kEpochDaysSince1970, cell);

@@ -55,7 +55,7 @@ class Copy(copy_case.CopyCase):
         file = f"'{self.root}/t.parquet'"
         self.assertEqual(duckdb.sql(f"SELECT count(*), max(n), max(_sluice_original_n) FROM {file}").fetchall(), [(20000, 19999, "NaN")])
         self.copy(copy_case.SHOP, "t.parquet", "--query", query + " LIMIT 0", "--replace")
-        self.assertEqual(duckdb.sql(f"FROM {file}").types, ["VARCHAR", "DECIMAL(38,18)"])
+        self.assertEqual(duckdb.sql(f"FROM {file}").types, ["VARCHAR", "DECIMAL(38,9)"])
 
     def test_a_failed_or_killed_copy_leaves_the_old_files(self):
         self.sql("CREATE TABLE a AS SELECT 1 id, 0 seconds; CREATE VIEW v AS SELECT n / id id FROM a, generate_series(1, 50000) n "

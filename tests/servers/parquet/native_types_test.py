@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """s3_sink with native_types keeps a column's type whatever its values are. Usage: native_types_test.py BUILD_DIR [unittest arguments]"""
+import json
 import tempfile
-from datetime import date
+from datetime import date, datetime
 from decimal import Decimal
 
 import pyarrow.parquet as pq
@@ -112,6 +113,47 @@ class NativeTypes(table_test.TableTest):
             self.drain()
             found.append((type(self.prices("text")[1]), self.prices("native")[1], len(self.files())))
         self.assertEqual(found, [(str, Decimal("0.5"), 2), (str, 0, 3), (str, Decimal("1.5"), 2)])
+
+
+class Edition3(table_test.TableTest):
+    def test_a_time_is_a_time_and_no_row_is_lost(self):
+        lines = [{"id": 1, "seen": "2026-03-01T09:00:00+02:00", "day": "2026-03-01", "amount": None, "n": 1, "never": None, "log": {"on": "2026-03-01"}},
+                 {"id": 2, "seen": "n/a", "amount": 19.9, "n": "n/a", "log": {"on": "n/a", "never": None}},
+                 {"id": 3, "seen": "2026-03-01T09:00:00.000000001Z", "day": "2026-03-02 12:00:00", "amount": 100, "n": 1.5},
+                 {"id": 4, "seen": "2026-03-01T06:00:00", "day": "2026-03-03", "amount": "007"}]
+        self.assertEqual(self.convert(lines, "edition = 3"), {})
+        self.assertEqual(pq.read_table(self.root / "lake/t").column_names, ["id", "seen", "day", "amount", "n", "log"])
+        self.assertEqual(self.types("seen, day, log"), {"seen": "TIMESTAMP WITH TIME ZONE", "day": "TIMESTAMP", "log": 'STRUCT("on" DATE)'})
+        self.assertEqual(self.query("SELECT max(amount), round(sum(amount), 9), max(n), sum(n), count(seen) FILTER (seen >= '2026-03-01 07:00Z') FROM lake"),
+                         [(100, 126.9, 1.5, 2.5, 2)])
+        self.assertEqual(self.query("SELECT day, _sluice_original_seen, _sluice_original_n, _sluice_original_amount, _sluice_original_log FROM lake ORDER BY id"), [
+            (datetime(2026, 3, 1), None, None, None, None), (None, "n/a", "n/a", None, '{"on":"n/a","never":null}'),
+            (datetime(2026, 3, 2, 12), lines[2]["seen"], None, None, None), (datetime(2026, 3, 3), lines[3]["seen"], None, "007", None)])
+
+    def test_the_fields_beside_a_description_keep_their_types_after_a_restart(self):
+        partial = {"sluice.schema": "struct<code: int32>"}
+        for rows_of_run in ([{"code": 1, "amount": 19.9, "seen": "2026-03-01T09:00:00Z"}], [{"code": 2, "amount": 100, "seen": None}, {"code": 3, "seen": "n/a"}]):
+            self.start(["t"], top="edition = 3")
+            self.write("t", *rows_of_run, headers=partial)
+        self.assertEqual(self.db.sql(f"SELECT max(amount), count(seen), count(*) FROM '{self.root}/lake/t/*.parquet'").fetchall(), [(100, 1, 3)])
+        self.assertEqual(list(self.warnings()), [("value.replaced", "t.seen")])
+
+    def test_only_a_new_directory_gets_the_new_types(self):
+        columns = {"sluice.columns": json.dumps({"id": ["mysql:bigint unsigned", -1, 1, 1700, (20 << 16) + 4], "price": [1700, -1, 0]})}
+        row = {"id": 2**64 - 1, "price": "37.5", "seen": "2026-03-01"}
+        self.start(["old", "plain"], top="edition = 2")
+        self.write("old", row, headers=columns)
+        self.write("plain", row | {"id": 1})
+        self.start(["old", "plain", "new"], top="edition = 3")
+        self.write("old", row, headers=columns)
+        self.write("plain", row | {"id": 2}, headers={"sluice.schema": "struct<seen: date>"})
+        self.assertEqual([len(self.table(name)) for name in ("old", "plain")], [2, 2])
+        self.write("new", row, row | {"id": -1, "price": "0.0000000015"}, headers=columns)
+        found = {name: self.db.sql(f"SELECT id, price, seen FROM '{self.root}/lake/{name}/*.parquet'").types for name in ("old", "new")}
+        self.assertEqual(found, {"old": ["DECIMAL(20,0)", "DECIMAL(38,18)", "VARCHAR"], "new": ["UBIGINT", "DECIMAL(38,9)", "DATE"]})
+        stored = self.db.sql("SELECT id, (price * price)::double, _sluice_original_id, _sluice_original_price "
+                             f"FROM read_parquet('{self.root}/lake/new/*.parquet', union_by_name = true) ORDER BY id").fetchall()
+        self.assertEqual(stored, [(2**64 - 1, 1406.25, None, None), (None, 4e-18, "-1", "0.0000000015")])
 
 
 if __name__ == "__main__":

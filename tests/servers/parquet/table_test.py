@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A directory of s3_sink is one table to DuckDB and pyarrow with default options. Usage: table_test.py BUILD_DIR [unittest arguments]"""
 import json
+import re
 import shutil
 import tempfile
 from datetime import date
@@ -10,7 +11,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from tests.servers.parquet.lake import LakeTest, settings
-from tests.support.command_line import main
+from tests.support.command_line import SOURCE, main
 from tests.support.connector_files import connector_file
 from tests.support.minio_server import SECRET, USER, Minio, isolate_from_aws
 from tests.support.postgres_server import Postgres
@@ -120,6 +121,20 @@ class Layout(TableTest):
         row = next(row for row in self.table("public.t", "rows") if row["big"])
         self.assertEqual(("day" in row, len(row["id"]), row["placed"], row["raw"], row["doc"]), (False, 64, date(2024, 1, 2), b"\0\xff", '{"a": 1}'))
         self.assertEqual((self.warnings(), self.warnings("rows")), ({}, {}))
+
+    def test_the_manuals_query_gives_the_current_rows_of_a_change_log(self):
+        [query] = re.findall(r"```sql\n(.*?)```", (SOURCE / "docs/reference/parquet.md").read_text(), re.DOTALL)
+        server = self.enterContext(Postgres())
+        server.sql("postgres", "CREATE TABLE orders (id int PRIMARY KEY, total int); INSERT INTO orders VALUES (1, 1), (9, 9)")
+        self.daemon.deploy("in", connector_file("in", "postgres_cdc_source", 'topic = "capture"', connection=server.uri("postgres"), tables=["orders"]))
+        self.deploy("out", '{ stream = "db", topic = "public.orders" }', "edition = 3", path_template="{table}/dt={date}")
+        self.daemon.start()
+        self.wait(lambda: self.files() and self.query("SELECT count(*) FROM lake WHERE op = 'r'") == [(2,)], "the snapshot")
+        server.sql("postgres", """TRUNCATE orders; INSERT INTO orders VALUES (1, 10), (2, 20), (3, 30); UPDATE orders SET total = 11 WHERE id = 1;
+                                  DELETE FROM orders WHERE id = 2; UPDATE orders SET id = 4 WHERE id = 3""")
+        server.sql("postgres", "ALTER TABLE orders ADD note text; INSERT INTO orders VALUES (5, 50, 'last')")
+        self.wait(lambda: self.query("SELECT count(*) FROM lake WHERE after.id = 5") == [(1,)], "the last row")
+        self.assertCountEqual(self.db.sql(query.replace("lake/", f"{self.root}/lake/")).fetchall(), [(1, 11, None), (4, 30, None), (5, 50, "last")])
 
 
 class Snapshots(TableTest):

@@ -92,24 +92,29 @@ const parquet::TablePtr& ParquetRows::select(std::size_t index, parquet::Tables&
   return table_;
 }
 
-parquet::SchemaPtr ParquetRows::convert_selected(parquet::SchemaPtr schema) {
+parquet::SchemaPtr ParquetRows::convert_selected(parquet::SchemaPtr schema, parquet::InferenceRules rules) {
   for (const std::size_t index : selected_) {
     Slot& slot = slots_[index];
-    schema = converter_.convert(schema, slot.payload, slot.row, slot.json_nulls);
+    schema = converter_.convert(schema, slot.payload, slot.row, slot.json_nulls, rules);
   }
   return schema;
 }
 
-void ParquetRows::convert(bool completes_envelopes) {
+void ParquetRows::convert(const Dataset& dataset) {
   if (selected_.empty()) return;
-  parquet::SchemaPtr schema = convert_selected(table_->schema);
+  // The offsets are stored with the inferred types of only the records that have no description.
+  const bool recalls_types = dataset.types.infer_types || table_->is_partial;
+  const parquet::InferenceRules rules{.infer_types = dataset.types.infer_types,
+                                      .known_types = recalls_types ? &dataset.layout.known_types : nullptr};
+  parquet::SchemaPtr schema = convert_selected(table_->schema, rules);
   if (schema == table_->schema) return;
-  if (const JsonValue event = slots_[selected_.front()].payload; completes_envelopes && parquet::is_change_envelope(event)) {
+  // The files of the first layout have only the inferred members of an envelope.
+  if (const JsonValue event = slots_[selected_.front()].payload; !dataset.has_first_layout && parquet::is_change_envelope(event)) {
     const auto completed = std::make_shared<parquet::Schema>(*schema);
     parquet::complete_envelope(*completed, event);
     schema = completed;
   }
-  table_->schema = convert_selected(std::move(schema));
+  table_->schema = convert_selected(std::move(schema), rules);
 }
 
 parquet::BlockReader* ParquetRows::read_after(const blocks::Block& block, std::uint32_t index) {

@@ -9,6 +9,7 @@
 #include "connectors/lib/parquet/block_reader.hpp"
 #include "connectors/lib/parquet/row_converter.hpp"
 #include "connectors/lib/parquet/tables.hpp"
+#include "shared_types.hpp"
 #include "sink_settings.hpp"
 
 namespace sluice::s3 {
@@ -32,8 +33,7 @@ class ParquetRows {
   // Marks the record for conversion.
   [[nodiscard]] const parquet::TablePtr& select(std::size_t index, parquet::Tables& tables, const Record& record,
                                                 parquet::Tables::Rules rules);
-  // `completes_envelopes` is false for a directory whose earlier files have only the inferred members.
-  void convert(bool completes_envelopes);
+  void convert(const Dataset& dataset);
   // Valid until the next begin().
   [[nodiscard]] const parquet::Row& row(std::size_t index) const { return slots_[index].row; }
   // Whether the row is the key of one to delete.
@@ -50,7 +50,7 @@ class ParquetRows {
     bool is_delete = false;
   };
 
-  [[nodiscard]] parquet::SchemaPtr convert_selected(parquet::SchemaPtr schema);
+  [[nodiscard]] parquet::SchemaPtr convert_selected(parquet::SchemaPtr schema, parquet::InferenceRules rules);
   [[nodiscard]] JsonValue upserted_row(Slot& slot, const Record& record);
 
   const parquet::WriterSettings& settings_;

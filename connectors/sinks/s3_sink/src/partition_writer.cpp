@@ -187,7 +187,7 @@ void PartitionWriter::select_table(const Batch& batch, const Record& record, std
       .follows_schema = !header_or_empty(record, cdc::kTableSchemaHeader).empty() && shared_types_->follows_schemas(input, payload, tables),
       .corrects_schema = !dataset->has_first_layout,
       .has_whole_rows = settings_.mode != SinkMode::kAppend,
-      .native_types = dataset->native_types};
+      .types = dataset->types};
   entry.target.table = entry.has_row ? rows_.select(index, tables, record, rules) : tables.find(record, payload, rules);
 }
 
@@ -208,7 +208,7 @@ void PartitionWriter::note_change_log() {
 
 void PartitionWriter::prepare(const Batch& batch, std::uint32_t first, bool ends_empty_table) {
   const bool is_parquet = settings_.format == SinkFormat::kParquet;
-  bool completes_envelopes = false;
+  const Dataset* dataset = nullptr;
   bool is_first = true;
   if (is_parquet) rows_.begin();
   for (std::uint32_t i = 0; i < entries_.size(); ++i) {
@@ -233,14 +233,14 @@ void PartitionWriter::prepare(const Batch& batch, std::uint32_t first, bool ends
     if (is_parquet) {
       if (!is_change_log_ && settings_.mode == SinkMode::kAppend && parquet::is_change_envelope(payload)) note_change_log();
       select_table(batch, record, i, payload);
-      completes_envelopes = !entry.dataset->has_first_layout;
+      dataset = entry.dataset.get();
     }
     const auto found = object_index_.find(entry.target);
     entry.object = found == object_index_.end() ? nullptr : found->second;
     if (path_.uses_content() && entry.object == nullptr) check_new_directory(entry.target.directory);
   }
-  if (!is_parquet) return;
-  rows_.convert(completes_envelopes);
+  if (dataset == nullptr) return;
+  rows_.convert(*dataset);
   report_misfits();
 }
 
@@ -373,7 +373,7 @@ void PartitionWriter::seal(const Target& target, OpenObject& object) const {
     context_.throw_if_cancelled();
     if (target.table && object.file->accepts(target.table->schema)) object.file->extend(target.table->schema);
     object.columns.schema = object.file->schema();
-    if (object.columns.dataset && object.columns.dataset->native_types && has_originals(*object.columns.schema)) {
+    if (object.columns.dataset && object.columns.dataset->keeps_originals() && has_originals(*object.columns.schema)) {
       const parquet::FileLayout layout = object.columns.dataset->common_layout();
       object.columns_body = parquet::FileWriter(settings_.parquet, layout, object.columns.schema, context_.stop()).finish();
     }
@@ -487,8 +487,7 @@ void PartitionWriter::upload_upserts(const std::vector<SharedTypes::File>& files
     uploaded[object.attempt->key] = !object.rows.empty();
     done.objects.push_back({{object.attempt->key}, object.offsets});
   }
-  if (upserter_->remove_earlier_rows(scope_, uploaded))
-    shared_types_->reset(files.front().dataset->name, files.front().dataset->native_types);
+  if (upserter_->remove_earlier_rows(scope_, uploaded)) shared_types_->reset(files.front().dataset->name, files.front().dataset->types);
   if (shared_types_->exchange(files)) (void)shared_types_->exchange(files);
   store_.put(state_key_, done.encode());
 }

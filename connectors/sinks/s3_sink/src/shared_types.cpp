@@ -22,8 +22,11 @@ constexpr std::string_view kDeclaredPrefix = "declared ";
 constexpr std::string_view kSchemaMark("\0schema", 7);  // in place of a column's path: a file took its types from a table schema
 constexpr std::string_view kLayoutMark("\0layout", 7);  // Dataset::has_first_layout is false
 constexpr std::string_view kShapeMark("\0shape ", 7);   // followed by a hash of a file's columns
-constexpr std::string_view kNativeMark("\0native", 7);  // Dataset::native_types
-constexpr std::string_view kNoNativeTypes = "{\"\\u0000native\":[]}\n";  // that mark in a state object that counts as empty
+// The mark of each member of Dataset::types that is true. In a state object that counts as empty, it has an empty list.
+constexpr std::array<std::pair<std::string_view, bool parquet::TypeSettings::*>, 3> kSettingMarks{
+    {{{"\0native", 7}, &parquet::TypeSettings::native_types},
+     {{"\0narrow", 7}, &parquet::TypeSettings::narrow_numbers},
+     {{"\0infers", 7}, &parquet::TypeSettings::infer_types}}};
 constexpr std::size_t kKnownDatasetsMax = 10'000;
 
 // Such as {"price":["double","integer"]}.
@@ -55,6 +58,31 @@ SharedTypes::NameSets decode_name_sets(std::string_view json, const std::string&
   return types;
 }
 
+// `json` must be valid.
+parquet::TypeSettings decode_type_settings(std::string_view json) {
+  JsonDocument document;
+  const JsonValue state = document.parse(json);
+  parquet::TypeSettings settings;
+  for (const auto& [mark, member] : kSettingMarks) settings.*member = state[mark].exists();
+  return settings;
+}
+
+// The types that the other files give a column. A double takes precedence over an integer, and a timestamp over a date.
+parquet::TypesByPath known_types(const SharedTypes::NameSets& types, bool infer_types) {
+  parquet::TypesByPath known;
+  for (const auto& [path, names] : types) {
+    for (const std::string name : {"date", "timestamp", "timestamptz", "string"}) {
+      // A list's element is also a string if all lists were empty.
+      if (infer_types && names.contains(name) && (name != "string" || !path.ends_with("[]"))) known[path] = parse_type(name);
+    }
+    if (names.contains("boolean")) known[path] = {.kind = TypeKind::kBool};
+    if (names.contains("integer") || names.contains("int64"))
+      known[path] = {.kind = TypeKind::kInt64, .is_guess = !names.contains("int64")};
+    if (names.contains("double")) known[path] = {.kind = TypeKind::kDouble};
+  }
+  return known;
+}
+
 // Replaces the placeholders whose values belong to one dataset with "*". A topic always has its own, so that it can be given one.
 std::string dataset_pattern(std::string_view pattern) {
   constexpr auto kTimes = std::to_array<std::string_view>({"{date}", "{year}", "{month}", "{day}", "{hour}", "{minute}"});
@@ -82,13 +110,15 @@ std::vector<StoredColumn> typed_columns(const parquet::Schema& schema, const par
   for (parquet::ColumnId id = parquet::kRoot + 1; id < schema.size(); ++id) {
     const parquet::Column& column = schema[id];
     const parquet::Column& parent = schema[column.parent];
-    const TypeKind kind = layout.type_of(schema, id);
+    const Type stored = layout.type_of(schema, id);
+    const TypeKind kind = stored.kind;
     if (kind == TypeKind::kUnknown || layout.omits(schema, id) || (parent.type == TypeKind::kMap && id == parent.children.front()))
       continue;
-    std::string exact = column.type == TypeKind::kUnknown || column.is_guess ? format_type({.kind = kind}) : schema.describe(id);
+    std::string exact = column.type == TypeKind::kUnknown || column.is_guess ? format_type(stored) : schema.describe(id);
     exact = exact.substr(0, std::min(exact.find('<'), exact.find("(us)")));
     std::string family = column.is_guess ? "integer" : exact;
     if (kind == TypeKind::kDecimal) family = fmt::format("decimal with scale {}", column.scale);
+    if (column.is_unsigned) family = exact = "uint64";
     // Nulls say nothing about the range of the other files' integers.
     if (column.type == TypeKind::kUnknown && kind == TypeKind::kInt64) family = "integer";
     columns.push_back({schema.path(id), std::move(family), std::move(exact)});
@@ -124,7 +154,7 @@ std::vector<std::string> unshared_paths(const std::vector<StoredColumn>& columns
 
 parquet::FileLayout Dataset::common_layout() const {
   parquet::FileLayout common = layout;
-  common.omits_originals = native_types;
+  common.omits_originals = keeps_originals();
   return common;
 }
 
@@ -135,7 +165,7 @@ std::string_view Dataset::table_name() const {
 SharedTypes::SharedTypes(const SinkSettings& settings, ObjectStore& store, Context& context, const Assignment& part, std::string_view stem)
     : store_(store),
       context_(context),
-      native_types_(settings.native_types),
+      settings_{.native_types = settings.native_types, .narrow_numbers = settings.narrow_numbers, .infer_types = settings.infer_types},
       state_directory_(settings.state_directory()),
       dataset_path_(dataset_pattern(settings.path_template)),
       conflicts_key_(fmt::format("{}{}/{}-{:.16}.conflicts", state_directory_, key_segment(context.connector_key()), stem,
@@ -184,21 +214,17 @@ const DatasetPtr& SharedTypes::recall(const std::string& dataset) {
   const std::string key = types_key(dataset);
   const std::optional<std::string> stored = store_.get(key);
   const NameSets types = decode_name_sets(stored.value_or("{}"), key);
-  return remember(dataset, types, stored ? *stored == kNoNativeTypes || types.contains(std::string(kNativeMark)) : native_types_);
+  return remember(dataset, types, stored ? decode_type_settings(*stored) : settings_);
 }
 
-const DatasetPtr& SharedTypes::remember(const std::string& dataset, const NameSets& types, bool native_types) {
-  Dataset known{
-      .name = dataset, .has_first_layout = !types.empty() && !types.contains(std::string(kLayoutMark)), .native_types = native_types};
+const DatasetPtr& SharedTypes::remember(const std::string& dataset, const NameSets& types, parquet::TypeSettings settings) {
+  Dataset known{.name = dataset, .has_first_layout = !types.empty() && !types.contains(std::string(kLayoutMark)), .types = settings};
   known.layout.allows_null_type = known.has_first_layout;
   for (const auto& [name, holds_field] : partition_names_) {
     if (holds_field && !known.has_first_layout) known.layout.omitted.insert(name);
   }
-  for (const auto& [path, names] : types) {
-    if (names.contains("boolean")) known.layout.null_types[path] = TypeKind::kBool;
-    if (names.contains("integer") || names.contains("int64")) known.layout.null_types[path] = TypeKind::kInt64;
-    if (names.contains("double")) known.layout.null_types[path] = TypeKind::kDouble;
-  }
+  known.layout.known_types = known_types(types, settings.infer_types);
+  known.layout.omits_nulls = settings.infer_types;
   if (datasets_.size() >= kKnownDatasetsMax) datasets_.clear();
   last_dataset_.reset();
   return datasets_[dataset] = std::make_shared<Dataset>(std::move(known));
@@ -215,11 +241,15 @@ const DatasetPtr& SharedTypes::find(const NameTemplate::Input& input, JsonValue 
 
 void SharedTypes::reset(const NameTemplate::Input& input, JsonValue payload) {
   const std::string dataset = dataset_of(input, payload);
-  reset(dataset, recall(dataset)->native_types);
+  reset(dataset, recall(dataset)->types);
 }
 
-void SharedTypes::reset(const std::string& dataset, bool native_types) {
-  const std::string empty(native_types ? kNoNativeTypes : "{}\n");
+void SharedTypes::reset(const std::string& dataset, parquet::TypeSettings settings) {
+  NameSets marks;
+  for (const auto& [mark, member] : kSettingMarks) {
+    if (settings.*member) marks.try_emplace(std::string(mark));
+  }
+  const std::string empty = encode_name_sets(marks);
   for (const std::string& name : {dataset, topic_dataset_}) {
     if (name.empty() || store_.get(types_key(name)).value_or(empty) == empty) continue;
     store_.put(types_key(name), empty);
@@ -227,7 +257,7 @@ void SharedTypes::reset(const std::string& dataset, bool native_types) {
     context_.resolve_condition(kColumnsDiffer, name);
   }
   follows_schemas_.erase(dataset);
-  remember(dataset, {}, native_types);
+  remember(dataset, {}, settings);
 }
 
 bool SharedTypes::is_declared(std::string_view path) const {
@@ -255,7 +285,9 @@ void SharedTypes::add_file(const File& file, NameSets& types) {
   types[shape].insert("used");
   if (file.table->has_table_schema) types[std::string(kSchemaMark)].insert("used");
   if (!dataset.has_first_layout) types[std::string(kLayoutMark)].insert("2");
-  if (dataset.native_types) types[std::string(kNativeMark)].insert("used");
+  for (const auto& [mark, member] : kSettingMarks) {
+    if (dataset.types.*member) types[std::string(mark)].insert("used");
+  }
   if (!is_new) return;
   std::string problem;
   std::string hint =
@@ -296,7 +328,9 @@ bool SharedTypes::exchange(const std::vector<File>& files) {
     for (const auto& [schema, file] : distinct) dataset == topic_dataset_ ? add_types(*file, types) : add_file(*file, types);
     if (types != stored) store_.put(types_key(dataset), encode_name_sets(types));
     has_added = has_added || types != stored;
-    remember(dataset, types, types.contains(std::string(kNativeMark)));
+    parquet::TypeSettings settings;
+    for (const auto& [mark, member] : kSettingMarks) settings.*member = types.contains(std::string(mark));
+    remember(dataset, types, settings);
     show(dataset, types);
   }
   return has_added;

@@ -16,9 +16,11 @@ struct Dataset {
   std::string name{};
   // Release 3522de02 began it. New files keep that release's columns and types, so that they agree with its files.
   bool has_first_layout = false;
-  bool native_types = false;  // the setting when the dataset began
+  parquet::TypeSettings types{};  // when the dataset began
   parquet::FileLayout layout{};
 
+  // True if some files can have columns of originals.
+  [[nodiscard]] bool keeps_originals() const { return types.native_types || types.infer_types; }
   // The layout of the columns that all files have.
   [[nodiscard]] parquet::FileLayout common_layout() const;
   // The name without its times and `name=value` levels.
@@ -48,11 +50,11 @@ class SharedTypes {
   [[nodiscard]] bool follows_schemas(const NameTemplate::Input& input, JsonValue payload, const parquet::Tables& tables);
   // `directory` is the record's.
   [[nodiscard]] const DatasetPtr& find(const NameTemplate::Input& input, JsonValue payload, const std::string& directory);
-  // Forgets the types of the record's dataset, whose files are gone. It keeps Dataset::native_types.
+  // Forgets the types of the record's dataset, whose files are gone. It keeps Dataset::types.
   void reset(const NameTemplate::Input& input, JsonValue payload);
-  void reset(const std::string& dataset, bool native_types);
-  // The same for a dataset that a job begins, which follows the setting.
-  void begin(const NameTemplate::Input& input, JsonValue payload) { reset(dataset_of(input, payload), native_types_); }
+  void reset(const std::string& dataset, parquet::TypeSettings settings);
+  // The same for a dataset that a job begins, which follows the settings.
+  void begin(const NameTemplate::Input& input, JsonValue payload) { reset(dataset_of(input, payload), settings_); }
   // Adds the files to the state objects, and reports each dataset whose files differ. Returns true if it added something.
   [[nodiscard]] bool exchange(const std::vector<File>& files);
 
@@ -60,7 +62,7 @@ class SharedTypes {
   [[nodiscard]] std::string dataset_of(const NameTemplate::Input& input, JsonValue payload);
   [[nodiscard]] std::string types_key(const std::string& dataset) const;
   [[nodiscard]] NameSets load(const std::string& dataset);
-  const DatasetPtr& remember(const std::string& dataset, const NameSets& types, bool native_types);
+  const DatasetPtr& remember(const std::string& dataset, const NameSets& types, parquet::TypeSettings settings);
   const DatasetPtr& recall(const std::string& dataset);
   void add_types(const File& file, NameSets& types) const;
   void add_file(const File& file, NameSets& types);
@@ -70,7 +72,7 @@ class SharedTypes {
 
   ObjectStore& store_;
   Context& context_;
-  bool native_types_;
+  parquet::TypeSettings settings_;
   std::string state_directory_;
   HivePath dataset_path_;
   std::string topic_dataset_;  // if the records' content spreads the topic over several datasets

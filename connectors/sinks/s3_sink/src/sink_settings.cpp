@@ -3,6 +3,8 @@
 
 #include <algorithm>
 
+#include <sluice/change/row_describer.hpp>
+
 #include "connectors/lib/parquet/library.hpp"
 #include "key_template.hpp"
 #include "object_template.hpp"
@@ -34,6 +36,16 @@ void bind_named_objects(Binding<SinkSettings>& b) {
   b.optional("separator", &SinkSettings::separator, "\n", {.min = 1, .max = 100}, "Text after each record, except in Parquet and Avro.");
   b.optional("avro_codec", &SinkSettings::avro_codec, AvroCodec::kNull, "Compression of the blocks in an Avro file.");
   b.optional("skip_tombstones", &SinkSettings::skip_tombstones, false, "Skip records without a value, except in the `ndjson` format.");
+}
+
+void bind_parquet(Binding<SinkSettings>& b) {
+  b.section("parquet", &SinkSettings::parquet, "How to write Parquet files.");
+  b.optional("native_types", &SinkSettings::native_types, false,
+             "In a new Parquet directory, store all decimal columns as decimals. An extra column keeps values that do not fit.");
+  b.optional("narrow_numbers", &SinkSettings::narrow_numbers, false,
+             "With `native_types`, in a new Parquet directory: a decimal without a precision has 9 fraction digits instead of 18, and "
+             "MySQL's `BIGINT UNSIGNED` is an integer.");
+  b.optional("infer_types", &SinkSettings::infer_types, false, kInferTypesDescription);
 }
 
 void refuse_settings(std::initializer_list<std::pair<const char*, bool>> settings, const char* text) {
@@ -105,9 +117,7 @@ void SinkSettings::bind(Binding<SinkSettings>& b) {
              "Whether to keep, refuse or delete the files of other jobs in a table's directory, before the first write there.");
   b.optional("staged", &SinkSettings::staged, false,
              "Set by `sluice copy`: keep the new files under `state_prefix`, and the old ones in place, until the action `publish_files`.");
-  b.section("parquet", &SinkSettings::parquet, "How to write Parquet files.");
-  b.optional("native_types", &SinkSettings::native_types, false,
-             "In a new Parquet directory, store all decimal columns as decimals. An extra column keeps values that do not fit.");
+  bind_parquet(b);
   b.optional("nested_payload", &SinkSettings::nested_payload, false,
              "Write a JSON payload as a nested value instead of an escaped string.");
   b.optional("compression", &SinkSettings::compression, Compression::kNone, "Compression of each `ndjson` or `raw` object.");

@@ -88,6 +88,8 @@ struct SinkSettings : ClientSettings {
   bool staged = false;
   parquet::WriterSettings parquet{};
   bool native_types = false;
+  bool narrow_numbers = false;
+  bool infer_types = false;
   bool nested_payload = false;
   Compression compression = Compression::kNone;
   Size object_size{};

@@ -19,6 +19,8 @@ namespace {
 
 constexpr std::string_view kStagedSuffix = ".staged";  // a reader's pattern for Parquet files does not match it
 constexpr const char* kStaleRows = "s3.stale_rows";
+constexpr const char* kNoKey = "s3.no_key";
+constexpr const char* kNameKeyHint = R"(end the transforms with add_fields, and set "$headers.sluice.schema" = "key(id) struct<id: auto>")";
 
 // Shorter keys come first, so that ascending numbers give files whose ranges do not overlap.
 bool key_precedes(const std::string& a, const std::string& b) {
@@ -81,18 +83,35 @@ const Upserter::Scope& Upserter::scope_of(const NameTemplate::Input& input, Json
   scope_.key.clear();
   const TableSchema* table = schemas_.read(*input.record);
   if (table == nullptr) {
-    throw RecordError("s3.no_key", "mode = \"upsert\" needs a description of the record's table, which names its key",
-                      {.hint = R"(end the transforms with add_fields, and set "$headers.sluice.schema" = "key(id) struct<id: auto>")"});
+    throw RecordError(kNoKey, "mode = \"upsert\" needs a description of the record's table, which names its key", {.hint = kNameKeyHint});
   }
   for (const TableColumn& column : table->columns) {
     if (!column.key) continue;
     if (const JsonValue value = row[column.name]; row.kind() == JsonKind::kObject && (!value.exists() || value.is_null())) {
-      throw RecordError("s3.no_key", fmt::format("the row has no value in its key field {:.200}", column.name),
+      throw RecordError(kNoKey, fmt::format("the row has no value in its key field {:.200}", column.name),
                         {.hint = "choose another key at the source, or in the header sluice.schema"});
     }
     scope_.key.push_back({.name = column.name, .is_text = !is_number_or_time(column.type.kind)});
   }
+  if (scope_.key.empty()) {
+    show_missing_key(*table);
+  } else if (keyless_directory_ == scope_.directory) {
+    context_.clear_condition(kNoKey, scope_.directory);
+    keyless_directory_.reset();
+  }
   return scope_;
+}
+
+// A job chooses this mode for all tables of a database or tap, so it is only a notice if one of those has no key.
+void Upserter::show_missing_key(const TableSchema& table) {
+  if (keyless_directory_ == scope_.directory) return;
+  keyless_directory_ = scope_.directory;
+  context_.set_condition(
+      {.code = kNoKey,
+       .subject = scope_.directory,
+       .severity = table.has_database_text || !table.name.empty() ? Severity::kInfo : Severity::kWarning,
+       .text = fmt::format("the rows for {} have no key, so they are appended although `mode` is \"upsert\"", scope_.directory),
+       .hint = fmt::format(R"(To replace rows, {}. Otherwise set mode = "append".)", kNameKeyHint)});
 }
 
 void Upserter::keep_last_rows(const Scope& scope, std::span<const NewFile> files) {

@@ -74,6 +74,7 @@ class Upserter {
     std::vector<std::optional<RowKey>> keys{};
   };
 
+  void show_missing_key(const TableSchema& table);
   [[nodiscard]] std::string staging_directory() const;
   [[nodiscard]] std::vector<std::string> staged_files(const std::string& directory);
   [[nodiscard]] std::string reload_version(const Record& record);
@@ -94,11 +95,12 @@ class Upserter {
   TableSchemaReader schemas_;
   cdc::TableInfoReader infos_;
   Scope scope_;
-  std::map<std::string, std::string> reloads_;  // by directory: the version of the table that is being staged, or empty
-  std::vector<RowKey> keys_;                    // of the current upload, sorted
-  std::optional<Scope> ranges_scope_;           // set once all files were read for it
-  std::map<std::string, KeyRange> ranges_;      // by file; a file only loses rows, so its range stays valid
-  std::optional<Upload> rewrite_;               // an attempt that may still complete
+  std::optional<std::string> keyless_directory_;  // that show_missing_key() has reported
+  std::map<std::string, std::string> reloads_;    // by directory: the version of the table that is being staged, or empty
+  std::vector<RowKey> keys_;                      // of the current upload, sorted
+  std::optional<Scope> ranges_scope_;             // set once all files were read for it
+  std::map<std::string, KeyRange> ranges_;        // by file; a file only loses rows, so its range stays valid
+  std::optional<Upload> rewrite_;                 // an attempt that may still complete
 };
 
 }  // namespace sluice::s3

@@ -62,27 +62,30 @@ class SpoolConverter {
     sluice_record record{};
     record.headers = &header;
     record.header_count = 1;
+    layout_.omits_nulls = value.empty();  // a described column stays, because one file cannot conflict with another
     return parquet::Tables(settings_)
-        .find(Record(record), {}, {.follows_schema = true, .has_whole_rows = true, .native_types = true})
+        .find(Record(record), {}, {.follows_schema = true, .has_whole_rows = true, .types = {.native_types = true, .narrow_numbers = true}})
         ->schema;
   }
 
   void convert(std::string_view line) {
     context_.throw_if_cancelled();
     const JsonValue object = document_.parse(line);
-    if (const parquet::SchemaPtr extended = converter_.convert(schema_, object, row_, json_nulls_); extended != schema_)
-      schema_ = converter_.convert(extended, object, row_, json_nulls_);
+    if (const parquet::SchemaPtr extended = converter_.convert(schema_, object, row_, json_nulls_, kRules); extended != schema_)
+      schema_ = converter_.convert(extended, object, row_, json_nulls_, kRules);
     json_nulls_.clear();
     for (const parquet::Misfit& misfit : row_.misfits) {
       if (misfit.fit > values::Fit::kRespelled) inexact_.insert(schema_->path(misfit.column));
     }
   }
 
+  static constexpr parquet::InferenceRules kRules{.infer_types = true};
+
   const std::string& spool_;
   const std::string& path_;
   const Context& context_;
   const parquet::WriterSettings settings_{.row_group_size = 16 * kMiB, .max_columns = 20'000};
-  const parquet::FileLayout layout_{};
+  parquet::FileLayout layout_;
   parquet::RowConverter converter_{settings_.max_columns};
   parquet::SchemaPtr schema_;
   parquet::Row row_;
