@@ -67,7 +67,10 @@ class FlatBuffers {
 
   // With `is_verbatim`, a bare cell need not be JSON.
   FlatBuffers(const ColumnDecoder::Column& column, std::uint32_t rows, bool is_verbatim)
-      : storage_(column.storage), is_strict_(column.is_strict), is_verbatim_(is_verbatim), validity_((rows + 7) / 8, '\0') {
+      : storage_(column.storage),
+        is_strict_(column.is_strict || column.is_inferred),
+        is_verbatim_(is_verbatim),
+        validity_((rows + 7) / 8, '\0') {
     if (storage_.kind == TypeKind::kBool) values_ = validity_;
     if (has_offsets()) put(std::int64_t{0});
   }

@@ -6,6 +6,7 @@
 #include <cmath>
 
 #include <sluice/values/bytes.hpp>
+#include <sluice/values/inference.hpp>
 #include <sluice/values/notation.hpp>
 #include <sluice/values/scalars.hpp>
 
@@ -99,6 +100,7 @@ ColumnDecoder::ColumnDecoder(JsonValue columns) {
     column.has_originals = each["has_originals"].as_bool().value_or(false);
     column.must_fit = each["must_fit"].as_bool().value_or(false);
     column.is_strict = each["is_strict"].as_bool().value_or(false);
+    column.is_inferred = each["is_inferred"].as_bool().value_or(false);
   }
 }
 
@@ -139,6 +141,10 @@ values::Fit ColumnDecoder::append(const Column& column, const Field& field, std:
   using values::Fit;
   Fit fit = field.typed != nullptr ? Fit::kExact : decoder_.decode(field.value, column.storage, /*has_database_text=*/true, value_);
   if (column.is_strict) fit = fits_strictly(field.value, column.storage, fit) ? Fit::kExact : Fit::kReplaced;
+  if (column.is_inferred && fit <= Fit::kRounded) {
+    const bool is_midnight = column.storage.kind > TypeKind::kTime && values::kind_of_time(field.value.text()) == TypeKind::kDate;
+    fit = is_midnight || fits_strictly(field.value, column.storage, fit) ? Fit::kExact : Fit::kRounded;
+  }
   append_typed(field.typed != nullptr ? *field.typed : value_, column.storage, out);
   return fit;
 }

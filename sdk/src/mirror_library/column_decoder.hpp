@@ -17,7 +17,8 @@ namespace sluice::mirror {
 class ColumnDecoder {
  public:
   struct Column : StoredColumn {
-    bool is_strict = false;  // the caller rejects a value that does not fit, and the engine does not know the column
+    bool is_strict = false;    // the caller rejects a value that does not fit, and the engine does not know the column
+    bool is_inferred = false;  // a value counts as exact only if a strict column would take it
   };
 
   // `columns` is an array of the Python SDK's StoredColumn.

@@ -3,6 +3,7 @@
 
 #include <sluice/change/closest_type.hpp>
 #include <sluice/mirror/column_plan.hpp>
+#include <sluice/values/inference.hpp>
 #include <sluice/values/misfit_report.hpp>
 #include <sluice/values/widening.hpp>
 
@@ -49,6 +50,18 @@ std::string list_closest_types(JsonValue message) {
   std::string list = "[";
   for (const TableColumn& column : closest_columns(message).columns)
     append_json_string(format_type(column.type), list += list.size() > 1 ? "," : "");
+  return list + ']';
+}
+
+// `data` is a JSON array of the values.
+std::string list_inferred_types(JsonValue message, std::string_view data) {
+  const auto kind = [&](std::string_view name) { return parse_type(message[name].text()).kind; };
+  const values::Inference rule{
+      .finds_times = message["finds_times"].as_bool().value_or(false), .fraction = kind("fraction"), .nested = kind("nested")};
+  JsonDocument document;
+  std::string list = "[";
+  for (const JsonValue value : document.parse(data))
+    append_json_string(format_type(values::infer_type(value, rule)), list += list.size() > 1 ? "," : "");
   return list + ']';
 }
 
@@ -116,6 +129,7 @@ std::optional<std::string> serve_plain_call(sluice_mirror_callback callback, Jso
   Channel channel(callback);
   if (call == "decode") return decode_plain_rows(channel, message, data);
   if (call == "closest_types") return list_closest_types(message);
+  if (call == "infer") return list_inferred_types(message, data);
   if (call == "plan") return plan_plain_columns(channel, message);
   if (call == "misfit") return report_plain_misfit(callback, message);
   if (call == "describe_block") return describe_block(channel, message, data);

@@ -458,7 +458,7 @@ class Upserts(SinkCase):
         self.assertEqual([row[1:] for row in rows()], [("a", None), ("b", 1), *[("a", None)] * 8, ("a", 3)])
         start("", columns__id="decimal(20, 1)")
         self.write({"id": 9, "part": "a", "n": 3})
-        self.assertEqual((len(rows()), self.conditions()), (12, {}))
+        self.assertEqual((len(rows()), {code: found["severity"] for code, found in self.conditions().items()}), (12, {"iceberg.no_key": "warning"}))
         start("key(id, part)", columns__id="decimal(20, 1)")
         self.write({"id": 4, "part": "a"})
         self.assertIn("1 repeat a key, and 0 lack it", self.conditions()["iceberg.stale_rows"]["text"])
@@ -473,6 +473,16 @@ class Upserts(SinkCase):
         self.write({"id": 1, "n": 1}, {"id": 2, "n": 2}, {"id": 1, "n": 1 << 40}, {"id": 1, "n": 3})
         self.write({"id": 2, "n": 1 << 41})
         self.start(options, mode="upsert", columns__n="long")
+        self.wait(lambda: self.daemon.run("dlq", "retry", "lake")[0] == 0, "the retry to start")
+        self.wait(lambda: 1 << 41 in self.table.values("n"), "the retried records")
+        self.assertEqual((self.table.values("n"), self.conditions()), ([3, 1 << 41], {}))
+
+    def test_a_retried_dead_letter_knows_its_key_in_another_spelling(self):
+        options = f'{QUICK}\ntransforms = [{{ type = "add_fields", fields = {{ "$headers.sluice.schema" = "key(id, at) struct<id: auto, at: auto>" }} }}]'
+        noon, same = {"id": 1, "at": "2026-03-01T12:00:00Z"}, {"id": "1.0", "at": "2026-03-01T14:00:00+02:00"}
+        self.start(options, mode="upsert", columns__n="int", columns__at="timestamptz")
+        self.write(noon | {"n": 1}, noon | {"n": 1 << 40}, same | {"n": 3}, noon | {"id": 2, "n": 1 << 41})
+        self.start(options, mode="upsert", columns__n="long", columns__at="timestamptz")
         self.wait(lambda: self.daemon.run("dlq", "retry", "lake")[0] == 0, "the retry to start")
         self.wait(lambda: 1 << 41 in self.table.values("n"), "the retried records")
         self.assertEqual((self.table.values("n"), self.conditions()), ([3, 1 << 41], {}))

@@ -8,7 +8,7 @@ from pyiceberg.schema import Schema
 from pyiceberg.types import NestedField
 from sluice import RecordError
 from sluice_iceberg.arrays import to_columns
-from sluice_iceberg.column_types import infer_type, parse_type, source_types
+from sluice_iceberg.column_types import inferred_kinds, parse_type, source_types
 from sluice_iceberg.json_value import parse_object
 from sluice_iceberg.values import Column
 
@@ -34,7 +34,7 @@ def run(chance):
             for kind in source_types(parts["columns"]).values():
                 parse_type(kind)
             for value in parse_object(parts["payload"], "the payload").values():
-                parse_type(infer_type(value))
+                parse_type(*inferred_kinds([value], finds_times=True))
                 for column in columns:
                     with contextlib.suppress(RecordError):
                         converted[column].append({1: column.convert(value)})

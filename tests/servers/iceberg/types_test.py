@@ -3,7 +3,7 @@
 import json
 import unittest
 
-from tests.servers.iceberg.job import LakeJob, SinkCase
+from tests.servers.iceberg.job import QUICK, LakeJob, SinkCase
 from tests.servers.postgres.database import TOASTED
 from tests.servers.postgres.mirror_case import shared_server
 from tests.support.command_line import main
@@ -70,6 +70,16 @@ class Mirror(unittest.TestCase):
         job.source("INSERT INTO new VALUES (1 / 3.0, 1)")
         job.complains("held.*key column new.n")
 
+    def test_only_a_new_table_gets_narrow_numbers(self):
+        job = self.mirror("CREATE TABLE old (id int PRIMARY KEY, n numeric); INSERT INTO old VALUES (1, 1.5)")
+        job.sink["narrow_numbers"] = True
+        job.reload()
+        self.verify(job, "INSERT INTO old VALUES (2, 2); CREATE TABLE new (id numeric PRIMARY KEY, n numeric); INSERT INTO new VALUES (-1, 1), (300, 2)")
+        job.wait(lambda: job.table("new").rows(), "the new table")
+        self.verify(job, "UPDATE new SET n = 0.0000000015 WHERE id = -1; DELETE FROM new WHERE id = 300")
+        self.assertEqual([job.table(name).columns()["n"] for name in ("old", "new")], ["decimal(38, 18)", "decimal(38, 9)"])
+        self.assertEqual([row[f"{ORIGINAL}n"] for row in job.table("new").rows()], ["0.0000000015"])
+
 
 class Plain(SinkCase):
     def send(self, description, *rows, header="sluice.schema"):
@@ -97,6 +107,32 @@ class Plain(SinkCase):
         self.send(columns, row | {"id": 2}, row | {"id": 3, "span": "1 mon"}, header="postgres.columns")
         stored = {"span": "86400.000000", "term": "2592000.000000", "was term": "1 mon", "mask": 5}
         self.assertEqual((rows_of(self.table), self.dead_letters()), ({1: stored, 2: stored}, 1))
+
+    def test_edition_3_infers_times_and_keeps_every_row(self):
+        self.start(f"edition = 3\n{QUICK}")
+        self.write({"id": 1, "at": "2026-03-01T09:00:00+02:00", "day": "2026-03-01", "amount": None, "n": 1, "count": 7, "never": None})
+        self.write({"id": 2, "at": "n/a", "amount": 19.9, "n": "n/a", "count": "007", "day": "n/a"})
+        self.send("struct<price: decimal(9,2)>", {"id": 3, "at": "2026-03-01T09:00:00.000000001Z", "day": "2026-03-02T12:00:00Z", "amount": 100, "n": 1.5,
+                                                  "price": 2, "tags": []}, {"id": 4, "day": "2026-03-03"})
+        self.assertEqual({name: kind for name, kind in self.table.columns().items() if not name.startswith(ORIGINAL)}, {
+            "id": "long", "at": "timestamptz", "day": "timestamptz", "amount": "double", "n": "double", "count": "long", "price": "decimal(9, 2)",
+            "tags": "string"})
+        self.assertEqual(rows_of(self.table), {
+            1: {"at": "2026-03-01T07:00Z", "day": "2026-03-01T00:00Z", "n": 1, "count": 7},
+            2: {"was at": "n/a", "amount": 19.9, "was n": "n/a", "count": 7, "was count": "007", "was day": "n/a"},
+            3: {"at": "2026-03-01T09:00Z", "was at": "2026-03-01T09:00:00.000000001Z", "day": "2026-03-02T12:00Z", "amount": 100, "n": 1.5,
+                "price": "2.00", "tags": "[]"},
+            4: {"day": "2026-03-03T00:00Z"}})
+        self.assertEqual((self.dead_letters(), set(self.conditions())), (0, {"value.rounded", "value.replaced"}))
+
+    def test_a_name_that_iceberg_reserves_does_not_stop_the_sink(self):
+        self.start(mode="upsert", partition_by=["truncate(100, id)"])
+        described = "key(id) struct<id: int64, s: struct<a: int64>>"
+        self.send(described, {"id": 0, "1a": 1, "_1a": 2}, *({"id": n, "s": {"a": n}, "a b": n, "_pos": n, "_file": n} for n in range(9)))
+        self.send(described, {"id": 1, "id_truncate": 1}, {"id": 1, "s.a": 1}, {"id": 1, "a_x20b": 1}, {"id": 1, "_file": 10})
+        self.assertEqual((self.table.values("_file"), self.dead_letters()), ([0, *range(2, 9), 10], 4))
+        self.send('table "t" struct<id: int64>', {"id": 1})
+        self.assertEqual({code: found["severity"] for code, found in self.conditions().items()}, {"iceberg.no_key": "info"})
 
     def test_an_existing_table_keeps_its_types(self):
         self.start()

@@ -3,7 +3,7 @@
 import dataclasses
 import itertools
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any
 
 import pyarrow as pa
@@ -14,7 +14,7 @@ from sluice.mirror.plain import Misfit, OtherColumns, original_column
 from sluice.table_schema import TableSchema, read_table_schema
 
 from .arrays import length_of, size_of, to_table
-from .column_types import described_types, kind_of, parse_type, source_types
+from .column_types import CHOSEN, described_types, kind_of, may_outgrow, parse_type, source_types
 from .data_files import FileWriter
 from .draft import SPILL_BYTES, Draft
 from .evolution import Evolution, Needs
@@ -31,6 +31,7 @@ _OPEN_BYTES_MAX = 2 << 20
 _ROW_OVERHEAD = 50  # of bytes in a list
 _CELL_BYTES = 8  # that even a null takes in Arrow
 _REPORT_SECONDS = 1
+_ORIGINAL_PREFIX = "_sluice_original_"
 
 
 def is_envelope(fields: dict[str, Any]) -> bool:
@@ -41,7 +42,10 @@ def note_absent(message: Message) -> None:
     """unwrap_envelope leaves out an unchanged TOAST value, which must not pass for a null."""
     header, fields = message.headers.get(COLUMNS_HEADER), message.fields
     if header and not is_envelope(fields) and (absent := [name for name in source_types(header) if name not in fields]):
-        fields["__absent"] = absent
+        column = "__absent"
+        while column in fields or column in absent:
+            column += "_"
+        fields[column] = absent
         try:
             message.payload = to_text(fields).encode(errors="surrogatepass")
         except RecursionError:
@@ -136,7 +140,7 @@ class Appender(Target):
         line, misfits = self._format.decode(message, later)
         if misfits and self.session.settings.ignore_unknown_fields:
             line, misfits = self._format.decode_known(message)
-        elif misfits and source and (names := [misfit.column for misfit in misfits if self._may_widen(misfit)]):
+        elif misfits and (names := [misfit.column for misfit in misfits if self._may_widen(misfit, source, fields)]):
             self._follow(header, source, fields, later, names)
             self._followed |= set(names) - self._format.strict
             line, misfits = self._format.decode(message, later)
@@ -153,11 +157,19 @@ class Appender(Target):
     def _typed(self, message: Message, source: TableSchema | None, schema: Schema | None) -> Message:
         if not source or source.has_database_text or self.settings.columns or not may_have_untyped(message):
             return message
-        return without_untyped(message, schema.as_struct() if schema else None, source)
+        return without_untyped(message, schema.as_struct() if schema else None, source, self.session.settings.infers_types)
 
-    def _may_widen(self, misfit: Misfit) -> bool:
+    def _may_widen(self, misfit: Misfit, source: TableSchema | None, fields: dict[str, Any]) -> bool:
         """A struct can gain a member with any value."""
-        return misfit.column not in self._followed or not (misfit.is_rounded or self._format.fields[misfit.column].field_type.is_primitive)
+        name, kind = misfit.column, self._format.fields[misfit.column].field_type
+        if name in self._format.inferred:
+            return name not in self._followed and may_outgrow(kind, fields[name], misfit.is_rounded)
+        return source is not None and (name not in self._followed or not (misfit.is_rounded or kind.is_primitive))
+
+    def _inferred(self, names: Iterable[str], described: Collection[str]) -> frozenset[str]:
+        if not self.session.settings.infers_types:
+            return frozenset()
+        return frozenset(name for name in names if name not in described and name not in self.settings.columns and not name.startswith(_ORIGINAL_PREFIX))
 
     def _other_columns(self, source: TableSchema | None) -> OtherColumns:
         """A list cannot identify a row, so an array in the key stays text."""
@@ -166,14 +178,15 @@ class Appender(Target):
         return others._replace(names=tuple(name for name, kind in others.closest_types().items() if name not in self._key or kind.kind != "list"))
 
     def _needs(self, header: bytes, source: TableSchema | None, fields: dict[str, Any], later: Later, misfits: Sequence[str] = ()) -> Needs:
-        """A column keeps originals if a description has typed it. The type of any other is a guess, or its owner's choice."""
+        """A column keeps originals if a description or `infer_types` has typed it."""
         is_native = has_native_types(self.table.properties) if self.exists() else self.session.settings.native_types
         is_native = is_native and not self.session.settings.ignore_unknown_fields  # originals need columns
-        described = described_types(source, is_native, self._key)
+        described = described_types(source, is_native, self._key, self.has_narrow_numbers())
         closest = self._other_columns(source).closest_types() if is_native else {}
         described |= {name: kind_of(kind, has_database_text=True) for name, kind in closest.items()}
         lenient = (described.keys() - set(self._key)) | closest.keys()
-        return Needs(fields, later, described, source_types(header), frozenset(lenient if is_native else ()), misfits)
+        return Needs(fields, later, described, source_types(header), frozenset(lenient if is_native else ()), misfits,
+                     self._inferred(fields, described), self._key)
 
     def _follow(self, header: bytes, source: TableSchema | None, fields: dict[str, Any], later: Later, misfits: Sequence[str] = ()) -> None:
         needs = self._needs(header, source, fields, later, misfits)
@@ -184,8 +197,11 @@ class Appender(Target):
             others = self._other_columns(self._described)
             present = {field.name for field in self.table.schema().fields}
             lenient |= {name for name in others.names if original_column(name) in present}
-        if (self._format.schema.fields, self._format.lenient, self._format.others) != (self.table.schema().fields, lenient, others):
-            self._format = RowFormat(self.table.schema(), lenient, others)
+        schema, old = self.table.schema(), self._format
+        chosen = (field.name for field in schema.fields if field.doc == CHOSEN and field.field_type.is_primitive and str(field.field_type) != "string")
+        inferred = self._inferred(chosen, {*needs.described, *self._key})
+        if (old.schema.fields, old.lenient, old.others, old.inferred) != (schema.fields, lenient, others, inferred):
+            self._format = RowFormat(schema, lenient, others, inferred)
         self._format.describe(needs.described)
         self._layout = (self.table.metadata.current_schema_id, header, self._described)
 

@@ -11,7 +11,7 @@ from sluice import RecordError
 from sluice.mirror.plain import plan_columns
 from sluice.table_schema import Type
 
-from .column_types import CHOSEN, can_widen, check_new_names, infer_type, kind_of, new_field, parse_type, replacement, widened
+from .column_types import CHOSEN, can_widen, check_new_names, checked_schema, first_kind, kind_of, new_field, outgrown, parse_type, replacement, widened
 from .message import Later
 from .retype import obstacle, retype
 from .table_settings import why_unasked
@@ -31,6 +31,8 @@ class Needs:
     binding: Collection[str]  # the described columns that always follow, because a database has declared them
     lenient: frozenset[str]  # the columns that keep originals, so that no value affects their types
     misfits: Collection[str] = ()
+    inferred: frozenset[str] = frozenset()  # the fields that `infer_types` applies to
+    key: Collection[str] = ()
 
 
 def _common(old: IcebergType, wanted: IcebergType, common: Type | None) -> IcebergType:
@@ -84,26 +86,37 @@ class Evolution:
             self._refused[name, str(kind)] = f"the stored value {error.text}"
 
     def _new_kinds(self, known: Collection[str], needs: Needs) -> dict[str, str]:
-        new = {}
+        new, keeping = {}, set(needs.lenient)
         for name, value in needs.fields.items():
             kind = self._declared.get(name) or needs.described.get(name)
             if name in known or (value is None and not kind):
                 continue
             # A first value that the type would reject, such as a time without a zone, is better off with the inferred type.
             if not kind or not (name in self._declared or name in needs.lenient or "struct" in kind or fits(parse_type(kind), value)):
-                kind = infer_type(value, (other.fields.get(name) for other in needs.later(_INFERRED_ROWS)))
+                kind = self._inferred_kind(name, needs)
+            if name in needs.inferred and name not in needs.key and kind != "string":
+                keeping.add(name)
             new[name] = kind
         check_new_names(known, new)
         for name, kind in new.items():  # a record that is rejected for a new field adds no column
-            if name not in needs.lenient:
+            if name not in keeping:
                 Column(NestedField(1, name, widened(parse_type(kind), None, [needs.fields[name]], itertools.count(2)))).convert(needs.fields[name])
         return new
+
+    @staticmethod
+    def _inferred_kind(name: str, needs: Needs) -> str:
+        """A key cannot be rounded, so it is a time only if the first value fits."""
+        value = needs.fields[name]
+        kind = first_kind(value, (other.fields.get(name) for other in needs.later(_INFERRED_ROWS)), name in needs.inferred)
+        return "string" if name in needs.key and kind.startswith(("date", "timestamp")) and not fits(parse_type(kind), value) else kind
 
     def _plan(self, needs: Needs) -> tuple[Schema, dict[str, IcebergType]]:
         """Returns the schema that Iceberg can evolve to, and the types that need a rewrite instead."""
         table = self._target.table
         fields, ids = {field.name: field for field in table.schema().fields}, itertools.count(table.metadata.last_column_id + 1)
         kinds = {name: kind for name, kind in needs.described.items() if name in needs.binding or name in needs.misfits} | self._declared
+        kinds |= {name: kind for name in needs.inferred.intersection(needs.misfits, fields)
+                  if (kind := outgrown(fields[name].field_type, needs.fields[name]))}
         wanted = {name: parse_type(kind) for name, kind in ({name: kinds[name] for name in fields if name in kinds} | self._new_kinds(fields, needs)).items()}
         rewrites: dict[str, IcebergType] = {}
 
@@ -121,17 +134,18 @@ class Evolution:
                 fields[name] = new_field(name, wanted[name], ids).model_copy(update={"doc": None if name in self._declared else CHOSEN})
             elif needs.fields[name] is not None:
                 raise RecordError("iceberg.column", f"table {self._target.label} has no column {name}", hint="Add it, or set `create_tables`.")
-        return Schema(*fields.values()), rewrites
+        is_same = tuple(fields.values()) == table.schema().fields
+        return table.schema() if is_same else checked_schema(fields.values(), table.metadata.partition_specs), rewrites
 
     def _rewritten(self, field: NestedField, wanted: IcebergType, common: Type | None, needs: Needs) -> IcebergType | None:
-        """A column gets its declared type. One whose type the sink chose follows the description, if a value needs that."""
+        """A column gets its declared type. One whose type the sink chose follows the description or the inference, if a value needs that."""
         name, old, kind = field.name, field.field_type, wanted
         if name not in self._declared:
             if field.doc != CHOSEN or name not in needs.misfits or old == StringType():
                 return None
             if name in needs.lenient:
                 kind = _common(old, wanted, common)
-            else:
+            elif name not in needs.inferred:
                 kind = replacement(old, wanted) if fits(wanted, needs.fields[name]) else old
         return None if kind == old or can_widen(old, wanted) or self.obstacle(field, kind) else kind
 

@@ -19,6 +19,10 @@ edition = 2
 jobs_only = true
 plugin_config.table = "{plain_name}"
 
+[[defaults]]
+edition = 3
+plugin_config = { narrow_numbers = true, infer_types = true }
+
 [accepts.objects]
 wants = ["columns"]
 

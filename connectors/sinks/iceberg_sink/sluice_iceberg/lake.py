@@ -20,9 +20,9 @@ from pyiceberg.types import NestedField
 from sluice import ConfigError, ConnectorError, TransientError
 
 from .aws import ambient_region
-from .column_types import CHOSEN, parse_type
+from .column_types import CHOSEN, checked_schema, parse_type
 from .partition_spec import new_spec, resolve
-from .policy import NATIVE_TYPES, new_table_properties
+from .policy import NARROW_NUMBERS, NATIVE_TYPES, new_table_properties
 from .settings import OTHER_STORAGE, Settings, TableSettings
 
 _TABLE_PROPERTIES = {"write.metadata.delete-after-commit.enabled": "true", "write.metadata.previous-versions-max": "100"}
@@ -170,11 +170,13 @@ class Lake:
     def create(self, name: str, columns: dict[str, str], is_data: bool = True) -> Table:
         settings = self._settings.of_table(name) if is_data else TableSettings()
         doc = None if self._settings.mirrors or not is_data else CHOSEN
-        schema = Schema(*(NestedField(number, column, parse_type(kind), doc=None if column in settings.columns else doc)
-                          for number, (column, kind) in enumerate(columns.items(), 1)))
+        schema = checked_schema([NestedField(number, column, parse_type(kind), doc=None if column in settings.columns else doc)
+                                 for number, (column, kind) in enumerate(columns.items(), 1)])
         defaults = new_table_properties(self._settings.mode != "append", self.is_s3_tables) if is_data else {}
         if is_data and self._settings.native_types and not self._settings.mirrors:
             defaults[NATIVE_TYPES] = "true"
+        if is_data and self._settings.narrow_numbers:
+            defaults[NARROW_NUMBERS] = "true"
         spec = new_spec(schema, resolve(schema, settings.partitions())[0])  # table_settings.py reports the fields that are left out
         properties = ({} if self.is_s3_tables else _TABLE_PROPERTIES) | defaults | settings.table_properties | {"format-version": "2"}
         for depth in range(1, len(self._namespace) + 1):

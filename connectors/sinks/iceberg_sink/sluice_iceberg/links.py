@@ -15,7 +15,7 @@ from pyiceberg.types import DecimalType, NestedField, StringType
 from sluice import TransientError
 from sluice.mirror import VALUES_LOST
 
-from .column_types import can_widen, check_new_names, new_field, parse_type, widened
+from .column_types import can_widen, check_new_names, checked_schema, new_field, parse_type, widened
 
 
 @dataclasses.dataclass
@@ -49,7 +49,7 @@ class Links:
         self._layout, self._may_alter = layout, may_alter
         self.fields: dict[int, NestedField] = {field.field_id: field for field in metadata.schema().fields}
         self._new_ids = itertools.count(metadata.last_column_id + 1)
-        self._pinned = pinned_fields(metadata)
+        self._pinned, self._specs = pinned_fields(metadata), metadata.partition_specs
         links = [Link(*entry) for entry in layout.get("columns", [])]
         self.lost = [link.name for link in links if link.field_id not in self.fields and may_alter]  # somebody has dropped their fields
         self.links = {link.name: link for link in links if link.field_id in self.fields and (may_alter or self.fields[link.field_id].name == link.name)}
@@ -58,7 +58,7 @@ class Links:
         return self._layout | {"columns": [list(dataclasses.astuple(link)) for link in self.links.values()]}
 
     def schema(self) -> Schema:
-        return Schema(*self.fields.values())
+        return checked_schema(self.fields.values(), self._specs)
 
     def unlinked(self) -> dict[str, NestedField]:
         linked = {link.field_id for link in self.links.values()}

@@ -12,10 +12,11 @@ from typing import Any
 
 import pyarrow as pa
 import pyarrow.compute as pc
+from pyiceberg.conversions import from_bytes
 from pyiceberg.manifest import DataFile
 from pyiceberg.schema import Schema
 from pyiceberg.table import FileScanTask, Table
-from pyiceberg.types import NestedField
+from pyiceberg.types import DecimalType, NestedField
 from pyroaring import BitMap
 from sluice import FatalError
 
@@ -76,6 +77,8 @@ class Matcher:
             low, high = (int.from_bytes(bound, "little", signed=True) for bound in (low, high))
         elif self._kind == "string":
             low, high = low.decode(), high.decode()
+        elif isinstance(kind := self._first.field_type, DecimalType):
+            low, high = (from_bytes(kind, bound) for bound in (low, high))
         elif self._kind != "binary":
             return True
         at = bisect.bisect_left(self._firsts, low)
@@ -329,7 +332,9 @@ def _completed(table: Table, task: FileScanTask, inherited: dict[int, Row]) -> l
 def _delete(table: Table, task: FileScanTask, found: BitMap, deleted: BitMap, writer: FileWriter, changes: FileChanges) -> None:
     """Writes a delete file, or else copies the remaining rows."""
     remaining = BitMap(range(task.file.record_count)) - deleted - found
-    if writes_deletes(table.properties) and remaining and len(found) < DELETED_SHARE_MAX * task.file.record_count:
+    # To apply a delete file, Iceberg's Java library adds its own column `_pos`, and fails if the table has one.
+    if (writes_deletes(table.properties) and remaining and len(found) < DELETED_SHARE_MAX * task.file.record_count
+            and "_pos" not in table.schema().column_names):
         changes.added.append(write_deletes(table, task.file, deleted | found))
         changes.removed.update(file.file_path for file in own_deletes(task))
     else:

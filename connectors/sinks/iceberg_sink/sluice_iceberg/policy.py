@@ -14,6 +14,7 @@ _DELETE_FILES = "sluice.delete-files.enabled"
 _EXPIRY = "sluice.expiry.enabled"
 _COMPACTION = "sluice.compaction.enabled"
 NATIVE_TYPES = "sluice.native-types.enabled"  # outside `cdc` mode, where the engine keeps track of that
+NARROW_NUMBERS = "sluice.narrow-numbers.enabled"
 
 
 def new_table_properties(has_updates: bool, is_maintained: bool) -> dict[str, str]:
@@ -33,6 +34,10 @@ def writes_deletes(properties: Mapping[str, str]) -> bool:
 
 def has_native_types(properties: Mapping[str, str]) -> bool:
     return _is_on(properties, NATIVE_TYPES)
+
+
+def has_narrow_numbers(properties: Mapping[str, str]) -> bool:
+    return _is_on(properties, NARROW_NUMBERS)
 
 
 def compacts(properties: Mapping[str, str]) -> bool:

@@ -42,6 +42,9 @@ class Reload(Copy):
             self._view = self._live.table.metadata, view_of(self._live.table, head.snapshot_id, head.schema_id)
         return self._view[1]
 
+    def has_narrow_numbers(self) -> bool:
+        return self._live.has_narrow_numbers()
+
     def _stored(self) -> Checkpoint:
         return decode_checkpoint(summary_of(snapshot_of(self.table))[self.property_name] or "", self.property_name, self.label)
 

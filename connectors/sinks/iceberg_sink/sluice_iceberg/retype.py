@@ -8,7 +8,7 @@ from pyiceberg.exceptions import CommitFailedException
 from pyiceberg.schema import Schema
 from pyiceberg.table import Table
 from pyiceberg.table.update import SetCurrentSchemaUpdate
-from pyiceberg.types import IcebergType, NestedField
+from pyiceberg.types import DateType, IcebergType, NestedField, TimestampType, TimestamptzType
 from sluice import RecordError
 
 from .arrays import storage_of, to_columns, to_table
@@ -34,7 +34,9 @@ def obstacle(table: Table, field: NestedField, kind: IcebergType) -> str:
 def converted(values: pa.ChunkedArray, old: NestedField, new: NestedField) -> pa.Array:
     """Each value is converted as if a record had brought it. Raises RecordError if one would change."""
     column = Column(new)
-    rows = [{column.id: value} for value in column.convert_all(spell(old.field_type, stored) for stored in storage_of(values).to_pylist())]
+    midnight = "T00:00:00Z" if old.field_type == DateType() and isinstance(new.field_type, TimestampType | TimestamptzType) else ""
+    texts = (spell(old.field_type, stored) for stored in storage_of(values).to_pylist())
+    rows = [{column.id: value} for value in column.convert_all(text + midnight if midnight and text else text for text in texts)]
     return to_columns(rows, Schema(new))[column.id]
 
 

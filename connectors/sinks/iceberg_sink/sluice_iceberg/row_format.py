@@ -21,13 +21,14 @@ _KEPT_TEXTS = dict.fromkeys(("int", "long", "float", "double", "decimal"), re.co
 
 
 class RowFormat:
-    """The columns in `lenient` keep the original of a value that does not fit."""
+    """The columns in `lenient` and `inferred` keep the original of a value that does not fit."""
 
-    def __init__(self, schema: Schema, lenient: frozenset[str], others: OtherColumns | None = None) -> None:
-        self.schema, self.lenient, self.others = schema, lenient, others
+    def __init__(self, schema: Schema, lenient: frozenset[str], others: OtherColumns | None = None, inferred: frozenset[str] = frozenset()) -> None:
+        self.schema, self.lenient, self.others, self.inferred = schema, lenient, others, inferred
         self.fields = {field.name: field for field in schema.fields}
         self.reader = BulkReader(self.fields)
-        stored = [stored_column(name, field, name in lenient and self._can_keep_originals(name)) for name, field in self.fields.items()]
+        stored = [stored_column(name, field, (name in lenient or name in inferred) and self._can_keep_originals(name), name in inferred)
+                  for name, field in self.fields.items()]
         self.strict = {column.name for column in stored if column.is_strict}
         self._decoder = RowDecoder(stored, others)
         self._required = [field for field in schema.fields if field.required]

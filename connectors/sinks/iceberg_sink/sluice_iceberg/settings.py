@@ -84,6 +84,8 @@ class Settings(sluice.Settings):
     follow_migrations: bool = setting("In `cdc` mode, rename a table when the source renames it. Otherwise the old copy stays beside a new one.", default=False)
     native_types: bool = setting("In new tables, never store a source's number or time column as text. An extra column keeps values that do not fit.",
                                  default=False)
+    narrow_numbers: bool = setting("With `native_types`, in new tables: a decimal without a precision has 9 fraction digits instead of 18.", default=False)
+    infer_types: bool = setting("For a field that the source does not describe: a string in ISO 8601 is a time, and a null creates no column.", default=False)
     columns: dict[str, str] = setting("Iceberg types of columns, such as `timestamptz` or `decimal(12, 2)`.", default={})
     partition_by: list[str] = setting("Partitioning of the tables: `COLUMN`, `day(COLUMN)` and likewise `year`, `month` and `hour`, "
                                       "`bucket(N, COLUMN)` or `truncate(N, COLUMN)`.", default=[])
@@ -104,6 +106,11 @@ class Settings(sluice.Settings):
     @property
     def mirrors(self) -> bool:
         return self.mode == "cdc"
+
+    @property
+    def infers_types(self) -> bool:
+        """An inferred time or number needs a column of originals, which the sink must be allowed to add."""
+        return self.infer_types and self.create_tables and not self.ignore_unknown_fields
 
     def validate(self) -> None:
         if not re.match(r"https?://[^/@]+(/|$)", self.url):

@@ -15,7 +15,7 @@ from sluice.mirror.plain import original_column
 
 from .bulk import BulkReader
 from .checkpoint import Checkpoint
-from .column_types import can_widen, check_new_names, infer_type, kind_of, parse_type
+from .column_types import can_widen, check_new_names, inferred_kinds, kind_of, parse_type
 from .links import Links, Wanted
 from .merge import ChangeBuffer
 from .message import Log
@@ -139,7 +139,7 @@ class Copy(Target):
 
     def wanted(self, column: mirror.Column, table: mirror.Table) -> Wanted:
         """An array stays text in a key. Without native types, it does so in a table without a key too."""
-        declared, kind = self.settings.columns.get(column.name), kind_of(column.type, True, table.native_types, column.key)
+        declared, kind = self.settings.columns.get(column.name), kind_of(column.type, True, table.native_types, column.key, self.has_narrow_numbers())
         identifies = column.key or not (table.native_types or any(other.key for other in table.columns))
         return Wanted(column.name, declared or ("string" if identifies and not parse_type(kind).is_primitive else kind), bool(declared),
                       is_native=table.native_types)
@@ -201,9 +201,10 @@ class Copy(Target):
             links.follow(column, is_empty)
 
     def _undescribed(self, values: dict[str, Any]) -> list[Wanted]:
-        declared = self.settings.columns
-        return [Wanted(name, declared.get(name) or infer_type(value), name in declared, is_described=False)
-                for name, value in values.items() if value is not None]
+        """A time stays text, because a later value that does not fit would hold the table."""
+        declared, present = self.settings.columns, {name: value for name, value in values.items() if value is not None}
+        return [Wanted(name, declared.get(name) or kind, name in declared, is_described=False)
+                for name, kind in zip(present, inferred_kinds(present.values()), strict=True)]
 
     def _bind(self, table: mirror.Table, values: dict[str, Any]) -> None:
         """Gives the table the described columns, and one for each further value."""

@@ -18,6 +18,7 @@ from .lake import Lake
 from .maintenance import Maintenance
 from .message import Log, Message
 from .names import REGISTRY_TABLE
+from .policy import has_narrow_numbers
 from .registry import Registry
 from .settings import Settings
 from .snapshot import FileChanges, SnapshotWriter, live_rows, summary_of, view_of
@@ -89,6 +90,10 @@ class Target:
 
     def is_claimed(self) -> bool:
         return self._is_claimed
+
+    def has_narrow_numbers(self) -> bool:
+        """A table keeps the setting that it was created with."""
+        return has_narrow_numbers(self.table.properties) if self.exists() else self.session.settings.narrow_numbers
 
     def buffered_bytes(self) -> int:
         raise NotImplementedError

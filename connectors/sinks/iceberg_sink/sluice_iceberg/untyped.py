@@ -42,10 +42,13 @@ def may_have_untyped(message: Message) -> bool:
     return any(text in (message.payload or b"") for text in (b"[]", b"{}", b"null]", b"null}"))
 
 
-def without_untyped(message: Message, stored: StructType | None, source: TableSchema) -> Message:
-    """Leaves out the lists and objects that get a type from neither the table, the description nor their content."""
+def without_untyped(message: Message, stored: StructType | None, source: TableSchema, keeps_unlisted: bool) -> Message:
+    """Leaves out the lists and objects that get a type from neither the table, the description nor their content.
+
+    With `keeps_unlisted`, a field that the description does not list stays as it is.
+    """
     try:
-        fields = _members(message.fields, stored, dict(source.columns))
+        fields = _members(message.fields, stored, dict.fromkeys(message.fields if keeps_unlisted else (), Type("auto")) | dict(source.columns))
         if fields == message.fields:
             return message
         return dataclasses.replace(message, fields=fields, payload=to_text(fields).encode(), decoded=(None, b"", ()))

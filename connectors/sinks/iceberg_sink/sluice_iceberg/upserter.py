@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Tables that keep one row per key."""
 import contextlib
+import datetime
+import decimal
 import functools
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
@@ -8,6 +10,7 @@ from typing import Any, NamedTuple
 import pyarrow as pa
 from pyiceberg.schema import Schema
 from pyiceberg.table import update as rest
+from pyiceberg.types import DecimalType, DoubleType, FloatType, IntegerType, LongType, NestedField, TimestampType, TimestamptzType
 from sluice import FatalError, RecordError
 from sluice.mirror.upsert_order import Decision, UpsertOrder
 from sluice.table_schema import read_table_schema
@@ -30,6 +33,8 @@ _KEY_OVERHEAD = 400  # of its Write, and of its tuple and digest in dicts, durin
 _ONE_SPELLING = ("string", "int", "long", "boolean", "date")
 _ONE_DIGEST = ("string", "int", "long", "double", "decimal")
 _UNCHECKED_REJECTIONS_MAX = 1000
+_NAME_KEY_HINT = 'the transforms with add_fields, and set "$headers.sluice.schema" = "key(id) struct<id: auto>".'
+_EXACT = decimal.Context(prec=100)
 
 
 class _Rejection(NamedTuple):
@@ -49,12 +54,25 @@ def _key_of(message: Message, fields: dict[str, Any]) -> tuple[str, ...]:
         raise RecordError("iceberg.event", 'a change event cannot be applied with mode = "upsert"', hint='Set mode = "cdc".')
     if not (table := read_table_schema(message.headers)):
         raise RecordError("iceberg.no_key", 'mode = "upsert" needs a description of the record\'s table, which names its key',
-                          hint='End the transforms with add_fields, and set "$headers.sluice.schema" = "key(id) struct<id: auto>".')
+                          hint=f"End {_NAME_KEY_HINT}")
     for name in table.key:
         if fields.get(name) is None or isinstance(fields[name], dict | list):
             raise RecordError("iceberg.no_key", f"the row has no plain value in its key field {name[:200]}",
                               hint="Choose another key at the source, or in the header sluice.schema.")
     return table.key
+
+
+def _usual_spelling(value: Any, field: NestedField | None) -> Any:
+    """Gives the same text for 7 and 7.0 in a column of numbers, and for one instant in two zones."""
+    kind = field and field.field_type
+    with contextlib.suppress(ArithmeticError, ValueError, TypeError):
+        if isinstance(kind, TimestampType | TimestamptzType):
+            moment = datetime.datetime.fromisoformat(value)
+            return f"{(moment - (moment.utcoffset() or datetime.timedelta())).replace(tzinfo=None).isoformat()}Z"
+        if isinstance(kind, IntegerType | LongType | FloatType | DoubleType | DecimalType) and not str(value).isdigit():
+            number = _EXACT.normalize(decimal.Decimal(value))
+            return f"{number:f}" if abs(number.adjusted()) < _EXACT.prec else value
+    return value
 
 
 def _write_of(message: Message) -> Write:
@@ -75,6 +93,7 @@ class Upserter(Appender):
         self._key_paths: set[str] = set()  # the files that the next commit may make obsolete
         self._unlisted_property = f"sluice.unlisted.{session.context.connector_key}"
         self._unlisted = UnlistedRows()
+        self._shows_no_key = False
 
     def inspect(self) -> None:
         super().inspect()
@@ -111,6 +130,8 @@ class Upserter(Appender):
         if (key := _key_of(message, fields)) != self._key:
             self.flush()
             self._key = key
+        if self._shows_no_key == bool(key):
+            self._show_missing_key(message)
         topic = f"{message.origin.stream}/{message.origin.topic}"
         if key and self.state.topic not in ("", topic):
             raise FatalError("iceberg.shared_table", f"the topics {self.state.topic} and {topic} would replace each other's rows in table {self.label}",
@@ -138,10 +159,22 @@ class Upserter(Appender):
             self._check_key({name: str(self._format.fields[name].field_type) for name in key})
         return action
 
+    def _show_missing_key(self, message: Message) -> None:
+        """A job chooses this mode for all tables of a database or tap, so it is only a notice if one of those has no key."""
+        self._shows_no_key = not self._key
+        if self._key:
+            self.session.context.clear_condition("iceberg.no_key", self.label)
+            return
+        source = read_table_schema(message.headers)
+        self.session.context.set_condition(
+            "iceberg.no_key", f'the rows for table {self.label} have no key, so they are appended although `mode` is "upsert"', subject=self.label,
+            severity="info" if source and (source.name or source.has_database_text) else "warning",
+            hint=f'To replace rows, end {_NAME_KEY_HINT} Otherwise set mode = "append".')
+
     def _event(self, message: Message) -> tuple[object, str, int, int]:
         origin, retried = message.origin, message.record.redriven_from
-        return ([message.fields[name] for name in self._key], f"{origin.cluster_id}.{origin.incarnation}", origin.partition,
-                retried[1] if retried else message.offset)
+        key = [_usual_spelling(message.fields[name], self._format.fields.get(name)) for name in self._key]
+        return key, f"{origin.cluster_id}.{origin.incarnation}", origin.partition, retried[1] if retried else message.offset
 
     def _key_log(self) -> KeyLog:
         kinds = {field.name: str(field.field_type) for field in self.table.schema().fields if not str(field.field_type).startswith(_ONE_DIGEST)}

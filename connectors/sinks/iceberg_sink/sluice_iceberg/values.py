@@ -61,9 +61,9 @@ def _takes_misfits(field: types.NestedField) -> bool:
     return all(map(_takes_misfits, _parts(kind)))
 
 
-def stored_column(name: str, field: types.NestedField, keeps_originals: bool) -> StoredColumn:
+def stored_column(name: str, field: types.NestedField, keeps_originals: bool, is_inferred: bool = False) -> StoredColumn:
     is_strict = not (keeps_originals and _takes_misfits(field))
-    return StoredColumn(name, _field_storage(field, is_strict), is_strict=is_strict)
+    return StoredColumn(name, _field_storage(field, is_strict), is_strict=is_strict, is_inferred=is_inferred and not is_strict)
 
 
 def misfit_error(field: types.NestedField, value: Any, hint: str = "Convert the field with a transform, or give the column another type.") -> RecordError:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The engine's decoder, column planner and names, for a sink's modes that do not mirror."""
+"""The engine's decoder, inference, column planner and names, for a sink's modes that do not mirror."""
 import functools
 import json
 from collections.abc import Callable, Mapping, Sequence
@@ -59,6 +59,11 @@ class RowDecoder:
         """Returns the listed columns that the block has. None if a cell is invalid or a misfit, or if an unlisted column has a value."""
         listed, data = rows._call("decode", self._columns, columns_size=len(self._columns), **self._others._asdict())
         return None if listed is None else _read_columns(listed, data)
+
+
+def infer_types(values: bytes, *, finds_times: bool = True, fraction: str = "decimal", nested: str = "json") -> list[Type]:
+    """The type of each item of a JSON array, by the rule in <sluice/values/inference.hpp>. A null gives `auto`."""
+    return list(map(parse_type, Library(lambda *_: None).call("infer", values, finds_times=finds_times, fraction=fraction, nested=nested)))
 
 
 class ColumnStep(NamedTuple):

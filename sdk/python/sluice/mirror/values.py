@@ -37,6 +37,7 @@ class StoredColumn:
     has_originals: bool = False  # that column exists; otherwise the engine adds it with `alter`
     must_fit: bool = False  # the stored value identifies the row, so a value that does not fit holds the table
     is_strict: bool = False  # such a value is rejected, and so is a number that is not JSON's or a time that is not RFC 3339
+    is_inferred: bool = False  # a value of another kind, such as "007" for a number, also keeps its text
 
 
 def _float(value: Any) -> float:
