@@ -18,6 +18,7 @@ class Copy(copy_case.CopyCase):
         self.assertEqual(["_sluice_original_odd" in text for text in warnings], [True, True], warnings)
         files = f"'{self.root}/lake/t/*.parquet'"
         self.assertEqual(duckdb.sql(f"SELECT max(price), sum(price), sum(hundreds) FROM {files}").fetchall(), [(100, Decimal("137.685"), 1200)])
+        self.assertEqual(duckdb.sql(f"SELECT max(price * price) FROM {files}").fetchall(), [(10000,)])
         self.assertEqual(duckdb.sql(f"SELECT _sluice_original_odd FROM read_parquet({files}, union_by_name = true) ORDER BY id").fetchall(),
                          [("0.33333333333333333333",), (large,), ("NaN",)])
         self.copy("lake/t", copy_case.WAREHOUSE)
@@ -42,7 +43,7 @@ class Copy(copy_case.CopyCase):
         self.assertEqual(duckdb.sql(f"FROM '{self.root}/lake/t/*.parquet' ORDER BY id").fetchall(), keys)
 
     def test_a_key_that_does_not_fit_keeps_its_row_and_its_original(self):
-        keys = ["0." + "3" * 20, "0." + "3" * 21, str(10**20), str(10**20 + 1)]
+        keys = ["0." + "3" * 20, "0." + "3" * 21, str(10**29), str(10**29 + 1)]
         self.sql(f"CREATE TABLE t (id numeric PRIMARY KEY); INSERT INTO t VALUES ({'), ('.join(keys)})")
         warnings = self.copy(copy_case.SHOP, "lake")["warnings"]
         self.assertEqual(["_sluice_original_id" in text for text in warnings], [True, True], warnings)

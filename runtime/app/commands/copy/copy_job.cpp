@@ -176,6 +176,9 @@ JobEnd object_sink_end(const CopyJob& job) {
   settings["format"] = job.options.format == "jsonl" ? "raw" : "parquet";
   if (job.options.format != "jsonl") {
     settings["native_types"] = true;
+    // A directory that has files keeps its types, so an unfinished copy of an earlier release resumes with them.
+    settings["narrow_numbers"] = true;
+    if (reads_json_lines(job)) settings["infer_types"] = true;
     // With the sink's default, a copy at full speed needs almost 200 MiB.
     settings["parquet"] = json::object{{"row_group_size", "8MiB"}};
   }
