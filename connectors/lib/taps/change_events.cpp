@@ -135,7 +135,9 @@ void ChangeEvents::plan(const std::vector<Stream>& streams, const std::set<std::
     // A resumed read repeats rows, which a table without a key would keep.
     const bool may_resume = stream.resumes && !table.key.empty() && (table.open || settings_.ignore_deletes);
     const bool reads_all = stream.extent == Extent::kAll || (stream.extent == Extent::kPerhapsAll && table.open && table.key.empty());
-    if (std::exchange(table.method, method) == method && (!reads_all || may_resume)) continue;
+    // A reload from before `ignore_deletes` must not reach its end.
+    const bool is_abandoned = table.open && merges(table.key);
+    if (std::exchange(table.method, method) == method && (!reads_all || may_resume) && !is_abandoned) continue;
     table.due = std::max(table.due, table.open && stream.extent != Extent::kAll ? Due::kAlways : Due::kForDeletes);
     reset(stream.name, protocol);
   }
@@ -190,7 +192,7 @@ void ChangeEvents::note_version(Table& table, std::string_view version) {
 }
 
 bool ChangeEvents::prepare(Table& table, const Feed& feed) {
-  if (table.due == Due::kForDeletes && settings_.ignore_deletes && !feed.key.empty() && !table.open) {
+  if (table.due == Due::kForDeletes && merges(feed.key) && !table.open) {
     table.due = Due::kNo;
     listener_.state_changed();
   }
@@ -203,10 +205,11 @@ bool ChangeEvents::prepare(Table& table, const Feed& feed) {
 void ChangeEvents::follow_schema(Table& table, const Feed& feed, bool begins) {
   if (!begins && !table.name.empty() && table.key != feed.key) restart(table, feed, "its key has changed");
   table.key = feed.key;
+  const bool replaces = begins && !merges(feed.key);
   std::set<std::string> dropped;
   for (Column& column : table.columns) {
     const bool is_gone = column.declared != kUntyped && std::ranges::count(feed.columns, column.name, &TableColumn::name) == 0;
-    if (feed.excluded.contains(column.name) || (is_gone && begins && table.due == Due::kAlways))
+    if (feed.excluded.contains(column.name) || (is_gone && replaces && table.due == Due::kAlways))
       dropped.insert({column.name, values::original_column(column.name)});
     column.latest = feed.columns.empty() ? column.declared : kUntyped;
     column.not_null = false;
@@ -222,7 +225,7 @@ void ChangeEvents::follow_schema(Table& table, const Feed& feed, bool begins) {
     // A time that has been sent as text stays text.
     if (settings_.full_schema && column.latest.type == oid::kTime && column.declared == ValueType{}) column.latest = column.declared;
     column.not_null = described.not_null;
-    if (column.latest != column.declared && (begins || column.type == kUntyped)) column.type = column.declared = column.latest;
+    if (column.latest != column.declared && (replaces || column.type == kUntyped)) column.type = column.declared = column.latest;
   }
   table.run.key_positions.clear();
   for (const std::vector<std::string>& path : table.key) table.run.key_positions.push_back(column_position(table, key_column_name(path)));
@@ -361,8 +364,17 @@ void ChangeEvents::describe(Table& table, const Feed& feed) {
   if (!table.staged.empty() && table.staged != table.run.checksum) restart(table, feed, "it has a new field");
 }
 
+void ChangeEvents::begin_merge(Table& table, const Feed& feed) {
+  table.open = false;
+  table.staged.clear();
+  changed(table);
+  describe(table, feed);
+  emitter_.marker(*table.run.events, {.kind = cdc::Marker::Kind::kMerge, .commit = commit_, .index = ++index_}, context_.wall_us());
+}
+
 void ChangeEvents::begin(Table& table, const Feed& feed) {
   table.due = Due::kNo;
+  if (merges(feed.key)) return begin_merge(table, feed);
   table.open = table.run.replaced = true;
   table.version = commit_;
   table.staged.clear();

@@ -17,7 +17,7 @@
 namespace sluice::taps {
 
 // Turns a program's rows into the events of docs/internals/change-protocol.md. A read of all rows is a reload, whose end marker follows
-// only if the stream was complete. Functions name a stream by its Feed::id.
+// only if the stream was complete, unless `ignore_deletes` makes it a merge. Functions name a stream by its Feed::id.
 class ChangeEvents {
  public:
   ChangeEvents(const TapSettings& settings, Context& context, Listener& listener);
@@ -30,7 +30,7 @@ class ChangeEvents {
   // Prepares a run of the streams in `running`, and resets the positions that a reload must not use. The state must be stored before the
   // run starts: a run after a crash must neither reuse the positions of its events, nor resume a reload that was begun again.
   void plan(const std::vector<Stream>& streams, const std::set<std::string>& running, Protocol& protocol);
-  // Resets the stream's position, and makes its next rows replace the table.
+  // Resets the stream's position, and makes its next rows a snapshot of the table.
   void reload(const std::string& stream, Protocol& protocol);
   // The streams whose rows are being discarded until a call of reload().
   [[nodiscard]] std::vector<std::string> restarts() const;
@@ -92,7 +92,9 @@ class ChangeEvents {
   Table& enter(const Feed& feed);
   void reset(const std::string& stream, Protocol& protocol);
   void note_version(Table& table, std::string_view version);
-  // Returns whether a reload must begin.
+  // Whether a snapshot of a table with this key keeps the rows that it lacks.
+  [[nodiscard]] bool merges(const KeyFields& key) const { return settings_.ignore_deletes && !key.empty(); }
+  // Returns whether a snapshot must begin.
   bool prepare(Table& table, const Feed& feed);
   void follow_schema(Table& table, const Feed& feed, bool begins);
   [[nodiscard]] ValueType first_type(const Table& table, const std::string& column, ValueType type) const;
@@ -112,6 +114,7 @@ class ChangeEvents {
   // A database's log leaves out large values that did not change. Only some sinks keep the stored value.
   void warn_of_omission(const Feed& feed, const Column& column);
   void begin(Table& table, const Feed& feed);
+  void begin_merge(Table& table, const Feed& feed);
   [[nodiscard]] cdc::Change next_change(const Table& table, char op, const cdc::RowImages& rows, std::int64_t time_us);
   void send(cdc::Event event);
 

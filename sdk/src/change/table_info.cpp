@@ -13,7 +13,7 @@ namespace sluice::cdc {
 namespace {
 
 constexpr auto kPhaseNames = std::to_array<std::string_view>({"streaming", "pending", "snapshot", "reload"});
-constexpr auto kMarkerNames = std::to_array<std::string_view>({"", "begin", "end", "schema", "gone", "commit", "bulk"});
+constexpr auto kMarkerNames = std::to_array<std::string_view>({"", "begin", "end", "schema", "gone", "commit", "bulk", "merge"});
 
 std::string_view take_word(std::string_view& text) {
   const std::string_view word = text.substr(0, text.find(' '));

@@ -1,11 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """Scripted taps with records = "changes" load PostgreSQL. Each tap has a sink and a schema of its own."""
+import contextlib
 import json
+import sqlite3
 
 from tests.integration.taps import airbyte_test as airbyte
 from tests.integration.taps import singer_test as singer
 from tests.integration.taps.tap_fixture import Tap, TapTest, mirror_file
 from tests.support.command_line import main
+from tests.support.connector_files import connector
 from tests.support.postgres_server import Postgres
 from tests.support.waiting import wait_for
 
@@ -219,6 +222,62 @@ class Warehouse(TapTest):
         tap = self.singer("flapping", [schema(), *rows(1), schema(key=["n"]), row(n=1)])
         self.daemon.start()
         self.assert_fails(tap, "tap.run_failed", "two runs in a row")
+
+    def test_a_snapshot_with_ignore_deletes_keeps_the_other_rows(self):
+        def read_again(*run):
+            tap.script(run)
+            runs = len(tap.lines("calls"))
+            self.daemon.cli("connector", "snapshot", "history", "a")
+            tap.call(runs)
+
+        def arrives(ids):
+            def check():
+                self.assertEqual((self.ids("history.a"), self.settle(tap)), (ids, {}))
+                return True
+
+            wait_for(check, f"the rows {ids}", tolerate=(RuntimeError, AssertionError))
+
+        tap = self.singer("history", [schema(old=TEXT), row(id=1, old="x"), row(id=2, old="y")], ignore_deletes=True)
+        self.daemon.deploy("history_out", mirror_file("history", self.server, "request_snapshots = true"))
+        self.daemon.start()
+        arrives("1 2")
+        read_again(schema(), row(id=2), row(id=3))
+        arrives("1 2 3")
+        read_again(schema(), row(id=4), row(id="wide"))
+        arrives("1 2 3 4 wide")
+        # The sink asks for the values of a column that it has lost.
+        self.sql("ALTER TABLE history.a RENAME old TO saved; ALTER TABLE history.a ADD n int; ALTER TABLE history.a DROP saved")
+        tap.script([schema(), row(id=5)])
+        self.daemon.cli("connector", "restart", "history")
+        arrives("1 2 3 4 5 wide")
+        # The old rows lack the new key.
+        read_again(schema(key=["id", "part"]), row(id=6, part=1))
+        wait_for(lambda: "mirror.held" in tap.delivered(), "the table to be held")
+        self.assertEqual(self.ids("history.a"), "1 2 3 4 5 wide")
+        self.sql("ALTER TABLE history.a ADD part bigint DEFAULT 0")
+        arrives("1 2 3 4 5 6 wide")
+        self.sql("DROP TABLE history.a")
+        arrives("6")
+
+    def test_a_sink_that_cannot_change_the_key_waits_rather_than_lose_rows(self):
+        def ids():
+            with contextlib.closing(sqlite3.connect(path)) as database:
+                return [number for number, in database.execute("SELECT id FROM a ORDER BY id")]
+
+        path = self.daemon.root / "kept.db"
+        tap = self.singer("kept", [schema(), row(id=1)], [schema(), row(id=2)], [schema(key=["id", "part"]), row(id=3, part=1)], ignore_deletes=True)
+        self.daemon.deploy("kept_out", connector("kept_out", "sqlite_sink", "kept/a", config=f'path = "{path}"\nmode = "cdc"\ntable = "a"'))
+        self.daemon.start()
+        self.settle(tap)
+        for run in (1, 2, 3):
+            self.daemon.cli("connector", "snapshot", "kept", "a")
+            tap.call(run)
+            self.settle(tap)
+        held = wait_for(lambda: tap.delivered().get("mirror.held"), "the table to be held")
+        self.assertEqual((ids(), "and drop it" in held["hint"]), ([1, 2], True))
+        with contextlib.closing(sqlite3.connect(path)) as database:
+            database.executescript("DROP TABLE a")
+        wait_for(lambda: ids() == [3], "the new table", tolerate=(sqlite3.Error,))
 
     def test_snapshots_replace_a_table_and_a_switch_reads_everything(self):
         marks = singer.state({"bookmarks": {"a": 1}})

@@ -59,7 +59,7 @@ struct TableInfo {
 // The value of kMarkerHeader. kBegin is on a truncate event. The others are on records without key and payload, which a sink that does not
 // know them ignores as tombstones.
 struct Marker {
-  enum class Kind : std::uint8_t { kNone, kBegin, kEnd, kSchema, kGone, kCommit, kBulk, kUnknown };
+  enum class Kind : std::uint8_t { kNone, kBegin, kEnd, kSchema, kGone, kCommit, kBulk, kMerge, kUnknown };
   Kind kind = Kind::kNone;
   std::int64_t commit = 0;
   std::int64_t index = 0;

@@ -177,7 +177,8 @@ void MirrorTransaction::decode(const Record& record, const EventSource* source, 
   Event event{.record = record, .topic = topic, .source = *source, .marker = marker.kind};
   if (record.is_tombstone()) {
     const bool is_bulk = marker.kind == MarkerKind::kBulk && !info.covered;
-    const bool known = is_bulk || marker.kind == MarkerKind::kEnd || marker.kind == MarkerKind::kSchema || marker.kind == MarkerKind::kGone;
+    const bool known = is_bulk || marker.kind == MarkerKind::kEnd || marker.kind == MarkerKind::kSchema ||
+                       marker.kind == MarkerKind::kGone || marker.kind == MarkerKind::kMerge;
     if (!known || !applied.advance(header_or_empty(record, cdc::kGenerationHeader), marker.commit, marker.index)) return;
     if (is_bulk) event.bulk = read_bulk_change(record);
   } else if (rows_ != nullptr) {
@@ -234,7 +235,8 @@ const MirrorTransaction::Route& MirrorTransaction::find_route(const Event& event
 void MirrorTransaction::route_marker(const Event& event) {
   const cdc::TableInfo& info = event.source.info;
   const auto owned = [&](const TrackedTable& table) { return table.id == info.id && table.origin == info.origin; };
-  if (!retrying_ && event.marker != MarkerKind::kEnd) target_.note_marker(info, event.marker, event.source.columns);
+  if (!retrying_ && event.marker != MarkerKind::kEnd && event.marker != MarkerKind::kMerge)
+    target_.note_marker(info, event.marker, event.source.columns);
   for (const auto& [key, listed] : tables_.current(info.id)) {
     if (!owned(listed) || listed.retired || listed.topic != event.topic || (retrying_ && key != run_.key)) continue;
     if (listed.refused && event.marker != MarkerKind::kGone) continue;
@@ -365,14 +367,17 @@ void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, co
   const cdc::TableInfo& info = event.source.info;
   const bool begins = event.marker == MarkerKind::kBegin && previous != nullptr;
   target_.note_event(table.target);
-  if (begins && !table.held.empty() && mirror_.replaces(info) && !retrying_) {
+  const bool begins_merge = event.marker == MarkerKind::kMerge;
+  if ((begins || begins_merge) && !table.held.empty() && mirror_.replaces(info) && !retrying_) {
     queues_.discard(key);
     table.held = table.hint = {};
     table.queued_bytes = 0;
     table.frozen = true;
+    // A store waits for this write before it retries the queue, and a merge can be held again in the same state.
+    tables_.touch(key);
   }
   // A table that will be replaced anyway stops taking changes rather than delay its reload.
-  const bool may_freeze = event.marker != MarkerKind::kBegin && event.marker != MarkerKind::kEnd && !table.frozen &&
+  const bool may_freeze = event.marker != MarkerKind::kBegin && event.marker != MarkerKind::kEnd && !begins_merge && !table.frozen &&
                           mirror_.replaces(info) && (info.phase == cdc::Phase::kPending || table.reloading);
   const bool queued = !table.held.empty() && !retrying_;
   if (!queued && (key != run_.key || may_freeze != run_.may_freeze || event.marker != MarkerKind::kNone)) {
@@ -393,6 +398,7 @@ void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, co
   result_.activity[key] = {.event_time_us = event.record.origin_timestamp_us(),
                            .fills = reads && !info.marks_ends && info.phase == cdc::Phase::kSnapshot};
   if (begins) return mirror_.begin(table, *previous, event.source, event.record.offset());
+  if (begins_merge) return mirror_.begin_merge(table, event.source);
   if (event.marker == MarkerKind::kEnd) return mirror_.end(table, event.source);
   if (event.marker == MarkerKind::kBulk) return mirror_.apply_bulk(table, event.source, bulk_event(event));
   if (event.marker != MarkerKind::kGone) return mirror_.apply(table, event.source, event.change, block_);

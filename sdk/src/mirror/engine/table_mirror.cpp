@@ -126,7 +126,7 @@ void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const
   table.loading = source.info.phase == Phase::kReload || (source.info.marks_ends && source.info.phase == Phase::kSnapshot);
   if (!replaces(source.info)) {
     release_old_name(table);
-    follow(table, source, /*refills=*/false);
+    follow(table, source, Refill::kNone);
     if (!options_.apply_truncates) target_.note_ignored_truncate(table, offset);
     const bool repeats =
         previous.version != 0 && std::ranges::none_of(source.columns, &TrackedColumn::key) && !target_.is_empty(table.target);
@@ -139,7 +139,7 @@ void TableMirror::begin(TrackedTable& table, const TrackedTable& previous, const
   // The rows of an unfinished first copy are not worth a key.
   const bool starts_over = table.key_deferred && target_.inspect(table.target) == TargetState{table.identity, table.revision};
   require_key(table, /*discards_rows=*/true);
-  follow(table, source, /*refills=*/true);
+  follow(table, source, Refill::kReplace);
   table.may_defer_key = (table.may_defer_key || starts_over) && table.loading;
   table.incomplete.clear();
   table.reloading = source.info.phase == Phase::kReload && target_.needs_staging(table.target, offset);
@@ -158,12 +158,20 @@ void TableMirror::end(TrackedTable& table, const EventSource& source) {
   require_key(table);
   table.loading = false;
   if (!table.reloading) return;
-  follow(table, source, /*refills=*/false);
+  follow(table, source, Refill::kNone);
   target_.finish_staging(table);
   table.identity = target_.inspect(table.target).identity;  // the staging table may have taken its place
   table.reloading = false;
   table.frozen = false;
   if (!table.needs_another_reload()) table.incomplete.clear();
+}
+
+void TableMirror::begin_merge(TrackedTable& table, const EventSource& source) {
+  stop_staging(table);
+  require_key(table);
+  follow(table, source, replaces(source.info) ? Refill::kMerge : Refill::kNone);
+  table.incomplete.clear();
+  table.loading = table.frozen = table.may_defer_key = false;
 }
 
 void TableMirror::require_key(TrackedTable& table, bool discards_rows) {
@@ -211,7 +219,7 @@ bool TableMirror::write_bulk(TrackedTable& table, const EventSource& source, Bul
   if (!event.change || (!replaces(source.info) && merges(table))) return false;
   cdc::BulkChange& change = *event.change;
   const bool fills = change.kind == cdc::BulkChange::Kind::kUpdate && change.selects_every_row();
-  follow(table, source, /*refills=*/false, fills && !staged ? &change.values : nullptr);
+  follow(table, source, Refill::kNone, fills && !staged ? &change.values : nullptr);
   if (fills && change.values.empty()) return true;
   if (change.kind == cdc::BulkChange::Kind::kTruncate && !options_.apply_truncates) {
     target_.note_ignored_truncate(table, event.offset);
@@ -243,7 +251,7 @@ void TableMirror::apply(TrackedTable& table, const EventSource& source, RowChang
     if (target_.inspect(table.target).identity.empty()) return;
     target_.check_is_not_source(table.target, info);
   } else if (live || staged) {
-    follow(table, source, /*refills=*/false);
+    follow(table, source, Refill::kNone);
   }
   if (change == nullptr) return;
   if (change->operation == ChangeOperation::kTruncate && !options_.apply_truncates)
@@ -293,12 +301,12 @@ bool TableMirror::merges(const TrackedTable& table) {
   return std::ranges::any_of(tables_.writers_of(table.target), is_other);
 }
 
-void TableMirror::follow(TrackedTable& table, const EventSource& source, bool refills, std::vector<cdc::ColumnValue>* initial_values) {
+void TableMirror::follow(TrackedTable& table, const EventSource& source, Refill refill, std::vector<cdc::ColumnValue>* initial_values) {
   const EventSource*& followed = followed_[&table];
-  if (followed == &source && !refills) return;
+  if (followed == &source && refill == Refill::kNone) return;
   followed = &source;
   const TargetState before{table.identity, table.revision};
-  follow_columns(table, source, refills, initial_values);
+  follow_columns(table, source, refill, initial_values);
   if (table.identity != before.identity) table.computed.clear();
   track_computed_columns(table, source.info, target_, table.revision != before.revision);
   const auto is_sent = [&](const std::string& name) { return std::ranges::count(source.columns, name, &TrackedColumn::name) > 0; };
@@ -309,8 +317,9 @@ void TableMirror::follow(TrackedTable& table, const EventSource& source, bool re
   table.uncomputed = unsent.empty() ? "" : fmt::format("{}", fmt::join(target_.missing_generated(table.target, unsent), ", "));
 }
 
-void TableMirror::follow_columns(TrackedTable& table, const EventSource& source, bool refills,
+void TableMirror::follow_columns(TrackedTable& table, const EventSource& source, Refill refill,
                                  std::vector<cdc::ColumnValue>* initial_values) {
+  const bool refills = refill != Refill::kNone;
   const TargetState state = target_.inspect(table.target);
   const bool replaced = state.identity != table.identity;
   std::vector<TrackedColumn> after = source.columns;
@@ -339,7 +348,8 @@ void TableMirror::follow_columns(TrackedTable& table, const EventSource& source,
                                            .table = &table,
                                            .merges = !replaces(source.info) && merges(table),
                                            .has_column_ids = source.info.has_column_ids,
-                                           .initial_values = initial_values});
+                                           .initial_values = initial_values,
+                                           .keeps_rows = refill == Refill::kMerge});
   table.may_defer_key = refills && target_.can_defer_keys();
   target_.check_is_not_source(table.target, source.info);
   if (!lost.empty() && !refills) table.note_loss(lost);

@@ -43,6 +43,8 @@ class TableMirror {
   // Handles the truncate event that begins a snapshot. `previous` is the table before this event took it over.
   void begin(TrackedTable& table, const TrackedTable& previous, const EventSource& source, std::uint64_t offset);
   void end(TrackedTable& table, const EventSource& source);
+  // Handles the marker of a snapshot whose rows follow as ordinary upserts. The table keeps its other rows.
+  void begin_merge(TrackedTable& table, const EventSource& source);
   // The source no longer captures the table.
   void release(TrackedTable& table);
   // `change` is null for a schema marker.
@@ -50,6 +52,8 @@ class TableMirror {
   void apply_bulk(TrackedTable& table, const EventSource& source, BulkEvent event);
 
  private:
+  enum class Refill : std::uint8_t { kNone, kReplace, kMerge };  // the snapshot that follows a change of the columns
+
   void take_over_old_name(TrackedTable& table, bool was_swapped);
   void release_old_name(const TrackedTable& table);
   // Whether another source table has the same target.
@@ -57,8 +61,8 @@ class TableMirror {
   void note_phase(TrackedTable& table, const cdc::TableInfo& info);
   // Returns false if the target may now differ from its source.
   [[nodiscard]] bool write_bulk(TrackedTable& table, const EventSource& source, BulkEvent event);
-  void follow(TrackedTable& table, const EventSource& source, bool refills, std::vector<cdc::ColumnValue>* initial_values = nullptr);
-  void follow_columns(TrackedTable& table, const EventSource& source, bool refills, std::vector<cdc::ColumnValue>* initial_values);
+  void follow(TrackedTable& table, const EventSource& source, Refill refill, std::vector<cdc::ColumnValue>* initial_values = nullptr);
+  void follow_columns(TrackedTable& table, const EventSource& source, Refill refill, std::vector<cdc::ColumnValue>* initial_values);
   void stop_staging(TrackedTable& table);
   void write(const TrackedTable& table, const cdc::TableInfo& info, RowChange& change, bool staging);
   void write_block(TrackedTable& table, RowChange& first, OfferedBlock& block, bool staging);

@@ -32,6 +32,8 @@ class TableStore {
   [[nodiscard]] std::vector<Writer> writers_of(const TargetName& target);
   // See Store::release_dropped.
   [[nodiscard]] bool release_dropped(const TargetName& target);
+  // Makes `save` store a locked row even if it has not changed.
+  void touch(const std::string& key) { stored_.erase(key); }
   // Stores the locked rows that have changed, and deletes those without an id. Returns all locked rows.
   TrackedTables save();
 

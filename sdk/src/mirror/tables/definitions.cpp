@@ -109,14 +109,18 @@ void Definitions::follow(const Wanted& wanted) {
     typed.native_types = true;
     work_.layouts.save(name, typed);
   }
-  const auto replace_later = [&] {
+  const auto replace_later = [&](std::string_view reason) {
     work_.barrier(name);
+    if (wanted.keeps_rows && !work_.is_empty(work_.layouts.live(name))) {
+      throw TransientError("mirror.held", fmt::format("{}, and a new table would lack the rows that the source no longer offers", reason),
+                           {.hint = fmt::format("Save the rows of table {} that you need, and drop it.", name)});
+    }
     Layout next = with_definition(layout, wanted);
     if (!layout.is_outdated) next.former_columns = layout.columns;
     next.is_outdated = true;
     work_.layouts.save(name, next);
   };
-  if (layout.is_outdated && wanted.refills) return replace_later();
+  if (layout.is_outdated && wanted.refills) return replace_later("its definition has changed");
   if (layout.is_outdated) {
     if (!layout.has_staging) redefine(name);
     facts = work_.inspect(layout.is_outdated ? work_.layouts.staging(name).name : name);
@@ -135,7 +139,7 @@ void Definitions::follow(const Wanted& wanted) {
                            {.hint = "Drop the table and create it with the source's definition, or set `follow_migrations`."});
     }
     if (!wanted.refills) throw;
-    replace_later();
+    replace_later(error.what());
   }
 }
 

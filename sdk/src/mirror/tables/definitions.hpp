@@ -18,6 +18,7 @@ struct Wanted {
   bool refills = false;     // a snapshot follows
   bool can_reload = false;  // a snapshot would replace the rows
   bool was_loaded = false;  // by an earlier version of the sink
+  bool keeps_rows = false;  // see SchemaChange
 };
 
 // Creates, migrates, renames and replaces target tables. Every function can be repeated after a crash at any point.
