@@ -8,6 +8,8 @@
 #include <sluice/values/notation.hpp>
 #include <sluice/values/times.hpp>
 
+#include "connectors/lib/mysql/json_numbers.hpp"
+
 namespace sluice::mysql {
 namespace {
 
@@ -31,6 +33,12 @@ values::Fit limit_nesting(values::Value& json) {
   if (!nests_beyond(json.text, kLimit)) return values::Fit::kExact;
   json.reset();
   return values::Fit::kReplaced;
+}
+
+values::Fit fit_binary_json(values::Value& json) {
+  auto rounded = round_json_numbers(json.text);
+  if (rounded) json.text = std::move(*rounded);
+  return std::max(limit_nesting<kMysqlJsonDepth>(json), rounded ? values::Fit::kRounded : values::Fit::kExact);
 }
 
 // A label doubles its quotes, and has escapes for a backslash, a line break and NUL.
@@ -91,8 +99,7 @@ TypeKind ColumnType::kind() const {
 }
 
 values::Storage ColumnType::storage() const {
-  if (name == "json")
-    return {.kind = TypeKind::kJson, .adjust = base == "json" ? limit_nesting<kMysqlJsonDepth> : limit_nesting<kMariadbJsonDepth>};
+  if (name == "json") return {.kind = TypeKind::kJson, .adjust = base == "json" ? fit_binary_json : limit_nesting<kMariadbJsonDepth>};
   values::Storage held{.kind = name == "tinyint(1)" ? TypeKind::kBool : kind(), .has_non_finite = false};
   if (base == "enum") held.names = enum_labels(name);
   if (held.kind == TypeKind::kDecimal) {
@@ -110,8 +117,8 @@ values::Storage ColumnType::storage() const {
   return held;
 }
 
-bool ColumnType::is_too_deep(std::string_view json) const {
-  return nests_beyond(json, base == "json" ? kMysqlJsonDepth : kMariadbJsonDepth);
+bool ColumnType::holds_json(std::string_view json) const {
+  return base == "json" ? !nests_beyond(json, kMysqlJsonDepth) && !round_json_numbers(json) : !nests_beyond(json, kMariadbJsonDepth);
 }
 
 bool is_geometry(std::string_view base) {

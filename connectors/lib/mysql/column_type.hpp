@@ -26,8 +26,8 @@ struct ColumnType {
   [[nodiscard]] TypeKind kind() const;
   // What a column holds that mysql_sink has created with this type.
   [[nodiscard]] values::Storage storage() const;
-  // Whether a JSON column would reject the document for its nesting.
-  [[nodiscard]] bool is_too_deep(std::string_view json) const;
+  // Whether a JSON column can store the document's nesting and numbers. It is a shortcut for `storage`.
+  [[nodiscard]] bool holds_json(std::string_view json) const;
 };
 
 // `base` is a ColumnType::base.

@@ -5,11 +5,13 @@
 #include <fmt/format.h>
 
 #include <sluice/compare/arguments.hpp>
+#include <sluice/compare/value_form.hpp>
 #include <sluice/utf8.hpp>
 #include "connectors/lib/cutover/planner.hpp"
 #include "connectors/lib/cutover/tokens.hpp"
 #include "connectors/lib/mysql/column_type.hpp"
 #include "connectors/lib/mysql/cutover.hpp"
+#include "connectors/lib/mysql/json_numbers.hpp"
 #include "connectors/lib/mysql/schema_reader.hpp"
 
 namespace sluice::mysql {
@@ -84,7 +86,7 @@ std::string significant_digits_sql(const std::string& number) {
   return fmt::format("TRIM('0' FROM {})", digits);
 }
 
-// A condition for the rows whose value the conversion would round or cut. Empty if the type has no such test.
+// A condition for the rows whose value the conversion would round, cut or pad. Empty if the type has no such test.
 std::string loss_condition(const std::string& column, const ColumnType& from, const ColumnType& to) {
   const bool from_text = is_string(from.base) || from.base == "json";
   const auto is_floating = [](const ColumnType& type) { return type.base == "float" || type.base == "double"; };
@@ -113,6 +115,8 @@ std::string loss_condition(const std::string& column, const ColumnType& from, co
     if (from_text) add(fmt::format("CONVERT({} USING utf8mb4) REGEXP '[.][0-9]{{6}}0*[1-9]'", column));
   }
   if (to.base.ends_with("char")) add(fmt::format("{0} <> LEFT({0}, {1})", column, std::max<std::int64_t>(to.length, 1)));
+  if (to.base.ends_with("text") && to.length != 0) add(fmt::format("OCTET_LENGTH({}) > {}", column, to.length));
+  if (to.base == "binary") add(fmt::format("OCTET_LENGTH({}) <> {}", column, std::max<std::int64_t>(to.length, 1)));
   return condition;
 }
 
@@ -224,6 +228,7 @@ class MysqlPlanner final : public cutover::Planner {
 
   [[nodiscard]] bool from_mysql() const { return source().dialect == cutover::Dialect::kMysql; }
   [[nodiscard]] std::string definition(const cutover::Column& column) const;
+  [[nodiscard]] bool misreads_json(const std::string& column);
   void override_type(const cutover::Column& source, cutover::Column& target);
   void read_uncertain_labels(const cutover::Column& source, cutover::Column& target);
   void restore_type(const cutover::Column& source, cutover::Column& target);
@@ -253,7 +258,22 @@ std::string MysqlPlanner::planned_value(const std::string& reference, const cuto
                      name(planned.collation));
 }
 
-// Strict mode refuses to cut a value, but it rounds numbers and times.
+// Whether MySQL's parser changes a number in a text of the quoted column. Documents are compared as by `sluice mirror verify`.
+bool MysqlPlanner::misreads_json(const std::string& column) {
+  const auto canonical = [](std::optional<std::string_view> json) {
+    std::string out;
+    compare::append_canonical(compare::Form::kJson, json.value_or(""), out);
+    return out;
+  };
+  bool found = false;
+  sql_.stream(fmt::format("SELECT {0}, CAST({0} AS JSON) FROM {1} WHERE JSON_VALID({0})", column, name(target_name())),
+              [&](Connection::Values row) {
+                found = found || (may_misread_number(row[0].value_or("")) && canonical(row[0]) != canonical(row[1]));
+              });
+  return found;
+}
+
+// Strict mode refuses to cut a value, but it rounds numbers and times, and pads bytes.
 void MysqlPlanner::override_type(const cutover::Column& source, cutover::Column& target) {
   const std::string type = sql::lower_case(source.wanted_type);
   if (!is_type(type)) compare::reject_request(fmt::format("`{}` is not a type of the target", source.wanted_type));
@@ -264,11 +284,14 @@ void MysqlPlanner::override_type(const cutover::Column& source, cutover::Column&
   if (parsed.base == "char" && cutover::base_type(source.type) != "character")
     changed += fmt::format(" OR {} LIKE '% '", name(target.name));
   // The sink would round later values, or undo the conversion. Rows may have arrived between the decision and its postponed statement.
-  const bool can_round = !is_string(type) && (parsed.integer_bits() == 0 || ColumnType::parse(target.type).integer_bits() == 0);
+  const bool pads = parsed.base == "binary";
+  const bool can_round = pads || (!is_string(type) && (parsed.integer_bits() == 0 || ColumnType::parse(target.type).integer_bits() == 0));
   const bool tests = !is_decided() || (applies() && can_round && !is_live());
   if (tests && !changed.empty() && !query(fmt::format("SELECT 1 FROM {} WHERE {} LIMIT 1", name(target_name()), changed)).empty()) {
-    return refuse_conversion(source, type, "a value would be rounded or cut");
+    return refuse_conversion(source, type, pads ? "a value would be padded or cut" : "a value would be rounded or cut");
   }
+  if (tests && parsed.base == "json" && !sql_.is_mariadb() && misreads_json(name(target.name)))
+    return refuse_conversion(source, type, "a number in a value would be rounded");
   if (can_round && is_live()) return;
   target.type = type;
   target.labels.clear();

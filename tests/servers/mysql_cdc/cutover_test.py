@@ -305,7 +305,12 @@ class Cutover(unittest.TestCase):
             ("numeric(5,1)", "year", "2024.5", "2024"),
             ("numeric(5,1)", "bit(8)", "1.5", "2"),
             ("text", "datetime(6)", "2024-01-01 00:00:00.123456189", "2024-01-01 00:00:00.123456"),
-            ("text", "char(5)", "a ", " a")]
+            ("text", "char(5)", "a ", " a"),
+            ("text", "tinytext", "1" * 255 + " ", "1"),
+            ("bytea", "binary(3)", "12", "123"),
+            ("text", "binary(3)", "12", "123")]
+        if not shared_mysql().is_mariadb:
+            cases += [("text", "json", '{"a": [0.12345678901234567891]}', "0.5"), ("text", "json", str(2**64 + 1), str(2**64 - 1))]
         self.job = job = self.enterContext(PostgresIntoMysql())
         columns = ", ".join(f"bad{n} {case[0]}, good{n} {case[0]}" for n, case in enumerate(cases))
         values = ", ".join(f"'{bad}', '{good}'" for _, _, bad, good in cases)
@@ -317,12 +322,12 @@ class Cutover(unittest.TestCase):
                 before = job.target(f"SELECT CONCAT(bad{n}) FROM t ORDER BY id")
                 code, _, err = job.daemon.run("mirror", "cutover", "capture", "mirror", "--yes", "--skip-verify", "--type", f"t.bad{n}={new}")
                 self.assertEqual(job.target(f"SELECT CONCAT(bad{n}) FROM t ORDER BY id"), before)
-                self.assertTrue(code != 0 and "would be rounded" in err, err)
+                self.assertTrue(code != 0 and re.search("would be (rounded|padded)", err), err)
         self.cutover("--yes", "--skip-verify", "--type=t.padded=char(5)", *(f"--type=t.good{n}={case[1]}" for n, case in enumerate(cases)))
         types = job.target.columns("t")
         for n, (_, new, _, good) in enumerate(cases):
             name = new.replace(" ", "")
-            read, suffix = (str, "") if new.startswith(("datetime", "char")) else (Decimal, "+ 0")
+            read, suffix = (str, "") if new.startswith(("datetime", "char", "json")) else (Decimal, "+ 0")
             (value,), = job.target(f"SELECT CONCAT(good{n} {suffix}) FROM t WHERE id = 1")
             self.assertEqual((types[f"good{n}"][:len(name)], read(value)), (name, read(good)))
 

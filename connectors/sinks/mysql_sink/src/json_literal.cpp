@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "json_literal.hpp"
 
-#include <algorithm>
-#include <charconv>
 #include <map>
 
 #include <fmt/format.h>
@@ -10,58 +8,60 @@
 #include <sluice/json_document.hpp>
 #include <sluice/outcome.hpp>
 
+#include "connectors/lib/mysql/json_numbers.hpp"
+
 namespace sluice::mysql_sink {
 namespace {
 
-// A number without an exponent is parsed exactly if a double can hold its digits as an integer.
-constexpr std::ptrdiff_t kExactDigits = 15;
+// Collects the arguments of JSON_REPLACE, each after a comma.
+struct NumberReplacements {
+  const mysql::Connection& connection;
+  std::string_view column;
+  std::string arguments = {};
 
-bool is_decimal_digit(char c) {
-  return c >= '0' && c <= '9';
-}
-
-bool may_have_inexact_number(std::string_view json) {
-  std::ptrdiff_t digits = 0;
-  for (const char c : json) {
-    if (digits > 0 && (c == 'e' || c == 'E')) return true;
-    digits = is_decimal_digit(c) ? digits + 1 : c == '.' ? digits : 0;
-    if (digits > kExactDigits) return true;
-  }
-  return false;
-}
-
-void add_inexact_numbers(JsonValue value, const std::string& path, const std::function<std::string(std::string_view)>& quote,
-                         std::string& out) {
-  if (value.kind() == JsonKind::kArray) {
-    std::size_t index = 0;
-    for (const JsonValue item : value) add_inexact_numbers(item, fmt::format("{}[{}]", path, index++), quote, out);
-  } else if (value.kind() == JsonKind::kObject) {
-    std::map<std::string_view, JsonValue> members;  // the last of equal names counts
-    for (const JsonValue member : value) members[member.key()] = member;
-    for (const auto& [name, member] : members) {
-      std::string inner = path + '.';
-      append_json_string(name, inner);
-      add_inexact_numbers(member, inner, quote, out);
+  // JsonDocument bounds the depth of the recursion.
+  void add(JsonValue value, const std::string& path) {
+    if (value.kind() == JsonKind::kArray) {
+      std::size_t index = 0;
+      for (const JsonValue item : value) add(item, fmt::format("{}[{}]", path, index++));
+    } else if (value.kind() == JsonKind::kObject) {
+      std::map<std::string_view, JsonValue> members;  // the last of equal names counts
+      for (const JsonValue member : value) members[member.key()] = member;
+      for (const auto& [name, member] : members) {
+        std::string inner = path + '.';
+        append_json_string(name, inner);
+        add(member, inner);
+      }
+    } else if (value.kind() == JsonKind::kNumber) {
+      const auto literal = mysql::json_number_literal(value.text());
+      if (!literal) {
+        throw RecordError("mysql.record", fmt::format("the value for column {} has a number that MySQL's JSON would round", column),
+                          {.hint = "Make the column LONGTEXT. JSON holds doubles, and decimals of up to 65 digits."});
+      }
+      if (!literal->empty()) arguments += fmt::format(",{},{}", connection.literal(path), *literal);
     }
-  } else if (const std::string_view text = value.text(); value.kind() == JsonKind::kNumber && text.find_first_of(".eE") != text.npos) {
-    double number = 0;
-    if (may_have_inexact_number(text) && std::from_chars(text.data(), text.data() + text.size(), number).ec == std::errc())
-      out += fmt::format(",{},{:.17e}", quote(path), number);
+  }
+};
+
+// Missing for invalid JSON.
+JsonValue parse_if_valid(JsonDocument& document, std::string_view json) {
+  try {
+    return document.parse(json);
+  } catch (const RecordError&) {
+    return {};
   }
 }
 
 }  // namespace
 
-std::string exact_number_arguments(std::string_view json, const std::function<std::string(std::string_view)>& quote) {
-  if (!may_have_inexact_number(json)) return "";
-  std::string out;
-  try {
+void append_json_literal(const mysql::Connection& connection, std::string_view column, std::string_view json, std::string& sql) {
+  NumberReplacements numbers{.connection = connection, .column = column};
+  if (mysql::may_misread_number(json)) {
     JsonDocument document;
-    add_inexact_numbers(document.parse(json), "$", quote, out);
-  } catch (const RecordError&) {
-    return "";
+    numbers.add(parse_if_valid(document, json), "$");
   }
-  return out;
+  if (numbers.arguments.empty()) return connection.append_literal(json, sql);
+  sql += fmt::format("JSON_REPLACE({}{})", connection.literal(json), numbers.arguments);
 }
 
 }  // namespace sluice::mysql_sink

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <functional>
 #include <string>
 #include <string_view>
 
+#include "connectors/lib/mysql/connection.hpp"
+
 namespace sluice::mysql_sink {
 
-// MySQL's JSON parser can change the last digit of a long number. Returns the arguments of JSON_REPLACE that set those numbers from SQL
-// literals, each after a comma. `quote` writes a string literal. The result is empty for invalid JSON, which the server rejects.
-[[nodiscard]] std::string exact_number_arguments(std::string_view json, const std::function<std::string(std::string_view)>& quote);
+// Appends the expression that stores a document in MySQL's binary JSON. The server's parser can change a long number, so the expression
+// sets such numbers from SQL literals. Throws RecordError, which names the quoted `column`, for a number that MySQL cannot hold. Invalid
+// JSON is left for the server to reject.
+void append_json_literal(const mysql::Connection& connection, std::string_view column, std::string_view json, std::string& sql);
 
 }  // namespace sluice::mysql_sink
