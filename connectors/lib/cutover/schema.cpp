@@ -12,6 +12,7 @@
 #include <sluice/compare/arguments.hpp>
 #include <sluice/utf8.hpp>
 #include "connectors/lib/cutover/tokens.hpp"
+#include "connectors/lib/sql/reserved_names.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::cutover {
@@ -175,7 +176,10 @@ const Column* Table::column(std::string_view name) const {
   if (dialect == Dialect::kPostgres && name.size() > kPostgresNameBytesMax && std::ranges::count_if(columns, is_cut_short) == 1) {
     return &*std::ranges::find_if(columns, is_cut_short);
   }
-  return sql::find_ignoring_case(columns, name, [](const Column& other) -> std::string_view { return other.name; });
+  const auto name_of = [](const Column& other) -> std::string_view { return other.name; };
+  const Column* const found = sql::find_ignoring_case(columns, name, name_of);
+  const bool is_reserved = dialect == Dialect::kPostgres ? sql::is_system_column(name) : sql::is_innodb_column(name);
+  return found == nullptr && is_reserved ? sql::find_ignoring_case(columns, sql::unreserved_name(name), name_of) : found;
 }
 
 bool Table::is_identifier(const Column& column) const {

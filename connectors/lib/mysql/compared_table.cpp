@@ -14,10 +14,12 @@
 
 #include <sluice/change/table_info.hpp>
 #include <sluice/compare/arguments.hpp>
+#include <sluice/utf8.hpp>
 #include <sluice/values/notation.hpp>
 #include <sluice/values/scalars.hpp>
 #include <sluice/values/widening.hpp>
 
+#include "connectors/lib/sql/binary_values.hpp"
 #include "connectors/lib/sql/compared_uuids.hpp"
 #include "connectors/lib/sql/row_fitter.hpp"
 
@@ -74,10 +76,15 @@ Notation notation_of(std::string_view source_type, const Table::Definition& targ
 // An original stands for the stored value only while that is the one which the sink has derived from it.
 bool is_derived_from(std::string_view original, std::optional<std::string_view> stored, const Table::Definition& column,
                      Notation notation) {
-  if (column.type.name == "json") return !stored && column.type.is_too_deep(original);
   values::Value value;
-  if (values::decode_scalar(original, values::with_notation(column.column.storage, {.notation = notation}), value) == values::Fit::kExact)
+  if (column.type.name == "json") {
+    value.reset(TypeKind::kJson);
+    value.text = original;
+    if (column.type.storage().adjust(value) == values::Fit::kExact) return false;
+  } else if (values::decode_scalar(original, values::with_notation(column.column.storage, {.notation = notation}), value) ==
+             values::Fit::kExact) {
     return false;
+  }
   if (value.is_null() || !stored) return value.is_null() && !stored;
   const auto canonical = [&](std::string_view text) {
     std::string out;
@@ -127,6 +134,7 @@ std::optional<compare::Column> ComparedTable::column_for(const compare::Column& 
   // A type of the same name in another database may still write its values differently.
   compare::Column column{.name = source.name, .form = own_form(*target), .type = "MySQL's " + target->type.name};
   if (is_geometry(target->type.base) && source.form != Form::kBytes) column.form = Form::kNone;
+  if (source.form == Form::kBytes && target->column.kind == TypeKind::kString) column.form = Form::kBytes;
   const bool holds_any_text = column.form == Form::kBytes || column.form == Form::kJson;
   const bool is_bit_string = target->type.base == "bit" && source.form == Form::kText;
   if ((holds_any_text && column.form != source.form) || is_bit_string) column.form = Form::kText;
@@ -162,7 +170,10 @@ std::string ComparedTable::value_of(const compare::Column& column) const {
   const auto shortened = [&](const std::string& value, const std::string& bytes) {
     return column.key ? value : fmt::format("IF(OCTET_LENGTH({0}) < {1}, {2}, SHA2({0}, 256))", bytes, compare::kLongValueBytes, value);
   };
-  if (column.form == Form::kBytes) return shortened(fmt::format("CONCAT({}, LOWER(HEX({})))", sql_.literal("\\x"), name), name);
+  if (column.form == Form::kBytes) {
+    const std::string bytes = target.column.kind == TypeKind::kString ? fmt::format("CONVERT({} USING utf8mb4)", name) : name;
+    return shortened(fmt::format("CONCAT({}, LOWER(HEX({})))", sql_.literal("\\x"), bytes), bytes);
+  }
   if (column.form == Form::kJson && column.replaces_nul) {
     // The inner replacement respells each escaped backslash, which could precede the text u0000.
     return fmt::format("REPLACE(REPLACE(CONVERT({} USING utf8mb4), {}, {}), {}, {})", name, sql_.literal(R"(\\)"), sql_.literal("\\u005c"),
@@ -222,9 +233,10 @@ std::optional<std::string> ComparedTable::literal_of(const KeyPart& part, const 
   if (values::is_number_kind(part.target->column.kind)) return is_number_literal(value) ? std::optional(value) : std::nullopt;
   if (part.form == Form::kTime && value == "-infinity") return sql_.literal(sql::kZeroDate);
   if (part.form != Form::kBytes) return sql_.literal(value);
-  const bool is_hex =
-      value.starts_with("\\x") && value.size() % 2 == 0 && value.find_first_not_of("0123456789abcdef", 2) == std::string::npos;
-  return is_hex ? std::optional(fmt::format("X'{}'", value.substr(2))) : std::nullopt;
+  if (!sql::is_bytea_text(value)) return std::nullopt;
+  if (part.target->column.kind != TypeKind::kString) return fmt::format("X'{}'", value.substr(2));
+  const std::string text = sql::bytes_of_hex(std::string_view(value).substr(2));
+  return is_utf8(text) ? std::optional(sql_.literal(text)) : std::nullopt;
 }
 
 // The server does not use an index for a comparison of rows.

@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "connectors/lib/sql/column_widening.hpp"
+#include "connectors/lib/sql/reserved_names.hpp"
 
 namespace sluice::mysql {
 namespace {
@@ -98,7 +99,13 @@ const Column* Table::find(std::string_view name) const {
 const Table::Definition* Table::definition(std::string_view name) const {
   auto found = columns_.find(name);
   if (found == columns_.end()) found = columns_.find(lower_case(name));
+  if (found == columns_.end() && sql::is_innodb_column(name)) found = columns_.find(sql::unreserved_name(lower_case(name)));
   return found != columns_.end() ? &found->second : nullptr;
+}
+
+bool Table::has_text_column(std::string_view name) const {
+  const Column* const column = find(name);
+  return column != nullptr && column->kind == TypeKind::kString;
 }
 
 const Column& Table::require(std::string_view name) const {

@@ -40,12 +40,14 @@ class Table final : public sql::PlannedTable {
   [[nodiscard]] const std::string& quoted() const { return quoted_; }
   // The result of SHOW CREATE TABLE.
   [[nodiscard]] const std::string& create_statement() const { return create_; }
-  // Ignores ASCII case, as the server does. Returns null if there is no such column.
+  // Ignores ASCII case, as the server does. A name that InnoDB reserves also finds its replacement. Returns null if there is no such
+  // column.
   [[nodiscard]] const Column* find(std::string_view name) const;
   [[nodiscard]] const Column* column(std::string_view name) const override { return find(name); }
   // Empty unless the primary key has only whole columns.
   [[nodiscard]] const std::vector<std::string>& key_names() const override { return key_names_; }
   [[nodiscard]] const Definition* definition(std::string_view name) const;
+  [[nodiscard]] bool has_text_column(std::string_view name) const;
   [[nodiscard]] const Definitions& definitions() const { return columns_; }
   // Throws ConnectorError instead.
   [[nodiscard]] const Column& require(std::string_view name) const;

@@ -157,11 +157,12 @@ void ComparedTable::load_attributes() {
 }
 
 const ComparedTable::Attribute* ComparedTable::attribute(std::string_view name) const {
-  if (options_.is_target) name = stored_name(name);
-  const auto found = std::ranges::find_if(attributes_, [&](const Attribute& attribute) { return attribute.column.name == name; });
+  const std::string_view stored = options_.is_target ? stored_column_name(name) : name;
+  const auto found = std::ranges::find_if(attributes_, [&](const Attribute& attribute) { return attribute.column.name == stored; });
   if (found != attributes_.end()) return &*found;
   if (!options_.is_target) return nullptr;
-  return sql::find_ignoring_case(attributes_, name, [](const Attribute& other) -> std::string_view { return other.column.name; });
+  return sql::find_ignoring_case(attributes_, stored_name(name),
+                                 [](const Attribute& other) -> std::string_view { return other.column.name; });
 }
 
 std::vector<compare::Column> ComparedTable::columns() const {
@@ -184,6 +185,9 @@ std::optional<compare::Column> ComparedTable::column_for(const compare::Column& 
   }
   const bool is_text = (column.form == Form::kText || column.form == Form::kPadded) && source.form != Form::kJson;
   column.replaces_nul = options_.replaces_nul && (is_text || found->base_type == "jsonb");
+  // A source replaces NUL characters only in text. MySQL can read bytes as text.
+  const bool needs_text = column.replaces_nul && !source.key && source.type.starts_with(cdc::kMysqlTypePrefix);
+  if (source.form == Form::kBytes && is_string_type(found->parameter_type) && !needs_text) column.form = Form::kBytes;
   return column;
 }
 
@@ -217,6 +221,10 @@ std::string ComparedTable::value_of(const compare::Column& column, const std::st
   };
   if (column.form == Form::kBytes && type == "bytea") return shortened(reference + "::text", reference, reference);
   if (column.form == Form::kBytes && type == "uuid") return fmt::format("uuid_send({})::text", reference);
+  if (column.form == Form::kBytes) {
+    const std::string bytes = fmt::format("convert_to({}::text, 'UTF8')", reference);
+    return shortened(bytes + "::text", bytes, bytes);
+  }
   if (column.type == sql::kPlainUuid && type == "uuid") return fmt::format("replace({}::text, '-', '')", reference);
   if (column.form == Form::kJson && type == "array") return fmt::format("to_json({})", reference);
   // A sink stores the text of each item.
@@ -248,7 +256,9 @@ void ComparedTable::select(const std::vector<compare::Column>& columns, const co
   for (const std::string& name : index.columns) {
     append_item(inner_key_, "t." + quote(attribute(name)->column.name));
     append_item(outer_key_, fmt::format("r.c{}", std::ranges::find(columns, name, &compare::Column::name) - columns.begin()));
-    key_parts_.push_back({static_cast<std::size_t>(std::ranges::find(key, name) - key.begin()), attribute(name)->parameter_type});
+    const std::string& type = attribute(name)->parameter_type;
+    const bool is_decoded = std::ranges::find(columns, name, &compare::Column::name)->form == Form::kBytes && is_string_type(type);
+    key_parts_.push_back({static_cast<std::size_t>(std::ranges::find(key, name) - key.begin()), type, is_decoded});
   }
   sql_.set_up(Workload::kOrderedReads);
 }
@@ -258,7 +268,8 @@ std::string ComparedTable::bind_key(const compare::Key& key, Connection::Paramet
   for (const KeyPart& part : key_parts_) {
     const std::string& value = key.at(part.position);
     parameters.push_back(part.type == "uuid" && value.starts_with("\\x") ? value.substr(2) : value);
-    append_item(values, fmt::format("${}::{}", parameters.size(), part.type));
+    const std::string parameter = fmt::format("${}", parameters.size());
+    append_item(values, fmt::format("{}::{}", part.is_decoded ? fmt::format("convert_from({}, 'UTF8')", parameter) : parameter, part.type));
   }
   return '(' + values + ')';
 }

@@ -51,6 +51,7 @@ class ComparedTable final : public compare::Table {
   struct KeyPart {
     std::size_t position;  // in a compare::Key
     std::string type;
+    bool is_decoded = false;  // the key has bytes, and the column has their text
   };
 
   void load_attributes();

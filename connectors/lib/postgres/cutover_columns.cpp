@@ -41,9 +41,8 @@ std::optional<std::string> value_text(const Expression& value, const std::string
 
 // The name that a query without quotes finds, unless that belongs to a system column.
 std::string usual_column_name(const std::string& name) {
-  static const std::set<std::string_view> kSystemColumns = {"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"};
   const std::string lower = sql::lower_case(name);
-  return std::string(stored_name(kSystemColumns.contains(lower) ? name : lower));
+  return std::string(stored_column_name(is_system_column(lower) ? name : lower));
 }
 
 }  // namespace

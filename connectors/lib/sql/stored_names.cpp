@@ -40,4 +40,39 @@ const TableSchema* StoredNames::rename(mirror::RowChange& change, const TableSch
   return &described_;
 }
 
+const TableSchema* ReservedColumns::rename(mirror::RowChange& change, const TableSchema* described, const Test& is_reserved) {
+  bool may_have_reserved = change.values.empty();
+  for (auto* const fields : {&change.values, &change.match}) {
+    for (mirror::Field& field : *fields) {
+      if (!is_reserved(field.name)) continue;
+      field.name = *names_.insert(unreserved_name(field.name)).first;
+      may_have_reserved = true;
+    }
+  }
+  if (!may_have_reserved) return described;
+  if (!change.source_columns.empty()) change.source_columns = rename_source_columns(change, is_reserved);
+  if (described == nullptr || std::ranges::none_of(described->columns, is_reserved, &TableColumn::name)) return described;
+  described_ = *described;
+  for (TableColumn& column : described_.columns) {
+    if (is_reserved(column.name)) column.name = unreserved_name(column.name);
+  }
+  return &described_;
+}
+
+std::string_view ReservedColumns::rename_source_columns(const mirror::RowChange& change, const Test& is_reserved) {
+  if (change.table == table_ && change.source_columns == source_columns_) return renamed_columns_;
+  JsonDocument document;
+  std::string members;
+  bool is_renamed = false;
+  for (const JsonValue column : document.parse(change.source_columns)) {
+    const bool is_taken = is_reserved(column.key());
+    is_renamed = is_renamed || is_taken;
+    append_json_string(is_taken ? unreserved_name(column.key()) : std::string(column.key()), members += members.empty() ? '{' : ',');
+    column.append_json(members += ':');
+  }
+  table_ = change.table;
+  source_columns_ = change.source_columns;
+  return renamed_columns_ = is_renamed ? members + '}' : source_columns_;
+}
+
 }  // namespace sluice::sql

@@ -330,6 +330,41 @@ class Values(Job):
         produce(self.daemon, "db/changes", [rounded])
         wait_for_status(self.daemon, target, "would round")
 
+    def test_reserved_names_and_bytes_for_a_text_column(self):
+        def change(op, row):
+            fields = [{"type": kind, "field": name} for name, kind in (("xmin", "int32"), ("db_row_id", "int32"), ("v", "bytes"))]
+            schema = {"type": "struct", "fields": [{"type": "struct", "field": side, "optional": True, "fields": fields} for side in ("before", "after")]}
+            payload = {"op": op, "before" if op == "d" else "after": row, "source": {"db": "shop", "table": "t"}}
+            return record({"schema": schema, "payload": payload}, {"xmin": row["xmin"], "db_row_id": row["db_row_id"]})
+
+        for target, names in zip(empty_targets(), (("xmin_", "db_row_id", "v"), ("xmin", "db_row_id_", "v")), strict=True):
+            first, second = {"xmin": 1, "db_row_id": 2, "v": "w6k="}, {"xmin": 3, "db_row_id": 4, "v": "w6k="}
+            self.start(target)
+            self.deliver(change("c", first), change("c", second), change("u", second | {"v": "AP8="}), change("d", first))
+            self.assertEqual(target.rows("t"), [dict(zip(names, (3, 4, b"\0\xff"), strict=True))])
+            target.sql("DELETE FROM t; ALTER TABLE t DROP v; ALTER TABLE t ADD v text")
+            self.restart()
+            self.deliver(change("c", first), change("c", second | {"v": "/w=="}))
+            self.assertEqual(([row["v"] for row in target.rows("t")], len(dead_letters(self.daemon, target.name))), (["é"], 1))
+            self.daemon.kill()
+
+    def test_a_blob_of_sqlite_is_text_in_a_text_column(self):
+        for target in empty_targets():
+            target.sql("CREATE TABLE t (v text)")
+            self.target = target
+            self.daemon = self.enterContext(Daemon(BUILD, {target.name: sink_file(target, "", mode="insert", table="t", native_types=True)})).start()
+            self.deliver(*(record({"v": value}, schema="struct<v: binary>") for value in (r"\xc3a9", r"\xff")))
+            self.assertEqual((target.rows("t"), len(dead_letters(self.daemon, target.name))), ([{"v": "é"}], 1))
+            self.daemon.kill()
+
+    def test_plain_rows_with_a_reserved_key(self):
+        for target, key in zip(empty_targets(), ("xmin", "db_row_id"), strict=True):
+            self.target = target
+            self.daemon = self.enterContext(Daemon(BUILD, {target.name: sink_file(target, "", mode="upsert", table="t", key_columns=[key])})).start()
+            self.deliver(record({key: 1, "v": "a"}), record({key: 1, "v": "b"}), record({key: 2, "v": "c"}), {"key": json.dumps({key: 2}), "payload": None})
+            self.assertEqual(target.rows("t"), [{f"{key}_": 1, "v": "b"}])
+            self.daemon.kill()
+
     def test_only_the_zero_date_of_mysql_is_minus_infinity(self):
         target = PostgresDatabase("CREATE TABLE t (id int PRIMARY KEY, v date)")
         self.start(target, "")

@@ -284,6 +284,12 @@ bool MirrorTables::write_bulk(const mirror::BulkOperation& operation, WriteOptio
     return column == nullptr ? settings_.ignore_unknown_fields : column->generated;
   });
   if (written.change.values.empty() && !operation.change.values.empty()) return true;
+  // The writer converts the assigned values.
+  const sql::TrackedTable& selected = *operation.tables.back();
+  for (cdc::BulkChange::Term& term : written.change.terms) {
+    if (writer_.table(selected.target.table).has_text_column(term.column) && !sql::BytesAsText::convert(selected, term.column, term.value))
+      return false;
+  }
   MysqlBulkDialect dialect(sql_, writer_, written, quote_name(options.staging ? sql::staging_table(target) : target.table));
   if (dialect.selects_by_misfits()) return false;
   written.change.values = dialect.values_with_originals();

@@ -7,6 +7,7 @@
 
 #include <sluice/change/fingerprint.hpp>
 
+#include "connectors/lib/sql/reserved_names.hpp"
 #include "lookup_indexes.hpp"
 
 namespace sluice::mysql_sink {
@@ -38,7 +39,7 @@ SchemaFollower::SchemaFollower(Connection& sql, DdlConnection& ddl, const Settin
     : sql_(sql),
       ddl_(ddl),
       settings_(settings),
-      change_(change),
+      given_(change),
       table_(quote_name(change.target.table)),
       options_{.collation = collation,
                .types = {.native_types = settings.native_types, .has_mariadb_types = settings.native_types && has_mariadb_types(sql)}} {
@@ -63,13 +64,29 @@ SchemaFollower::SchemaFollower(Connection& sql, DdlConnection& ddl, const Settin
   }
 }
 
+// A table keeps a column that InnoDB has accepted under a reserved name.
+void SchemaFollower::use_stored_names() {
+  const auto is_reserved = [](const sql::TrackedColumn& column) { return sql::is_innodb_column(column.name); };
+  if (std::ranges::none_of(before_, is_reserved) && std::ranges::none_of(after_, is_reserved)) return;
+  std::optional<Table> table;
+  if (TableState::read(sql_, change_.target.table)) table.emplace(ddl_.catalog(), change_.target.table);
+  for (auto* const columns : {&before_, &after_}) {
+    for (sql::TrackedColumn& column : *columns) {
+      if (!is_reserved(column)) continue;
+      const Column* const present = table ? table->find(column.name) : nullptr;
+      if (present != nullptr ? present->name.ends_with('_') : !is_document_id(column)) column.name = sql::unreserved_name(column.name);
+    }
+  }
+}
+
 std::string SchemaFollower::run() {
+  use_stored_names();
   for (bool done = false; !done;) {
     const auto state = TableState::read(sql_, change_.target.table);
     done = state ? alter(*state) : create();
   }
   const Table table(ddl_.catalog(), change_.target.table);
-  for (sql::TrackedColumn& column : change_.after) {
+  for (sql::TrackedColumn& column : given_.after) {
     const Table::Definition* const target = table.definition(column.name);
     column.number = target == nullptr ? 0 : target->position;
   }
@@ -79,7 +96,7 @@ std::string SchemaFollower::run() {
 bool SchemaFollower::create() {
   const std::string columns = column_list(change_.after, options_.collation, options_.types);
   const std::string statement = fmt::format("CREATE TABLE {} {}", table_, table_definition(columns, key_list(change_.after)));
-  if (!change_.revision.empty()) lost_ = kDropped;
+  if (!given_.revision.empty()) lost_ = kDropped;
   if (settings_.create_tables) return execute(fmt::format("{} COLLATE={}", statement, options_.collation), "");
   throw ConnectorError(std::string(lost_.empty() ? "mysql.setup" : sql::kValuesLost), fmt::format("table {} does not exist", table_),
                        {.hint = fmt::format("Run {} on the target, or set `create_tables = true`.", statement)});
@@ -103,7 +120,7 @@ bool SchemaFollower::alter(const TableState& state) {
 void SchemaFollower::note_filled(const SchemaPlan& plan) {
   for (const std::string& column : plan.filled()) {
     ddl_.query(fmt::format("ALTER TABLE {} ALTER COLUMN {} SET DEFAULT NULL", table_, quote_name(column)));
-    std::erase_if(*change_.initial_values, [&](const cdc::ColumnValue& initial) { return initial.column == column; });
+    std::erase_if(*given_.initial_values, [&](const cdc::ColumnValue& initial) { return initial.column == column; });
   }
 }
 
@@ -119,12 +136,12 @@ std::string SchemaFollower::drop_lookup_indexes() {
 }
 
 std::string SchemaFollower::find_loss(const TableState& state, const SchemaPlan& plan) {
-  const bool is_known = !change_.revision.empty();
+  const bool is_known = !given_.revision.empty();
   const bool repeated = state.note.from == note_.from;
   if (repeated && is_known && (state.note.lost || state.note.to != note_.to))
     return "the target table was created or altered without its values";
-  if (!is_known && change_.had_snapshot && !has_row("TRUE")) return "the sink did not receive its snapshot";
-  if (is_known && !repeated && state.may_be_new_since(change_.revision) && !has_row("TRUE")) {
+  if (!is_known && given_.had_snapshot && !has_row("TRUE")) return "the sink did not receive its snapshot";
+  if (is_known && !repeated && state.may_be_new_since(given_.revision) && !has_row("TRUE")) {
     return fmt::format("{} and created again, or was altered while it was empty", kDropped);
   }
   if ((plan.lost().empty() && plan.doubts().empty()) || !has_row("TRUE")) return "";
@@ -154,7 +171,7 @@ bool SchemaFollower::execute(const std::string& statement, std::string comment) 
     if (error.number() == ER_TOO_BIG_ROWSIZE && !std::exchange(options_.types.narrow_rows, true)) return false;
     if (error.number() == ER_INVALID_DEFAULT && options_.invalid_defaults.insert(column_in(error.what())).second) return false;
     const bool lacks_cast = sql_.is_mariadb() && error.number() == kMariadbLacksCast;
-    if ((!is_caused_by_rows(error) && !lacks_cast) || !change_.refills || change_.shared || emptied_) throw;
+    if ((!is_caused_by_rows(error) && !lacks_cast) || !change_.refills || change_.shared || given_.keeps_rows || emptied_) throw;
     // The snapshot replaces the values that do not fit the new type, and the rows that do not fit the new key.
     emptied_ = std::exchange(options_.discards_values, true);
     if (emptied_) ddl_.query("DELETE FROM " + table_);

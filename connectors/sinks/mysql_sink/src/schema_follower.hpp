@@ -25,6 +25,7 @@ class SchemaFollower {
   [[nodiscard]] bool alter(const TableState& state);
   [[nodiscard]] bool execute(const std::string& statement, std::string comment);
 
+  void use_stored_names();
   void note_filled(const SchemaPlan& plan);
   [[nodiscard]] std::string drop_lookup_indexes();
   [[nodiscard]] std::string find_loss(const TableState& state, const SchemaPlan& plan);
@@ -33,7 +34,12 @@ class SchemaFollower {
   Connection& sql_;
   DdlConnection& ddl_;
   const Settings& settings_;
-  const sql::SchemaChange& change_;
+  const sql::SchemaChange& given_;
+  // The part of it that SchemaPlan needs, with the names that the columns have at the target.
+  std::vector<sql::TrackedColumn> before_ = given_.before;
+  std::vector<sql::TrackedColumn> after_ = given_.after;
+  const sql::SchemaChange change_{
+      .target = given_.target, .before = before_, .after = after_, .refills = given_.refills, .shared = given_.shared};
   const std::string table_;  // quoted
   DdlNote note_;
   SchemaPlan::Options options_;

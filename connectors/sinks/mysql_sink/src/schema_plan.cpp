@@ -8,8 +8,13 @@
 #include <sluice/values/storage.hpp>
 
 #include "connectors/lib/sql/key_order.hpp"
+#include "connectors/lib/sql/reserved_names.hpp"
 
 namespace sluice::mysql_sink {
+
+bool is_document_id(const sql::TrackedColumn& column) {
+  return column.name == sql::kDocumentIdColumn && SourceType::of(column).own_type == "bigint unsigned";
+}
 
 std::string key_list(const std::vector<sql::TrackedColumn>& columns) {
   std::string list;
@@ -21,7 +26,8 @@ std::string column_list(const std::vector<sql::TrackedColumn>& columns, std::str
   const std::vector<std::string> types = map_types(columns, options);
   std::string list;
   for (std::size_t i = 0; i < columns.size(); ++i)
-    sql::append_item(list, quote_name(columns[i].name) + ' ' + define_type(types[i], columns[i].key, collation));
+    sql::append_item(list,
+                     quote_name(columns[i].name) + ' ' + define_type(types[i], columns[i].key || is_document_id(columns[i]), collation));
   return list;
 }
 
@@ -175,7 +181,7 @@ void SchemaPlan::add_column(const Step& step) {
   const std::string name = quote_name(column.name);
   if (step.loses_values) lost_ = fmt::format("column {} was added to the target without its values", name);
   refusal_loses_values_ = refusal_loses_values_ || step.before != nullptr;
-  std::string definition = define_type(type, column.key, options_.collation);
+  std::string definition = define_type(type, column.key || column.name == sql::kDocumentIdColumn, options_.collation);
   // The server may convert the default of another type, or copy the table for it.
   const ColumnType parsed = ColumnType::parse(type);
   const bool takes_default = parsed.integer_bits() != 0 || parsed.base == "decimal" || parsed.base == "varchar";

@@ -16,6 +16,9 @@
 
 namespace sluice::mysql_sink {
 
+// Whether InnoDB accepts the column under its reserved name, if it is NOT NULL.
+[[nodiscard]] bool is_document_id(const sql::TrackedColumn& column);
+
 // Writes the column plan for an existing table as the clauses of one ALTER TABLE. The constructor runs no statement.
 class SchemaPlan {
  public:

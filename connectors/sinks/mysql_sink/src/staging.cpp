@@ -8,7 +8,7 @@
 #include <sluice/values/storage.hpp>
 
 #include "connectors/lib/mysql/private_table.hpp"
-#include "schema_plan.hpp"
+#include "connectors/lib/sql/key_order.hpp"
 #include "table_state.hpp"
 
 namespace sluice::mysql_sink {
@@ -47,7 +47,8 @@ void Staging::begin(const sql::TrackedTable& tracked) {
     if (originals != nullptr && std::ranges::count(tracked.columns, originals->name, &sql::TrackedColumn::name) == 0)
       sql::append_item(columns, define_like(*live.definition(originals->name)));
   }
-  const std::string key = key_list(tracked.columns);
+  std::string key;
+  for (const sql::TrackedColumn& column : sql::ordered_key(tracked.columns)) sql::append_item(key, live.require(column.name).quoted);
   if (has_nullable_key) sql::append_item(columns, fmt::format("UNIQUE sluice_key ({})", key));
   sql_.query(fmt::format("DELETE FROM {} {}", sql::kHeldTable, where_note(name)));
   if (TableState::read(sql_, name)) ddl_.query("DROP TABLE " + name);
@@ -129,7 +130,7 @@ void Staging::finish(const sql::TrackedTable& tracked) {
   std::string key;
   for (const sql::TrackedColumn& column : tracked.columns) {
     if (!column.key) continue;
-    key = quote_name(column.name);
+    key = live.require(column.name).quoted;
     sql::append_item(same_key, fmt::format("t.{0} = s.{0}", key), " AND ");
   }
   const std::string insert = fmt::format("INSERT INTO {} ({}) SELECT {} FROM {} s", live.quoted(), names, values, staged.quoted());

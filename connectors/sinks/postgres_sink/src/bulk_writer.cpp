@@ -42,7 +42,7 @@ bool BulkWriter::run(const std::function<void()>& before_ddl) {
     return column == nullptr ? config_.ignore_unknown_fields : column->generated;
   });
   if (operation_.change.kind == BulkChange::Kind::kUpdate && values.empty()) return true;
-  if (!can_select()) return false;
+  if (!can_select() || !convert_bytes()) return false;
   if (!staging_.empty()) add_staged_columns();
   if (std::ranges::any_of(values, [&](const cdc::ColumnValue& value) { return column_at(0, value.column).identity_always; })) return false;
   const std::optional<std::string> statement = sql::bulk_statement(operation_, *this);
@@ -66,6 +66,15 @@ const Column& BulkWriter::column_at(std::size_t level, const std::string& name) 
   if (const Column* const found = target.column(stored_name(name))) return *found;
   throw ConnectorError("postgres.setup", fmt::format("table {} has no column {}", live_table(level).sql_name(), quote(name)),
                        {.hint = "Add the column, or set `create_tables` or `ignore_unknown_fields`."});
+}
+
+bool BulkWriter::convert_bytes() {
+  const auto convert = [&](std::size_t level, const std::string& name, std::string& value) {
+    return !live_table(level).has_text_column(stored_name(name)) || sql::BytesAsText::convert(*operation_.tables.at(level), name, value);
+  };
+  BulkChange& change = operation_.change;
+  return std::ranges::all_of(change.values, [&](cdc::ColumnValue& value) { return convert(0, value.column, value.value); }) &&
+         std::ranges::all_of(change.terms, [&](BulkChange::Term& term) { return convert(change.path.size(), term.column, term.value); });
 }
 
 // A staging table has no generated columns.

@@ -31,6 +31,8 @@ class BulkWriter final : private sql::BulkDialect {
   [[nodiscard]] TargetTable& table_at(std::size_t level);
   [[nodiscard]] const Column& column_at(std::size_t level, const std::string& name);
   [[nodiscard]] bool can_select();
+  // Returns false if a text column cannot hold a binary value.
+  [[nodiscard]] bool convert_bytes();
   void add_staged_columns();
   void create_missing_indexes(const std::function<void()>& before_ddl);
 

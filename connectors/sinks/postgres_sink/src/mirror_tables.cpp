@@ -32,7 +32,7 @@ void use_stored_names(RowChange& change) {
   change.schema = stored_name(change.schema);
   change.table = stored_name(change.table);
   for (auto* const fields : {&change.values, &change.match}) {
-    for (Field& field : *fields) field.name = stored_name(field.name);
+    for (Field& field : *fields) field.name = stored_column_name(field.name);
   }
 }
 
@@ -295,7 +295,7 @@ std::string MirrorTables::staging_name(const TargetName& target) const {
 void MirrorTables::begin_staging(const sql::TrackedTable& tracked) {
   std::string key;
   for (const sql::TrackedColumn& column : tracked.columns) {
-    if (column.key) append_item(key, checked_name(stored_name(column.target_name())));
+    if (column.key) append_item(key, checked_name(stored_column_name(column.target_name())));
   }
   drop_staging(tracked.target);
   const std::string staging = staging_name(tracked.target);
@@ -369,6 +369,7 @@ void MirrorTables::write(const TargetName& target, RowChange& change, WriteOptio
     if (may_suspend && suspender_.has_active_objects(target) && table(target).exists() && !is_empty(target))
       suspend(target, /*empties=*/true);
     if (!options.atomic) before_ddl();
+    reserved_.rename(change, nullptr, is_system_column);
   }
   use_stored_names(change);
   const std::string staging = options.staging ? sql::staging_table(target) : "";

@@ -56,8 +56,9 @@ SchemaFollower::SchemaFollower(Connection& sql, const SinkConfig& config, const 
       before_(change.before) {}
 
 std::string SchemaFollower::run() {
-  shorten_names();
-  if (!load()) {
+  const bool exists = load();
+  choose_names();
+  if (!exists) {
     create();
     before_.clear();
   }
@@ -119,7 +120,7 @@ std::vector<mirror::PlanColumn> SchemaFollower::describe(const std::vector<Track
   std::vector<mirror::PlanColumn> described;
   described.reserve(columns.size());
   for (const Tracked& c : columns)
-    described.push_back({.name = std::string(stored_name(c.name)), .key = c.key, .id = c.id, .number = c.number, .native = type_of(c)});
+    described.push_back({.name = std::string(column_name(c.name)), .key = c.key, .id = c.id, .number = c.number, .native = type_of(c)});
   return described;
 }
 
@@ -218,7 +219,7 @@ void SchemaFollower::alter(const std::string& action) {
 }
 
 void SchemaFollower::alter_or_empty(const std::string& action, const std::string& action_when_empty) {
-  if (!change_.refills || change_.shared) return alter(action);
+  if (!change_.refills || change_.shared || change_.keeps_rows) return alter(action);
   sql_.query("SAVEPOINT sluice_alter");
   try {
     alter(action);
@@ -277,16 +278,27 @@ void SchemaFollower::drop_column(const Step& step) {
   alter("DROP COLUMN " + quote(step.name));
 }
 
-void SchemaFollower::shorten_names() {
+// The table's owner may have avoided the name of a system column by its case.
+std::string_view SchemaFollower::column_name(std::string_view source_name) const {
+  const std::string_view stored = stored_column_name(source_name);
+  if (!is_system_column(source_name) || attributes_.contains(std::string(stored))) return stored;
+  const auto* const found =
+      sql::find_ignoring_case(attributes_, source_name, [](const auto& entry) -> std::string_view { return entry.first; });
+  return found != nullptr ? std::string_view(found->first) : stored;
+}
+
+void SchemaFollower::choose_names() {
   std::map<std::string_view, std::string_view> taken;
   for (Tracked& column : change_.after) {
-    const std::string_view stored = stored_name(column.name);
+    const std::string_view stored = column_name(column.name);
     if (stored != column.name) column.alias = stored;
     const auto [other, is_free] = taken.emplace(stored, column.name);
     if (is_free) continue;
     throw ConnectorError(
         "postgres.setup",
-        fmt::format("columns {} and {} differ only after PostgreSQL's limit of 63 bytes", quote(other->second), quote(column.name)),
+        fmt::format("columns {} and {} {}", quote(other->second), quote(column.name),
+                    is_system_column(column.name) || is_system_column(other->second) ? "both need the column " + quote(stored)
+                                                                                     : "differ only after PostgreSQL's limit of 63 bytes"),
         {.hint = "Rename or exclude one of them at the source, and request a snapshot."});
   }
 }

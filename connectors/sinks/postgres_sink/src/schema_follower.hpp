@@ -35,7 +35,9 @@ class SchemaFollower {
 
   [[nodiscard]] bool load();
   void create();
-  void shorten_names();
+  // The result is valid until the next `load`.
+  [[nodiscard]] std::string_view column_name(std::string_view source_name) const;
+  void choose_names();
   [[nodiscard]] const std::string& type_of(const Tracked& column);
   [[nodiscard]] bool rounds(const Tracked& column, const Attribute& target);
   // Whether the source has changed a MySQL type for which the target has the usual, narrower one.
