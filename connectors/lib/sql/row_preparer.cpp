@@ -11,14 +11,14 @@
 
 namespace sluice::sql {
 
-PlanRules plan_rules(const SinkSettings& settings, PlanRules released) {
+PlanRules plan_rules(const SinkSettings& settings, PlanRules released, bool (*is_reserved)(std::string_view name)) {
   PlanRules rules = std::move(released);
   const bool is_mirror = settings.mode == Mode::kCdc;
   rules.may_add = settings.may_add_column();
   rules.may_retype = rules.may_retype && settings.create_tables && !is_mirror && !settings.load.has_plan();
   rules.adds_only_essentials = settings.ignore_unknown_fields;
   rules.native_types = settings.native_types;
-  rules.key = settings.key_columns;
+  for (const std::string& name : settings.key_columns) rules.key.push_back(is_reserved(name) ? unreserved_name(name) : name);
   rules.derives_key = settings.mode != Mode::kInsert || settings.follow_description;
   if (!settings.infer_types) return rules;
   rules.guesses = rules.follows_values = true;
@@ -82,17 +82,26 @@ void RowPreparer::adapt_without_record_key(RowChange& change, std::size_t fields
 
 bool RowPreparer::prepare(const Record& record, RowChange& change) {
   source_ = {};
+  const ReservedColumns::Test is_reserved = [&](std::string_view name) { return tables_.is_reserved(change, name); };
   if (settings_.mode == Mode::kCdc) {
+    reserved_.rename(change, nullptr, is_reserved);
     const bool has_types = planner_.rules().copies_source_table || has_debezium_schema(change);
     if (has_types && change.operation != ChangeOperation::kTruncate) adapt_table(change);
     return true;
   }
   if (!settings_.payload_column.empty()) change.source_columns = {};
   source_.declared = names_.rename(change, read_description(record, change), database_.names);
+  source_.declared = reserved_.rename(change, source_.declared, is_reserved);
+  if (database_.renames_reserved_tables && is_system_column(change.table) && source_.declared != nullptr &&
+      !header_or_empty(record, cdc::kTableSchemaHeader).empty())
+    change.table = system_column_replacement(change.table);
   if (settings_.follow_description) source_.column_options = header_or_empty(record, cdc::kColumnOptionsHeader);
   tables_.match_names(change);
   if (!settings_.follow_description) {
     key_ = settings_.key_columns;
+    for (std::string& name : key_) {
+      if (is_reserved(name)) name = unreserved_name(name);
+    }
   } else {
     key_ = key_names(source_.declared->columns);
   }

@@ -31,12 +31,14 @@ class TableEditor {
   [[nodiscard]] virtual const PlannedTable* find(const RowChange& change) = 0;
   // Locks the table against other workers, reads it again, and carries out the planner's plan. It may throw RepeatTransaction.
   virtual void adapt(const RowChange& change, const RowSource& source) = 0;
+  // Whether the database keeps this name for a column of its own.
+  [[nodiscard]] virtual bool is_reserved(const RowChange& change, std::string_view name) = 0;
   // Gives fields the names of existing columns that the server has spelled differently.
   virtual void match_names(RowChange& /*change*/) {}
 };
 
 // The rules of a sink with these settings. `released` has the database's own limits, and its choices before edition 3.
-[[nodiscard]] PlanRules plan_rules(const SinkSettings& settings, PlanRules released);
+[[nodiscard]] PlanRules plan_rules(const SinkSettings& settings, PlanRules released, bool (*is_reserved)(std::string_view name));
 
 // Takes a decoded row to its table: it finds the description, replaces impossible names, adds the key, orders a retry, and adapts
 // the table.
@@ -45,6 +47,8 @@ class RowPreparer {
   struct Database {
     std::string_view setup_error;  // an error code
     StoredNames::Rule names;
+    // Released tables of rows with their own description have the name that a column would get.
+    bool renames_reserved_tables = false;
     bool plans_record_key = false;  // before edition 3 too, a key column gets its type from the record's key
   };
 
@@ -72,6 +76,7 @@ class RowPreparer {
   const TablePlanner& planner_;
   TableEditor& tables_;
   TableSchemaReader schemas_;
+  ReservedColumns reserved_;
   StoredNames names_;
   RowSource source_;
   std::vector<std::string> key_;                 // of the current row; a copy, because adapting the table would invalidate the names

@@ -217,6 +217,11 @@ void PlannedValues::append_member(const PlanColumn& column, JsonValue value) {
   if (column.form != ValueForm::kPlain && !value.is_null() && append_in_form(column, value)) return;
   const TypeKind kind = column.type.kind;
   if (kind == column.spelling.found || value.is_null()) return value.append_json(json_);
+  if (kind == TypeKind::kString && column.spelling.found == TypeKind::kBinary) {
+    const auto bytes = base64_decode(value.text());
+    if (!bytes || !is_utf8(*bytes)) throw BadRow(fmt::format("the bytes for the text column {:?} are not UTF-8", column.source));
+    return append_json_string(*bytes, json_);
+  }
   if (value.kind() == JsonKind::kString) {
     // In a file with types, only a column of strings can hold the text of a JSON document.
     const bool has_types = layout_.format == FileFormat::kParquet || layout_.format == FileFormat::kAvro;

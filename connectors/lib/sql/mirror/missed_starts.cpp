@@ -143,6 +143,7 @@ void MissedStarts::observe(const Batch& batch) {
 
 bool MissedStarts::closes(Gap& gap, MirrorTarget& target, const Record& record, std::string_view topic) {
   const cdc::TableInfo* const info = header_or_empty(record, cdc::kTableHeader).empty() ? nullptr : sources_.read(record);
+  if (info != nullptr && cdc::Marker::of(record).kind == cdc::Marker::Kind::kMerge) return true;
   if (info != nullptr && info->markers && info->version != 0) {
     gap.confirmed = true;
     const cdc::Marker::Kind marker = cdc::Marker::of(record).kind;

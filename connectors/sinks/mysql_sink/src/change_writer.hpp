@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "connectors/lib/sql/binary_values.hpp"
+#include "connectors/lib/sql/bytes_as_text.hpp"
 #include "row_writer.hpp"
 #include "settings.hpp"
 #include "value_fit.hpp"
@@ -24,12 +25,14 @@ class ChangeWriter {
   [[nodiscard]] std::string target_name(std::string_view schema, std::string_view table);
   // Throws RecordError for the sink's own tables and for impossible names.
   void check_name(std::string_view name) const;
+  // Whether a field of this name needs sql::unreserved_name in the table, which may be missing.
+  [[nodiscard]] bool is_reserved(std::string_view table_name, std::string_view field);
   // The server's collation that compares bytes and does not pad.
   [[nodiscard]] std::string_view exact_collation() const { return exact_collation_; }
 
   // Looks up the column of each field, drops the fields that are not written, and converts the values of a PostgreSQL event.
   // Both functions throw sql::RepeatTransaction after they have rolled back to add a column of originals.
-  void prepare(const Table& table, RowChange& change);
+  void prepare(const Table& table, RowChange& change, const TableSchema* described = nullptr);
   void write(const Table& table, RowChange& change, const TableSchema* described = nullptr);
   void flush() { rows_.flush(); }
   void discard() { rows_.discard(); }
@@ -45,6 +48,7 @@ class ChangeWriter {
   const Settings& settings_;
   const Context& context_;
   sql::Base64Warning base64_{context_, "mysql.base64"};
+  sql::BytesAsText bytes_{"mysql.record", settings_.native_types};
   sql::RowFitter fitter_{settings_, context_, sql::ValueSyntax::kMysql};
   RowWriter rows_{sql_, settings_.load};
   std::string_view exact_collation_;

@@ -20,6 +20,9 @@ class RowTables final : public sql::TableEditor {
   [[nodiscard]] const Table* find(const RowChange& change) override;
   // DDL would commit the transaction, so this rolls back, runs it, and throws sql::RepeatTransaction.
   [[noreturn]] void adapt(const RowChange& change, const sql::RowSource& source) override;
+  [[nodiscard]] bool is_reserved(const RowChange& change, std::string_view name) override {
+    return writer_.is_reserved(change.table, name);
+  }
   // Call whenever the writer forgets its tables.
   void forget() { tables_.clear(); }
   // The definition of each column. The key's columns must all be among them, because they share a limit on their length.

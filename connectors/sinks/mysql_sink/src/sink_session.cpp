@@ -112,7 +112,7 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
     writer_.prepare(table, *removal);
     writer_.write(table, *removal);
   }
-  writer_.prepare(table, *change);
+  writer_.prepare(table, *change, preparer_.source().declared);
   writer_.write(table, *change, preparer_.source().declared);
 }
 

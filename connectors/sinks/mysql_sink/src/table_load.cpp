@@ -101,7 +101,8 @@ void TableLoad::lock(const std::string& table) {
 std::string TableLoad::column_name(const LoadedTable& table, const std::string& field) const {
   const std::string name = RowTables::column_name(field);
   const auto* const found = sql::find_ignoring_case(table.columns, name, [](const LoadedTable::Column& column) { return column.name; });
-  return found != nullptr ? found->name : name;
+  if (found != nullptr) return found->name;
+  return sql::is_innodb_column(name) ? column_name(table, sql::unreserved_name(name)) : name;
 }
 
 std::vector<std::string> TableLoad::new_definitions(const LoadedTable& table, const Plan& plan) const {

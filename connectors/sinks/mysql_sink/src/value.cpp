@@ -60,12 +60,6 @@ void append_binary(bool from_postgres, std::string_view text, std::string& sql) 
   sql += '\'';
 }
 
-void append_json_literal(const Connection& connection, std::string_view text, std::string& sql) {
-  const std::string numbers = exact_number_arguments(text, [&](std::string_view path) { return connection.literal(path); });
-  if (numbers.empty()) return connection.append_literal(text, sql);
-  sql += fmt::format("JSON_REPLACE({}{})", connection.literal(text), numbers);
-}
-
 }  // namespace
 
 void append_value(const Connection& connection, const RowChange& change, const Field& cell, std::string& sql) {
@@ -88,7 +82,7 @@ void append_value(const Connection& connection, const RowChange& change, const F
   } else if (json == JsonKind::kMissing && !is_utf8(text)) {
     reject_record(fmt::format("the value for column {} is not UTF-8; use a BLOB column for binary data", cell.column->quoted));
   } else if (kind == TypeKind::kJson) {
-    append_json_literal(connection, text, sql);
+    append_json_literal(connection, cell.column->quoted, text, sql);
   } else if (kind != TypeKind::kTimestamp) {
     connection.append_literal(text, sql);
   } else if (json == JsonKind::kNumber) {

@@ -14,6 +14,7 @@
 #include <sluice/values/widening.hpp>
 
 #include "array_json.hpp"
+#include "connectors/lib/mysql/json_numbers.hpp"
 #include "connectors/lib/sql/value_check.hpp"
 #include "schema_plan.hpp"
 
@@ -100,8 +101,9 @@ bool ValueFit::convert_array(const Pair& pair, Field& field) {
   if (drops_bounds) text.remove_prefix(text.find('=') + 1);
   auto json = array_to_json(text, pair.source.type.children.at(0).kind, oid::element_of(pair.source.oid) == oid::kBox ? ';' : ',');
   if (!json) return false;
-  if (drops_bounds) fitter_.note_misfit(field, values::Fit::kRounded);
-  replace(field, std::move(*json));
+  auto rounded = pair.allows_misfits && pair.target->type.base == "json" ? mysql::round_json_numbers(*json) : std::nullopt;
+  if (drops_bounds || rounded) fitter_.note_misfit(field, values::Fit::kRounded);
+  replace(field, std::move(rounded ? *rounded : *json));
   return true;
 }
 
@@ -111,7 +113,7 @@ bool ValueFit::convert(const Pair& pair, Field& field) {
   const TypeKind source = pair.source.type.kind;
   const std::string_view text = field.value.text();
   if (type.name == "json" && source == TypeKind::kList) return convert_array(pair, field);
-  if (type.name == "json" && pair.allows_misfits) return !type.is_too_deep(text);
+  if (type.name == "json" && pair.allows_misfits) return type.holds_json(text);
   if (kind == TypeKind::kString && text.ends_with(' ')) {
     // CHAR drops the spaces, which have no meaning only in PostgreSQL's own CHAR.
     if (pair.source.oid == oid::kBpchar) return check(pair, text.substr(0, text.find_last_not_of(' ') + 1)) == values::Fit::kExact;

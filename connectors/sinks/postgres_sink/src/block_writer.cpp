@@ -93,6 +93,9 @@ void BlockWriter::plan(const blocks::Block& block) {
     const TableSchema* const described = options_.change.source ? options_.change.source->declared : nullptr;
     const TableColumn* const source = described == nullptr ? nullptr : described->find(change_.values[parameter.field].name);
     rule.is_converted = rule.storage && source != nullptr && (source->type.kind == TypeKind::kString || source->type.notation);
+    if (changes_.current_->table->has_text_column(column.name) &&
+        changes_.bytes_.is_binary(change_, described, change_.values[parameter.field]))
+      rule.is_converted = true;
     rule.has_database_text = statement.fields_are_text();
     if (options_.change.source && changes_.fitter_.forbids_rounding(column, change_)) rule.checked = column;
   }

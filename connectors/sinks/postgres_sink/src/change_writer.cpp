@@ -36,8 +36,9 @@ void ChangeWriter::write(RowChange& change, const Options& options) {
     return;
   }
   const Cached* cached = &statement(change, options, "");
-  if (config_.mode != Mode::kCdc && fit_values(*cached, change, options.source ? options.source->declared : nullptr))
-    cached = &statement(change, options, "");
+  const TableSchema* const described = options.source ? options.source->declared : nullptr;
+  bytes_.convert(change, described, [&](std::string_view name) { return cached->table->has_text_column(name); });
+  if (config_.mode != Mode::kCdc && fit_values(*cached, change, described)) cached = &statement(change, options, "");
   const bool finds_row = change.operation == ChangeOperation::kUpdate || change.operation == ChangeOperation::kDelete;
   RowLocators::Locator* locator = nullptr;
   if (options.locates && change.match_whole_row && finds_row) {

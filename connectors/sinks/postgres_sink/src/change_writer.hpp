@@ -8,6 +8,7 @@
 #include <unordered_map>
 
 #include "connectors/lib/sql/binary_values.hpp"
+#include "connectors/lib/sql/bytes_as_text.hpp"
 #include "connectors/lib/sql/row_fitter.hpp"
 #include "row_locator.hpp"
 #include "set_writer.hpp"
@@ -70,6 +71,7 @@ class ChangeWriter {
   Connection& sql_;
   const SinkConfig& config_;
   sql::Base64Warning base64_;
+  sql::BytesAsText bytes_{"postgres.record", config_.native_types};
   sql::RowFitter fitter_;
   RowWriter writer_{sql_};
   SetWriter sets_{writer_};

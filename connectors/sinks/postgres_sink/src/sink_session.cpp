@@ -14,7 +14,7 @@ namespace sluice::postgres {
 namespace {
 
 constexpr sql::RowPreparer::Database kRowDatabase{
-    .setup_error = "postgres.setup", .names = {.is_possible = is_free_name, .replacement = free_column_name}, .plans_record_key = true};
+    .setup_error = "postgres.setup", .names = {.is_possible = is_short_name}, .renames_reserved_tables = true, .plans_record_key = true};
 
 }  // namespace
 
@@ -105,15 +105,11 @@ void SinkSession::start_transaction() {
   checked_.clear();
 }
 
+// The table must have been created, because only then does a publication of all tables include it.
 void SinkSession::check_is_not_source(const RowChange& change) {
   if (change.source == nullptr || !mirror_.is_origin(*change.source)) return;
   const TargetName target = mirror_.target_of(change.schema, change.table);
   if (!checked_.emplace(change.source->publication, target).second) return;
-  // A publication of all tables includes a table as soon as it is created.
-  if (change.operation != ChangeOperation::kTruncate) {
-    writer_.finish();
-    writer_.table(change.schema, change.table).adapt(change);
-  }
   mirror_.check_is_not_source(target, *change.source);
 }
 
@@ -161,8 +157,8 @@ void SinkSession::apply(const Record& record, std::string_view topic, AppliedCha
   if (change == nullptr) return;
   if (!config_.schema.empty()) change->schema = config_.schema;
   if (config_.mode == Mode::kCdc) match_other_case(*change);
-  check_is_not_source(*change);
   if (!preparer_.prepare(record, *change)) return;
+  check_is_not_source(*change);
   if (auto removal = change->row_may_be_missing ? sql::split_key_change(*change) : std::nullopt) writer_.write(*removal, {});
   writer_.write(*change, {.optimistic = first_attempt, .source_slot = header_or_empty(record, kSlotHeader), .source = preparer_.source()});
 }

@@ -22,15 +22,13 @@ constexpr std::size_t kColumnsMax = 1600;
 
 }  // namespace
 
-bool is_free_name(std::string_view field) {
-  using std::string_view_literals::operator""sv;
-  if (field.size() != 4) return field.size() <= kIdentifierBytesMax && field != "tableoid"sv;
-  return (field[0] != 'x' && field[0] != 'c') || (field.substr(1) != "min"sv && field.substr(1) != "max"sv && field != "ctid"sv);
+bool is_short_name(std::string_view name) {
+  return name.size() <= kIdentifierBytesMax;
 }
 
 std::string free_column_name(std::string_view field) {
-  if (is_free_name(field)) return std::string(field);
-  return field.size() <= kIdentifierBytesMax ? sql::unreserved_name(field) : sql::checksummed_name(field);
+  if (sql::is_system_column(field)) return sql::unreserved_name(field);
+  return is_short_name(field) ? std::string(field) : sql::checksummed_name(field);
 }
 
 void check_fields(const std::vector<Field>& fields) {
@@ -43,10 +41,12 @@ void check_fields(const std::vector<Field>& fields) {
 
 sql::PlanRules plan_rules(const SinkConfig& config) {
   // Kafka Connect's JDBC sinks change no column's type.
-  return sql::plan_rules(config, {.may_retype = !config.follow_description,
-                                  .inference = {.finds_times = false, .skips_nulls = false, .integer = TypeKind::kDecimal},
-                                  .follows_values = false,
-                                  .copies_source_table = true});
+  return sql::plan_rules(config,
+                         {.may_retype = !config.follow_description,
+                          .inference = {.finds_times = false, .skips_nulls = false, .integer = TypeKind::kDecimal},
+                          .follows_values = false,
+                          .copies_source_table = true},
+                         sql::is_system_column);
 }
 
 TypeKind kind_of(std::string_view output_function) {
@@ -171,6 +171,11 @@ const Column* TargetTable::column_in_any_case(std::string_view name) const {
   if (const Column* const exact = column(name)) return exact;
   const auto* const found = sql::find_ignoring_case(columns_, name, [](const auto& entry) -> std::string_view { return entry.first; });
   return found == nullptr ? nullptr : &found->second;
+}
+
+bool TargetTable::has_text_column(std::string_view name) const {
+  const Column* const found = column(name);
+  return found != nullptr && is_string_type(found->base_type);
 }
 
 void TargetTable::require_exists() const {

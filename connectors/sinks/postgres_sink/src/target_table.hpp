@@ -23,7 +23,7 @@ using sql::Column, sql::Field, sql::RowChange;
 [[nodiscard]] std::string checked_name(std::string_view name);
 // The column of a field outside `cdc` mode. It differs if the field's name is too long or reserved.
 [[nodiscard]] std::string free_column_name(std::string_view field);
-[[nodiscard]] bool is_free_name(std::string_view field);
+[[nodiscard]] bool is_short_name(std::string_view name);
 // Throws RecordError if no table can have these columns.
 void check_fields(const std::vector<Field>& fields);
 // The target's spelling of a source column's type, or text if the target has no such type.
@@ -64,6 +64,7 @@ class TargetTable final : public sql::PlannedTable {
   [[nodiscard]] std::uint64_t generation() const { return generation_; }
   // Like column, but falls back to the only column that differs by case.
   [[nodiscard]] const Column* column_in_any_case(std::string_view name) const;
+  [[nodiscard]] bool has_text_column(std::string_view name) const;
   [[nodiscard]] bool exists() const { return exists_; }
   [[nodiscard]] const std::string& sql_name() const { return sql_name_; }
   [[nodiscard]] const std::vector<std::string>& primary_key() const { return primary_key_; }
