@@ -78,7 +78,7 @@ class SqlQueries(Queries):
         return self.conditions[operation]
 
     def filter(self, operation, column, operand):
-        if isinstance(operand, Noted) and KINDS[column] in self.own_kinds:
+        if isinstance(operand, Noted) and KINDS.get(column) in self.own_kinds:
             operand = operand.text
         return self.select(f"SELECT id FROM {self.table} WHERE " + self.condition(operation, column).format(column=column, operand=self.literal(operand)))
 
@@ -86,7 +86,7 @@ class SqlQueries(Queries):
         return self.select(f"SELECT id FROM {self.table} WHERE {column} IS NOT NULL ORDER BY {column}, id")
 
     def aggregate(self, function, column):
-        number = self.own_kinds.get(KINDS[column], "{}({})")
+        number = self.own_kinds.get(KINDS.get(column), "{}({})")
         return self.select(f"SELECT {number.format(function, column)} FROM {self.table}")[0]
 
     def texts(self, column):

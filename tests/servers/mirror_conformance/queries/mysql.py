@@ -27,7 +27,7 @@ class Adapter(SqlQueries):
 
     def aggregate(self, function, column):
         """The client would return the maximum of bits as bytes."""
-        return self.select(f"SELECT {function}({column}) + 0 FROM {TABLE}")[0] if KINDS[column] == "bits" else super().aggregate(function, column)
+        return self.select(f"SELECT {function}({column}) + 0 FROM {TABLE}")[0] if KINDS.get(column) == "bits" else super().aggregate(function, column)
 
     def select(self, query):
         return [value for row in self.end.client.sql(query) for value in row.values()]
