@@ -55,6 +55,11 @@ class Stored:
     def texts(self, column):
         return dict(zip(self.ids, self.queries.texts(column), strict=True)) if self.has(column) else {}
 
+    def is_text(self, column):
+        if self.queries.types[column] == "":  # SQLite allows a column without a type
+            return "text" in self.queries.select(f"SELECT typeof({column}) FROM {self.queries.table}")
+        return self.queries.ask("type", column, None) != "a native type"
+
     def altered(self, case):
         """The stored values that differ from those sent, and have no original."""
         stored, originals = self.texts(case.name), self.texts(ORIGINAL + case.name)
@@ -73,7 +78,7 @@ class Stored:
         if not self.has(case.name):
             return "absent"
         if query == "type":
-            return "native" if self.queries.ask(query, case.name, None) == "a native type" else "text"
+            return "text" if self.is_text(case.name) else "native"
         try:
             if query in ("greater", "equal"):
                 return self.positions(case, self.queries.ask(query, case.name, case.answers[query][0]))

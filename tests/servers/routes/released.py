@@ -24,11 +24,10 @@ def record(destination):
     """A column that the user created follows one rule in every edition, so its answers are not recorded."""
     cases = {}
     for route, edition in trials(destination):
-        for result in run_trial(destination, route, edition) if edition in OLDER_EDITIONS else ():
+        for result in run_trial(destination, route, edition, with_user_tables=False) if edition in OLDER_EDITIONS else ():
             for loss in result.losses:
                 print(f"{destination} {route}/{edition} {result.label}: {loss}")
-            differences = {query: found for query, found in result.found.items() if found != result.right[query]}
-            if differences and result.case.column is None:
+            if differences := {query: found for query, found in result.found.items() if found != result.right[query]}:
                 cases.setdefault(result.case.name, {}).setdefault(tuple(differences.items()), []).append(f"{route}/{edition}")
     return {name: [{"runs": " ".join(runs), "answers": dict(answers)} for answers, runs in entries.items()] for name, entries in sorted(cases.items())}
 

@@ -124,10 +124,6 @@ class Job(Route):
         return case.misfit and not self.rejects_single_rows and case.name in self.daemon.request("GET", f"connectors/{self.name}_sink")
 
 
-class Insert(Job):
-    editions = (3, 2, 1)
-
-
 class Upsert(Job):
     def sink_settings(self):
         return {"mode": "upsert", "key_columns": ["id"]}
@@ -135,6 +131,8 @@ class Upsert(Job):
 
 class Events(Json, Job):
     """The source passes each line on without a description, as a webhook or a queue does."""
+
+    editions = (3, 2, 1)
 
     def source_section(self):
         return super().source_section() + 'format = "lines"\ndetect_format = false\n'
@@ -222,6 +220,6 @@ class ConnectRows(Polling):
         return {"mode": "upsert", "follow_description": True, "input_format": "JsonConverter", "output_format": row}
 
 
-WAYS = {"copy_{}_staged": StagedCopy, "copy_{}_direct": DirectCopy, "job_{}_insert": Insert, "job_{}_upsert": Upsert}
+WAYS = {"copy_{}_staged": StagedCopy, "copy_{}_direct": DirectCopy, "job_{}_insert": Job, "job_{}_upsert": Upsert}
 ROUTES = {name.format(form.__name__.lower()): type(way.__name__, (form, way), {}) for name, way in WAYS.items() for form in (Csv, Json)}
 ROUTES |= {"job_json_events": Events, "access_log": AccessLog, "polling": Polling, "mirror": Mirror, "debezium": Debezium, "connect_rows": ConnectRows}

@@ -59,10 +59,12 @@ def results(route, has_reported):
         yield Result(case, case.name + " with allow_rounding" * table.allows_rounding, right, found, losses, route.daemon.log())
 
 
-def run_trial(destination, name, edition):
+def run_trial(destination, name, edition, with_user_tables=True):
     with contextlib.ExitStack() as stack:
         routes = []
         for table in plan_tables(destination, name, edition):
+            if table.is_users and not with_user_tables:
+                continue
             daemon = stack.enter_context(Daemon(BUILD))
             target = TARGETS[destination](daemon, stack.callback)
             if table.is_users:
