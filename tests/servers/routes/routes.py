@@ -110,7 +110,8 @@ class Job(Route):
 
     def send(self, rows):
         self.add(rows)
-        process = self.daemon.spawn("--until-drained", "--strict")
+        # This thread outlives the daemon, so the signal comes only if the test is killed.
+        process = self.daemon.spawn("--until-drained", "--strict", wrapper=["setpriv", "--pdeathsig=KILL"])
         try:
             wait_for(lambda: not self.daemon.running() or self.is_stopped_by_misfit(), "the job to end", PATIENCE, interval=0.1, tolerate=UNAVAILABLE)
         finally:
@@ -153,7 +154,7 @@ class AccessLog(Job):
         def line(row):
             fields = {case.log_field: row[case.name] or "-" for case in self.table.cases}
             fields["time"] = datetime.fromisoformat(fields["time"]).strftime("%d/%b/%Y:%H:%M:%S %z")
-            return '192.0.2.1 - {remote_user} [{time}] "GET / HTTP/1.1" {status} {id} "{referer}" "curl"\n'.format(id=row["id"], **fields)
+            return '192.0.2.1 - {remote_user} [{time}] "GET / HTTP/1.1" {status} {id} "{referer}" "{user_agent}"\n'.format(id=row["id"], **fields)
 
         return "".join(map(line, rows))
 

@@ -12,6 +12,7 @@ class Target:
 
     routes = "copy_*_staged job_*_insert job_json_events access_log polling mirror debezium"
     user_table_routes = ""  # those that also run with a table that the user created
+    later_routes = "*"  # those that carry cases with `later` values
     can_allow_rounding = False
     enforces_types = True  # otherwise a column may store a value beyond its declared type, unchanged
     in_edition_1 = {}  # the settings without which the sink creates no table
@@ -102,6 +103,7 @@ class Iceberg(Target):
 
 class Parquet(Target):
     routes = "copy_*_staged job_*_insert job_json_events access_log polling mirror"
+    later_routes = "job_*"  # a file cannot widen, so `sluice copy --append` refuses another type
 
     def copy_arguments(self):
         return [f"{self.settings['directory']}/", "--table", TABLE]

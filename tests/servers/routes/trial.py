@@ -35,7 +35,7 @@ def trials(destination):
 def plan_tables(destination, name, edition):
     target, route = TARGETS[destination], ROUTES[name]
     cases = [case for case in read_cases() if route.carries(case) and matches(name, case.routes)]
-    created = [case for case in cases if case.column is None]
+    created = [case for case in cases if case.column is None and (not case.later or matches(name, target.later_routes))]
     users = [case for case in cases if destination in (case.column or ()) and matches(name, target.user_table_routes)]
     alone = [] if route.rejects_single_rows else [case for case in created + users if case.misfit or case.later]
     groups = [[case for case in group if case not in alone] for group in (created, users)] + [[case] for case in alone]
