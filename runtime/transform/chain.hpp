@@ -90,7 +90,7 @@ class Chain {
   using Receiver = std::function<void(std::size_t index, const Transformed& result)>;
 
   // `config_json` is {"input_format": F, "transforms": [{"type": ...}, ...], "output_format": F}. Each key is optional,
-  // as are "input_key_format" and "output_key_format".
+  // as are "input_key_format" and "output_key_format". With "describe_fields": true, records get the types that the steps know.
   // F is a type name or {"type": ..., options}. Compiles every pattern and program.
   [[nodiscard]] static Configured<std::unique_ptr<Chain>> create(std::string_view config_json, const ChainOptions& options = {});
 

@@ -97,7 +97,8 @@ Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions&
   if (!config) return std::unexpected(ConfigError{"", config.error().message()});
   Options root(*config, "");
   static const Keys kChainKeys{optional_key("input_format", KeyKind::kAny, R"("auto")"),
-                               optional_key("output_format", KeyKind::kAny, R"("auto")"), optional_key("transforms", KeyKind::kAny)};
+                               optional_key("output_format", KeyKind::kAny, R"("auto")"), optional_key("transforms", KeyKind::kAny),
+                               optional_key("describe_fields", KeyKind::kBool, "false")};
   root.declare(kChainKeys);
   auto input = read_codec(root, "input_format", chain, plan.configuration);
   auto output = read_codec(root, "output_format", chain, plan.configuration);
@@ -109,6 +110,7 @@ Configured<Plan> Plan::compile(std::string_view config_json, const ChainOptions&
       if (const auto added = add_stage(plan, table, chain); !added) root.reject(added.error());
     }
   }
+  if (root.flag("describe_fields")) plan.schemas.describe_known_fields();
   if (const auto finished = root.finish(); !finished) return std::unexpected(finished.error());
   plan.decoder = std::move(input.codec);
   plan.connect = dynamic_cast<ConnectCodec*>(plan.decoder.get());

@@ -3,12 +3,25 @@
 
 #include <algorithm>
 
+#include "runtime/transform/parsers/parsers.hpp"
 #include "runtime/transform/steps/step.hpp"
 
 namespace sluice::transform {
 namespace {
 
 using EditAction = ColumnEdit::Action;
+
+std::string_view columns_of_parser(std::string_view type) {
+  if (type == "parse_access_log") return kAccessLogColumns;
+  if (type == "parse_syslog") return kSyslogColumns;
+  return type == "parse_container_log" ? kContainerLogColumns : std::string_view();
+}
+
+// The result of a pattern may or may not be in ISO 8601, so it is left to the sink.
+Type type_of_time_format(std::string_view format) {
+  if (format == "rfc3339") return parse_type("timestamptz");
+  return {.kind = format.starts_with("unix") && !format.contains('%') ? TypeKind::kInt64 : TypeKind::kUnknown};
+}
 
 class ColumnEditReader {
  public:
@@ -22,12 +35,13 @@ class ColumnEditReader {
     if (type == "filter" || type == "set_key" || type == "route" || type == "deduplicate" || type == "sample") return;
     if (type == "add_fields" || type == "update_fields") return write_tables({"fields", "computed", "copy", "templates"});
     if (type == "delete_fields") return edit_list(EditAction::kDelete);
-    if (type == "mask") return edit_list(EditAction::kWrite);
+    if (type == "mask") return mask();
     if (type == "hash") return edit_list(EditAction::kConvert, TypeKind::kString);
     if (type == "keep_fields") return keep();
     if (type == "rename_fields") return rename();
     if (type == "cast") return cast();
-    if (type == "timestamp" || type.starts_with("parse_")) return write(options_.text("target", options_.text("field")));
+    if (type == "timestamp") return write(target(), type_of_time_format(options_.text("to", "rfc3339")));
+    if (type.starts_with("parse_")) return parse(columns_of_parser(type));
     if (type == "lookup") return write(options_.text("target"));
     if (type == "flatten" || (type == "split" && options_.flag("keep_parent"))) return write(options_.text("field"));
     edits_.push_back({.action = type == "unwrap_envelope" ? EditAction::kUnwrap : EditAction::kOpaque});
@@ -38,12 +52,18 @@ class ColumnEditReader {
   static ColumnEdit::Segments segments_of(const Path& path) { return {path.segments().begin(), path.segments().end()}; }
   Path path_of(std::string_view text) { return {text, options_, "type", Path::Matches::kMany}; }
 
-  void add(EditAction action, const Path& path, TypeKind type = TypeKind::kUnknown) {
+  std::string_view target() { return options_.text("target", options_.text("field")); }
+
+  // Only `type` applies in every edition.
+  void add(EditAction action, const Path& path, TypeKind type = TypeKind::kUnknown, const Type& known = {}) {
     if (!path.in_payload()) return;
     edits_.push_back(
         {.action = path.is_payload() ? EditAction::kOpaque : action, .field = segments_of(path), .type = type, .is_certain = is_certain_});
+    const Type yielded = type == TypeKind::kUnknown ? known : Type{.kind = type};
+    if (yielded.kind != TypeKind::kUnknown && path.segments().size() == 1 && path.segments().front().type == Path::Segment::Type::kName)
+      edits_.back().yields.push_back({.name = path.segments().front().name, .type = yielded});
   }
-  void write(std::string_view path) { add(EditAction::kWrite, path_of(path)); }
+  void write(std::string_view path, const Type& known = {}) { add(EditAction::kWrite, path_of(path), TypeKind::kUnknown, known); }
   void write_tables(std::initializer_list<std::string_view> keys) {
     for (const std::string_view key : keys) {
       for (const auto& [target, value] : read_path_table(options_, key, Path::Matches::kMany)) add(EditAction::kWrite, target);
@@ -51,6 +71,20 @@ class ColumnEditReader {
   }
   void edit_list(EditAction action, TypeKind type = TypeKind::kUnknown) {
     for (const std::string_view text : options_.texts("fields")) add(action, path_of(text), type);
+  }
+
+  // A pattern leaves a value that it does not match as it is.
+  void mask() {
+    const Type known{.kind = options_.find("pattern") == nullptr ? TypeKind::kString : TypeKind::kUnknown};
+    for (const std::string_view text : options_.texts("fields")) write(text, known);
+  }
+
+  void parse(std::string_view columns) {
+    write(target());
+    const Path result = path_of(target());
+    if (columns.empty() || !result.is_payload() || !result.in_payload()) return;
+    edits_.back().yields = parse_table_schema(columns).columns;
+    edits_.back().changes_only_yields = !path_of(options_.text("field")).is_payload();
   }
 
   void keep() {
@@ -187,6 +221,23 @@ bool apply_column_edits(std::span<const ColumnEdit> edits, EditedRow row, TableS
     }
   }
   return has_opaque;
+}
+
+TableSchema columns_known_from(std::span<const ColumnEdit> edits) {
+  TableSchema table;
+  for (const ColumnEdit& edit : edits) {
+    if (edit.action != EditAction::kOpaque && edit.action != EditAction::kUnwrap) {
+      edit_table(table, edit);
+    } else if (!edit.changes_only_yields) {
+      table.columns.clear();
+    }
+    for (const TableColumn& column : edit.yields) {
+      std::erase_if(table.columns, [&](const TableColumn& earlier) { return earlier.name == column.name; });
+      if (edit.is_certain) table.columns.push_back(column);
+    }
+    std::erase_if(table.columns, [](const TableColumn& column) { return column.type.kind == TypeKind::kUnknown; });
+  }
+  return table;
 }
 
 }  // namespace sluice::transform

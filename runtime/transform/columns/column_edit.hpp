@@ -24,7 +24,9 @@ struct ColumnEdit {
   Segments field{};
   std::vector<Segments> others{};
   TypeKind type = TypeKind::kUnknown;
-  bool is_certain = true;  // no record skips the step
+  bool is_certain = true;             // no record skips the step
+  std::vector<TableColumn> yields{};  // the top-level fields that the step writes, if it knows them
+  bool changes_only_yields = false;   // for kOpaque
 };
 
 // Appends the edits of a valid step. `step` is its table in the configuration.
@@ -37,5 +39,8 @@ struct EditedRow {
 
 // Skips the opaque edits, and returns whether there was one.
 [[nodiscard]] bool apply_column_edits(std::span<const ColumnEdit> edits, EditedRow row, TableSchema& table);
+
+// The fields whose types follow from the edits alone, whatever the input was.
+[[nodiscard]] TableSchema columns_known_from(std::span<const ColumnEdit> edits);
 
 }  // namespace sluice::transform

@@ -9,6 +9,7 @@
 
 #include "codec/value/json.hpp"
 #include "runtime/transform/columns/originals.hpp"
+#include "runtime/transform/steps/record_facts.hpp"
 
 namespace sluice::transform {
 namespace {
@@ -75,6 +76,21 @@ Result<std::string> with_written_columns_as_text(std::string_view header, std::s
   return text;
 }
 
+// A type that the description has stays, because a later step or the user has chosen it.
+std::string completed_description(std::string_view text, const TableSchema& known) {
+  const TableSchema given = parse_carried_schema(text, /*is_from_database=*/false);
+  TableSchema table = given;
+  for (const TableColumn& column : known.columns) {
+    const auto found = std::ranges::find(table.columns, column.name, &TableColumn::name);
+    if (found == table.columns.end()) {
+      table.columns.push_back(column);
+    } else if (found->type.kind == TypeKind::kUnknown) {
+      found->type = column.type;
+    }
+  }
+  return given.columns.empty() || table == given ? std::string(text) : format_table_schema(table);
+}
+
 }  // namespace
 
 void SchemaCarrier::add_step(const Value& step) {
@@ -85,6 +101,11 @@ void SchemaCarrier::add_step(const Value& step) {
 void SchemaCarrier::set_formats(bool keeps_input, bool keeps_output) {
   keeps_input_ = keeps_input;
   keeps_output_ = keeps_output;
+}
+
+void SchemaCarrier::describe_known_fields() {
+  known_fields_ = columns_known_from(edits_);
+  if (!known_fields_.columns.empty()) known_fields_text_ = format_table_schema(known_fields_);
 }
 
 SchemaCarrier::Input SchemaCarrier::read(const Event& event, std::string_view decoded_types, Arena& arena) const {
@@ -151,6 +172,23 @@ std::string_view SchemaCarrier::description(const Input& input, const Event& eve
   return result.differs ? result.text : current;
 }
 
+std::string_view SchemaCarrier::with_known_fields(std::string_view text, const Event& event, const HeadersView& headers) {
+  if (known_fields_text_.empty() || !keeps_output_ || event.outbox_message) return text;
+  if (text.empty()) {
+    // A description would override an older header, and sinks would take it for that of a change event's rows.
+    const bool has_older = !database_columns_in(headers).empty() || !described_in(headers, cdc::kTypesHeader).empty();
+    const bool is_row = !event.tombstone && event.value.is(Kind::kObject) && !is_change_event(event);
+    return is_row && !has_older ? std::string_view(known_fields_text_) : text;
+  }
+  if (const auto found = completed_.find(text); found != completed_.end()) return found->second;
+  if (completed_bytes_ > kCarriedBytesMax) {
+    completed_.clear();
+    completed_bytes_ = 0;
+  }
+  completed_bytes_ += text.size() + known_fields_text_.size();
+  return completed_.emplace(text, completed_description(text, known_fields_)).first->second;
+}
+
 // It ignores the payload, so that a table's markers agree with its events.
 Result<std::string_view> SchemaCarrier::mirrored_columns(const HeadersView& headers) {
   if (edits_.empty() || !headers.find(cdc::kTableHeader) ||
@@ -168,8 +206,8 @@ Result<std::string_view> SchemaCarrier::mirrored_columns(const HeadersView& head
 }
 
 Result<void> SchemaCarrier::describe(const Input& input, const Event& event, RecordView& output, Arena& arena) {
-  if (output.headers.encoded().empty() && input.decoded_types.empty()) return {};
-  const std::string_view text = description(input, event, output.headers, arena);
+  if (output.headers.encoded().empty() && input.decoded_types.empty() && known_fields_text_.empty()) return {};
+  const std::string_view text = with_known_fields(description(input, event, output.headers, arena), event, output.headers);
   SLUICE_TRY(const std::string_view columns, mirrored_columns(output.headers));
   if (columns.empty() && text == described_in(output.headers, cdc::kTableSchemaHeader)) return {};
   Headers headers;

@@ -22,6 +22,8 @@ class SchemaCarrier {
   void add_step(const Value& step);
   // `keeps_input` and `keeps_output` tell whether the two formats are JSON's own, in which a description holds.
   void set_formats(bool keeps_input, bool keeps_output);
+  // Adds the types that the steps know to each description, and describes a row that had none. Call it after the last add_step().
+  void describe_known_fields();
 
   // Call it once the event has its payload and headers.
   [[nodiscard]] Input read(const Event& event, std::string_view decoded_types, Arena& arena) const;
@@ -39,6 +41,8 @@ class SchemaCarrier {
   [[nodiscard]] const Edited& edited(std::string_view text, bool is_from_database, EditedRow row);
   // The header's value, or empty for none.
   [[nodiscard]] std::string_view description(const Input& input, const Event& event, const HeadersView& headers, Arena& arena);
+  // Completes a result of description(). The result is valid until the next call.
+  [[nodiscard]] std::string_view with_known_fields(std::string_view text, const Event& event, const HeadersView& headers);
   // The new value of cdc::kColumnsHeader, or empty if it stays. It is valid until the next call.
   [[nodiscard]] Result<std::string_view> mirrored_columns(const HeadersView& headers);
 
@@ -51,6 +55,10 @@ class SchemaCarrier {
   std::map<std::string, std::string, std::less<>> mirrored_;
   std::size_t mirrored_bytes_ = 0;
   std::string key_;
+  TableSchema known_fields_;
+  std::string known_fields_text_;  // empty if there are none
+  std::map<std::string, std::string, std::less<>> completed_;
+  std::size_t completed_bytes_ = 0;
 };
 
 }  // namespace sluice::transform

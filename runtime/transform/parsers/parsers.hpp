@@ -16,6 +16,15 @@ namespace sluice::transform {
 // CRI, or Docker's json-file.
 [[nodiscard]] Result<Value> parse_container_log(std::string_view line, Arena& arena);
 
+// The fields that those parsers yield, as descriptions. A field is `auto` if its type depends on the line, or if it can be absent.
+inline constexpr std::string_view kSyslogColumns =
+    "struct<facility:string,severity:string,time:auto,hostname:string,app_name:string,proc_id:string,msg_id:string,"
+    "structured_data:auto,message:string>";
+inline constexpr std::string_view kAccessLogColumns =
+    "struct<remote_addr:string,remote_user:string,time:timestamptz,method:string,path:string,protocol:string,status:int64,bytes:int64,"
+    "referer:string,user_agent:string,extra:auto>";
+inline constexpr std::string_view kContainerLogColumns = "struct<time:timestamptz,stream:string,partial:boolean,message:string,attrs:auto>";
+
 struct KeyValueSyntax {
   // What a word without a value separator is.
   enum class BareWords : std::uint8_t { kKey, kAppend, kFail };

@@ -94,5 +94,65 @@ TEST(ColumnTypes, ADescribedEnvelopeGivesTheTypesOfItsRow) {
       "struct<n:int32>");
 }
 
+// The description in edition 3.
+std::string known_after(const std::string& steps, const std::string& payload, const Metadata& metadata = {}) {
+  std::string shown = run_one(steps, payload, metadata, "`describe_fields`:true,");
+  EXPECT_FALSE(shown.starts_with("FAILED")) << shown;
+  const std::size_t at = shown.find("sluice.schema:");
+  shown = at == std::string::npos ? "none" : shown.substr(at + 14);
+  std::erase(shown, '`');
+  return shown;
+}
+
+const std::string kCastOfDay = "{`type`:`cast`,`fields`:{`day`:`string`}}";
+const std::string kRowWithDay = "{`id`:1,`day`:`2026-03-01`,`at`:1772355600,`log`:`2026-03-01T09:00:00Z stdout F hi`}";
+
+TEST(KnownTypes, AParserDescribesItsFields) {
+  const std::string line = "192.0.2.1 - - [01/Mar/2026:09:00:00 +0000] `GET / HTTP/1.1` 200 -";
+  EXPECT_EQ(known_after("{`type`:`parse_access_log`}", line),
+            "struct<remote_addr:string,remote_user:string,time:timestamptz,method:string,path:string,protocol:string,status:int64,"
+            "bytes:int64,referer:string,user_agent:string>");
+  EXPECT_FALSE(run_one("{`type`:`parse_access_log`}", line, {}).contains("sluice.schema"));
+  EXPECT_EQ(known_after("{`type`:`parse_syslog`},{`type`:`timestamp`,`field`:`time`,`from`:[`syslog`]},"
+                        "{`type`:`keep_fields`,`fields`:[`time`,`proc_id`]},{`type`:`rename_fields`,`fields`:{`proc_id`:`pid`}}",
+                        "<34>Mar 11 10:00:00 web1 sshd[7]: text"),
+            "struct<pid:string,time:timestamptz>");
+}
+
+TEST(KnownTypes, AMergingParserKeepsTheOtherFields) {
+  EXPECT_EQ(known_after(kCastOfDay + ",{`type`:`parse_container_log`,`field`:`log`,`target`:`.`}", kRowWithDay),
+            "struct<day:string,time:timestamptz,stream:string,partial:boolean,message:string>");
+  EXPECT_EQ(known_after(kCastOfDay + ",{`type`:`parse_container_log`,`field`:`log`}", kRowWithDay), "struct<day:string>");
+}
+
+TEST(KnownTypes, ConversionsDescribeTheirFields) {
+  EXPECT_EQ(known_after(kCastOfDay + ",{`type`:`mask`,`fields`:[`id`]},{`type`:`timestamp`,`field`:`at`,`from`:[`unix`],`target`:`t`},"
+                                     "{`type`:`timestamp`,`field`:`at`,`from`:[`unix`],`to`:`unix_ms`}",
+                        kRowWithDay),
+            "struct<day:string,id:string,t:timestamptz,at:int64>");
+}
+
+TEST(KnownTypes, AnUncertainOrOverwrittenFieldIsNotDescribed) {
+  EXPECT_EQ(known_after("{`type`:`cast`,`fields`:{`day`:`string`},`when`:{`field`:`id`,`equals`:1}}", kRowWithDay), "none");
+  EXPECT_EQ(known_after("{`type`:`mask`,`fields`:[`id`],`pattern`:`7`}", kRowWithDay), "none");
+  EXPECT_EQ(known_after(kCastOfDay + ",{`type`:`add_fields`,`fields`:{`day`:5}}", kRowWithDay), "none");
+  EXPECT_EQ(known_after(kCastOfDay + ',' + jq(".day = 5"), kRowWithDay), "none");
+  EXPECT_EQ(known_after(jq(".") + ',' + kCastOfDay, kRowWithDay), "struct<day:string>");
+}
+
+TEST(KnownTypes, TheyCompleteADescriptionAndKeepItsKey) {
+  EXPECT_EQ(known_after("{`type`:`mask`,`fields`:[`at`]}," + kCastOfDay, kRowWithDay,
+                        {.headers = {{"sluice.schema", "key(id) struct<id:int32,at:int64>"}}}),
+            "key(id) struct<id:int32,at:string,day:string>");
+  EXPECT_EQ(known_after("{`type`:`add_fields`,`fields`:{`$headers.sluice.schema`:`key(id) struct<id:auto>`}}," + kCastOfDay, kRowWithDay),
+            "key(id) struct<id:auto,day:string>");
+}
+
+TEST(KnownTypes, TheyHideNoDatabaseColumnsAndDescribeNoChangeEvent) {
+  EXPECT_EQ(known_after(kCastOfDay, kRowWithDay, {.headers = {{"postgres.columns", "{`id`:[23,-1,1]}"}}}), "none");
+  EXPECT_EQ(known_after(kCastOfDay, "{`op`:`c`,`after`:{`id`:1},`day`:1}"), "none");
+  EXPECT_EQ(known_after(kCastOfDay, "TOMBSTONE"), "none");
+}
+
 }  // namespace
 }  // namespace sluice::transform::test

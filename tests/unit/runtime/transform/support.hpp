@@ -70,7 +70,8 @@ struct Metadata {
   std::vector<std::pair<std::string, std::string>> headers{};
 };
 
-inline std::string run_one(const std::string& steps, const std::string& payload, const Metadata& metadata) {
+inline std::string run_one(const std::string& steps, const std::string& payload, const Metadata& metadata,
+                           const std::string& formats = "") {
   const std::string text = json(payload);
   const std::string key = json(metadata.key.value_or(""));
   Headers headers;
@@ -80,7 +81,7 @@ inline std::string run_one(const std::string& steps, const std::string& payload,
   if (metadata.key) record.key = as_bytes(key);
   if (payload != "TOMBSTONE") record.payload = as_bytes(text);
   std::string shown;
-  chain_of(steps)->run({&record, 1}, {.topic = "in"}, [&](std::size_t, const Transformed& result) { shown = show(result); });
+  chain_of(steps, formats)->run({&record, 1}, {.topic = "in"}, [&](std::size_t, const Transformed& result) { shown = show(result); });
   return shown;
 }
 
