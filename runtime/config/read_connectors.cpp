@@ -4,7 +4,6 @@
 #include <cctype>
 #include <deque>
 #include <filesystem>
-#include <functional>
 #include <map>
 #include <set>
 
@@ -221,7 +220,7 @@ class ConnectorReader {
   void read_only_transforms() {
     if (!expand()) return;
     Tree& tree = *reading_.tree;
-    std::erase_if(*tree.get<Tree::Table>(), std::not_fn(is_chain_key));
+    std::erase_if(*tree.get<Tree::Table>(), [](const TreeMember& member) { return !is_chain_key(member) && member.key != "edition"; });
     resolve(tree, reading_.findings);
     collect_secrets(tree, connector_schema(), "", secrets_);
     ConnectorConfig config;

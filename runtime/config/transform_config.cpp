@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/config/transform_config.hpp"
 
+#include <algorithm>
 #include <filesystem>
 
 #include <fmt/format.h>
@@ -15,6 +16,7 @@ namespace sluice::config {
 namespace {
 
 constexpr std::size_t kChainErrorBytesMax = 2048;
+constexpr std::int64_t kFirstDescribingEdition = 3;
 
 transform::Configured<std::unique_ptr<transform::Chain>> compile_chain(std::string_view text, const std::filesystem::path& file,
                                                                        const std::vector<std::string>& streams, bool is_sink) {
@@ -73,6 +75,10 @@ std::string read_transforms(const Tree& connector, Secrets& secrets, std::vector
     if (items == nullptr || !items->empty()) keys.push_back({.key = key, .key_origin = value->origin, .value = *value});
   }
   if (keys.empty()) return {};
+  const Tree* const edition = connector.find("edition");
+  const std::int64_t* const number = edition != nullptr ? edition->get<std::int64_t>() : nullptr;
+  if (number != nullptr && *number >= kFirstDescribingEdition && std::ranges::count(keys, "transforms", &TreeMember::key) > 0)
+    keys.push_back({.key = "describe_fields", .key_origin = edition->origin, .value = Tree(true, edition->origin)});
   const Tree tree(std::move(keys), connector.origin);
   collect_chain_secrets(tree, "", secrets);
   PluginConfig written = to_plugin_config(tree, findings);
