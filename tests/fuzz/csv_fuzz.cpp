@@ -2,18 +2,16 @@
 // A written CSV field reads back unchanged, every row of any file is a JSON object, and the fast scan agrees with the parser.
 #include <cstdint>
 #include <cstdlib>
-#include <sstream>
 
 #include <sluice/csv_writer.hpp>
 #include <sluice/json_document.hpp>
 
-#include "connectors/lib/readers/csv_rows.hpp"
 #include "connectors/sources/file_source/tests/csv_reference.hpp"
+#include "connectors/sources/file_source/tests/read_all.hpp"
 
 // NOLINTNEXTLINE(readability-identifier-naming): libFuzzer fixes the name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace sluice;
-  using readers::CsvRows;
   const std::string input(data, data + size);
   std::string row = "a|";
   append_csv_field(input, '|', false, row);
@@ -27,16 +25,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   if (!file_source::inference_agrees_with_parsers(last_line)) std::abort();
 
-  const readers::CsvOptions options{.header_line = static_cast<std::uint32_t>(size % 3)};
-  CsvRows rows(options);
+  file_source::Reading reading;
+  reading.read(input, {.format = readers::FileFormat::kCsv, .csv = {.header_line = static_cast<std::uint32_t>(size % 3)}});
   JsonDocument document;
-  std::istringstream lines(input);
-  try {
-    for (std::string line; std::getline(lines, line);) {
-      if (rows.add_line(line) == CsvRows::Step::kRow && document.parse(rows.text()).kind() != JsonKind::kObject) std::abort();
-    }
-  } catch (const readers::CsvError&) {
-    return 0;
+  for (const std::string& record : reading.records) {
+    if (document.parse(record).kind() != JsonKind::kObject) std::abort();
   }
   return 0;
 }

@@ -23,10 +23,12 @@ void CsvOptions::bind(Binding<CsvOptions>& b) {
              "Deliver a malformed row as text with a `csv_error` header, instead of stopping the file there.");
   b.optional("infer_types", &CsvOptions::infer_types, false,
              "Read each file as a table: find the column types in a first pass, and deliver typed values with a schema header.");
+  b.optional("survey", &CsvOptions::survey, false,
+             "Read each file as `sluice copy` does: find its layout and its spellings of numbers and dates from all its rows.");
   b.optional("date_order", &CsvOptions::date_order, DateOrder::kAuto,
-             "For a one-off `sluice copy`: the order of a date such as 01/02/2026.");
+             "With `survey`, and for `sluice copy`: the order of a date such as 01/02/2026.");
   b.optional("decimal_separator", &CsvOptions::decimal_separator, DecimalSeparator::kAuto,
-             "For a one-off `sluice copy`: the decimal separator. The other character groups thousands.");
+             "With `survey`, and for `sluice copy`: the decimal separator. The other character groups thousands.");
 }
 
 void CsvOptions::check(bool used) const {

@@ -40,6 +40,7 @@ struct CsvOptions {
   std::vector<std::string> null_values = {};
   bool keep_bad_rows = false;
   bool infer_types = false;
+  bool survey = false;
   DateOrder date_order = DateOrder::kAuto;
   DecimalSeparator decimal_separator = DecimalSeparator::kAuto;
 

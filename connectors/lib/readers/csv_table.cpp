@@ -4,89 +4,99 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <system_error>
 #include <utility>
 
-#include <sluice/change/fingerprint.hpp>
-#include <sluice/change/table.hpp>
+#include <sluice/gzip.hpp>
+
+#include "connectors/lib/readers/detection.hpp"
+#include "connectors/lib/readers/line_input.hpp"
 
 namespace sluice::readers {
-namespace {
 
-constexpr std::size_t kStoredCsvColumnsMax = 16'384;
-constexpr std::uint64_t kCsvDeliveredBit = 1U << 16U;
-constexpr std::uint64_t kCsvNameMask = ~((kCsvDeliveredBit << 1U) - 1);
+struct CsvTable::Survey {
+  Survey(SurveyInput bytes, Options settings) : input(std::move(bytes)), options(std::move(settings)) {}
 
-// A database prints such a value in its own way: TRUE as 1, 19.9 as 19.90, and a time in another zone.
-bool loses_spelling(TypeKind kind) {
-  return kind == TypeKind::kBool || kind == TypeKind::kDecimal || kind == TypeKind::kTimestamp || kind == TypeKind::kTimestampTz;
+  SurveyInput input;
+  Options options;
+  SurveyRules rules{.options = options, .keeps_bad_rows = false, .expected = {}, .is_csv_only = true, .is_simple = !options.csv.survey};
+  SurveyedColumns columns;
+  FileSurvey file{input, rules, columns};
+};
+
+CsvTable::CsvTable(const Options& options, std::string_view name, const Position& start, CsvColumns& columns)
+    : options_(options), columns_(columns) {
+  const Kind kind = kind_of(start);
+  if (options.csv.survey && kind == Kind::kCsv) set_layout(columns.layout(static_cast<std::uint32_t>(start.detail >> kLineInputBits)));
+  const bool is_named_csv = options.format == FileFormat::kAuto && is_csv_extension(format_extension(name));
+  const bool may_be_csv = options.format == FileFormat::kCsv || (is_named_csv && (kind == Kind::kCsv || kind == Kind::kUnknown));
+  needs_survey_ = (options.csv.infer_types || options.csv.survey) && may_be_csv && !layout_;
 }
 
-}  // namespace
+CsvTable::~CsvTable() = default;
 
-std::string folded_name(std::string name) {
-  for (char& c : name) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return name;
+void CsvTable::begin_survey(SurveyInput input, bool may_continue, bool is_partly_read) {
+  survey_ = std::make_unique<Survey>(std::move(input), options_);
+  if (is_csv_) survey_->options.format = FileFormat::kCsv;
+  SurveyRules& rules = survey_->rules;
+  rules.keeps_bad_rows = options_.csv.keep_bad_rows || (is_partly_read && options_.csv.survey);
+  rules.expected = columns_.expected_names();
+  rules.may_continue = may_continue;
 }
 
-CsvColumns::CsvColumns(std::span<const std::uint64_t> stored) {
-  for (const std::uint64_t number : stored)
-    entries_[number & kCsvNameMask] = {CsvColumn::unpack(static_cast<std::uint16_t>(number)), (number & kCsvDeliveredBit) != 0};
-}
-
-std::vector<std::uint64_t> CsvColumns::stored() const {
-  std::vector<std::uint64_t> numbers;
-  for (const auto& [name, entry] : entries_) {
-    if (numbers.size() == kStoredCsvColumnsMax) break;
-    numbers.push_back(name | (entry.is_delivered ? kCsvDeliveredBit : 0) | entry.column.pack());
+void CsvTable::continue_survey() {
+  // Only an error of the input's `read` keeps the survey.
+  std::unique_ptr<Survey> survey = std::move(survey_);
+  has_one_column_ = survey->file.has_one_column();
+  try {
+    const std::optional<SurveyedFile> file = survey->file.step();
+    if (file) adopt(*file, *survey);
+    if (!file) survey_ = std::move(survey);
+  } catch (const OutcomeError&) {
+    survey_ = std::move(survey);
+    throw;
+  } catch (const std::system_error&) {
+    survey_ = std::move(survey);
+    throw;
+  } catch (const Problem& problem) {
+    const std::string line = problem.line == 0 ? "" : fmt::format("line {}: ", problem.line);
+    if (options_.csv.survey) throw ReadError(ReadError::Cause::kCsv, line + problem.with_advice());
+  } catch (const std::runtime_error& error) {
+    const bool has_cause = dynamic_cast<const ReadError*>(&error) != nullptr || dynamic_cast<const TextError*>(&error) != nullptr ||
+                           dynamic_cast<const GzipError*>(&error) != nullptr;
+    if (options_.csv.survey && has_cause) throw;
+    if (options_.csv.survey) throw ReadError(ReadError::Cause::kCsv, error.what());
   }
-  return numbers;
+  needs_survey_ = survey_ != nullptr;
 }
 
-void CsvColumns::report_retyped(const Context& context, std::string_view code) {
-  for (const auto& [name, type] : std::exchange(retyped_, {})) {
-    context.raise_condition({.code = std::string(code),
-                             .subject = name,
-                             .text = fmt::format("CSV column {:?} has become text, but earlier rows were delivered as {}; a table keeps "
-                                                 "that type, or has those rows in its own spelling",
-                                                 name, type),
-                             .hint = "Load the files again if the spelling matters, or run `sluice connector acknowledge`."});
-  }
+void CsvTable::adopt(const SurveyedFile& file, const Survey& survey) {
+  surveyed_bytes_ = std::max(surveyed_bytes_, file.end_offset);
+  if (!file.is_tabular || file.rows == 0) return;
+  if (options_.csv.infer_types) columns_.add_file(survey.columns, file.layout.csv);
+  if (options_.csv.survey) set_layout(columns_.add_layout(file, survey.input.shown));
 }
 
-void CsvTable::set_header(std::span<const std::string> names) {
-  entries_.clear();
-  for (const std::string& name : names)
-    entries_.push_back(&columns_.entries_[cdc::Fingerprint().add(folded_name(name)).value() & kCsvNameMask]);
-  described_version_ = 0;
+void CsvTable::set_layout(std::shared_ptr<const CsvColumns::Layout> layout) {
+  layout_ = std::move(layout);
+  recoded_.reset();
+  if (!layout_ || options_.lines.encoding != "auto" || layout_->file.encoding == "auto") return;
+  recoded_ = std::make_unique<Options>(options_);
+  recoded_->lines.encoding = layout_->file.encoding;
 }
 
-void CsvTable::add_row(std::span<const std::string> names, std::span<const CsvCell> cells) {
-  if (is_surveying && is_at_open_end) return;
-  for (std::size_t i = 0; i < cells.size(); ++i) {
-    CsvColumns::Entry& entry = *entries_[i];
-    if (entry.column.kind() == TypeKind::kString) continue;
-    const CsvColumn before = entry.column;
-    if (entry.column.add(cells[i])) {
-      ++columns_.version_;
-      if (entry.is_delivered && entry.column.kind() == TypeKind::kString) columns_.retyped_[names[i]] = format_type(before.type());
-    }
-    if (!is_surveying && !cells[i].text.empty() && loses_spelling(entry.column.kind())) entry.is_delivered = true;
-  }
+void CsvTable::forget_layout() {
+  set_layout(nullptr);
+  surveyed_bytes_ = 0;
+  needs_survey_ = true;
+  is_csv_ = false;
 }
 
-bool CsvTable::has_typed_column() const {
-  return std::ranges::any_of(entries_, [](const CsvColumns::Entry* entry) {
-    return entry->column.kind() != TypeKind::kUnknown && entry->column.kind() != TypeKind::kString;
-  });
-}
-
-std::string_view CsvTable::description(std::span<const std::string> names) {
-  if (std::exchange(described_version_, columns_.version_) != columns_.version_) {
-    TableSchema table;
-    for (std::size_t i = 0; i < names.size(); ++i) table.columns.push_back({.name = names[i], .type = column(i).type()});
-    description_ = format_table_schema(table);
-  }
-  return description_;
+bool CsvTable::covers(std::uint64_t end_offset) {
+  if (end_offset <= surveyed_bytes_) return true;
+  surveyed_bytes_ = end_offset;
+  needs_survey_ = is_csv_ = true;
+  return false;
 }
 
 }  // namespace sluice::readers

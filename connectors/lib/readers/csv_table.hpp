@@ -2,69 +2,60 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <span>
-#include <string>
+#include <memory>
 #include <string_view>
-#include <vector>
 
-#include <sluice/context.hpp>
-
-#include "connectors/lib/readers/csv_types.hpp"
+#include "connectors/lib/readers/csv_columns.hpp"
 
 namespace sluice::readers {
 
-// The columns of all CSV files that a source reads with `csv.infer_types`. Columns with the same name, ignoring case, have one type.
-class CsvColumns {
- public:
-  CsvColumns() = default;
-  explicit CsvColumns(std::span<const std::uint64_t> stored);
-
-  // One number for each column, for the source's state. The readers' README has the format.
-  [[nodiscard]] std::vector<std::uint64_t> stored() const;
-  // Raises the lasting warning `code` for each column that has become text after values were delivered without their spelling.
-  void report_retyped(const Context& context, std::string_view code);
-
- private:
-  friend class CsvTable;
-
-  struct Entry {
-    CsvColumn column;
-    bool is_delivered = false;  // with a type that loses the spelling
-  };
-
-  std::map<std::uint64_t, Entry> entries_;      // by a hash of the name
-  std::map<std::string, std::string> retyped_;  // the earlier type of each column that is not reported yet
-  std::uint64_t version_ = 1;                   // changes with any type
-};
-
-// One CSV file's view of the CsvColumns. It outlives the readers of the file.
+// One input's part of the CsvColumns: its survey, and its layout. It outlives the readers of the input. A source surveys all inputs that it
+// knows before it reads any, so that the first record has the final types.
+//
+//   while (table.needs_survey()) table.is_surveying() ? table.continue_survey() : table.begin_survey(input, ...);
+//   Reader reader(options, name, start, &table);
+//
+// With `csv.survey`, a file has no layout until it has a row. Its reader then returns Step::kRestart, and the table needs a survey again.
 class CsvTable {
  public:
-  // `columns` must outlive the table.
-  explicit CsvTable(CsvColumns& columns) : columns_(columns) {}
+  // `options` and `columns` must outlive the table.
+  CsvTable(const Options& options, std::string_view name, const Position& start, CsvColumns& columns);
+  ~CsvTable();
 
-  void set_header(std::span<const std::string> names);
-  // Widens the types. `names` is the header, and `cells` has one entry for each name.
-  void add_row(std::span<const std::string> names, std::span<const CsvCell> cells);
-  [[nodiscard]] const CsvColumn& column(std::size_t index) const { return entries_[index]->column; }
-  // Whether some column has values and is not text.
-  [[nodiscard]] bool has_typed_column() const;
-  // The value of cdc::kTableSchemaHeader. Valid until the next call.
-  [[nodiscard]] std::string_view description(std::span<const std::string> names);
+  [[nodiscard]] bool needs_survey() const { return needs_survey_; }
+  [[nodiscard]] bool is_surveying() const { return survey_ != nullptr; }
+  // If the input `may_continue`, an incomplete last row does not count. In one that `is_partly_read`, bad rows are left to the reader.
+  void begin_survey(SurveyInput input, bool may_continue, bool is_partly_read);
+  // Reads about 2 MiB. After an error of the input's `read`, it can be called again. With `csv.survey`, bad content throws ReadError,
+  // TextError or GzipError, and the survey must begin again. Otherwise it ends the survey, and the Reader reports it.
+  void continue_survey();
+  // For an input that was overwritten before its first row was read. No Reader may exist.
+  void forget_layout();
 
-  bool is_surveying = false;    // rows only widen the types, and become no records
-  bool is_at_open_end = false;  // the survey has reached a row that may be incomplete, and ignores it
-  bool has_one_column = false;  // the first line is the header, although it has no delimiter
+  // The remaining functions are for the Reader.
+  // The connector's, with the encoding that the survey has found.
+  [[nodiscard]] const Options& options() const { return recoded_ ? *recoded_ : options_; }
+  [[nodiscard]] CsvColumns& columns() const { return columns_; }
+  [[nodiscard]] const std::shared_ptr<const CsvColumns::Layout>& layout() const { return layout_; }
+  [[nodiscard]] bool has_one_column() const { return has_one_column_; }
+  // Without a layout: returns false, and needs a survey again, unless the last one has seen the line that ends there.
+  [[nodiscard]] bool covers(std::uint64_t end_offset);
 
  private:
-  CsvColumns& columns_;
-  std::vector<CsvColumns::Entry*> entries_;
-  std::string description_;
-  std::uint64_t described_version_ = 0;
-};
+  struct Survey;
 
-// Lower case, in ASCII only.
-[[nodiscard]] std::string folded_name(std::string name);
+  void adopt(const SurveyedFile& file, const Survey& survey);
+  void set_layout(std::shared_ptr<const CsvColumns::Layout> layout);
+
+  const Options& options_;
+  CsvColumns& columns_;
+  std::unique_ptr<Survey> survey_;
+  std::shared_ptr<const CsvColumns::Layout> layout_;
+  std::unique_ptr<Options> recoded_;
+  std::uint64_t surveyed_bytes_ = 0;
+  bool needs_survey_ = false;
+  bool is_csv_ = false;  // whatever its name
+  bool has_one_column_ = false;
+};
 
 }  // namespace sluice::readers

@@ -53,11 +53,11 @@ class Decoder {
 };
 
 [[nodiscard]] std::unique_ptr<Decoder> make_lines_decoder(const Start& start);
-[[nodiscard]] std::unique_ptr<Decoder> make_csv_decoder(const Start& start);
 [[nodiscard]] std::unique_ptr<Decoder> make_json_decoder(const Start& start);
 [[nodiscard]] std::unique_ptr<Decoder> make_avro_decoder(const Start& start);
 [[nodiscard]] std::unique_ptr<Decoder> make_container_decoder(const Start& start);
-[[nodiscard]] std::unique_ptr<Decoder> make_planned_decoder(const Start& start, PlannedValues& values);
+// CSV, and with `values` also JSON Lines.
+[[nodiscard]] std::unique_ptr<Decoder> make_planned_decoder(const Start& start, PlannedValues* values);
 
 // Returns ".csv" for "Orders.CSV.gz".
 [[nodiscard]] std::string format_extension(std::string_view name);

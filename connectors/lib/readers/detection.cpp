@@ -117,7 +117,7 @@ Kind detect_text_kind(std::string_view text, bool complete) {
 Kind kind_by_extension(std::string_view extension, std::string_view text) {
   const auto skip_blanks = [](std::string_view rest) { return rest.substr(std::min(rest.find_first_not_of(kJsonBlanks), rest.size())); };
   text = skip_blanks(text);
-  if ((extension == ".csv" || extension == ".tsv" || extension == ".psv") && !text.starts_with("{\"")) return Kind::kCsv;
+  if (is_csv_extension(extension) && !text.starts_with("{\"")) return Kind::kCsv;
   if (extension != ".json" || !text.starts_with('[')) return Kind::kLines;
   text = skip_blanks(text.substr(1));
   return text.starts_with('{') || text.starts_with(']') ? Kind::kJson : Kind::kLines;

@@ -21,6 +21,10 @@ struct Sample {
   std::string_view extension = {};  // in lower case, if the name of the input may decide
 };
 
+[[nodiscard]] inline bool is_csv_extension(std::string_view extension) {
+  return extension == ".csv" || extension == ".tsv" || extension == ".psv";
+}
+
 // Returns kUnknown if more bytes are needed. Otherwise returns `configured`, unless that is kUnknown.
 // Throws ReadError for binary content and TextError for compressed content.
 [[nodiscard]] Kind detect_kind(const Sample& sample, Kind configured);

@@ -9,6 +9,9 @@
 
 namespace sluice::readers {
 
+// The bits of Position::detail that LineInput uses.
+inline constexpr int kLineInputBits = kKindBits + 2;
+
 // The lines of a format that is based on lines, and the offset up to which they were consumed.
 class LineInput {
  public:

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "connectors/lib/parquet/library.hpp"
+#include "connectors/lib/readers/csv_table.hpp"
 #include "connectors/lib/readers/decoder.hpp"
 #include "connectors/lib/readers/detection.hpp"
 #include "connectors/lib/readers/plan/planned_values.hpp"
@@ -35,7 +36,7 @@ Kind known_kind(const Options& options, const Position& position) {
 std::unique_ptr<Decoder> make_decoder(Kind kind, const Start& start) {
   switch (kind) {
     case Kind::kCsv:
-      return make_csv_decoder(start);
+      return make_planned_decoder(start, nullptr);
     case Kind::kJson:
       return make_json_decoder(start);
     case Kind::kAvro:
@@ -95,7 +96,9 @@ void Options::check() const {
 }
 
 Reader::Reader(const Options& options, std::string_view name, Position start, CsvTable* csv_table)
-    : options_(options.plan ? options.plan->file(name).options : options),
+    : options_(options.plan           ? options.plan->file(name).options
+               : csv_table != nullptr ? csv_table->options()
+                                      : options),
       start_(start),
       csv_table_(csv_table),
       extension_(format_extension(name)),
@@ -139,7 +142,7 @@ void Reader::choose(bool idle, bool complete) {
                     .joins_quotes = detected && extension_ == ".csv" && !options_.multiline.enabled() && !reads_raw_bytes(options_),
                     .csv_table = csv_table_,
                     .follows_hole = hole_ > 0};
-  decoder_ = planned_ && line_based_ ? make_planned_decoder(start, *planned_) : make_decoder(kind, start);
+  decoder_ = planned_ && line_based_ ? make_planned_decoder(start, planned_.get()) : make_decoder(kind, start);
 }
 
 void Reader::review(std::string_view chunk) {

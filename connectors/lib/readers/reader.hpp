@@ -113,7 +113,7 @@ enum class Step : std::uint8_t {
   kMore,     // everything that was fed is consumed or held
   kFull,     // the consumer refused a record
   kTooLong,  // stopped at a long line, with LongLine::kStop
-  kRestart,  // the format changes here; continue with a new Reader at position()
+  kRestart,  // the format changes here, or the CsvTable needs a survey; continue with a new Reader at position()
   kWaiting,  // from complete_from: the rest of a message has not been written yet
 };
 
@@ -151,7 +151,7 @@ class Decoder;
 // Any step may throw ReadError or TextError. Only position() is valid afterwards.
 class Reader {
  public:
-  // `options` must outlive the reader. `name` is the input's path or key. `csv_table` comes from a CsvSurvey.
+  // `options` must outlive the reader. `name` is the input's path or key. `csv_table` must have the same options.
   Reader(const Options& options, std::string_view name, Position start = {}, CsvTable* csv_table = nullptr);
   Reader(const Reader&) = delete;
   Reader& operator=(const Reader&) = delete;

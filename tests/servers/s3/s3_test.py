@@ -330,6 +330,17 @@ aws = {{ {credentials} }}
         self.daemon.command("run", "--until-drained")
         self.assertCountEqual(self.lines("out", 2), [b'{"id":"1","name":"tea"}', b"up,fine"])
 
+    def test_edition_3_reads_later_objects_by_its_stored_plan(self):
+        self.put("a.csv.zst", zstd("Report\n\ncafé;day;total\nthé;25/03/2026;1.234,50\n".encode("cp1252")))
+        self.source(options="edition = 3")
+        self.sink("out")
+        self.daemon.command("run", "--until-drained")
+        self.put("b.csv", b"day;total\n01/02/2026;1.000\n")
+        self.daemon.command("run", "--until-drained")
+        self.assertEqual(self.lines("out", 2), ['{"café":"thé","day":"2026-03-25","total":1234.50}'.encode(), b'{"day":"2026-02-01","total":1000}'])
+        self.put("c.csv", b"a;b,c\nd;e,f\n")
+        self.assertIn("csv.delimiter", self.daemon.cli("run", "--until-drained", code=1))
+
     def test_kills_of_the_daemon_and_the_server_lose_and_repeat_nothing(self):
         self.source(options="rate_limit.records_per_second = 3000\nbatching.max_records = 70")
         self.sink("out", 'format = "raw"\nobject_size = "1KiB"')

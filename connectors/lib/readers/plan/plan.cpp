@@ -57,6 +57,8 @@ PlanColumn read_plan_column(JsonValue column) {
           .rejects_codes = column["rejects_codes"].as_bool() == true};
 }
 
+}  // namespace
+
 FileLayout read_file_layout(JsonValue layout) {
   return {.format = plan_number(layout, "format", FileFormat::kParquet),
           .encoding = std::string(layout["encoding"].text()),
@@ -72,8 +74,6 @@ FileLayout read_file_layout(JsonValue layout) {
                   .names = plan_strings(layout["names"]),
                   .header = plan_strings(layout["header"])}};
 }
-
-}  // namespace
 
 std::string json_quoted(std::string_view text) {
   std::string valid;
@@ -126,7 +126,7 @@ Plan::Plan(std::string_view json, const Options& options) {
     if (added.name) kept.push_back(&added);
     if (writes_parquet && nests_json(added.type)) nested_json_columns_.push_back(added.source);
   }
-  description_ = describe(kept);
+  description_ = describe_columns(table_, kept);
   for (const JsonValue entry : plan["layouts"]) {
     File added{read_file_layout(entry), options};
     added.options.format = added.layout.format;
@@ -159,13 +159,15 @@ std::vector<std::string> Plan::json_text_columns() const {
   return names;
 }
 
-std::string Plan::describe(const std::vector<const PlanColumn*>& columns) const {
-  TableSchema table{.name = table_};
+std::string describe_columns(const std::string& table, const std::vector<const PlanColumn*>& columns) {
+  TableSchema schema{.name = table};
   for (const PlanColumn* each : columns) {
     const bool is_open = each->spelling.is_free_form && each->type.kind == each->spelling.found;
-    table.columns.push_back({.name = *each->name, .type = is_open ? Type{} : each->type});
+    schema.columns.push_back(
+        {.name = *each->name,
+         .type = is_open || each->described ? Type{.kind = each->described.value_or(TypeKind::kUnknown)} : each->type});
   }
-  return format_table_schema(table);
+  return format_table_schema(schema);
 }
 
 Options with_plan(Options options, const std::string& path) {
@@ -178,7 +180,7 @@ Options with_plan(Options options, const std::string& path) {
   } catch (const std::invalid_argument& error) {
     throw ConfigError("/plan_file", fmt::format("{} is not a valid plan: {}", path, error.what()));
   }
-  options.csv.infer_types = false;  // the plan replaces the first pass, and has its own copy of the settings
+  options.csv.infer_types = options.csv.survey = false;  // the plan replaces the first pass, and has its own copy of the settings
   return options;
 }
 

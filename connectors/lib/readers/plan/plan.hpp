@@ -9,6 +9,7 @@
 #include <vector>
 
 #include <sluice/change/type.hpp>
+#include <sluice/json_document.hpp>
 
 #include "connectors/lib/readers/plan/row_splitter.hpp"
 #include "connectors/lib/readers/plan/spellings.hpp"
@@ -40,8 +41,9 @@ struct PlanColumn {
   ValueForm form = ValueForm::kPlain;
   std::string original = {};  // the input column whose text, unless it is null, replaces the value
   // For a column of numbers: a text that may be an identifier is a bad row.
-  bool rejects_padded = false;  // 007
-  bool rejects_codes = false;   // +49 or 12E3
+  bool rejects_padded = false;             // 007
+  bool rejects_codes = false;              // +49 or 12E3
+  std::optional<TypeKind> described = {};  // kString or kUnknown: cells are converted as `type`, but described and delivered as this
 };
 
 struct FileLayout {
@@ -68,9 +70,9 @@ class Plan {
   [[nodiscard]] const File& file(std::string_view name) const;
   // Null if the survey has not seen the column.
   [[nodiscard]] const PlanColumn* column(std::string_view source) const;
-  // The value of cdc::kTableSchemaHeader for JSON, Parquet and Avro, or for a CSV file with these columns.
+  // The value of cdc::kTableSchemaHeader for JSON, Parquet and Avro.
   [[nodiscard]] const std::string& description() const { return description_; }
-  [[nodiscard]] std::string describe(const std::vector<const PlanColumn*>& columns) const;
+  [[nodiscard]] const std::string& table() const { return table_; }
   // The input columns with ValueForm::kJsonText.
   [[nodiscard]] std::vector<std::string> json_text_columns() const;
   // The input columns that have documents inside a list, map or struct, if the destination stores them so.
@@ -92,8 +94,14 @@ class Plan {
   bool adds_originals_ = false;
 };
 
+// The value of cdc::kTableSchemaHeader.
+[[nodiscard]] std::string describe_columns(const std::string& table, const std::vector<const PlanColumn*>& columns);
+
 // Returns the options with the plan in that file, unless `path` is empty. Throws ConfigError.
 [[nodiscard]] Options with_plan(Options options, const std::string& path);
+
+// Throws std::invalid_argument.
+[[nodiscard]] FileLayout read_file_layout(JsonValue layout);
 
 // Bytes that are not UTF-8 become U+FFFD.
 [[nodiscard]] std::string json_quoted(std::string_view text);

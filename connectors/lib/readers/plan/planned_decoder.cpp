@@ -1,138 +1,89 @@
 // SPDX-License-Identifier: Apache-2.0
-// Reads CSV and JSON Lines by a plan. A position also counts the consumed lines, so that a resumed load can name a bad one.
+// One JSON object for each row of CSV, or of JSON Lines with a plan. The position only ever moves to the end of a row.
 #include <fmt/format.h>
 
 #include <algorithm>
 
 #include <sluice/utf8.hpp>
-#include <sluice/values/widening.hpp>
 
-#include "connectors/lib/readers/cell_row.hpp"
+#include "connectors/lib/readers/csv_table.hpp"
 #include "connectors/lib/readers/line_input.hpp"
-#include "connectors/lib/readers/plan/planned_values.hpp"
+#include "connectors/lib/readers/plan/planned_row.hpp"
+#include "connectors/lib/readers/survey/first_row_header.hpp"
 
 namespace sluice::readers {
 namespace {
 
-// The bits of Position::detail that LineInput uses.
-constexpr int kLineInputBits = kKindBits + 2;
-
-// The kind of the column's cells if the survey has shown that they need no conversion, else kNull.
-blocks::CellKind verbatim_kind(const PlanColumn& column) {
-  const TypeKind kind = column.type.kind;
-  if (kind == TypeKind::kString || (column.spelling.is_iso && values::is_time_kind(kind))) return blocks::CellKind::kQuoted;
-  const bool keeps_digits = values::is_number_kind(kind) && (!values::is_integer_kind(kind) || column.spelling.found == TypeKind::kInt64);
-  return column.spelling.is_plain && keeps_digits && column.original.empty() ? blocks::CellKind::kBare : blocks::CellKind::kNull;
-}
-
-class PlannedRow final : public CellRow {
- public:
-  explicit PlannedRow(PlannedValues& values) : values_(values) {
-    std::vector<const PlanColumn*> columns;
-    const std::vector<std::string>& sources = values.layout().csv.names;
-    for (std::size_t index = 0; index < sources.size(); ++index) {
-      const PlanColumn* const column = values.plan().column(sources[index]);
-      if (!column->name) continue;
-      fields_.push_back({.index = index,
-                         .column = column,
-                         .verbatim = verbatim_kind(*column),
-                         .member = (names_.empty() ? "" : ",") + json_quoted(*column->name) + ":"});
-      if (const auto found = std::ranges::find(sources, column->original); found != sources.end() && !found->empty())
-        fields_.back().original = found - sources.begin();
-      names_.push_back(*column->name);
-      columns.push_back(column);
-    }
-    description_ = values.plan().describe(columns);
-  }
-
-  // Throws BadRow.
-  void set(std::span<const CsvCell> cells) {
-    std::size_t bytes = 0;
-    for (Field& field : fields_) {
-      const CsvCell& cell = cells[field.original && !cells[*field.original].is_null ? *field.original : field.index];
-      // Filling the cell in place is measurably faster than copying one.
-      if (cell.is_null) {
-        field.cell = {};
-      } else if (field.verbatim != blocks::CellKind::kNull && !cell.text.empty()) {
-        field.cell.kind = field.verbatim;
-        field.cell.text = cell.text;
-      } else {
-        ::new (&field.cell) blocks::Cell(values_.convert(*field.column, cell.text, field.scratch));
-      }
-      bytes += field.cell.text.size();
-    }
-    bytes_ = bytes;
-  }
-
-  std::string_view text() override {
-    json_ = '{';
-    for (const Field& field : fields_) append_json_cell(field.cell, json_.append(field.member));
-    return json_ += '}';
-  }
-
-  void add_cells(blocks::Builder& builder) const override {
-    for (std::size_t i = 0; const Field& field : fields_) builder.add(i++, field.cell.kind, field.cell.text);
-  }
-
-  [[nodiscard]] const std::vector<std::string>& names() const override { return names_; }
-  [[nodiscard]] std::size_t row_bytes() const override { return bytes_; }
-  [[nodiscard]] std::string_view description() const { return description_; }
-
- private:
-  struct Field {
-    std::size_t index = 0;  // in the file
-    const PlanColumn* column = nullptr;
-    blocks::CellKind verbatim = blocks::CellKind::kNull;
-    blocks::Cell cell = {};
-    std::string member = {};  // the JSON before the value
-    std::string scratch = {};
-    std::optional<std::size_t> original = {};  // the index of PlanColumn::original
-  };
-
-  PlannedValues& values_;
-  std::vector<Field> fields_;
-  std::vector<std::string> names_;
-  std::string description_;
-  std::string json_;
-  std::size_t bytes_ = 0;
-};
-
+// The layout comes from the plan of a copy, from the CsvTable with `csv.survey`, or else from a FirstRowHeader. The types come from the
+// plan, or else from the CsvTable's columns.
 class PlannedDecoder final : public Decoder {
  public:
-  PlannedDecoder(const Start& start, PlannedValues& values)
+  PlannedDecoder(const Start& start, PlannedValues* values)
       : options_(start.options),
         values_(values),
-        is_csv_(options_.format == FileFormat::kCsv),
+        table_(values == nullptr ? start.csv_table : nullptr),
+        is_csv_(values == nullptr || options_.format == FileFormat::kCsv),
+        has_types_(table_ != nullptr && options_.csv.infer_types),
+        counts_lines_(has_types_ && start.position.offset == 0),
         input_(start, is_csv_ ? Kind::kCsv : Kind::kLines),
-        splitter_(values.layout().csv, options_.csv),
         row_(values),
-        lines_read_(start.position.detail >> kLineInputBits),
-        lines_consumed_(lines_read_) {}
+        lines_read_(values != nullptr ? start.position.detail >> kLineInputBits : 0),
+        lines_consumed_(lines_read_) {
+    if (values != nullptr) {
+      use_layout(values->layout().csv);
+      top_lines_ = layout_->top_lines;
+    } else if (table_ == nullptr || !options_.csv.survey) {
+      header_lines_.emplace(options_.lines);
+      if (header_.emplace(options_.csv, has_types_ && table_->has_one_column()).is_found()) use_layout(header_->layout());
+    } else if (table_->layout()) {
+      surveyed_ = table_->layout();
+      use_layout(surveyed_->file.csv);
+      top_lines_ = start.position.offset == 0 || start.follows_hole ? layout_->top_lines : 0;
+    }
+  }
+
+  bool review(std::string_view chunk, bool last) override {
+    if (!header_) return false;
+    header_lines_->feed(chunk);
+    if (last) header_lines_->finish();
+    while (layout_ == nullptr) {
+      const std::optional<DecodedLine> line = header_lines_->next();
+      if (!line) return true;
+      look_for_header(*line);
+    }
+    return false;
+  }
 
   void begin(const LineContext& context) override { input_.begin(context); }
   void feed(std::string_view chunk) override { input_.feed(chunk); }
 
   Step drain(Consumer& consumer) override {
     return input_.drain([&](const DecodedLine& line) {
+      if (layout_ == nullptr && !header_) return table_->covers(line.end_offset) ? Step::kMore : Step::kRestart;
       if (!record_) read(line, consumer);
       return emit(consumer);
     });
   }
 
   Step flush(const Flush& flush, Consumer& consumer) override {
-    if (!flush.end) return Step::kMore;
-    input_.finish();
-    if (const Step step = drain(consumer); step != Step::kMore) return step;
-    if (splitter_.is_open()) {
-      splitter_.abandon();
+    if (flush.end) {
+      input_.finish();
+      if (const Step step = drain(consumer); step != Step::kMore) return step;
+    }
+    if (header_ && (flush.end || held().unfinished_bytes == 0)) header_->require_header();
+    if (flush.end && splitter_ && splitter_->is_open()) {
+      splitter_->abandon();
+      is_partial_ = true;
       reject_split_row();
     }
     return record_ ? emit(consumer) : Step::kMore;
   }
 
+  // A copy counts the consumed lines, so that a resumed load can name a bad one. A running connector names the stored layout.
   [[nodiscard]] Position position() const override {
     const Position position = input_.position();
-    return {position.offset, position.detail | lines_consumed_ << kLineInputBits};
+    const std::uint64_t more = values_ != nullptr ? lines_consumed_ : surveyed_ && position.offset > 0 ? surveyed_->id : 0;
+    return {position.offset, position.detail | more << kLineInputBits};
   }
 
   [[nodiscard]] Held held() const override {
@@ -141,35 +92,89 @@ class PlannedDecoder final : public Decoder {
   }
 
  private:
-  [[nodiscard]] std::size_t open_bytes() const { return splitter_.is_open() ? splitter_.text().size() : 0; }
+  [[nodiscard]] std::size_t open_bytes() const {
+    if (!splitter_) return header_ ? header_->open_bytes() : 0;
+    return splitter_->is_open() ? splitter_->text().size() : 0;
+  }
+
+  void use_layout(const CsvLayout& layout) {
+    layout_ = &layout;
+    splitter_.emplace(layout, options_.csv);
+    if (has_types_) {
+      view_ = table_->columns().view(layout.names);
+    } else if (values_ == nullptr) {
+      for (const std::string& name : layout.names)
+        view_.plan.push_back({.source = name, .name = name, .type = {.kind = TypeKind::kString}});
+    }
+    for (std::size_t i = 0; i < layout.names.size(); ++i)
+      columns_.push_back(values_ != nullptr ? values_->plan().column(layout.names[i]) : &view_.plan[i]);
+    if (!has_types_) row_.plan(columns_);
+  }
+
+  void look_for_header(const DecodedLine& line) {
+    header_->add_line(line.text, line.crlf);
+    if (header_->is_found()) use_layout(header_->layout());
+  }
 
   void read(const DecodedLine& line, Consumer& consumer) {
     line_end_ = line.end_offset;
-    ++lines_read_;
-    if (lines_read_ <= values_.layout().csv.top_lines) return;
+    is_partial_ = !line.terminated;
+    if (++lines_read_ <= top_lines_) return;
     if (line.cut && !is_csv_ && options_.long_line == LongLine::kSkip) return consumer.line_skipped();
-    if (line.cut || open_bytes() > options_.lines.max_line_bytes) {
+    if (values_ == nullptr) {
+      if (!check_line(line)) return;
+    } else if (line.cut || open_bytes() > options_.lines.max_line_bytes) {
       throw ReadError(is_csv_ ? ReadError::Cause::kCsv : ReadError::Cause::kJson,
                       fmt::format("line {}: the row is longer than max_line_bytes", lines_consumed_ + 1));
     }
+    if (layout_ == nullptr) return read_top_line(line, consumer);
     try {
       is_csv_ ? read_csv(line) : read_json(line.text);
     } catch (const BadRow& error) {
-      reject(is_csv_ ? splitter_.text() : line.text, error.what());
+      reject(is_csv_ ? splitter_->text() : line.text, values_ != nullptr ? error.what() : fmt::format("is invalid: {}", error.what()));
     }
   }
 
+  // For a running connector. Returns false for the line end of a row that was delivered without it.
+  [[nodiscard]] bool check_line(const DecodedLine& line) const {
+    if (line.cut || open_bytes() + line.full_bytes > options_.lines.max_line_bytes) {
+      stop(fmt::format("is longer than max_line_bytes ({}); look for a quote that is never closed, or raise the limit",
+                       options_.lines.max_line_bytes));
+    }
+    if (input_.mid_line() && line.full_bytes > 0 && !options_.csv.keep_bad_rows)
+      stop("continues a row that was delivered after partial_line_wait; set csv.keep_bad_rows to read on");
+    return !input_.mid_line() || line.full_bytes > 0;
+  }
+
+  void read_top_line(const DecodedLine& line, Consumer& consumer) {
+    look_for_header(line);
+    if (layout_ == nullptr || header_->last_title_line() == 0) return;
+    consumer.warn(
+        fmt::format("skipped a title up to line {} and took the next row as the CSV header; set csv.header_line to choose the header "
+                    "[csv.guessed_header]",
+                    header_->last_title_line()));
+  }
+
+  // Concatenated files repeat their header. In a table of text only, such a row may be data.
+  [[nodiscard]] bool may_have_header_as_row() const {
+    return has_types_ && std::ranges::all_of(view_.columns, [](const CsvColumns::Column* column) {
+             return column->type.kind == TypeKind::kUnknown || column->type.kind == TypeKind::kString;
+           });
+  }
+
   void read_csv(const DecodedLine& line) {
-    const RowSplitter::Row row = splitter_.add(line.text, line.crlf, is_utf8(line.text));
+    RowSplitter::Row row = splitter_->add(line.text, line.crlf, is_utf8(line.text));
+    if (row == RowSplitter::Row::kHeader && may_have_header_as_row()) row = splitter_->check_width();
     if (row == RowSplitter::Row::kBad) reject_split_row();
     if (row != RowSplitter::Row::kCells) return;
-    row_.set(splitter_.cells());
+    if (has_types_ && table_->columns().add_row(view_, splitter_->cells())) row_.plan(columns_);
+    row_.set(splitter_->cells());
     Record& record = record_.emplace();
     record.json = true;
-    record.table_schema = row_.description();
-    if (values_.has_json_nulls()) {
+    if (has_types_ || values_ != nullptr) record.table_schema = row_.description();
+    if (values_ != nullptr && values_->has_json_nulls()) {
       record.text = row_.text();
-      return values_.mark_json_nulls(record);
+      return values_->mark_json_nulls(record);
     }
     record.csv_row = &row_;
   }
@@ -177,24 +182,40 @@ class PlannedDecoder final : public Decoder {
   void read_json(std::string_view line) {
     if (trim_cell(line).empty()) return;
     record_ =
-        Record{.text = values_.convert_object(line), .json = true, .is_json_line = true, .table_schema = values_.plan().description()};
-    values_.mark_json_nulls(*record_);
+        Record{.text = values_->convert_object(line), .json = true, .is_json_line = true, .table_schema = values_->plan().description()};
+    values_->mark_json_nulls(*record_);
   }
 
   void reject_split_row() {
-    if (splitter_.may_hide_rows())
-      throw ReadError(ReadError::Cause::kCsv, fmt::format("line {}: {}", lines_consumed_ + 1, splitter_.problem()));
-    reject(splitter_.text(), splitter_.problem());
+    if (values_ != nullptr && splitter_->may_hide_rows())
+      throw CsvError(fmt::format("line {}: {}", lines_consumed_ + 1, splitter_->problem()));
+    if (values_ != nullptr) return reject(splitter_->text(), splitter_->problem());
+    if (header_) return reject(splitter_->text(), header_->problem(*splitter_));
+    const char* const advice = splitter_->fault() == RowSplitter::Fault::kEncoding ? "; set `encoding`" : "";
+    reject(splitter_->text(), fmt::format("is invalid: {}{}", splitter_->problem(), advice));
   }
 
-  void reject(std::string_view text, std::string_view cause) {
-    record_ = values_.bad_record(text, fmt::format("line {}", lines_consumed_ + 1), cause);
+  void reject(std::string_view text, std::string cause) {
+    if (values_ != nullptr) {
+      record_ = values_->bad_record(text, fmt::format("line {}", lines_consumed_ + 1), cause);
+      return;
+    }
+    if (!options_.csv.keep_bad_rows) stop(cause);
+    problem_ = std::move(cause);
+    record_ = Record{.text = text, .csv_error = problem_};
+  }
+
+  [[noreturn]] void stop(std::string_view problem) const {
+    const std::string line = counts_lines_ ? fmt::format(" (line {})", lines_consumed_ + 1) : "";
+    throw CsvError(fmt::format("the row at byte {}{} {}", input_.consumed(), line, problem));
   }
 
   Step emit(Consumer& consumer) {
-    if (splitter_.is_open()) return Step::kMore;
+    if (!splitter_ || splitter_->is_open() || lines_read_ < top_lines_) return Step::kMore;
     if (record_) {
       record_->end_offset = line_end_;
+      record_->partial = is_partial_ && values_ == nullptr;
+      record_->continued = input_.mid_line() && values_ == nullptr;
       if (record_->csv_row != nullptr && !consumer.takes_cells()) record_->text = std::exchange(record_->csv_row, nullptr)->text();
       if (!consumer.consume(*record_)) return Step::kFull;
       record_.reset();
@@ -205,12 +226,24 @@ class PlannedDecoder final : public Decoder {
   }
 
   const Options& options_;
-  PlannedValues& values_;
+  PlannedValues* values_;  // null in a running connector
+  CsvTable* table_;
   bool is_csv_;
+  bool has_types_;  // from the table
+  bool counts_lines_;
   LineInput input_;
-  RowSplitter splitter_;
+  std::optional<FirstRowHeader> header_;
+  std::optional<LineDecoder> header_lines_;
+  std::shared_ptr<const CsvColumns::Layout> surveyed_;
+  const CsvLayout* layout_ = nullptr;  // null until it is known
+  std::optional<RowSplitter> splitter_;
+  CsvColumns::View view_;
+  std::vector<const PlanColumn*> columns_;
   PlannedRow row_;
   std::optional<Record> record_;  // kept while the consumer refuses it
+  std::string problem_;
+  bool is_partial_ = false;
+  std::uint64_t top_lines_ = 0;  // to skip, counted as lines_read_ is
   std::uint64_t line_end_ = 0;
   std::uint64_t lines_read_;
   std::uint64_t lines_consumed_;
@@ -218,7 +251,7 @@ class PlannedDecoder final : public Decoder {
 
 }  // namespace
 
-std::unique_ptr<Decoder> make_planned_decoder(const Start& start, PlannedValues& values) {
+std::unique_ptr<Decoder> make_planned_decoder(const Start& start, PlannedValues* values) {
   return std::make_unique<PlannedDecoder>(start, values);
 }
 

@@ -10,12 +10,13 @@
 #include <sluice/utf8.hpp>
 #include <sluice/values/array_text.hpp>
 #include <sluice/values/bytes.hpp>
+#include <sluice/values/inference.hpp>
 #include <sluice/values/notation.hpp>
 #include <sluice/values/numbers.hpp>
 #include <sluice/values/storage.hpp>
 #include <sluice/values/widening.hpp>
 
-#include "connectors/lib/readers/csv_table.hpp"
+#include "connectors/lib/readers/csv_types.hpp"
 
 namespace sluice::readers {
 namespace {
@@ -44,7 +45,7 @@ blocks::Cell planned_number(const PlanColumn& column, std::string_view text, std
   if (number ? column.rejects_codes && number->may_be_code : column.rejects_padded && is_zero_padded(text)) reject_identifier(column, text);
   if (!number && separator == ',' && text.find('.') != std::string_view::npos)
     throw BadRow(fmt::format("column {:?} has decimal commas, but also {:.60}", column.source, text));
-  if (!number || (number->is_grouped && separator == '\0')) return {CellKind::kQuoted, text};
+  if (!number || (number->is_grouped && separator == '\0') || (number->may_be_code && column.described)) return {CellKind::kQuoted, text};
   scratch.clear();
   number->append(column.type.kind == TypeKind::kFloat || column.type.kind == TypeKind::kDouble, scratch);
   // pandas writes the integers of a column with nulls as 1.0.
@@ -66,13 +67,15 @@ blocks::Cell planned_boolean(std::string_view text) {
 }
 
 blocks::Cell planned_time(const PlanColumn& column, std::string_view text, std::string& scratch) {
-  if (column.spelling.is_iso || kind_of_time(text) != TypeKind::kString) return {CellKind::kQuoted, text};
+  if (column.spelling.is_iso || values::kind_of_time(text) != TypeKind::kString) return {CellKind::kQuoted, text};
   const std::string_view trimmed = trim_cell(text);
   std::optional<SpeltTime> time = read_spelt_time(trimmed);
   // Even before a clock that only the destination can read, the destination must not choose the order of the date.
   const std::string_view rest = time ? "" : trimmed.substr(std::min(trimmed.find_first_of(" T"), trimmed.size()));
   if (!rest.empty()) time = read_spelt_time(trimmed.substr(0, trimmed.size() - rest.size()));
-  if (!time) return {CellKind::kQuoted, text};
+  // A destination that rounds nanoseconds keeps the cell as it was written.
+  if (!time || (time->has_nanoseconds() && values::kind_of_time(text, kSpeltSecondDigitsMax) != TypeKind::kString))
+    return {CellKind::kQuoted, text};
   const unsigned order = time->orders & (time->is_evident ? kAnyOrder : column.spelling.date_orders);
   if (!std::has_single_bit(order)) {
     throw BadRow(
@@ -159,18 +162,24 @@ void append_json_cell(const blocks::Cell& cell, std::string& out) {
   out += cell.kind == CellKind::kNull ? "null" : cell.text;
 }
 
-blocks::Cell PlannedValues::convert(const PlanColumn& column, std::string_view text, std::string& scratch) {
+blocks::Cell convert_scalar(const PlanColumn& column, std::string_view text, std::string& scratch) {
   using enum TypeKind;
   const TypeKind kind = column.type.kind;
-  if (text.empty() && column.form == ValueForm::kJsonText) return {};
   if (is_text_kind(kind)) return {CellKind::kQuoted, text};
   if (kind == kBinary) return planned_bytes(text, scratch);
   if (text.empty()) return {};
   if (values::is_number_kind(kind)) return planned_number(column, text, scratch);
   if (kind == kBool) return planned_boolean(text);
   if (kind == kDate || kind == kTimestamp || kind == kTimestampTz) return planned_time(column, text, scratch);
-  if (kind == kUuid || kind == kTime) return {CellKind::kQuoted, text};
-  return convert_nested(column, text, scratch);
+  return {CellKind::kQuoted, text};
+}
+
+blocks::Cell PlannedValues::convert(const PlanColumn& column, std::string_view text, std::string& scratch) {
+  using enum TypeKind;
+  const TypeKind kind = column.type.kind;
+  if (text.empty() && column.form == ValueForm::kJsonText) return {};
+  const bool is_nested = kind == kJson || kind == kList || kind == kMap || kind == kStruct;
+  return is_nested && !text.empty() ? convert_nested(column, text, scratch) : convert_scalar(column, text, scratch);
 }
 
 blocks::Cell PlannedValues::convert_nested(const PlanColumn& column, std::string_view text, std::string& scratch) {

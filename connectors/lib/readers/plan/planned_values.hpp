@@ -20,13 +20,17 @@ struct BadRow : std::runtime_error {
 [[nodiscard]] JsonValue parse_json_row(JsonDocument& document, std::string_view text);
 void append_json_cell(const blocks::Cell& cell, std::string& out);
 
+// Converts a cell of a column that is not nested. The result points into `text` or `scratch`. Throws BadRow.
+// A value of unknown spelling stays text, which the destination validates.
+[[nodiscard]] blocks::Cell convert_scalar(const PlanColumn& column, std::string_view text, std::string& scratch);
+
 // The functions throw BadRow. Not thread-safe.
 class PlannedValues {
  public:
   // `name` is the path or key of the input.
   PlannedValues(const Plan& plan, std::string_view name) : plan_(plan), layout_(plan.file(name).layout), name_(name) {}
 
-  // The result points into `text` or `scratch`. A value of unknown spelling stays text, which the destination validates.
+  // As convert_scalar, for any column.
   [[nodiscard]] blocks::Cell convert(const PlanColumn& column, std::string_view text, std::string& scratch);
   // The text of some cell since the last mark_json_nulls was the document `null`.
   [[nodiscard]] bool has_json_nulls() const { return !json_nulls_.empty(); }

@@ -5,8 +5,6 @@
 
 #include <algorithm>
 
-#include "connectors/lib/readers/csv_rows.hpp"
-
 namespace sluice::readers {
 namespace {
 
@@ -19,6 +17,21 @@ CsvDialect dialect_of_layout(const CsvLayout& layout, const CsvOptions& options)
   if (layout.style == QuoteStyle::kEscapedQuotes || layout.style == QuoteStyle::kEscapes) dialect.escape = '\\';
   if (options.infer_types) dialect.null_values.emplace_back();
   return dialect;
+}
+
+// Databases separate with tabs or vertical bars without quoting. A cell that starts with a quote then swallows the rows up to the next
+// quote.
+bool looks_like_several_rows(std::string_view row, char delimiter, std::size_t columns) {
+  if ((delimiter != '\t' && delimiter != '|') || columns < 2) return false;
+  std::size_t rows = 0;
+  for (std::size_t start = 0, end = 0; start < row.size(); start = end + 1) {
+    end = std::min(row.find('\n', start), row.size());
+    const std::string_view line = row.substr(start, end - start);
+    if (line.empty()) continue;
+    if (line.size() == row.size() || std::ranges::count(line, delimiter) + 1 < static_cast<std::ptrdiff_t>(columns)) return false;
+    ++rows;
+  }
+  return rows > 1;
 }
 
 void swap_quote_characters(std::string& text) {
@@ -94,6 +107,7 @@ RowSplitter::Row RowSplitter::parse(std::string_view line, bool crlf) {
     cells_.push_back({.text = field, .is_null = parser_.is_null(cells_.size())});
   if (options_.quoting != Quoting::kAuto || is_swapped || layout_.style == QuoteStyle::kUnquoted) return check();
   if (looks_like_several_rows(text_, layout_.delimiter, layout_.cells_min)) return reject(Fault::kSeveralRows);
+  if (layout_.is_simple) return check();
   for (const CsvCell& cell : cells_) {
     if (!is_kept_as_written(cell.text)) continue;
     is_irregular_ = true;
@@ -105,20 +119,25 @@ RowSplitter::Row RowSplitter::parse(std::string_view line, bool crlf) {
 }
 
 RowSplitter::Row RowSplitter::check() {
-  const std::size_t width = layout_.names.size();
-  if (width == 0) return Row::kCells;
+  if (layout_.names.empty()) return Row::kCells;
   if (!is_valid_) return reject(Fault::kEncoding);
   if (layout_.style == QuoteStyle::kUnquoted && std::ranges::any_of(cells_, is_in_quotes)) return reject(Fault::kQuote);
   // Databases write the null of a single column as an empty line.
   if (cells_.empty() && layout_.usual_cells == 1 && options_.infer_types) cells_.push_back({.is_null = true});
-  const std::size_t count = cells_.size();
   const bool has_nulls = options_.infer_types || !options_.null_values.empty() || options_.quoting == Quoting::kNone;
-  if ((count != layout_.cells_min || !has_nulls) && !has_filled(cells_)) return Row::kEmpty;
-  if (std::ranges::equal(cells_, layout_.header, {}, &CsvCell::text)) return Row::kHeader;
-  if (count == layout_.cells_min && count == width) return Row::kCells;
+  if ((cells_.size() != layout_.cells_min || !has_nulls) && !has_filled(cells_)) return Row::kEmpty;
+  return std::ranges::equal(cells_, layout_.header, {}, &CsvCell::text) ? Row::kHeader : check_width();
+}
+
+RowSplitter::Row RowSplitter::check_width() {
+  const std::size_t width = layout_.names.size();
+  const std::size_t count = cells_.size();
+  if (count == layout_.cells_min && count == width && !layout_.needs_padding) return Row::kCells;
   if (count < layout_.cells_min || (count > width && !std::ranges::all_of(cells().subspan(width), is_white_space, &CsvCell::text)))
     return reject(Fault::kWidth);
   if (layout_.is_strict && count > layout_.usual_cells) return reject(Fault::kShifted);
+  if (layout_.needs_padding && text_.find(std::string{layout_.delimiter, ' '}) == std::string_view::npos && has_filled(cells().subspan(1)))
+    return reject(Fault::kUnpadded);
   if (count < width) cells_.resize(width, {.is_null = true});
   return Row::kCells;
 }
@@ -163,6 +182,8 @@ std::string RowSplitter::problem() const {
       return "the row has a quoted cell whose lines each look like a row";
     case Fault::kEncoding:
       return "the row is not valid UTF-8";
+    case Fault::kUnpadded:
+      return "the row has no spaces after its delimiters";
     case Fault::kTooWide:
       break;
   }

@@ -21,13 +21,15 @@ enum class QuoteStyle : std::uint8_t {
   kUnquoted,
 };
 
-// What the survey has found out about one CSV file.
+// How one CSV file is divided into rows and cells.
 struct CsvLayout {
   char delimiter = ',';
   QuoteStyle style = QuoteStyle::kConfigured;
   bool is_padded = false;       // spaces around the cells belong to the delimiter
   bool keeps_crlf = true;       // inside cells
   bool is_strict = false;       // surplus empty cells may have shifted a row, because the last column can be empty
+  bool is_simple = false;       // it comes from a FirstRowHeader, and a cell in quotes may contain single ones
+  bool needs_padding = false;   // a row without spaces shows that the header was a title
   std::uint64_t top_lines = 0;  // the titles and the header
   std::size_t cells_min = 0;    // later columns have no name in the file, and a row may omit them
   std::size_t usual_cells = 0;
@@ -43,13 +45,15 @@ struct CsvLayout {
 class RowSplitter {
  public:
   enum class Row : std::uint8_t { kOpen, kCells, kEmpty, kHeader, kBad };
-  enum class Fault : std::uint8_t { kWidth, kShifted, kQuote, kOddQuote, kOpenQuote, kSeveralRows, kEncoding, kTooWide };
+  enum class Fault : std::uint8_t { kWidth, kShifted, kQuote, kOddQuote, kOpenQuote, kSeveralRows, kEncoding, kUnpadded, kTooWide };
 
   // Both must outlive the splitter. If the layout has no names, rows of any width are kCells.
   RowSplitter(const CsvLayout& layout, const CsvOptions& options);
 
   // `is_valid` says that the line is UTF-8. The line must stay valid while its row is in use.
   [[nodiscard]] Row add(std::string_view line, bool crlf, bool is_valid);
+  // After kHeader: checks the row as data.
+  [[nodiscard]] Row check_width();
   // Ends the open row as kBad.
   Row abandon();
 

@@ -7,6 +7,7 @@
 #include <chrono>
 #include <iterator>
 
+#include <sluice/values/inference.hpp>
 #include <sluice/values/numbers.hpp>
 
 #include "connectors/lib/readers/csv_types.hpp"
@@ -124,7 +125,7 @@ bool read_spelt_clock(SpellingCursor& in, SpeltTime& time) {
   time.offset = in.rest == "UTC" || in.rest == "GMT" ? "Z" : in.rest;
   time.has_clock = true;
   return std::ranges::min(time.clock) >= 0 && hour < 24 && minute < 60 && second < 60 && time.fraction.size() != 1 &&
-         (time.offset.empty() || is_csv_offset(time.offset));
+         (time.offset.empty() || values::is_utc_offset(time.offset));
 }
 
 }  // namespace

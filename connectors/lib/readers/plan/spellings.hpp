@@ -35,6 +35,9 @@ inline constexpr unsigned kMonthFirst = 2;
 inline constexpr unsigned kYearFirst = 4;
 inline constexpr unsigned kAnyOrder = 7;
 
+// Go and Docker write nanoseconds. A destination that rounds them keeps the original.
+inline constexpr int kSpeltSecondDigitsMax = 9;
+
 struct SpeltTime {
   std::array<int, 3> parts = {};
   unsigned orders = 0;      // in which the parts are a valid date
@@ -46,6 +49,7 @@ struct SpeltTime {
   std::string_view fraction = {};  // with its point
   std::string_view offset = {};
 
+  [[nodiscard]] bool has_nanoseconds() const { return fraction.size() > 7; }
   // Appends ISO 8601. `order` is one of `orders`.
   void append(unsigned order, std::string& out) const;
 };

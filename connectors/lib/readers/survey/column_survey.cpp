@@ -8,9 +8,8 @@
 #include <cstring>
 
 #include <sluice/base64.hpp>
+#include <sluice/values/inference.hpp>
 #include <sluice/values/widening.hpp>
-
-#include "connectors/lib/readers/survey/problem.hpp"
 
 namespace sluice::readers {
 namespace {
@@ -65,7 +64,7 @@ const ColumnSurvey::Example& ColumnSurvey::example(Form form) const {
 
 std::string ColumnSurvey::example_json(Form form) const {
   const Example& cell = example(form);
-  return fmt::format(R"({{"text":{},"file":{},"line":{}}})", json_quoted(cell.text), json_quoted(*cell.place.file), cell.place.line);
+  return fmt::format(R"({{"text":{},"file":{},"line":{}}})", json_quoted(cell.text), json_quoted(cell.place.file_name()), cell.place.line);
 }
 
 void ColumnSurvey::add_plain_number(const PlainNumber& number, std::string_view text, const Place& place) {
@@ -117,13 +116,18 @@ bool ColumnSurvey::add_spelt_number(std::string_view text, const Place& place) {
 bool ColumnSurvey::add_spelt_time(std::string_view text, const Place& place) {
   const std::optional<SpeltTime> time = read_spelt_time(text);
   if (!time) return false;
-  // A timestamp column would round more than microseconds.
-  note(time->fraction.size() > 7 ? kText : !time->has_clock ? kDate : time->offset.empty() ? kTimestamp : kZoned, text, place);
+  if (time->has_nanoseconds()) note(kNanoseconds, text, place);
+  note(std::ssize(time->fraction) > 1 + kSpeltSecondDigitsMax ? kText
+       : !time->has_clock                                     ? kDate
+       : time->offset.empty()                                 ? kTimestamp
+                                                              : kZoned,
+       text, place);
   note(kRespelt, text, place);
   if (time->has_short_year) note(kShortYear, text, place);
   if (time->is_evident) return true;
   note(kOrdered, text, place);
   if (!time->is_dotted) note(kUndotted, text, place);
+  if (std::has_single_bit(time->orders)) note(kDecisive, text, place);
   orders_ &= time->orders;
   if (orders_ == 0) note(kOtherOrder, text, place);
   return true;
@@ -137,7 +141,7 @@ void ColumnSurvey::add_text(std::string_view text, const Place& place) {
   if (has(kText)) note_padding();
   if (has(kText) && has(kNumber) && !may_show_convention(text)) return;
   const bool may_be_iso = text.size() >= 10 && text[4] == '-';
-  if (const TypeKind kind = may_be_iso ? kind_of_time(text) : TypeKind::kString; kind != TypeKind::kString)
+  if (const TypeKind kind = may_be_iso ? values::kind_of_time(text) : TypeKind::kString; kind != TypeKind::kString)
     return note(kind == TypeKind::kDate ? kDate : kind == TypeKind::kTimestamp ? kTimestamp : kZoned, text, place);
   if (text.front() > '9' && is_boolean_word(text)) return note(kBoolean, text, place);
   if (const std::optional<PlainNumber> number = read_plain_number(text)) {
@@ -149,6 +153,8 @@ void ColumnSurvey::add_text(std::string_view text, const Place& place) {
       seen_shapes_[shape] = true;
     }
     add_plain_number(*number, text, place);
+  } else if (is_simple_) {
+    return note(kText, text, place);
   } else if (has(kText) && !may_show_convention(text)) {
     return;
   } else if (const std::string_view trimmed = trim_cell(text); !add_spelt_number(trimmed, place)) {
@@ -156,6 +162,10 @@ void ColumnSurvey::add_text(std::string_view text, const Place& place) {
     note_padding();
     return;
   }
+  note_size(text, place);
+}
+
+void ColumnSurvey::note_size(std::string_view text, const Place& place) {
   for (const Digits& digits : digits_) {
     if (digits.whole + digits.scale > kDecimalDigitsMax || digits.scale > kDecimalScaleMax) note(kHuge, text, place);
   }
@@ -163,6 +173,7 @@ void ColumnSurvey::add_text(std::string_view text, const Place& place) {
 
 void ColumnSurvey::add(JsonValue value, const Place& place) {
   const JsonKind kind = value.kind();
+  has_json_null_ = has_json_null_ || kind == JsonKind::kNull;
   if (kind == JsonKind::kNull) return;
   const std::string_view text = value.text();
   if (kind != JsonKind::kString) {
@@ -172,7 +183,7 @@ void ColumnSurvey::add(JsonValue value, const Place& place) {
   has_json_string_ = true;
   is_base64_ = is_base64_ && base64_decode(text).has_value();
   // The writer chose a string, so only a time, for which JSON has no type, becomes something else.
-  if (!has(kText) && kind_of_time(text) == TypeKind::kString) note(kText, text, place);
+  if (!has(kText) && values::infer_type(value, {}).kind == TypeKind::kString) note(kText, text, place);
   if (!text.empty()) add(CsvCell{.text = text}, place);
 }
 
@@ -180,9 +191,17 @@ void ColumnSurvey::add(const Type& type) {
   described_ = described_ ? values::common_type(*described_, type).value_or(Type{.kind = TypeKind::kString}) : type;
 }
 
-bool ColumnSurvey::has_same_findings(const ColumnSurvey& other) const {
-  return forms_ == other.forms_ && has_null_ == other.has_null_ && has_null_word_ == other.has_null_word_ && orders_ == other.orders_ &&
-         digits_ == other.digits_;
+void ColumnSurvey::merge(const Findings& other) {
+  for (Example& each : examples_) each.place.file = nullptr;
+  for (std::uint32_t forms = other.forms; forms != 0; forms &= forms - 1) note(static_cast<Form>(std::countr_zero(forms)), "", {});
+  has_null_ = has_null_ || other.has_null;
+  orders_ &= other.orders;
+  if (orders_ == 0) note(kOtherOrder, "", {});
+  for (std::size_t i = 0; const Digits& digits : other.digits) {
+    Digits& own = digits_[i++];
+    own = {std::max(own.whole, digits.whole), std::max(own.scale, digits.scale), own.is_int64 && digits.is_int64};
+  }
+  note_size("", {});
 }
 
 void ColumnSurvey::contribute(Conventions& conventions) const {
@@ -225,8 +244,8 @@ std::optional<ColumnSurvey::Form> ColumnSurvey::choose_separator(const Conventio
   const Example& cell = example(doubt);
   verdict.tie = Problem(cell.place.line, fmt::format("the decimal separator of {} is uncertain", cell.text),
                         {{"numbers are written like 1,234.5", {"csv.decimal_separator=point"}},
-                         {"numbers are written like 1.234,5", {"csv.decimal_separator=comma"}}})
-                    .to_json(without_directory(*cell.place.file));
+                         {"numbers are written like 1.234,5", {"csv.decimal_separator=comma"}}});
+  verdict.tie_file = without_directory(cell.place.file_name());
   return doubt;
 }
 
@@ -252,8 +271,8 @@ std::optional<ColumnSurvey::Form> ColumnSurvey::choose_order(const Conventions& 
   if (std::has_single_bit(orders)) return century;
   const Example& cell = example(orders == 0 ? kOtherOrder : kOrdered);
   const char* const cause = orders == 0 ? "has another order than the dates before it" : "can be read in more than one order";
-  verdict.tie =
-      Problem(cell.place.line, fmt::format("the date {} {}", cell.text, cause), choices).to_json(without_directory(*cell.place.file));
+  verdict.tie = Problem(cell.place.line, fmt::format("the date {} {}", cell.text, cause), choices);
+  verdict.tie_file = without_directory(cell.place.file_name());
   return cell.form;
 }
 
@@ -281,6 +300,7 @@ ColumnSurvey::Verdict ColumnSurvey::conclude_values(const Conventions& conventio
   const std::optional<Form> not_time = choose_order(conventions, options, verdict);
   std::vector<Form> kinds;
   for (const Example& each : examples_) {
+    if (conventions.keeps_type && (each.form == kEmpty || (each.form == kDate && has(kTimestamp)))) continue;
     // Only text can tell a null from an empty string.
     if (each.form < kEmpty || (each.form == kEmpty && has_null_)) kinds.push_back(each.form);
   }
@@ -322,10 +342,23 @@ ColumnSurvey::Verdict ColumnSurvey::conclude(const Conventions& conventions, con
     if (has(kPadded)) verdict.padded = example_json(kPadded);
     if (has(kCode) && digits_[0].scale == 0 && !has(kExponent) && !has(kSigned)) verdict.code = example_json(kCode);
   }
+  verdict.is_null = has_json_null_ && !has_json_string_ && !has_null_ && forms_ == 0 && !described_;
+  verdict.spelling.is_free_form = verdict.spelling.is_free_form || verdict.is_null;
   verdict.spelling.found = verdict.type.kind;
   verdict.spelling.is_plain =
       values::is_number_kind(verdict.type.kind) && !described_ && !has(kUnusual) && verdict.spelling.decimal_separator == '.';
   return verdict;
+}
+
+std::optional<Problem> ColumnSurvey::find_conflict(bool has_numbers, const Conventions& conventions, const CsvOptions& options) const {
+  Verdict verdict;
+  std::optional<Form> form = has_numbers ? choose_separator(conventions, options, verdict) : choose_order(conventions, options, verdict);
+  if (verdict.tie || !form || form == kShortYear) return verdict.tie;
+  if (!has_numbers && has(kDecisive) && (form == kOrdered || example(*form).text.empty())) form = kDecisive;
+  const Example& cell = example(*form);
+  return Problem(cell.place.line,
+                 fmt::format("{} has another {} than earlier values; correct the file, or set csv.{} for the unread rows", cell.text,
+                             has_numbers ? "decimal separator" : "order", has_numbers ? "decimal_separator" : "date_order"));
 }
 
 }  // namespace sluice::readers

@@ -10,12 +10,15 @@
 #include <sluice/json_document.hpp>
 
 #include "connectors/lib/readers/plan/plan.hpp"
+#include "connectors/lib/readers/survey/problem.hpp"
 
 namespace sluice::readers {
 
 struct Place {
   const std::string* file = nullptr;
   std::uint64_t line = 0;  // in a JSON array, the number of the row
+
+  [[nodiscard]] std::string file_name() const { return file != nullptr ? *file : std::string(); }
 };
 
 // What all columns of the input show together. It decides a column whose own values are ambiguous.
@@ -25,42 +28,13 @@ struct Conventions {
   bool has_semicolons = false;  // spreadsheets use them where the comma is the decimal separator
   bool has_only_commas = true;  // as delimiters
   unsigned date_orders = kAnyOrder;
+  bool keeps_type = false;  // of a column with delivered values: "" is null, and dates may join timestamps
 };
 
 // Collects the forms of one column's values, and proposes a type.
 class ColumnSurvey {
  public:
-  struct Verdict {
-    Type type = {.kind = TypeKind::kString};
-    ColumnSpelling spelling = {};
-    bool is_typed_by_option = false;  // it would be text without the settings
-    std::string guess = {};
-    std::string forced_by = {};  // JSON, or empty
-    std::string tie = {};        // JSON, or empty
-    std::string padded = {};     // JSON of a text cell such as 007, or empty
-    std::string code = {};       // JSON of a text cell such as +49, or empty
-  };
-
-  void add(const CsvCell& cell, const Place& place) {
-    if (cell.is_null) {
-      has_null_ = true;
-      has_null_word_ = has_null_word_ || !cell.text.empty();
-    } else if (cell.text.empty()) {
-      note(kEmpty, cell.text, place);
-    } else if (!has(kText) || cell.text.front() <= '9') {
-      // A column of text may still go to a column of numbers or dates, so their spelling matters.
-      add_text(cell.text, place);
-    }
-  }
-  void add(JsonValue value, const Place& place);
-  // The type of the column in a Parquet or Avro file.
-  void add(const Type& type);
-  // Both have seen the same forms and sizes of CSV cells. Findings only ever grow.
-  [[nodiscard]] bool has_same_findings(const ColumnSurvey& other) const;
-  void contribute(Conventions& conventions) const;
-  [[nodiscard]] Verdict conclude(const Conventions& conventions, const CsvOptions& options) const;
-
- private:
+  // A source's state has a bit for each, so their order must not change.
   enum Form : std::uint8_t {
     // Each value has one of these.
     kText,
@@ -92,13 +66,10 @@ class ColumnSurvey {
     kOtherOrder,
     kShortYear,
     kRespelt,
-    // Text.
-    kPadded,  // 007
-  };
-  struct Example {
-    Form form;
-    std::string text;
-    Place place;
+    kNanoseconds,
+    // These only give examples, and are not stored.
+    kDecisive,  // 25/02/2026
+    kPadded,    // 007
   };
   struct Digits {
     int whole = 0;
@@ -108,13 +79,71 @@ class ColumnSurvey {
     friend bool operator==(const Digits&, const Digits&) = default;
   };
 
+  // All that decides the type of a CSV column. Findings only ever grow.
+  struct Findings {
+    std::uint32_t forms = 0;
+    bool has_null = false;
+    unsigned orders = kAnyOrder;
+    std::array<Digits, 2> digits = {};  // with a decimal point, and with a decimal comma
+
+    friend bool operator==(const Findings&, const Findings&) = default;
+  };
+  struct Verdict {
+    Type type = {.kind = TypeKind::kString};
+    ColumnSpelling spelling = {};
+    bool is_typed_by_option = false;  // it would be text without the settings
+    bool is_null = false;             // a JSON field without a value
+    std::string guess = {};
+    std::string forced_by = {};  // JSON, or empty
+    std::optional<Problem> tie = {};
+    std::string tie_file = {};
+    std::string padded = {};  // JSON of a text cell such as 007, or empty
+    std::string code = {};    // JSON of a text cell such as +49, or empty
+  };
+
+  // With `is_simple`, only plain numbers, booleans and ISO times of up to microseconds are values. All other cells are text.
+  explicit ColumnSurvey(bool is_simple = false) : is_simple_(is_simple) {}
+
+  void add(const CsvCell& cell, const Place& place) {
+    if (cell.is_null) {
+      has_null_ = true;
+      has_null_word_ = has_null_word_ || !cell.text.empty();
+    } else if (cell.text.empty()) {
+      note(kEmpty, cell.text, place);
+    } else if (!has(kText) || cell.text.front() <= '9') {
+      // A column of text may still go to a column of numbers or dates, so their spelling matters.
+      add_text(cell.text, place);
+    }
+  }
+  void add(JsonValue value, const Place& place);
+  // The type of the column in a Parquet or Avro file.
+  void add(const Type& type);
+  // Adds the findings of other cells. The examples lose their files, so the survey may then outlive its input.
+  void merge(const Findings& other);
+
+  [[nodiscard]] Findings findings() const { return {forms_, has_null_, orders_, digits_}; }
+  [[nodiscard]] bool has_same_findings(const ColumnSurvey& other) const {
+    return findings() == other.findings() && has_null_word_ == other.has_null_word_;
+  }
   [[nodiscard]] bool has(Form form) const { return (forms_ >> form & 1U) != 0; }
+  void contribute(Conventions& conventions) const;
+  [[nodiscard]] Verdict conclude(const Conventions& conventions, const CsvOptions& options) const;
+  // For a column that already holds numbers, or else times: why some cell cannot be read with one decimal separator or date order.
+  [[nodiscard]] std::optional<Problem> find_conflict(bool has_numbers, const Conventions& conventions, const CsvOptions& options) const;
+
+ private:
+  struct Example {
+    Form form;
+    std::string text;
+    Place place;
+  };
   void note(Form form, std::string_view text, const Place& place) {
     if (!has(form)) note_first(form, text, place);
   }
   void note_first(Form form, std::string_view text, const Place& place);
   [[nodiscard]] const Example& example(Form form) const;
   [[nodiscard]] std::string example_json(Form form) const;
+  void note_size(std::string_view text, const Place& place);
   void add_text(std::string_view text, const Place& place);
   void add_plain_number(const PlainNumber& number, std::string_view text, const Place& place);
   [[nodiscard]] bool add_spelt_number(std::string_view text, const Place& place);
@@ -125,16 +154,18 @@ class ColumnSurvey {
   [[nodiscard]] std::optional<Form> choose_number(const Conventions& conventions, const CsvOptions& options, Verdict& verdict) const;
   [[nodiscard]] Verdict conclude_values(const Conventions& conventions, const CsvOptions& options) const;
 
+  bool is_simple_;
   std::uint32_t forms_ = 0;
   bool has_null_ = false;
   bool has_null_word_ = false;
+  bool has_json_null_ = false;
   bool has_json_string_ = false;
   bool has_json_value_ = false;  // other than a string
   bool is_base64_ = true;
   unsigned orders_ = kAnyOrder;
-  std::array<Digits, 2> digits_ = {};  // with a decimal point, and with a decimal comma
-  std::vector<Example> examples_;      // the first of each form, in the order of the input
-  std::bitset<512> seen_shapes_;       // of plain numbers, by sign, scale and whole digits
+  std::array<Digits, 2> digits_ = {};
+  std::vector<Example> examples_;  // the first of each form, in the order of the input
+  std::bitset<512> seen_shapes_;   // of plain numbers, by sign, scale and whole digits
   std::optional<Type> described_;
 };
 

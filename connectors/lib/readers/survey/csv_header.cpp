@@ -5,7 +5,7 @@
 #include <charconv>
 #include <set>
 
-#include "connectors/lib/readers/csv_rows.hpp"
+#include "connectors/lib/readers/csv_types.hpp"
 #include "connectors/lib/readers/plan/plan.hpp"
 #include "connectors/lib/readers/survey/csv_layout.hpp"
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <map>
 
-#include "connectors/lib/readers/csv_table.hpp"
+#include "connectors/lib/readers/csv_types.hpp"
 #include "connectors/lib/readers/plan/spellings.hpp"
 
 namespace sluice::readers {

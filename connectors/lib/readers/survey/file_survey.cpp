@@ -6,22 +6,15 @@
 #include <algorithm>
 #include <future>
 
-#include "connectors/lib/readers/csv_table.hpp"
 #include "connectors/lib/readers/detection.hpp"
 #include "connectors/lib/readers/parquet_reader.hpp"
 #include "connectors/lib/readers/plan/planned_values.hpp"
 #include "connectors/lib/readers/survey/csv_layout.hpp"
+#include "connectors/lib/readers/survey/first_row_header.hpp"
 #include "connectors/lib/readers/survey/line_batch.hpp"
 
 namespace sluice::readers {
 namespace {
-
-// What one pass over a file assumes. A file is read again only if one of its rows refutes that.
-struct Assumptions {
-  bool guesses_encoding = true;
-  bool doubts_quoting = true;
-  std::optional<QuoteStyle> style = {};
-};
 
 // The first bad row might be valid in one of these styles.
 struct DoubtfulQuoting : std::exception {
@@ -71,6 +64,8 @@ std::uint64_t count_plain_records(const SurveyInput& input, const Options& optio
   return counter.count;
 }
 
+}  // namespace
+
 class FilePass final : private Consumer {
  public:
   FilePass(const SurveyInput& input, const SurveyRules& rules, const Assumptions& assumed, SurveyedColumns& columns)
@@ -83,13 +78,31 @@ class FilePass final : private Consumer {
         place_{.file = &input.shown},
         file_{.layout = {.encoding = options_.lines.encoding}} {}
 
-  SurveyedFile run() && {
+  // Finds the layout of a CSV file, and reads all of any other.
+  void begin() {
     if (options_.format == FileFormat::kParquet ||
         (is_named_parquet(options_, input_.name) && input_.read(0, std::min<std::uint64_t>(4, input_.size)) == "PAR1")) {
-      read_parquet();
-    } else {
-      InputBytes bytes(input_);
-      !bytes.is_compressed() && is_parquet(options_, input_.name, bytes.head(), {}) ? read_parquet() : read_stream(bytes);
+      return read_parquet();
+    }
+    InputBytes& bytes = bytes_.emplace(input_);
+    !bytes.is_compressed() && is_parquet(options_, input_.name, bytes.head(), {}) ? read_parquet() : read_stream(bytes);
+  }
+
+  // Returns false after the last row.
+  bool read_rows() {
+    try {
+      return csv_ && read_batches(*csv_);
+    } catch (const Problem&) {
+      if (!rules_.is_simple) throw;
+      return false;
+    }
+  }
+
+  SurveyedFile end() {
+    if (csv_) end_rows();
+    if (lines_ && lines_->is_western()) {
+      file_.layout.encoding = "windows-1252";
+      file_.notes.emplace_back("The text is not UTF-8, and is read as Windows-1252.");
     }
     file_.layout.has_bad_rows = file_.bad_rows > 0;
     return std::move(file_);
@@ -104,29 +117,29 @@ class FilePass final : private Consumer {
       return detect_kind({.head = bytes.head(), .encoding = options_.lines.encoding, .complete = true, .extension = extension},
                          configured_kind(options_));
     };
-    if (options_.multiline.enabled() || options_.allows_binary ||
-        (options_.lines.encoding == "binary" && options_.format != FileFormat::kCsv)) {
+    const bool is_raw = options_.allows_binary || (options_.lines.encoding == "binary" && options_.format != FileFormat::kCsv);
+    if (is_raw || (options_.multiline.enabled() && !rules_.is_csv_only)) {
       file_.is_tabular = false;
       return;
     }
     Kind kind = options_.format == FileFormat::kAvro ? Kind::kAvro : detect(is_auto ? std::string_view(extension_) : "");
+    file_.is_tabular = kind == Kind::kCsv || !rules_.is_csv_only;
+    if (!file_.is_tabular) return;
     const bool goes_by_content = is_auto && kind == Kind::kLines && !is_named_json() && extension_ != ".log";
     if (goes_by_content) kind = detect(".json");
     if (kind == Kind::kJson || kind == Kind::kAvro) return read_records(bytes, kind);
-    InputLines lines(bytes, options_.lines, assumed_.guesses_encoding, kind != Kind::kCsv && options_.long_line == LongLine::kSkip);
+    InputLines& lines =
+        lines_.emplace(bytes, options_.lines, assumed_.guesses_encoding, kind != Kind::kCsv && options_.long_line == LongLine::kSkip);
     const std::string head = kind == Kind::kLines ? decode_text(bytes.head(), options_.lines.encoding) : "";
     const std::size_t start = head.find_first_not_of(" \t\r\n");
     if (kind == Kind::kLines &&
         (start == std::string::npos || head[start] == '{' || (is_named_json() && head.find("\n{") != std::string::npos))) {
       read_json_lines(lines);
     } else if (kind == Kind::kCsv || goes_by_content) {
-      read_csv(lines, kind == Kind::kCsv);
+      rules_.is_simple ? find_first_row(lines) : choose_layout(lines, kind == Kind::kCsv);
     } else {
       file_.is_tabular = false;
     }
-    if (!lines.is_western()) return;
-    file_.layout.encoding = "windows-1252";
-    file_.notes.emplace_back("The text is not UTF-8, and is read as Windows-1252.");
   }
 
   void reject(const std::string& cause, std::vector<Choice> choices) {
@@ -145,6 +158,8 @@ class FilePass final : private Consumer {
   }
 
   void read_parquet() {
+    file_.is_tabular = !rules_.is_csv_only;
+    if (!file_.is_tabular) return;
     file_.layout.format = FileFormat::kParquet;
     const auto read_at = [&](std::uint64_t offset, char* out, std::size_t size) {
       for (std::size_t done = 0; done < size;) done += input_.read(offset + done, size - done).copy(out + done, size - done);
@@ -219,31 +234,52 @@ class FilePass final : private Consumer {
     columns_.width_min = std::min(columns_.width_min, width);
   }
 
-  void read_csv(InputLines& lines, bool is_certain) {
+  void find_first_row(InputLines& lines) {
+    FirstRowHeader header(options_.csv, assumed_.has_one_column);
+    while (!header.is_found() && lines.next()) header.add_line(lines.text, lines.crlf);
+    header.require_header();
+    lines.may_continue = rules_.may_continue;
+    if (header.is_found()) begin_rows({.layout = header.layout()});
+  }
+
+  void choose_layout(InputLines& lines, bool is_certain) {
+    lines.may_continue = rules_.may_continue;
     const std::vector<SampleLine>& head = lines.sample(options_.csv.header_line);
     const LayoutQuestion question{head, lines.has_ended(), options_.csv, extension_, rules_.expected, assumed_.style, is_certain};
     const CsvSample sample = choose_dialect(question);
     const bool is_described = options_.csv.delimiter != "auto" || options_.csv.header_line > 0 || !options_.csv.columns.empty();
     const bool has_expected_column = !sample.rows.empty() && std::ranges::count(rules_.expected, sample.rows.front().text) > 0;
     file_.is_tabular = is_certain || is_described || has_expected_column || is_tabular(sample);
-    if (!file_.is_tabular) return;
-    const ChosenLayout chosen = choose_header(question, sample);
+    if (file_.is_tabular) begin_rows(choose_header(question, sample));
+  }
+
+  void begin_rows(const ChosenLayout& chosen) {
     file_.layout.format = FileFormat::kCsv;
-    CsvLayout& layout = file_.layout.csv = chosen.layout;
+    const CsvLayout& layout = file_.layout.csv = chosen.layout;
     note_dialect(layout);
     file_.notes.insert(file_.notes.end(), chosen.notes.begin(), chosen.notes.end());
     // The columns are added only afterwards, because the last ones may have neither a name nor a value.
-    std::vector<ColumnSurvey> surveys(layout.names.size());
+    std::vector<ColumnSurvey> surveys(layout.names.size(), ColumnSurvey(rules_.is_simple));
     const bool ignores_case = options_.csv.columns.empty();
     for (std::size_t i = 0; i < surveys.size(); ++i) {
       if (columns_.exact.contains(layout.names[i]) || (ignores_case && columns_.folded.contains(folded_name(layout.names[i]))))
         surveys[i] = columns_.surveys[columns_.index_of(layout.names[i], ignores_case)];
     }
-    layout.names.resize(read_csv_rows(lines, chosen, surveys));
+    csv_.emplace(chosen, std::move(surveys), options_.csv);
+  }
+
+  void end_rows() {
+    CsvPass& pass = *csv_;
+    if (pass.null_rows > 0) file_.notes.push_back(fmt::format("Rows whose cells are all empty are loaded too ({}).", pass.null_rows));
+    if (pass.total_line > 0)
+      file_.notes.push_back(fmt::format("Line {} is loaded as a row, although it looks like a total.", pass.total_line));
+    file_.end_offset = lines_->end_offset();
+    CsvLayout& layout = file_.layout.csv;
+    layout.names.resize(pass.width);
     if (file_.rows > 0) columns_.width_min = std::min(columns_.width_min, layout.names.size());
     for (std::size_t i = 0; i < layout.names.size(); ++i) {
-      const std::size_t index = columns_.index_of(layout.names[i], ignores_case);
-      columns_.surveys[index] = std::move(surveys[i]);
+      const std::size_t index = columns_.index_of(layout.names[i], options_.csv.columns.empty());
+      columns_.surveys[index] = std::move(pass.surveys[i]);
       layout.names[i] = columns_.names[index];
     }
   }
@@ -261,35 +297,31 @@ class FilePass final : private Consumer {
   }
 
   struct CsvPass {
-    const ChosenLayout& chosen;
-    std::vector<ColumnSurvey>& surveys;
+    CsvPass(ChosenLayout layout, std::vector<ColumnSurvey> known, const CsvOptions& options)
+        : chosen(std::move(layout)), surveys(std::move(known)), splitter(chosen.layout, options), width(chosen.layout.cells_min) {}
+
+    ChosenLayout chosen;
+    std::vector<ColumnSurvey> surveys;
     RowSplitter splitter;
     std::size_t width;  // the columns that have a name or a value
+    LineBatch first;
+    LineBatch second;
     bool has_irregular = false;
     std::uint64_t null_rows = 0;
     std::uint64_t total_line = 0;
   };
 
-  // Returns the number of columns that have a name or a value.
-  std::size_t read_csv_rows(InputLines& lines, const ChosenLayout& chosen, std::vector<ColumnSurvey>& surveys) {
-    CsvPass pass{chosen, surveys, RowSplitter(chosen.layout, options_.csv), chosen.layout.cells_min};
-    LineBatch first;
-    LineBatch second;
-    for (bool has_more = true; has_more;) {
-      second.clear();
-      has_more = first.fill(lines, chosen.layout.top_lines) && second.fill(lines, 0);
-      add_batches(first, second, pass);
-      first.rethrow();
-      second.rethrow();
-    }
-    if (pass.splitter.is_open()) {
+  bool read_batches(CsvPass& pass) {
+    pass.second.clear();
+    const bool has_more = pass.first.fill(*lines_, pass.chosen.layout.top_lines) && pass.second.fill(*lines_, 0);
+    add_batches(pass.first, pass.second, pass);
+    pass.first.rethrow();
+    pass.second.rethrow();
+    if (!has_more && pass.splitter.is_open() && !rules_.may_continue) {
       pass.splitter.abandon();
-      reject_row(pass.splitter, chosen);
+      reject_row(pass.splitter, pass.chosen);
     }
-    if (pass.null_rows > 0) file_.notes.push_back(fmt::format("Rows whose cells are all empty are loaded too ({}).", pass.null_rows));
-    if (pass.total_line > 0)
-      file_.notes.push_back(fmt::format("Line {} is loaded as a row, although it looks like a total.", pass.total_line));
-    return pass.width;
+    return has_more;
   }
 
   void add_batches(const LineBatch& first, const LineBatch& second, CsvPass& pass) {
@@ -352,7 +384,7 @@ class FilePass final : private Consumer {
 
   void reject_row(const RowSplitter& splitter, const ChosenLayout& chosen) {
     doubt_quoting(splitter, chosen.layout);
-    if (splitter.may_hide_rows()) {
+    if (splitter.may_hide_rows() && !rules_.is_simple) {
       const auto last = place_.line + static_cast<std::uint64_t>(std::ranges::count(splitter.text(), '\n'));
       throw Problem(place_.line, fmt::format("{}; the rows up to line {} cannot be told apart", splitter.problem(), last),
                     choices_for_row(splitter.fault(), chosen));
@@ -370,11 +402,12 @@ class FilePass final : private Consumer {
   Place place_;
   SurveyedFile file_;
   JsonDocument document_;
+  std::optional<InputBytes> bytes_;
+  std::optional<InputLines> lines_;
+  std::optional<CsvPass> csv_;
   bool is_after_empty_row_ = false;
   bool has_second_table_ = false;
 };
-
-}  // namespace
 
 std::size_t SurveyedColumns::index_of(std::string_view name, bool ignores_case) {
   if (const auto found = exact.find(name); found != exact.end()) return found->second;
@@ -386,28 +419,40 @@ std::size_t SurveyedColumns::index_of(std::string_view name, bool ignores_case) 
   return names.size() - 1;
 }
 
-SurveyedFile survey_file(const SurveyInput& input, const SurveyRules& rules, SurveyedColumns& columns) {
-  Assumptions assumed;
-  std::vector<QuoteStyle> untried;
-  while (true) {
-    assumed.style = untried.empty() ? std::nullopt : std::optional(untried.front());
-    try {
-      SurveyedColumns changed = columns;
-      SurveyedFile file = FilePass(input, rules, assumed, changed).run();
-      if (!file.is_tabular && assumed.style) throw Problem(0, "this quoting gives no table");
-      if (!file.is_tabular) return {.is_tabular = false, .rows = count_plain_records(input, rules.options)};
-      columns = std::move(changed);
-      return file;
-    } catch (const UnclearEncoding&) {
-      assumed.guesses_encoding = false;
-    } catch (const DoubtfulQuoting& doubt) {
-      assumed.doubts_quoting = false;
-      untried = doubt.styles;
-    } catch (const Problem&) {
-      if (untried.empty()) throw;
-      untried.erase(untried.begin());
+FileSurvey::FileSurvey(const SurveyInput& input, const SurveyRules& rules, SurveyedColumns& columns)
+    : input_(input), rules_(rules), columns_(columns), assumed_{.guesses_encoding = !rules.is_simple, .doubts_quoting = !rules.is_simple} {}
+
+FileSurvey::~FileSurvey() = default;
+
+std::optional<SurveyedFile> FileSurvey::step() {
+  try {
+    if (!pass_) {
+      assumed_.style = untried_.empty() ? std::nullopt : std::optional(untried_.front());
+      changed_ = columns_;
+      auto pass = std::make_unique<FilePass>(input_, rules_, assumed_, changed_);
+      pass->begin();
+      pass_ = std::move(pass);
     }
+    if (pass_->read_rows()) return std::nullopt;
+    SurveyedFile file = pass_->end();
+    if (!file.is_tabular && assumed_.style) throw Problem(0, "this quoting gives no table");
+    if (!file.is_tabular)
+      return SurveyedFile{.is_tabular = false, .rows = rules_.is_csv_only ? 0 : count_plain_records(input_, rules_.options)};
+    columns_ = std::move(changed_);
+    return file;
+  } catch (const UnclearEncoding&) {
+    assumed_.guesses_encoding = false;
+  } catch (const CsvHeaderMissing&) {
+    if (std::exchange(assumed_.has_one_column, true)) throw;
+  } catch (const DoubtfulQuoting& doubt) {
+    assumed_.doubts_quoting = false;
+    untried_ = doubt.styles;
+  } catch (const Problem&) {
+    if (untried_.empty()) throw;
+    untried_.erase(untried_.begin());
   }
+  pass_.reset();
+  return std::nullopt;
 }
 
 }  // namespace sluice::readers

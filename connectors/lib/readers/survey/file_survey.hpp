@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -27,6 +28,10 @@ struct SurveyRules {
   const Options& options;
   bool keeps_bad_rows;
   std::vector<std::string> expected;
+  // The remaining rules are for a running connector.
+  bool is_csv_only = false;   // other input is not tabular, and is not read
+  bool may_continue = false;  // an incomplete last row does not count
+  bool is_simple = false;     // as without csv.survey: a FirstRowHeader, simple values, and a bad row only ends the pass
 };
 
 struct SurveyedFile {
@@ -36,10 +41,41 @@ struct SurveyedFile {
   std::uint64_t bad_rows = 0;
   std::uint64_t repeated_headers = 0;  // not among the rows
   std::vector<std::string> notes = {};
-  std::string table = {};  // the name of an Avro file's records
+  std::uint64_t end_offset = 0;  // of a CSV file's last surveyed line
+  std::string table = {};        // the name of an Avro file's records
 };
 
-// Throws Problem, std::runtime_error for unreadable content, and what `input.read` throws. `input` must outlive `columns`.
-[[nodiscard]] SurveyedFile survey_file(const SurveyInput& input, const SurveyRules& rules, SurveyedColumns& columns);
+// What one pass over a file assumes. A file is read again only if one of its rows refutes that.
+struct Assumptions {
+  bool guesses_encoding = true;
+  bool doubts_quoting = true;
+  bool has_one_column = false;
+  std::optional<QuoteStyle> style = {};
+};
+
+class FilePass;
+
+// Adds one input to `columns`, which change only at the end.
+class FileSurvey {
+ public:
+  // All arguments must outlive the survey, and `input` must outlive `columns`.
+  FileSurvey(const SurveyInput& input, const SurveyRules& rules, SurveyedColumns& columns);
+  ~FileSurvey();
+
+  // Reads about 2 MiB of a CSV file, or all of another. Returns the result at the end. Throws Problem, std::runtime_error for unreadable
+  // content, and what `input.read` throws. Only in the last case can it be called again.
+  [[nodiscard]] std::optional<SurveyedFile> step();
+  // The argument for the file's FirstRowHeader, also after an error.
+  [[nodiscard]] bool has_one_column() const { return assumed_.has_one_column; }
+
+ private:
+  const SurveyInput& input_;
+  const SurveyRules& rules_;
+  SurveyedColumns& columns_;
+  SurveyedColumns changed_;
+  Assumptions assumed_;
+  std::vector<QuoteStyle> untried_;
+  std::unique_ptr<FilePass> pass_;
+};
 
 }  // namespace sluice::readers

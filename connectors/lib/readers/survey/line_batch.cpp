@@ -30,6 +30,7 @@ bool LineBatch::fill(InputLines& input, std::uint64_t skipped) {
 void LineBatch::clear() {
   text_.clear();
   lines_.clear();
+  error_ = nullptr;
 }
 
 void LineBatch::rethrow() const {

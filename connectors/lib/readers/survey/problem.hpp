@@ -27,6 +27,8 @@ struct Problem : std::exception {
 
   [[nodiscard]] const char* what() const noexcept override { return text.c_str(); }
   [[nodiscard]] std::string to_json(const std::string& file) const;
+  // The text and the choices, without the line.
+  [[nodiscard]] std::string with_advice() const;
 
   std::uint64_t line;  // 0 if unknown
   std::string text;

@@ -10,6 +10,7 @@
 #include <chrono>
 
 #include <sluice/os/file_descriptor.hpp>
+#include <sluice/values/widening.hpp>
 
 #include "connectors/lib/readers/survey/exported_tables.hpp"
 #include "connectors/lib/readers/survey/file_survey.hpp"
@@ -53,7 +54,9 @@ class TableSurvey {
   explicit TableSurvey(SurveyRules rules) : rules_(std::move(rules)) {}
 
   void add(const SurveyInput& input) {
-    SurveyedFile file = survey_file(input, rules_, columns_);
+    std::optional<SurveyedFile> result;
+    for (FileSurvey survey(input, rules_, columns_); !result;) result = survey.step();
+    SurveyedFile& file = *result;
     if (!file.is_tabular && not_tabular_.empty()) not_tabular_ = without_directory(input.shown);
     ++files_;
     rows_ += file.rows;
@@ -83,7 +86,7 @@ class TableSurvey {
     for (std::size_t i = 0; i < columns_.names.size(); ++i) {
       const ColumnSurvey::Verdict verdict = columns_.surveys[i].conclude(conventions_, rules_.options.csv);
       is_typed.push_back(verdict.type.kind != TypeKind::kString);
-      columns.push_back(column_json(columns_.names[i], verdict));
+      columns.push_back(column_json(columns_.names[i], columns_.surveys[i], verdict));
     }
     std::vector<std::string> notes(notes_.size());
     std::ranges::transform(notes_, notes.begin(), [&](const Note& note) {
@@ -121,7 +124,7 @@ class TableSurvey {
     std::uint64_t repeated_headers;
   };
 
-  static std::string column_json(const std::string& name, const ColumnSurvey::Verdict& verdict) {
+  static std::string column_json(const std::string& name, const ColumnSurvey& survey, const ColumnSurvey::Verdict& verdict) {
     std::string json = fmt::format(R"({{"source":{0},"name":{0},"type":{1},"spelling":{2})", json_quoted(name),
                                    json_quoted(format_type(verdict.type)), verdict.spelling.to_json());
     if (verdict.is_typed_by_option) json += ",\"typed_by_option\":true";
@@ -129,7 +132,9 @@ class TableSurvey {
     if (!verdict.forced_by.empty()) json += ",\"forced_by\":" + verdict.forced_by;
     if (!verdict.padded.empty()) json += ",\"padded\":" + verdict.padded;
     if (!verdict.code.empty()) json += ",\"code\":" + verdict.code;
-    if (!verdict.tie.empty()) json += ",\"tie\":" + verdict.tie;
+    if (verdict.tie) json += ",\"tie\":" + verdict.tie->to_json(verdict.tie_file);
+    if (verdict.is_null) json += ",\"is_null\":true";
+    if (survey.has(ColumnSurvey::kNanoseconds) && values::is_time_kind(verdict.type.kind)) json += ",\"has_nanoseconds\":true";
     return json + "}";
   }
 
@@ -157,6 +162,12 @@ std::string Problem::to_json(const std::string& file) const {
   });
   const std::string cause = line == 0 ? fmt::format("{}: {}", file, text) : fmt::format("{} line {}: {}", file, line, text);
   return fmt::format(R"({{"text":{},"choices":[{}],"is_bad_row":{}}})", json_quoted(cause), fmt::join(cures, ","), is_bad_row);
+}
+
+std::string Problem::with_advice() const {
+  std::string advised = text;
+  for (const Choice& choice : choices) advised += fmt::format("; if {}, set {}", choice.when, fmt::join(choice.options, " and "));
+  return advised;
 }
 
 std::string survey(std::vector<SurveyInput> inputs, const Options& options, std::string_view arguments, const std::stop_token& stop) {

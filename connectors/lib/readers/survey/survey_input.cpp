@@ -83,9 +83,12 @@ const std::vector<SampleLine>& InputLines::sample(std::size_t lines_min) {
 }
 
 bool InputLines::next() {
-  ++number;
-  if (number > sample_.size()) return read();
-  const SampleLine& line = sample_[number - 1];
+  if (number >= sample_.size()) {
+    if (!read()) return false;
+    ++number;
+    return true;
+  }
+  const SampleLine& line = sample_[number++];
   text = line.text;
   crlf = line.crlf;
   is_valid = line.is_valid;
@@ -110,9 +113,11 @@ bool InputLines::read() {
     const std::string_view chunk = bytes_.next();
     bytes_fed_ += chunk.size();
     is_finishing_ = chunk.empty();
+    has_ended_ = is_finishing_ && may_continue;
+    if (has_ended_) break;
     is_finishing_ ? decoder_.finish() : decoder_.feed(chunk);
   }
-  if (is_western_ && (has_utf8_ || line_end_ < bytes_fed_ || !western_.is_clear())) throw UnclearEncoding();
+  if (is_western_ && (has_utf8_ || (line_end_ < bytes_fed_ && !may_continue) || !western_.is_clear())) throw UnclearEncoding();
   return false;
 }
 

@@ -66,13 +66,17 @@ class InputLines {
   // Reads ahead, before the first call of next().
   [[nodiscard]] const std::vector<SampleLine>& sample(std::size_t lines_min);
   [[nodiscard]] bool has_ended() const { return has_ended_; }
+  // It can be repeated after the input's `read` has failed.
   [[nodiscard]] bool next();
+  // The offset after the lines that were read, also ahead.
+  [[nodiscard]] std::uint64_t end_offset() const { return line_end_; }
   [[nodiscard]] bool is_western() const { return is_western_; }
 
   std::string_view text;
   std::uint64_t number = 0;
   bool crlf = false;
-  bool is_valid = true;  // as UTF-8
+  bool is_valid = true;       // as UTF-8
+  bool may_continue = false;  // a last line without a newline is not read
 
  private:
   [[nodiscard]] bool read();

@@ -39,7 +39,7 @@ FileSet::FileSet(FileSetOptions options, const SourceState& state, const Context
     : options_(std::move(options)),
       patterns_(options_.paths, options_.exclude, options_.tail.scan),
       context_(context),
-      csv_columns_(state.csv_columns),
+      csv_columns_(options_.tail.scan.csv, state.csv_columns, state.csv_plan),
       open_(options_.max_open_files),
       watermarks_(state.watermarks),
       next_serial_(state.next_serial) {
@@ -490,8 +490,11 @@ void FileSet::collect_conditions() {
 }
 
 SourceState FileSet::state() const {
-  SourceState state{
-      .next_serial = next_serial_, .files = history_.positions(), .watermarks = watermarks_.times(), .csv_columns = csv_columns_.stored()};
+  SourceState state{.next_serial = next_serial_,
+                    .files = history_.positions(),
+                    .watermarks = watermarks_.times(),
+                    .csv_columns = csv_columns_.stored(),
+                    .csv_plan = csv_columns_.stored_plan()};
   for (const auto& [id, file] : files_) {
     if (file->position().point.offset > 0) state.files.push_back(file->position());
   }

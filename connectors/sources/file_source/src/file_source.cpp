@@ -26,8 +26,10 @@ constexpr const char* kAllPatterns = "*";
 
 SourceState read_state(std::string_view state, std::uint32_t version = kStateVersion) {
   try {
-    return decode_state(state, version);
-  } catch (const CorruptState& e) {
+    SourceState decoded = decode_state(state, version);
+    if (!decoded.csv_plan.empty()) readers::CsvColumns::check(decoded.csv_columns, decoded.csv_plan);
+    return decoded;
+  } catch (const std::runtime_error& e) {
     throw FatalError("file.corrupt_state", e.what(),
                      {.hint = "Inspect it with `sluice state show`. Without a state, every file is read again from its beginning."});
   }

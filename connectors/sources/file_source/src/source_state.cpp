@@ -14,6 +14,7 @@ constexpr std::uint64_t kWasActiveFlag = 1;
 constexpr std::uint64_t kNewDeviceFlag = 2;
 constexpr int kStateFlagBits = 2;
 constexpr std::uint64_t kHasCsvColumns = 1U << 31U;  // in the number of files
+constexpr std::uint64_t kHasCsvPlan = 1U << 30U;
 constexpr std::size_t kHostStateLimitBytes = std::size_t{1} << 20;
 constexpr std::size_t kLongestWatermarkBytes = 14;
 
@@ -96,9 +97,12 @@ FamilyTimes take_watermarks(std::string_view& in) {
 std::string encode_state(const SourceState& state) {
   std::string out;
   put_state_integer(out, state.next_serial, 8);
-  put_state_integer(out, state.files.size() | (state.csv_columns.empty() ? 0 : kHasCsvColumns), 4);
+  put_state_integer(out, state.files.size() | (state.csv_columns.empty() ? 0 : kHasCsvColumns) | (state.csv_plan.empty() ? 0 : kHasCsvPlan),
+                    4);
   if (!state.csv_columns.empty()) put_varint(out, state.csv_columns.size());
   for (const std::uint64_t column : state.csv_columns) put_state_integer(out, column, 8);
+  if (!state.csv_plan.empty()) put_varint(out, state.csv_plan.size());
+  out += state.csv_plan;
   FileId previous;
   for (const FilePosition& file : state.files) {
     const bool new_device = file.id.device != previous.device;
@@ -127,7 +131,11 @@ SourceState decode_state(std::string_view bytes, std::uint32_t version) {
   const std::uint64_t files = take_state_integer(bytes, 4);
   for (std::uint64_t count = (files & kHasCsvColumns) != 0 ? take_varint(bytes) : 0; count > 0; --count)
     state.csv_columns.push_back(take_state_integer(bytes, 8));
-  for (std::uint64_t count = files & ~kHasCsvColumns; count > 0; --count) {
+  const std::uint64_t plan_bytes = (files & kHasCsvPlan) != 0 ? take_varint(bytes) : 0;
+  if (plan_bytes > bytes.size()) throw CorruptState("the stored state is truncated");
+  state.csv_plan = bytes.substr(0, plan_bytes);
+  bytes.remove_prefix(plan_bytes);
+  for (std::uint64_t count = files & ~(kHasCsvColumns | kHasCsvPlan); count > 0; --count) {
     const FilePosition& file =
         state.files.emplace_back(version == 1 ? take_version_1_position(bytes) : take_position(bytes, previous, version));
     if (file.serial == 0 || file.serial >= state.next_serial) {

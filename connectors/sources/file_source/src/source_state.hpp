@@ -34,6 +34,7 @@ struct SourceState {
   std::vector<FilePosition> files;
   FamilyTimes watermarks = {};
   std::vector<std::uint64_t> csv_columns = {};  // see readers::CsvColumns
+  std::string csv_plan = {};
 
   friend bool operator==(const SourceState&, const SourceState&) = default;
 };

@@ -27,7 +27,7 @@ TrackedFile::TrackedFile(FoundFile found, const FilePosition& position, const Ta
                          const Now& now)
     : options_(options),
       content_(std::move(found.content)),
-      survey_(options.scan, content_.path(), csv_columns),
+      csv_table_(options.scan, content_.path(), {position.point.offset, position.point.detail}, csv_columns),
       position_(position),
       compressed_end_(found.compressed_end),
       path_(std::move(found.path)),
@@ -122,11 +122,16 @@ void TrackedFile::access(const std::function<void()>& action) {
 ScanResult TrackedFile::scan(const Now& now, readers::Consumer& consumer) {
   ScanResult result = ScanResult::kEnd;
   if (!content_.is_compressed() || position_.point != compressed_end_) {
-    if (!scanner_)
-      scanner_ = std::make_unique<RecordScanner>(content_, options_.scan, position_.point, survey_.table(),
-                                                 options_.partition_types->columns_of(path_));
-    // The file has grown since the others were surveyed.
+    // Until a row is read, no position shows that the file was overwritten.
+    if (!scanner_ && position_.point.offset == 0 && surveyed_end_.offset > 0 && !content_.contains(surveyed_end_)) {
+      csv_table_.forget_layout();
+      surveyed_end_ = {};
+    }
+    // The file has changed since the others were surveyed.
     if (needs_survey()) return ScanResult::kMore;
+    if (!scanner_)
+      scanner_ = std::make_unique<RecordScanner>(content_, options_.scan, position_.point, &csv_table_,
+                                                 options_.partition_types->columns_of(path_));
     const TrackedFilePtr next = successor_.lock();
     const bool has_next = next && next->state_ != State::kRetired && !next->scanner_;
     Flush flush = due_flush(now);
@@ -154,17 +159,39 @@ ScanResult TrackedFile::scan(const Now& now, readers::Consumer& consumer) {
 }
 
 bool TrackedFile::needs_survey() const {
-  if (survey_.finished() || state_ != State::kReadable || stopped_) return false;
+  if (!csv_table_.needs_survey() || state_ != State::kReadable || stopped_) return false;
   // A restart does not read finished files again.
   return content_.is_compressed() ? position_.point != compressed_end_ : position_.point.offset < status_.size;
 }
 
-void TrackedFile::survey(const Now& now, int& chunks_left) {
-  const bool may_continue = !options_.is_one_off && !due_flush(now).partial_line;
+void TrackedFile::begin_survey(const Now& now) {
+  surveyed_status_ = content_.status();
+  const bool has_layout = options_.scan.csv.survey;
+  if (has_layout && !content_.is_compressed()) surveyed_end_ = content_.point_at(surveyed_status_.size).value_or(Point{});
+  // A scanner cannot adopt a layout.
+  if (has_layout) rewind(position_.point);
+  const bool is_complete = due_flush(now).partial_line || (options_.is_one_off && !(has_layout && has_writer(content_.handle())));
+  auto read = [this, chunk = std::string()](std::uint64_t offset, std::uint64_t limit) mutable {
+    chunk.resize(std::min<std::uint64_t>(limit, kChunkBytes));
+    const std::size_t size = read_at(content_.handle(), path_, chunk.data(), chunk.size(), offset);
+    if (size == 0) throw std::runtime_error("it was truncated while it was read");
+    return std::string_view(chunk.data(), size);
+  };
+  csv_table_.begin_survey({.name = content_.path(),
+                           .shown = path_,
+                           .size = surveyed_status_.size,
+                           .read = std::move(read),
+                           .compression = content_.is_compressed() ? readers::Compression::kAuto : readers::Compression::kNone},
+                          !is_complete, position_.point.offset > 0);
+}
+
+void TrackedFile::survey(const Now& now) {
   access([&] {
-    for (; chunks_left > 0 && !survey_.finished(); --chunks_left) survey_.feed(content_.read(survey_.offset(), kChunkBytes), may_continue);
+    if (!csv_table_.is_surveying()) begin_survey(now);
+    csv_table_.continue_survey();
   });
-  if (!needs_survey()) content_.release_buffers();
+  // The fault may have been corrected during the survey.
+  stopped_ = stopped_ && status_.size == surveyed_status_.size && status_.modified_ns == surveyed_status_.modified_ns;
 }
 
 void TrackedFile::verify() {

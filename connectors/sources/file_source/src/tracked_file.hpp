@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "connectors/lib/readers/csv_survey.hpp"
+#include "connectors/lib/readers/csv_table.hpp"
 #include "reading/file_content.hpp"
 #include "reading/record_scanner.hpp"
 #include "rotation/log_name.hpp"
@@ -58,10 +58,10 @@ class TrackedFile {
   // Calls observe if the file is open.
   void refresh(const Now& now);
   [[nodiscard]] bool has_work(const Now& now) const;
-  // Whether the first pass of `csv.infer_types` must come before the next read().
+  // Whether the survey of a CSV file must come before the next read().
   [[nodiscard]] bool needs_survey() const;
-  // Continues that pass, and subtracts the chunks that it reads. It opens the file and fails like read().
-  void survey(const Now& now, int& chunks_left);
+  // Continues it by one step. It opens the file and fails like read().
+  void survey(const Now& now);
   // Opens the file if necessary. A failure changes state() and does not throw.
   [[nodiscard]] ScanResult read(const Now& now, readers::Consumer& consumer);
   // Returns to an earlier position().point.
@@ -119,13 +119,16 @@ class TrackedFile {
   [[nodiscard]] bool has_stopped_growing(const Now& now) const;
   [[nodiscard]] Flush due_flush(const Now& now) const;
   [[nodiscard]] ScanResult scan(const Now& now, readers::Consumer& consumer);
+  void begin_survey(const Now& now);
   // Calls `action` with the file open, and turns its failure into state().
   void access(const std::function<void()>& action);
   void fail(std::string error);
 
   const TailOptions& options_;
   FileContent content_;
-  readers::CsvSurvey survey_;
+  readers::CsvTable csv_table_;
+  FileStatus surveyed_status_;
+  Point surveyed_end_;  // with `csv.survey`, of a file that is not compressed
   FilePosition position_;
   Point compressed_end_;  // the position of a finished compressed file, which a restart can verify without decompressing it
   std::string path_;

@@ -8,6 +8,7 @@
 #include <sluice/values/times.hpp>
 
 #include "connectors/lib/readers/csv_scanner.hpp"
+#include "connectors/lib/readers/survey/column_survey.hpp"
 
 namespace sluice::file_source {
 
@@ -47,9 +48,10 @@ inline TypeKind parsed_kind(std::string_view text) {
 }
 
 inline bool inference_agrees_with_parsers(std::string_view text) {
-  readers::CsvColumn column;
-  column.add({.text = text});
-  return text.empty() || column.kind() == TypeKind::kBool || column.kind() == parsed_kind(text);
+  readers::ColumnSurvey column(/*is_simple=*/true);
+  column.add(readers::CsvCell{.text = text}, {});
+  const TypeKind kind = column.conclude({}, {.infer_types = true, .decimal_separator = readers::DecimalSeparator::kPoint}).type.kind;
+  return text.empty() || kind == TypeKind::kBool || kind == parsed_kind(text);
 }
 
 }  // namespace sluice::file_source

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include <sluice/change/table.hpp>
 
-#include "connectors/lib/readers/csv_survey.hpp"
+#include "connectors/lib/readers/csv_table.hpp"
 #include "source_fixture.hpp"
 
 namespace sluice::file_source {
@@ -11,10 +11,12 @@ namespace {
 struct TypedCsv final : readers::Consumer {
   explicit TypedCsv(std::string_view content, std::size_t chunk_bytes = 3) {
     const readers::Options options{.format = readers::FileFormat::kCsv, .csv = {.infer_types = true}};
-    readers::CsvColumns columns;
-    readers::CsvSurvey survey(options, "data", columns);
-    while (!survey.finished()) survey.feed(content.substr(survey.offset(), chunk_bytes));
-    readers::Reader reader(options, "data", {}, survey.table());
+    readers::CsvColumns columns(options.csv, {}, "");
+    readers::CsvTable table(options, "data", {}, columns);
+    const auto read = [&](std::uint64_t offset, std::uint64_t /*limit*/) { return content.substr(offset, chunk_bytes); };
+    table.begin_survey({.name = "data", .size = content.size(), .read = read}, /*may_continue=*/false, /*is_partly_read=*/false);
+    while (table.needs_survey()) table.continue_survey();
+    readers::Reader reader(options, "data", {}, &table);
     try {
       reader.feed(content);
       (void)reader.flush({.end = true}, *this);
@@ -136,6 +138,20 @@ TEST_F(FileSourceCsvTypes, AHalfWrittenRowDecidesNoType) {
   EXPECT_EQ(drain(), Lines{R"({"flag":false,"n":-2})"});
 }
 
+std::string type_after(readers::CsvColumns& columns, const readers::CsvCell& cell) {
+  readers::CsvColumns::View view = columns.view({"a"});
+  (void)columns.add_row(view, {&cell, 1});
+  return format_type(view.columns.front()->type);
+}
+
+TEST(CsvTypes, TheStoredFormIsThatOfReleasedStates) {
+  readers::CsvColumns columns({.infer_types = true}, {}, "");
+  (void)type_after(columns, {.text = "-123.45"});
+  (void)type_after(columns, {.is_null = true});
+  EXPECT_EQ(columns.stored(), std::vector{readers::csv_column_key("A") | 1U << 16U | 3U << 10U | 2U << 5U | 8U | 3U});
+  EXPECT_EQ(columns.stored_plan(), "");
+}
+
 TEST(CsvTypes, AStoredColumnWidensLikeTheOriginal) {
   const Lines cells = {"",
                        "7",
@@ -149,12 +165,13 @@ TEST(CsvTypes, AStoredColumnWidensLikeTheOriginal) {
                        "x"};
   for (const std::string& first : cells) {
     for (const std::string& second : cells) {
-      readers::CsvColumn column;
-      column.add({.text = first, .is_null = first.empty()});
-      readers::CsvColumn stored = readers::CsvColumn::unpack(column.pack());
-      column.add({.text = second});
-      stored.add({.text = second});
-      EXPECT_EQ(format_type(stored.type()), format_type(column.type())) << first << " and " << second;
+      for (const bool survey : {false, true}) {
+        const readers::CsvOptions options{.infer_types = true, .survey = survey};
+        readers::CsvColumns columns(options, {}, "");
+        (void)type_after(columns, {.text = first, .is_null = first.empty()});
+        readers::CsvColumns stored(options, columns.stored(), columns.stored_plan());
+        EXPECT_EQ(type_after(stored, {.text = second}), type_after(columns, {.text = second})) << first << " and " << second;
+      }
     }
   }
 }

@@ -11,10 +11,20 @@ constexpr std::size_t kOutputBytes = 256 << 10;
 
 }  // namespace
 
+void survey_step(Client& client, const ObjectInfo& object, const readers::Position& start, readers::CsvTable& table) {
+  if (!table.is_surveying()) {
+    auto read = [&client, object, range = std::string()](std::uint64_t offset, std::uint64_t limit) mutable {
+      return std::string_view(range = client.read(object, offset, limit));
+    };
+    table.begin_survey({.name = object.key, .shown = object.key, .size = object.size, .read = std::move(read)}, /*may_continue=*/false,
+                       /*is_partly_read=*/start.offset > 0);
+  }
+  table.continue_survey();
+}
+
 ObjectReader::ObjectReader(Client& client, ObjectInfo object, readers::Position start, const readers::Options& options,
-                           readers::CsvSurvey& survey, std::vector<parquet::PartitionColumn> partitions)
-    : client_(client), object_(std::move(object)), options_(options), partitions_(std::move(partitions)), survey_(survey) {
-  survey_.rewind();
+                           readers::CsvTable& table, std::vector<parquet::PartitionColumn> partitions)
+    : client_(client), object_(std::move(object)), options_(options), partitions_(std::move(partitions)), table_(table) {
   restart(start);
   detect_parquet();
 }
@@ -32,7 +42,7 @@ void ObjectReader::read_range(std::uint64_t offset, char* out, std::size_t size)
 }
 
 void ObjectReader::restart(readers::Position start) {
-  reader_.emplace(options_, object_.key, start, survey_.table());
+  reader_.emplace(options_, object_.key, start, &table_);
   resume_ = readers::resume_offset(start);
   downloaded_ = decoded_ = 0;
   input_ = {};
@@ -45,8 +55,9 @@ ObjectReader::Step ObjectReader::read(readers::Consumer& consumer) {
     if (parquet_->step(consumer) == readers::Step::kFull) return Step::kFull;
     return parquet_->finished() ? Step::kEnd : Step::kMore;
   }
-  if (!survey_.finished()) {
-    survey();
+  if (table_.needs_survey()) {
+    survey_step(client_, object_, position(), table_);
+    if (!table_.needs_survey()) restart(position());
     return Step::kMore;
   }
   const bool at_end = input_.empty() && !output_pending_ && downloaded_ >= object_.size;
@@ -60,18 +71,6 @@ ObjectReader::Step ObjectReader::read(readers::Consumer& consumer) {
   if (step == readers::Step::kFull) return Step::kFull;
   step == readers::Step::kRestart ? restart(position()) : fill();
   return Step::kMore;
-}
-
-void ObjectReader::survey() {
-  if (input_.empty() && !output_pending_ && downloaded_ >= object_.size) {
-    survey_.feed({}, /*may_continue=*/decompressor_ && !decompressor_->complete());
-  } else {
-    if (input_.empty() && !output_pending_) download();
-    if (parquet_) return;
-    const std::string_view chunk = decompressor_ ? decompress() : std::exchange(input_, {});
-    if (!chunk.empty()) survey_.feed(chunk);
-  }
-  if (survey_.finished()) restart(position());
 }
 
 void ObjectReader::fill() {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <stdexcept>
 
-#include "connectors/lib/readers/csv_survey.hpp"
+#include "connectors/lib/readers/csv_table.hpp"
 #include "connectors/lib/readers/decompressor.hpp"
 #include "connectors/lib/readers/parquet_reader.hpp"
 #include "connectors/lib/readers/reader.hpp"
@@ -13,20 +13,20 @@
 
 namespace sluice::s3 {
 
+// Begins or continues the survey of a CSV object. Throws as ObjectReader does. `client` must outlive `table`.
+void survey_step(Client& client, const ObjectInfo& object, const readers::Position& start, readers::CsvTable& table);
+
 // Reads the records of a non-empty object with range requests, in bounded memory. Detects gzip and zstd by content.
 // A failed request throws OutcomeError and can be retried. Undecodable content throws std::runtime_error and ends the reader's use.
 class ObjectReader {
  public:
   enum class Step : std::uint8_t { kMore, kFull, kEnd };
 
-  // `start` is empty or an earlier position(). `options` and `survey` must outlive the reader.
-  ObjectReader(Client& client, ObjectInfo object, readers::Position start, const readers::Options& options, readers::CsvSurvey& survey,
+  // `start` is empty or an earlier position(). `options` and `table` must outlive the reader.
+  ObjectReader(Client& client, ObjectInfo object, readers::Position start, const readers::Options& options, readers::CsvTable& table,
                std::vector<parquet::PartitionColumn> partitions);
 
-  [[nodiscard]] bool needs_survey() const { return !parquet_ && !survey_.finished(); }
-  // Feeds the survey one more chunk, with at most one request.
-  void survey();
-  // Decodes one more chunk, with at most one request unless the object is Parquet.
+  // Decodes one more chunk, with at most one request unless the object is Parquet or needs a survey.
   [[nodiscard]] Step read(readers::Consumer& consumer);
   // Also valid after an exception.
   [[nodiscard]] readers::Position position() const { return parquet_ ? parquet_->position() : reader_->position(); }
@@ -43,7 +43,7 @@ class ObjectReader {
   ObjectInfo object_;
   const readers::Options& options_;
   std::vector<parquet::PartitionColumn> partitions_;  // for a Parquet object
-  readers::CsvSurvey& survey_;
+  readers::CsvTable& table_;
   std::optional<readers::Reader> reader_;
   std::optional<readers::ParquetReader> parquet_;  // replaces reader_
   std::uint64_t resume_ = 0;

@@ -50,7 +50,13 @@ void S3Source::open(std::optional<std::string_view> state) {
   reader_options_ = readers::with_plan(settings_.reader_options(), settings_.plan_file);
   context_.set_finished(false);
   if (state) state_ = SourceState::decode(*state);
-  csv_columns_ = readers::CsvColumns(state_.csv_columns);
+  scan_.reader.reset();
+  csv_tables_.clear();
+  try {
+    csv_columns_ = readers::CsvColumns(reader_options_.csv, state_.csv_columns, state_.csv_plan);
+  } catch (const std::runtime_error& error) {
+    throw FatalError("s3.corrupt_state", error.what(), {.hint = "reset the connector's state to read all objects again"});
+  }
   const std::string location = fmt::format("s3://{}/{}", settings_.bucket, settings_.prefix);
   const bool moved = state_.location != location;
   const Discovery discovery = settings_.discovery;
@@ -105,9 +111,10 @@ void S3Source::poll(const PollRequest& /*request*/, SourceWriter& writer) {
     if (writer.handed_out() == 0 && !stores_start) throw;
   }
   context_.set_finished(has_read_listing_ && scan_.queue.empty() && !is_audit_due());
-  csv_columns_.report_retyped(context_, "s3.column_retyped");
+  csv_columns_.report(context_, "s3");
   if (!std::exchange(state_changed_, false)) return;
   state_.csv_columns = csv_columns_.stored();
+  state_.csv_plan = csv_columns_.stored_plan();
   pending_state_ = state_.encode();
   writer.set_state(pending_state_);
   if (!writer.expects_result()) on_result(0, BatchResult::kAcked);
@@ -141,7 +148,8 @@ bool S3Source::step(SourceWriter& writer) {
     }
     return true;
   }
-  if (reader_options_.csv.infer_types && scan_.surveyed < scan_.queue.size() && !is_at_object_limit()) return survey_object();
+  const bool surveys = reader_options_.csv.infer_types || reader_options_.csv.survey;
+  if (surveys && scan_.surveyed < scan_.queue.size() && !is_at_object_limit()) return survey_object();
   try {
     const bool more = read_object(writer);
     scan_.failures = 0;
@@ -154,20 +162,20 @@ bool S3Source::step(SourceWriter& writer) {
   return true;
 }
 
-std::unique_ptr<ObjectReader> S3Source::open_object(const ListedObject& listed) {
-  const auto& [id, object] = listed;
-  const readers::Position start = state_.partial.contains(id) ? state_.partial.at(id) : readers::Position{};
-  readers::CsvSurvey& survey = surveys_.try_emplace(id, reader_options_, object.key, csv_columns_).first->second;
-  return std::make_unique<ObjectReader>(client_, object, start, reader_options_, survey, partition_types_.columns_of(object.key));
+readers::Position S3Source::start_of(ObjectId id) const {
+  return state_.partial.contains(id) ? state_.partial.at(id) : readers::Position{};
+}
+
+readers::CsvTable& S3Source::csv_table(const ListedObject& listed) {
+  return csv_tables_.try_emplace(listed.first, reader_options_, listed.second.key, start_of(listed.first), csv_columns_).first->second;
 }
 
 // An object that cannot be surveyed is passed over. Its turn in read_object repeats the survey, and reports the error.
 bool S3Source::survey_object() {
   const ListedObject& listed = scan_.queue[scan_.surveyed];
   try {
-    if (!scan_.surveyor && !counts_as_read(listed.second)) scan_.surveyor = open_object(listed);
-    if (scan_.surveyor && scan_.surveyor->needs_survey()) {
-      scan_.surveyor->survey();
+    if (!counts_as_read(listed.second) && csv_table(listed).needs_survey()) {
+      survey_step(client_, listed.second, start_of(listed.first), csv_table(listed));
       scan_.failures = 0;
       return true;
     }
@@ -177,7 +185,6 @@ bool S3Source::survey_object() {
   } catch (const std::runtime_error& error) {
     context_.log(LogLevel::kDebug, fmt::format("cannot find the column types of {}: {}", listed.second.key, error.what()));
   }
-  scan_.surveyor.reset();
   scan_.failures = 0;
   ++scan_.surveyed;
   return true;
@@ -335,7 +342,7 @@ void S3Source::finish_scan() {
     state_changed_ = true;
   }
   relocated_ = false;
-  surveys_.clear();
+  csv_tables_.clear();
   if (ledger_.advance_periods()) state_changed_ = true;
   const bool took_over = settings_.discovery == Discovery::kModified && !state_.after.empty();
   if (!scan_.truncated && (took_over || (state_.skip_until_us != 0 && !scan_.over_limit))) {
@@ -392,7 +399,8 @@ bool S3Source::read_object(SourceWriter& writer) {
   const auto& [id, object] = scan_.queue.front();
   if (!scan_.reader) {
     refuse_logged_table(object.key);
-    scan_.reader = open_object(scan_.queue.front());
+    scan_.reader = std::make_unique<ObjectReader>(client_, object, start_of(id), reader_options_, csv_table(scan_.queue.front()),
+                                                  partition_types_.columns_of(object.key));
   }
   const auto save_position = [this, key = id, before = scan_.reader->position()] {
     if (scan_.reader->position() == before) return;
@@ -455,7 +463,7 @@ void S3Source::finish_object() {
 void S3Source::next_object() {
   scan_.reader.reset();
   scan_.failures = 0;
-  surveys_.erase(scan_.queue.front().first);
+  csv_tables_.erase(scan_.queue.front().first);
   scan_.queue.pop_front();
   if (scan_.surveyed > 0) --scan_.surveyed;
 }

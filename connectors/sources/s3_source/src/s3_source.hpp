@@ -26,11 +26,10 @@ struct Scan {
   bool over_limit = false;
   std::set<ObjectId> unlisted{};  // tracked objects that this pass has not come across yet
   std::deque<ListedObject> queue{};
-  std::size_t surveyed = 0;                  // objects at the start of the queue whose first pass of `csv.infer_types` is over
-  std::unique_ptr<ObjectReader> surveyor{};  // of the next object
-  std::unique_ptr<ObjectReader> reader{};    // of the queue's front
-  int failures = 0;                          // of the queue's front, in a row
-  std::set<std::string> skipped{};           // ascending discovery: keys to look up again
+  std::size_t surveyed = 0;                // objects at the start of the queue whose survey is over
+  std::unique_ptr<ObjectReader> reader{};  // of the queue's front
+  int failures = 0;                        // of the queue's front, in a row
+  std::set<std::string> skipped{};         // ascending discovery: keys to look up again
   // Modified discovery reads the oldest objects first, once the listing has ended.
   std::vector<ListedObject> unread{};
   std::vector<ListedObject> retries{};
@@ -60,12 +59,13 @@ class S3Source final : public Source {
     bool retry = false;  // false if the content itself is at fault
   };
 
-  // These four make at most one request, and return false if the poll should end.
+  // These four make few requests, and return false if the poll should end.
   [[nodiscard]] bool step(SourceWriter& writer);
   [[nodiscard]] bool survey_object();
   [[nodiscard]] bool read_object(SourceWriter& writer);
   [[nodiscard]] bool audit_page();
-  [[nodiscard]] std::unique_ptr<ObjectReader> open_object(const ListedObject& listed);
+  [[nodiscard]] readers::Position start_of(ObjectId id) const;
+  [[nodiscard]] readers::CsvTable& csv_table(const ListedObject& listed);
   [[nodiscard]] bool is_at_object_limit() const;
   [[nodiscard]] bool is_audit_due() const;
   // Reads one byte, so that `sluice doctor` finds a missing permission.
@@ -105,7 +105,7 @@ class S3Source final : public Source {
   std::string stored_state_;  // where a nack rewinds to
   std::string pending_state_;
   readers::CsvColumns csv_columns_;
-  std::map<ObjectId, readers::CsvSurvey> surveys_;  // outlives a rejected batch, which ends the scan
+  std::map<ObjectId, readers::CsvTable> csv_tables_;  // outlives a rejected batch, which ends the scan
   Scan scan_;
   bool has_read_listing_ = false;  // a pass has ended that left no object for the next one
   bool has_rescanned_ = false;     // for the objects that the first pass deferred

@@ -113,6 +113,7 @@ std::string SourceState::encode() const {
   out += '}';
   encode_discovery(*this, out);
   if (!csv_columns.empty()) out += fmt::format(R"(,"csv_columns":["{}"])", fmt::join(csv_columns, R"(",")"));
+  if (!csv_plan.empty()) out += R"(,"csv_plan":)" + csv_plan;
   out += "}\n";
   for (const ObjectId id : done) append_integer(id, sizeof id, out);
   if (ledger.cursor_key.empty()) return out;
@@ -137,6 +138,7 @@ SourceState SourceState::decode(std::string_view bytes) {
   for (const JsonValue entry : header["partial"]) state.partial[state_number(entry.key())].offset = state_number(entry.text());
   for (const JsonValue entry : header["detail"]) state.partial[state_number(entry.key())].detail = state_number(entry.text());
   for (const JsonValue column : header["csv_columns"]) state.csv_columns.push_back(state_number(column.text()));
+  if (header["csv_plan"].exists()) header["csv_plan"].append_json(state.csv_plan);
   bytes.remove_prefix(newline + 1);
   state.done = take_ids(bytes, state_number(header["done"].text()));
   decode_discovery(header, bytes, state);

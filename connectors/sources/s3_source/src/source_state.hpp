@@ -76,7 +76,8 @@ struct SourceState {
   LedgerSummary ledger{};
   std::int64_t skip_until_us = 0;            // start_from = "latest": until the first scan ends, older objects count as read
   std::vector<std::uint64_t> csv_columns{};  // see readers::CsvColumns
-  OldGaps old_gaps{};                        // these two are decoded, but not encoded
+  std::string csv_plan{};
+  OldGaps old_gaps{};  // these two are decoded, but not encoded
   OldGaps old_unverified{};
 
   [[nodiscard]] std::string encode() const;

@@ -14,7 +14,9 @@
 namespace sluice::file_source {
 namespace {
 
-constexpr int kSurveyChunksPerCall = 512;
+// A step reads about 2 MiB. Files that need only one are limited by time.
+constexpr std::uint64_t kSurveyNsPerCall = 200'000'000;
+constexpr int kSurveyStepsPerCall = 16;
 
 // The same choice that the host makes for a keyed record.
 std::int32_t partition_of(const std::string& key, std::uint32_t partitions) {
@@ -62,7 +64,7 @@ BatchReader::Result BatchReader::fill(const PollRequest& request, SourceWriter& 
   try {
     if (!survey_files(now)) return {.more = true};
     Result result = read_round(request, now, undo);
-    files_.csv_columns().report_retyped(context_, "file.column_retyped");
+    files_.csv_columns().report(context_, "file");
     if (writer.handed_out() == 0) return result;
     const std::string state = encode_state(files_.state());
     writer.set_state(state);
@@ -77,15 +79,21 @@ BatchReader::Result BatchReader::fill(const PollRequest& request, SourceWriter& 
 }
 
 bool BatchReader::survey_files(const Now& now) {
-  if (!files_.options().tail.scan.csv.infer_types) return true;
-  int chunks_left = kSurveyChunksPerCall;
+  const readers::CsvOptions& csv = files_.options().tail.scan.csv;
+  if (!csv.infer_types && !csv.survey) return true;
+  std::vector<TrackedFilePtr> unsurveyed;
   for (const auto& [id, file] : files_.files()) {
-    if (!file->needs_survey()) continue;
-    context_.throw_if_cancelled();
+    if (file->needs_survey()) unsurveyed.push_back(file);
+  }
+  // A file without a header gets the names of the file before it.
+  std::ranges::sort(unsurveyed, {}, &TrackedFile::path);
+  int steps_left = kSurveyStepsPerCall;
+  for (const TrackedFilePtr& file : unsurveyed) {
     const bool was_open = file->content().is_open();
-    file->survey(now, chunks_left);
+    for (file->survey(now); file->needs_survey() && --steps_left > 0; file->survey(now)) context_.throw_if_cancelled();
     if (!was_open) files_.open_files().add(file, now);
-    if (chunks_left == 0) return false;
+    context_.throw_if_cancelled();
+    if (steps_left == 0 || (context_.monotonic_ns() > now.monotonic_ns + kSurveyNsPerCall)) return false;
   }
   return true;
 }

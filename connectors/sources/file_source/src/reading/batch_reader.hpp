@@ -38,7 +38,7 @@ class BatchReader final : private readers::Consumer {
  private:
   using Undo = std::vector<std::pair<TrackedFilePtr, Point>>;
 
-  // The first pass of `csv.infer_types` over all new files. Returns false if it has paused.
+  // Surveys all new CSV files. Returns false if it has paused.
   [[nodiscard]] bool survey_files(const Now& now);
   [[nodiscard]] Result read_round(const PollRequest& request, const Now& now, Undo& undo);
   [[nodiscard]] bool is_blocked(const TrackedFilePtr& file) const;

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/readers/plan/planned_row.hpp"
+
+#include <algorithm>
+
+#include <sluice/values/widening.hpp>
+
+namespace sluice::readers {
+namespace {
+
+// The kind of the column's cells if the survey has shown that they need no conversion, else kNull.
+blocks::CellKind verbatim_kind(const PlanColumn& column) {
+  const TypeKind kind = column.type.kind;
+  if (kind == TypeKind::kString || (column.spelling.is_iso && values::is_time_kind(kind))) return blocks::CellKind::kQuoted;
+  const bool keeps_digits = values::is_number_kind(kind) && (!values::is_integer_kind(kind) || column.spelling.found == TypeKind::kInt64);
+  return column.spelling.is_plain && keeps_digits && column.original.empty() ? blocks::CellKind::kBare : blocks::CellKind::kNull;
+}
+
+}  // namespace
+
+void PlannedRow::plan(const std::vector<const PlanColumn*>& columns) {
+  fields_.clear();
+  names_.clear();
+  std::vector<const PlanColumn*> named;
+  for (std::size_t index = 0; index < columns.size(); ++index) {
+    const PlanColumn* const column = columns[index];
+    if (!column->name) continue;
+    fields_.push_back({.index = index,
+                       .column = column,
+                       .verbatim = verbatim_kind(*column),
+                       .member = (names_.empty() ? "" : ",") + json_quoted(*column->name) + ":"});
+    const auto found = column->original.empty() ? columns.end() : std::ranges::find(columns, column->original, &PlanColumn::source);
+    if (found != columns.end()) fields_.back().original = found - columns.begin();
+    names_.push_back(*column->name);
+    named.push_back(column);
+  }
+  description_ = describe_columns(values_ != nullptr ? values_->plan().table() : "", named);
+}
+
+void PlannedRow::set(std::span<const CsvCell> cells) {
+  std::size_t bytes = 0;
+  for (Field& field : fields_) {
+    const CsvCell& cell = cells[field.original && !cells[*field.original].is_null ? *field.original : field.index];
+    // Filling the cell in place is measurably faster than copying one.
+    if (cell.is_null) {
+      field.cell = {};
+    } else if (field.verbatim != blocks::CellKind::kNull && !cell.text.empty()) {
+      field.cell.kind = field.verbatim;
+      field.cell.text = cell.text;
+    } else {
+      ::new (&field.cell) blocks::Cell(values_ != nullptr ? values_->convert(*field.column, cell.text, field.scratch)
+                                                          : convert_scalar(*field.column, cell.text, field.scratch));
+      if (field.column->described && field.cell.kind == blocks::CellKind::kBare) field.cell.kind = blocks::CellKind::kQuoted;
+    }
+    bytes += field.cell.text.size();
+  }
+  bytes_ = bytes;
+}
+
+std::string_view PlannedRow::text() {
+  json_ = '{';
+  for (const Field& field : fields_) append_json_cell(field.cell, json_.append(field.member));
+  return json_ += '}';
+}
+
+void PlannedRow::add_cells(blocks::Builder& builder) const {
+  for (std::size_t i = 0; const Field& field : fields_) builder.add(i++, field.cell.kind, field.cell.text);
+}
+
+}  // namespace sluice::readers
