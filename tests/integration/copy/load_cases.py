@@ -141,6 +141,13 @@ class Loads(LoadHelpers):
             self.assertIn('must convert "09"', self.load(content, "--replace", name=name)["plan"]["columns"][1]["note"])
             self.assertEqual(self.rows(), "1|9")
 
+    def test_nanoseconds_keep_their_original(self):
+        times = [f"2026-03-01T10:00:00.12345678{n}Z" for n in (1, 2, 3)]
+        self.load(f"id,at\n1,{times[0]}\n", "--key", "id")
+        self.load(f"id,at\n2,{times[1]}\n", "--upsert")
+        self.load(f"id,at\n3,{times[2]}\n", "--append", "--bad-rows", "bad.jsonl")
+        self.assertEqual(self.sql("SELECT _sluice_original_at FROM t ORDER BY id").split(), times)
+
     def test_an_upsert_keeps_the_last_row_of_a_key(self):
         self.load("id,v,w\n1,a,x\n2,b,x\n1,c,x\n", "--upsert", "--key", "id")
         self.load("id,v\n2,d\n3,e\n3,f\n", "--upsert")

@@ -122,7 +122,8 @@ class CopyRun {
                             .began = format_rfc3339(system_clock().wall()),
                             .input = input,
                             .replaces = job_.options.replace,
-                            .appends = job_.options.append};
+                            .appends = job_.options.append,
+                            .edition = job_.request.edition};
     attempt_ = earlier.value_or(fresh);
     move_.adopt_options();
     SLUICE_CHECK(endpoints_.configure(attempt_));

@@ -19,6 +19,7 @@
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/plugin_schemas.hpp"
 #include "runtime/base/url_secrets.hpp"
+#include "runtime/config/jobs/declaration.hpp"
 
 namespace sluice::app {
 namespace fs = std::filesystem;
@@ -288,6 +289,8 @@ std::string CopyJob::key() const {
 
 JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
   JobRequest out = request;
+  // An unfinished copy resumes with the defaults that it began with.
+  out.edition = attempt.edition != 0 ? attempt.edition : destination.is_declared() ? 2 : 1;
   out.unique_name = attempt.slot;
   out.source.connector["key"] = "source";
   out.sink.connector["key"] = attempt.run;
@@ -337,11 +340,12 @@ Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environm
                  .plugin_path = options.plugin_path};
   if (job.destination.is_declared()) {
     SLUICE_TRY(job.request.sink, declared_sink_end(job));
-    job.request.edition = 2;
   } else {
-    // These keep edition 1, so that the unfinished copies of earlier releases resume with the same settings.
     job.request.sink = job.destination.is_sql() ? database_sink_end(job) : object_sink_end(job);
   }
+  // The other copies choose their columns' types themselves, and need no edition's defaults.
+  if (job.destination.is_declared() || !options.save.empty() || (job.options.follow && !options.with_schema))
+    job.request.edition = config::kNewestEdition;
   apply_export(job);
   // Decoding skips empty lines.
   if (reads_json_lines(job)) job.request.sink.connector["input_format"] = "json";

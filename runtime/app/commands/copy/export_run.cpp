@@ -77,7 +77,7 @@ Result<void> ExportRun::prepare() {
 }
 
 Result<void> ExportRun::check_source() {
-  attempt_ = {.run = random_copy_name(job_.run_prefix()), .slot = random_copy_name("sluice_")};
+  attempt_ = {.run = random_copy_name(job_.run_prefix()), .slot = random_copy_name("sluice_"), .edition = job_.request.edition};
   SLUICE_TRY(attempt_.input, input_digest(job_.paths));
   SLUICE_CHECK(endpoints_.configure(attempt_));
   SLUICE_CHECK(endpoints_.check_source());

@@ -106,11 +106,13 @@ class LoadPlanner {
     SLUICE_CHECK(read_requested_types());
     for (Column& column : columns_) SLUICE_CHECK(choose_type(column));
     SLUICE_TRY(const json::array key, choose_key());
+    leave_out_null_fields(key);
+    keep_nanoseconds(key);
     const char* const mode = options_.replace ? "replace" : options_.append ? "append" : options_.upsert ? "upsert" : "create";
     json::array loaded;
     json::array shown;
     for (Column& column : columns_) {
-      const json::value name = column.is_generated() ? json::value() : json::value(column.name);
+      const json::value name = column.is_generated() || column.is_left_out ? json::value() : json::value(column.name);
       const std::string native = column.existing == nullptr || column.is_retyped ? "" : plan_string(*column.existing, "native");
       shown.emplace_back(json::object{{"source", column.source},
                                       {"name", name},
@@ -145,6 +147,7 @@ class LoadPlanner {
     std::string type{};
     bool is_requested = false;  // `type` comes from --type
     bool is_retyped = false;
+    bool is_left_out = false;
 
     [[nodiscard]] bool is_generated() const { return existing != nullptr && value_field(*existing, "generated") == true; }
   };
@@ -254,7 +257,26 @@ class LoadPlanner {
     return key;
   }
 
+  // As in a job, a JSON field that is always null creates no column in a SQL table.
+  void leave_out_null_fields(const json::array& key) {
+    const auto is_null = [](const Column& column) { return value_field(*column.surveyed, "is_null") == true; };
+    if (!value_field(table_, "exists").is_bool() || std::ranges::all_of(columns_, is_null)) return;
+    for (Column& column : columns_) {
+      const bool is_key = std::ranges::count(key, json::value(column.name)) > 0;
+      column.is_left_out = is_null(column) && column.existing == nullptr && !column.is_requested && !is_key;
+    }
+  }
+
+  // A key cannot have an original, and neither can a load that sets bad rows aside.
+  void keep_nanoseconds(const json::array& key) {
+    for (Column& column : columns_) {
+      if (column.existing != nullptr || column.is_requested || value_field(*column.surveyed, "has_nanoseconds") != true) continue;
+      if (!options_.bad_rows.empty() || std::ranges::count(key, json::value(column.name)) > 0) column.type = "string";
+    }
+  }
+
   [[nodiscard]] std::string note_on(const Column& column) const {
+    if (column.is_left_out) return "not created, because it is always null; --type creates it";
     if (column.is_generated()) return "not loaded, because the table computes it";
     const json::value& surveyed = *column.surveyed;
     const bool is_text = plan_kind(column.type) == TypeKind::kString;

@@ -92,6 +92,7 @@ Result<void> LoadRun::open_new_attempt() {
               .input = input,
               .replaces = job_.options.replace,
               .appends = job_.options.append,
+              .edition = job_.request.edition,
               .options = plan_options(job_.options)};
   if (job_.is_sql_load()) attempt_.load = json::object{{"setting", json::object{{"mode", "create"}}}};
   SLUICE_CHECK(endpoints_.configure(attempt_));

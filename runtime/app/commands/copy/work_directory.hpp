@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <cstdint>
 #include <filesystem>
 #include <functional>
 #include <memory>
@@ -23,6 +24,7 @@ struct CopyAttempt {
   std::string input{};  // see input_digest()
   bool replaces = false;
   bool appends = false;
+  std::int64_t edition = 0;   // 0 if an earlier release began it
   std::string options{};      // see plan_options()
   boost::json::value plan{};  // LoadPlan::shown, if the source follows a plan
   boost::json::value load{};  // the state of a LoadRun

@@ -1,0 +1,106 @@
+# SPDX-License-Identifier: Apache-2.0
+"""`sluice copy`, the job that it saves and a job file give one table for the same files."""
+import random
+import sqlite3
+import subprocess
+from contextlib import closing
+
+from tests.integration.copy.copy_case import SHOP, CopyCase
+from tests.support.command_line import PROGRAM, main
+from tests.support.seed import choose_seed
+from tests.support.waiting import wait_for
+
+FILES = {
+    "grouped": {"a.csv": 'id,day,total\n1,3/25/2026,"1,234.50"\n2,3/4/2026,19.90\n'},
+    "german": {"a.csv": "Umsätze März\r\n\r\nid;Straße;day;total\r\n1;Köln;25.03.2026;1.234,50\r\n2;Süd;04.03.2026;19,9\r\n".encode("cp1252")},
+    "parts": {"a.csv": "id,day,total\n1,03/04/2026,1234.5\n", "b.csv": "2,03/25/2026,9.9\n3,03/26/2026,5\n", "c.csv": "TOTAL,Id,zip\n5,4,007\n"},
+    "escaped": {"a.csv": 'id,note,at,total\n1,"a \\"b\\", c",2026-03-01T10:00:00.123456789Z,1254.4\n2,d,2026-03-01T10:00:01Z,0\n'},
+}
+
+
+class SameTable(CopyCase):
+    def run_job(self, *arguments, directory=".", code=0):
+        done = subprocess.run([PROGRAM, "run", *arguments, "--until-drained"], cwd=self.root / directory, capture_output=True, text=True,
+                              env=self.env | {"SLUICE__HTTP__TCP": "false"}, timeout=240, check=False)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stdout + done.stderr
+
+    def write_job(self, name, sink):
+        self.write(f"{name}.toml", f'edition = 3\n[source]\nplugin = "file_source"\npaths = ["{name}/*"]\n[sink]\n{sink}\n')
+
+    def query(self, database, statement):
+        with closing(sqlite3.connect(self.root / database, timeout=60)) as connection:
+            return connection.execute(statement).fetchall()
+
+    def test_three_routes_into_sqlite(self):
+        for name, files in FILES.items():
+            with self.subTest(name):
+                for file, content in files.items():
+                    self.write(f"{name}/{file}", content)
+                self.copy(name, "copied.db", "--table", name)
+                self.copy(name, "saved.db", "--table", name, "--save", f"saved_{name}")
+                self.run_job(directory=f"saved_{name}")
+                self.write_job(name, 'plugin = "sqlite_sink"\npath = "job.db"')
+                self.run_job(f"{name}.toml")
+                columns = self.query("copied.db", f"SELECT name, type FROM pragma_table_info('{name}') ORDER BY name")
+                rows = f"SELECT {', '.join(column for column, _ in columns)} FROM {name} ORDER BY id"
+                for database in ("saved.db", "job.db"):
+                    self.assertEqual(self.query(database, f"SELECT name, type FROM pragma_table_info('{name}') ORDER BY name"), columns)
+                    self.assertEqual(self.query(database, rows), self.query("copied.db", rows))
+                    self.assertEqual(self.query(database, f"SELECT round(sum(total), 6) FROM {name}"), [(1254.4,)])
+
+    def test_nanoseconds_are_a_time_with_an_original_and_a_null_creates_no_column(self):
+        self.write("a.jsonl", '{"id":1,"at":"2026-03-01T10:00:00.123456789Z","nothing":null}\n')
+        self.write("b.csv", "id,at\n1,2026-03-01T10:00:00.123456789Z\n")
+        for file in ("a.jsonl", "b.csv"):
+            self.copy(file, SHOP)
+            self.assertEqual(self.sql(f"SET timezone = UTC; SELECT pg_typeof(at), * FROM {file[0]}").splitlines()[-1],
+                             "timestamp with time zone|1|2026-03-01 10:00:00.123456+00|2026-03-01T10:00:00.123456789Z")
+        self.copy("b.csv", SHOP, "--table", "keyed", "--key", "at")
+        self.assertEqual(self.sql("SELECT * FROM keyed").strip(), "1|2026-03-01T10:00:00.123456789Z")
+
+    def test_later_cells_that_do_not_fit_keep_their_text(self):
+        self.write_job("t", f'plugin = "postgres_sink"\nconnection = "{SHOP}"')
+        self.write("t/a.csv", "id;day;total;late\n1;25.03.2026;1.234,5;\n")
+        self.run_job("t.toml", "--strict")
+        self.write("t/b.csv", "id;day;total;new\n2;01.02.2026 10:00;0,25;x\n")
+        self.run_job("t.toml", "--strict")
+        self.write("t/c.csv", "id;total\n3;n/a\n4;1.234\n")
+        self.assertIn("file.column_retyped", self.run_job("t.toml", "--strict", code=1))
+        self.assertEqual(self.sql("SELECT id, day, total::float, _sluice_original_total, new FROM t ORDER BY id").splitlines(),
+                         ["1|2026-03-25 00:00:00|1234.5||", "2|2026-02-01 10:00:00|0.25||x", "3|||n/a|", "4||1234||"])
+        self.write("t/d.csv", "id,total\n5,1.5\n")
+        self.assertIn("csv.decimal_separator", self.run_job("t.toml", code=1))
+        self.assertEqual(self.sql("SELECT count(*) FROM t").strip(), "4")
+
+    def test_a_killed_job_keeps_its_plan(self):
+        rng = random.Random(choose_seed())
+        self.write_job("t", 'plugin = "sqlite_sink"\npath = "job.db"')
+        # Only the first row shows how to read the others.
+        self.write("t/a.csv", "Report\n\nid;day;total\n0;25/03/2026;0,5\n")
+        rows = 20_000
+
+        def count():
+            try:
+                return self.query("job.db", "SELECT count(*) FROM t")[0][0]
+            except sqlite3.OperationalError:
+                return 0
+
+        for kill in range(3):
+            lines = "".join(f"{n + 1};01/02/2026;1.000\n" for n in range(kill * rows, (kill + 1) * rows))
+            with open(self.root / "t/a.csv", "a", encoding="utf-8") as file:
+                file.write(lines)
+            goal = kill * rows + rng.randrange(rows)
+            with subprocess.Popen([PROGRAM, "run", "t.toml"], cwd=self.root, env=self.env | {"SLUICE__HTTP__TCP": "false"},
+                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as daemon:
+                try:
+                    wait_for(lambda goal=goal: count() > goal, "more rows", 120, interval=0.01)
+                finally:
+                    daemon.kill()
+        self.run_job("t.toml", "--strict")
+        self.assertEqual(self.query("job.db", "SELECT day, count(DISTINCT id), sum(total) FROM t GROUP BY day ORDER BY day"),
+                         [("2026-02-01", 3 * rows, 3000 * rows), ("2026-03-25", 1, 0.5)])
+
+
+if __name__ == "__main__":
+    main()
