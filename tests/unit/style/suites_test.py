@@ -135,7 +135,7 @@ class SanitizedPrograms(unittest.TestCase):
     def test_a_folder_without_tests_selects_the_programs_that_reach_it(self):
         self.assertIn("unit_runtime_transform", self.selected(min(Path("codec/binary").rglob("*.cpp"))))
         self.assertIn("unit_runtime_http", self.selected(min(Path("runtime/api/http").glob("*.cpp"))))
-        self.assertIn("file_source_test", self.selected("connectors/lib/readers/csv_rows.cpp"))
+        self.assertIn("file_source_test", self.selected("connectors/lib/readers/csv_table.cpp"))
 
     def test_a_test_selects_its_program_and_a_page_none(self):
         self.assertEqual(self.selected("tests/unit/core/log/log_format_test.cpp"), {"unit_core_log"})
