@@ -57,7 +57,10 @@ Type closest_type(const ColumnDescription& column, const TypeDetails& details) {
   const std::string& name = column.native_type;
   if (name == "mysql:inet4") return {.kind = TypeKind::kOther, .precision = values::kIpv4Bits};
   if (name == "mysql:inet6") return {.kind = TypeKind::kOther, .precision = values::kIpv6Bits};
-  if (Type exact = type_of(column); exact.kind != TypeKind::kOther) return exact;
+  if (Type exact = type_of(column); exact.kind != TypeKind::kOther) {
+    exact.is_unsigned = may_be_unsigned(exact) && (details.is_unsigned || name == "mysql:bigint unsigned");
+    return exact;
+  }
   if (name.starts_with("mysql:bit")) return closest_to_bits(length_in_name(name, 64));
   const bool has_base = !column.base_type.empty();
   const auto id = static_cast<std::uint32_t>(values::parse_integer(has_base ? column.base_type : name).value_or(0));
@@ -84,6 +87,20 @@ void use_closest_types(std::string_view source_columns, TableSchema& table) {
     if (found == table.columns.end() || found->type.kind != TypeKind::kOther) continue;
     columns[i].key = columns[i].key || found->key;
     found->type = closest_type(columns[i], {.money_scale = details[i].money_scale});
+  }
+}
+
+bool may_be_unsigned(const Type& type) {
+  return type.kind == TypeKind::kDecimal && type.precision == kUint64Digits && type.scale == 0 && !type.notation;
+}
+
+void mark_unsigned_columns(std::string_view source_columns, TableSchema& table) {
+  const std::vector<ColumnDescription> columns = describe_columns(source_columns);
+  const std::vector<TypeDetails> details = describe_details(source_columns);
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    const auto found = std::ranges::find(table.columns, columns[i].name, &TableColumn::name);
+    if (found != table.columns.end() && may_be_unsigned(found->type))
+      found->type.is_unsigned = closest_type(columns[i], details[i]).is_unsigned;
   }
 }
 

@@ -6,6 +6,7 @@
 namespace sluice::cdc {
 
 std::string TypeDetails::encode() const {
+  if (is_unsigned) return R"({"unsigned":true})";
   if (money_scale != TypeDetails().money_scale) return R"({"scale":)" + std::to_string(money_scale) + '}';
   std::string out = R"({"labels":[)";
   for (const std::string& label : labels) append_json_string(label, out += &label == labels.data() ? "" : ",");
@@ -20,6 +21,7 @@ TypeDetails TypeDetails::decode(JsonValue object) {
   constexpr std::int64_t kMoneyScaleMax = 10;
   TypeDetails details{.schema = std::string(object["schema"].text()), .name = std::string(object["name"].text())};
   for (const JsonValue label : object["labels"]) details.labels.emplace_back(label.text());
+  details.is_unsigned = object["unsigned"].as_bool().value_or(false);
   if (const auto scale = object["scale"].as_int64())
     details.money_scale = static_cast<int>(std::clamp<std::int64_t>(*scale, 0, kMoneyScaleMax));
   return details;

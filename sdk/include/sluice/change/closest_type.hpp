@@ -16,4 +16,9 @@ namespace sluice::cdc {
 // Throws RecordError.
 void use_closest_types(std::string_view source_columns, TableSchema& table);
 
+// True for the type by which sources describe an unsigned 64-bit integer.
+[[nodiscard]] bool may_be_unsigned(const Type& type);
+// Sets Type::is_unsigned as closest_type does, for a sink that has such integers. Throws RecordError.
+void mark_unsigned_columns(std::string_view source_columns, TableSchema& table);
+
 }  // namespace sluice::cdc

@@ -60,6 +60,7 @@ struct Type {
   bool accepts_count = false;           // a timestamp may also be a count of its unit since 1970
   bool is_guess = false;                // an integer that was inferred from values, so a fraction may still follow
   Notation notation = {};
+  bool is_unsigned = false;  // a decimal that stands for an unsigned 64-bit integer. The text form does not have it.
 
   bool operator==(const Type&) const = default;
 };

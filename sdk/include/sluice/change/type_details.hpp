@@ -15,6 +15,7 @@ struct TypeDetails {
   std::string name = {};
   std::vector<std::string> labels = {};  // of an enum or set, in their order; empty if they are unknown
   int money_scale = 2;
+  bool is_unsigned = false;  // a numeric(20,0) that stands for an unsigned 64-bit integer
 
   [[nodiscard]] bool empty() const { return *this == TypeDetails(); }
   [[nodiscard]] std::string encode() const;
