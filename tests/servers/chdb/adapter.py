@@ -5,6 +5,7 @@ import random
 from pathlib import Path
 
 from tests.servers.chdb.native_types import MIRROR, NativeTypeTests, described
+from tests.servers.chdb.row_views import RowViewTests
 from tests.servers.tracked_mirror import UNCHANGED, TrackedMirrorTests, debezium, event, reload
 from tests.support import catalogue, server
 from tests.support.catalogue import PASSWORD, ndjson, run, timed
@@ -29,7 +30,7 @@ class Server(server.Server):
         return run("curl", "-sS", "--fail-with-body", "--noproxy", "*", "-u", f"sluice:{PASSWORD}", "--data-binary", "@-", self.url, stdin=text)
 
 
-class Sink(NativeTypeTests, TrackedMirrorTests, catalogue.SinkCase):
+class Sink(NativeTypeTests, RowViewTests, TrackedMirrorTests, catalogue.SinkCase):
     plugin, bulk_client, bench_rows = "clickhouse_sink", "`curl`, JSONEachRow", 500_000
     poison = {"payload": '{"id": "not a number"}'}
 

@@ -8,6 +8,8 @@ from tests.servers.chdb.adapter import Server
 from tests.servers.mirror_conformance.servers import shared
 from tests.support.catalogue_http import login
 
+VERSIONS = "_sluice_versions_"
+
 
 class Adapter(Destination):
     plugin = "clickhouse_sink"
@@ -20,8 +22,14 @@ class Adapter(Destination):
     def settings(self):
         return login(shared(Server).url) | {"database": self.name}
 
-    def tables(self):
+    def storing_tables(self):
         return self.query(f"SELECT name FROM system.tables WHERE database = '{self.name}' AND engine != 'View'").splitlines()
+
+    def storing_table(self, table):
+        return VERSIONS + table if VERSIONS + table in self.storing_tables() else table
+
+    def tables(self):
+        return [name.removeprefix(VERSIONS) for name in self.storing_tables()]
 
     def rows(self, table):
         # The suite's bytes are in the column raw. REPLACE ignores a missing column.
@@ -30,13 +38,13 @@ class Adapter(Destination):
         return [json.loads(line, parse_float=Decimal) for line in lines.splitlines()]
 
     def drop(self, table):
-        self.query(f"DROP TABLE {self.name}.`{table}` SYNC")
+        self.query(f"DROP TABLE {self.name}.`{self.storing_table(table)}` SYNC")
 
     def delete_row(self, table, key):
-        self.query(f"ALTER TABLE {self.name}.`{table}` DELETE WHERE id = {key} SETTINGS mutations_sync = 1")
+        self.query(f"ALTER TABLE {self.name}.`{self.storing_table(table)}` DELETE WHERE id = {key} SETTINGS mutations_sync = 1")
 
     def block(self, table):
-        self.query(f"ALTER TABLE {self.name}.`{table}` ADD CONSTRAINT blocked CHECK id < 100")
+        self.query(f"ALTER TABLE {self.name}.`{self.storing_table(table)}` ADD CONSTRAINT blocked CHECK id < 100")
 
     def unblock(self, table):
-        self.query(f"ALTER TABLE {self.name}.`{table}` DROP CONSTRAINT blocked")
+        self.query(f"ALTER TABLE {self.name}.`{self.storing_table(table)}` DROP CONSTRAINT blocked")

@@ -9,6 +9,7 @@
 
 #include "bytes_text.hpp"
 #include "column_ddl.hpp"
+#include "versions_table.hpp"
 
 namespace sluice::clickhouse_sink {
 namespace {
@@ -63,12 +64,12 @@ void Catalog::with_table(const Batch& batch, const Record& record, JsonValue row
     name_ = views_.choose_name(std::move(name_), batch.origin_of(record).topic);
     require_table_name(name_, /*is_reserved=*/false);
   }
-  const bool is_described = settings_.text_field.empty() && (settings_.create_tables || settings_.native_types);
-  const TableSchema* const schema = is_described ? schemas_.read_closest(record) : nullptr;
+  const SourceRow described = rows_.describe(record, row);
   try {
-    if (!template_.is_constant() && !failures_.contains(name_)) claim_table(batch.origin_of(record).topic, schema, row);
-    if (settings_.create_tables && !failures_.contains(name_) && creator_.prepare(name_, schema, row)) expire();
-    use_table(schema, use);
+    if (!template_.is_constant() && !failures_.contains(name_)) claim_table(batch.origin_of(record).topic, described);
+    const SourceRow stored = with_stored_names(described);
+    if (settings_.create_tables && !failures_.contains(name_) && creator_.prepare(name_, stored.schema, stored.fields)) expire();
+    use_table(stored, use);
   } catch (const TransientError& error) {
     failures_.emplace(name_, error.outcome());
     expire();
@@ -76,14 +77,33 @@ void Catalog::with_table(const Batch& batch, const Record& record, JsonValue row
   }
 }
 
-void Catalog::claim_table(std::string_view topic, const TableSchema* schema, JsonValue row) {
-  const std::string_view owner = views_.has_views() ? std::string_view(creator_.claim(name_, topic, schema, row)) : topic;
+SourceRow Catalog::with_stored_names(const SourceRow& row) {
+  bool has_reserved = false;
+  for (const JsonValue field : row.fields) has_reserved = has_reserved || is_servers_column(field.key());
+  if (!has_reserved) return row;
+  const auto needs_substitute = [this](std::string_view name) {
+    if (!is_servers_column(name)) return false;
+    const bool asks_creator = settings_.create_tables && !failures_.contains(name_);
+    return asks_creator ? !creator_.has_column(name_, name) : !find(name_).columns.contains(name);
+  };
+  return rows_.rename(row, StoredNames(needs_substitute));
+}
+
+void Catalog::claim_table(std::string_view topic, const SourceRow& row) {
+  std::string_view owner = topic;
+  if (views_.has_views()) {
+    const SourceRow stored = with_stored_names(row);
+    owner = creator_.claim(name_, topic, stored.schema, stored.fields);
+  }
   if (!owner.empty() && owner != topic) {
     if (name_ == topic) {
+      const std::string other(owner);  // the next call may read the table again
+      const std::string storing = creator_.storing_table(name_);
+      const std::string renamed = storing == name_ ? other : versions_table(other);
       throw TransientError("clickhouse.table",
-                           fmt::format("the topic {0} needs the table {0}, which has the rows of the topic {1}", topic, owner),
-                           {.hint = fmt::format("stop the connector, run DROP VIEW {0} and RENAME TABLE {1} TO {0}, and start it again",
-                                                server_.qualify(std::string(owner)), server_.qualify(name_))});
+                           fmt::format("the topic {0} needs the table {0}, which has the rows of the topic {1}", topic, other),
+                           {.hint = fmt::format("stop the connector, run DROP VIEW {} and RENAME TABLE {} TO {}, and start it again",
+                                                server_.qualify(other), server_.qualify(storing), server_.qualify(renamed))});
     }
     name_ = topic;
     require_table_name(name_, /*is_reserved=*/false);
@@ -96,19 +116,19 @@ void Catalog::expire() {
   if (const auto found = tables_.find(name_); found != tables_.end()) found->second.read_at = batch_began_ - kDefinitionLifetime;
 }
 
-void Catalog::use_table(const TableSchema* schema, const Use& use) {
+void Catalog::use_table(const SourceRow& row, const Use& use) {
   const Table& cached = find(name_);
   try {
-    if (use(cached, schema).empty()) return;
+    if (use(cached, row).empty()) return;
   } catch (const OutcomeError&) {
     if (cached.read_at >= batch_began_) throw;
   }
   if (cached.read_at < batch_began_) expire();
-  std::vector<mirror::PlanColumn> needs = use(find(name_), schema);
+  std::vector<mirror::PlanColumn> needs = use(find(name_), row);
   if (!needs.empty() && settings_.create_tables) {
-    creator_.provide(name_, schema, needs);
+    creator_.provide(name_, row.schema, needs);
     expire();
-    needs = use(find(name_), schema);
+    needs = use(find(name_), row);
   }
   if (needs.empty()) return;
   throw RecordError("clickhouse.rejected", fmt::format("the record needs a Nullable column {} in {}", needs.front().name, name_),
@@ -131,8 +151,9 @@ void Catalog::throw_unsuitable(const char* code, const std::string& text, const 
   throw TransientError(code, text, {.hint = hint});
 }
 
-Table Catalog::new_table(const std::string& name) {
-  return {.name = name,
+Table Catalog::new_table(const std::string& name, const std::string& storing_table) {
+  return {.name = storing_table,
+          .shown = name,
           .read_at = std::chrono::steady_clock::now(),
           .on_truncated_time = std::bind_front(&Catalog::report_truncated_time, this)};
 }
@@ -155,8 +176,9 @@ void Catalog::add_column(Table& table, JsonValue row) const {
 }
 
 Table Catalog::describe(const std::string& name) {
-  Table table = new_table(name);
-  for (const JsonValue row : server_.select("DESCRIBE TABLE " + server_.qualify(name))) add_column(table, row);
+  const bool may_have_view = settings_.row_views || settings_.create_tables;
+  Table table = new_table(name, may_have_view ? find_storing_table(server_, settings_, name).value_or(name) : name);
+  for (const JsonValue row : server_.select("DESCRIBE TABLE " + server_.qualify(table.name))) add_column(table, row);
   table.conversion = insert_conversion(table);
   for (const std::string& column : {settings_.id_column, settings_.text_field}) {
     if (column.empty() || table.columns.contains(column)) continue;
@@ -164,7 +186,7 @@ Table Catalog::describe(const std::string& name) {
                      "check id_column and payload_column");
   }
   // An empty INSERT checks the privilege and that the table is writable.
-  if (!tables_.contains(name)) server_.insert(name, "", server_.new_token());
+  if (!tables_.contains(name)) server_.insert(table.name, "", server_.new_token());
   views_.update(table);
   return table;
 }

@@ -7,8 +7,7 @@
 #include <set>
 #include <string>
 
-#include <sluice/change/table_schema.hpp>
-
+#include "source_rows.hpp"
 #include "table.hpp"
 #include "table_creator.hpp"
 #include "topic_views.hpp"
@@ -22,7 +21,7 @@ void require_table_name(std::string_view name, bool is_reserved);
 class Catalog {
  public:
   // Returns the columns that the table must first gain or make Nullable.
-  using Use = std::function<std::vector<mirror::PlanColumn>(const Table&, const TableSchema*)>;
+  using Use = std::function<std::vector<mirror::PlanColumn>(const Table&, const SourceRow&)>;
 
   Catalog(const Settings& settings, const Context& context, Server& server)
       : settings_(settings), context_(context), server_(server), template_(settings.table_template()) {}
@@ -37,14 +36,16 @@ class Catalog {
   void with_table(const Batch& batch, const Record& record, JsonValue row, const Use& use);
 
   // These build a definition with the checks that the settings ask for.
-  [[nodiscard]] Table new_table(const std::string& name);
+  [[nodiscard]] Table new_table(const std::string& name, const std::string& storing_table);
   // `row` is from DESCRIBE TABLE.
   void add_column(Table& table, JsonValue row) const;
 
  private:
   // Changes name_ to the topic's own name if another topic has that table.
-  void claim_table(std::string_view topic, const TableSchema* schema, JsonValue row);
-  void use_table(const TableSchema* schema, const Use& use);
+  void claim_table(std::string_view topic, const SourceRow& row);
+  // Renames the fields whose names the server reserves, unless the table has such a column.
+  [[nodiscard]] SourceRow with_stored_names(const SourceRow& row);
+  void use_table(const SourceRow& row, const Use& use);
   void expire();
   [[nodiscard]] const Table& find(const std::string& name);
   [[nodiscard]] Table describe(const std::string& name);
@@ -55,9 +56,9 @@ class Catalog {
   const Context& context_;
   Server& server_;
   NameTemplate template_;
-  TableCreator creator_{settings_, server_};
+  TableCreator creator_{settings_, context_, server_};
   TopicViews views_{settings_, context_, server_};
-  TableSchemaReader schemas_;
+  SourceRows rows_{settings_};
   std::string name_;
   std::map<std::string, Table> tables_;
   std::set<std::string> reported_times_;     // tables

@@ -43,20 +43,20 @@ void ClickhouseSink::encode_row(QueuedBatch& queued, const Record& record, std::
                       {.hint = "choose another id_column"});
   }
   const Table* table = nullptr;
-  catalog_.with_table(queued.batch, record, row, [this, &table, &row](const Table& found, const TableSchema* schema) {
+  catalog_.with_table(queued.batch, record, row, [this, &table](const Table& found, const SourceRow& source) {
     table = &found;
-    return encoder_.encode(found, schema, row);
+    return encoder_.encode(found, source);
   });
   if (!encoder_.defaulted_column().empty()) report_null(*table, encoder_.defaulted_column());
   if (queued.runs.empty() || queued.runs.back().table != table->name) queued.runs.push_back({queued.rows.size(), table->name});
   queued.runs.back().conversion = table->conversion;
   const std::string id = settings_.id_column.empty() ? "" : dedup_key(queued.batch, record);
-  if (encoder_.members().empty()) {
+  if (!encoder_.has_converted()) {
     payload_.append_to(out, settings_.id_column, id);
   } else {
     out.append("{").append(encoder_.members());
     if (!id.empty()) {
-      append_json_string(settings_.id_column, out += ',');
+      append_json_string(settings_.id_column, out += encoder_.members().empty() ? "" : ",");
       append_json_string(id, out += ':');
     }
     out += '}';

@@ -3,12 +3,14 @@
 
 #include <algorithm>
 #include <array>
+#include <cfloat>
 #include <charconv>
 #include <cmath>
 #include <tuple>
 #include <utility>
 
 #include <sluice/values/numbers.hpp>
+#include <sluice/values/times.hpp>
 
 #include "sql_text.hpp"
 
@@ -39,13 +41,21 @@ std::int64_t decimal_places(std::string_view text) {
   return values::split_number(text, values::NumberSyntax::kSql).value_or(values::Number()).scale();
 }
 
-bool overflows_float32(std::string_view number) {
+bool overflows_float(std::string_view number, bool is_single) {
   constexpr double kRoundsToInfinity = 0x1.ffffffp127;
   double value = 0;
   if (std::from_chars(number.data(), number.data() + number.size(), value).ec == std::errc::result_out_of_range) {
     return decimal_places(number) <= 0;
   }
-  return std::isfinite(value) && value >= kRoundsToInfinity;
+  return is_single && std::isfinite(value) && value >= kRoundsToInfinity;
+}
+
+// The server reads 30 February as a day in March.
+bool is_past_end_of_month(std::string_view text) {
+  constexpr std::size_t kDateBytes = 10;
+  if (text.size() < kDateBytes || text[4] != '-' || text[7] != '-') return false;
+  const std::string_view day = text.substr(8, 2);
+  return (day == "29" || day == "30" || day == "31") && !values::parse_date(text.substr(0, kDateBytes));
 }
 
 }  // namespace
@@ -97,7 +107,9 @@ ColumnType::ColumnType(std::string_view text, Options options, std::size_t depth
     std::from_chars(arguments.back().data(), arguments.back().data() + arguments.back().size(), scale_);
   } else if (name == "Float32") {
     kind_ = Kind::kFloat32;
-  } else if (name == "Float64" || family == "Decimal") {
+  } else if (name == "Float64") {
+    kind_ = Kind::kFloat64;
+  } else if (family == "Decimal") {
     kind_ = Kind::kOtherNumber;
   }
   truncate_times_ = options.truncate_times;
@@ -124,6 +136,7 @@ Loss ColumnType::loss_of(JsonValue value) const {
 Loss ColumnType::loss_of_time(JsonValue value) const {
   std::string_view text = value.text();
   if (value.kind() == JsonKind::kNumber && loss_of_text(text) != Loss::kNone) return Loss::kTimeRange;
+  if (is_past_end_of_month(text)) return Loss::kNoSuchDay;
   if (truncate_times_) return Loss::kNone;
   bool cut = false;
   if (const std::size_t colon = text.find(':'); colon != std::string_view::npos) {
@@ -155,7 +168,11 @@ Loss ColumnType::loss_of_text(std::string_view text) const {
   const std::string_view limit = take_all(text, "+-").ends_with('-') ? lowest_ : highest_;
   if (text.empty() && kind_ != Kind::kEnum && kind_ != Kind::kTime) return Loss::kEmptyNumber;
   if (kind_ == Kind::kDecimal) return decimal_places(text) > scale_ ? Loss::kDecimalDigits : Loss::kNone;
-  if (kind_ == Kind::kFloat32) return overflows_float32(text) ? Loss::kRange : Loss::kNone;
+  if (kind_ == Kind::kFloat32) return overflows_float(text, /*is_single=*/true) ? Loss::kRange : Loss::kNone;
+  if (kind_ == Kind::kFloat64) {
+    const bool may_overflow = text.size() > DBL_MAX_10_EXP || std::ranges::any_of(text, [](char c) { return c == 'e' || c == 'E'; });
+    return may_overflow && overflows_float(text, /*is_single=*/false) ? Loss::kRange : Loss::kNone;
+  }
   if (highest_.empty()) return Loss::kNone;
   (void)take_all(text, "0");
   const std::string_view digits = take_all(text, "0123456789");

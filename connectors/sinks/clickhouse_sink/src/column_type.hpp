@@ -12,7 +12,7 @@
 namespace sluice::clickhouse_sink {
 
 // How the server would change a value without an error, from the least to the most serious.
-enum class Loss : std::uint8_t { kNone, kTimeDigits, kNull, kEmptyNumber, kDecimalDigits, kTimeRange, kRange };
+enum class Loss : std::uint8_t { kNone, kTimeDigits, kNull, kEmptyNumber, kNoSuchDay, kDecimalDigits, kTimeRange, kRange };
 
 // Finds the JSON values that a column does not store unchanged. A value that the server rejects itself is left to the server.
 class ColumnType {
@@ -30,7 +30,7 @@ class ColumnType {
   [[nodiscard]] Loss loss_of(JsonValue value) const;
 
  private:
-  enum class Kind : std::uint8_t { kOther, kInteger, kEnum, kTime, kFloat32, kOtherNumber, kDecimal, kArray, kMap, kTuple };
+  enum class Kind : std::uint8_t { kOther, kInteger, kEnum, kTime, kFloat32, kFloat64, kOtherNumber, kDecimal, kArray, kMap, kTuple };
 
   ColumnType(std::string_view text, Options options, std::size_t depth);
   [[nodiscard]] Loss loss_of_text(std::string_view text) const;

@@ -140,10 +140,6 @@ void MirrorRows::write(const MirrorTables::Definition& table, const mirror::Tabl
                       {.hint = fmt::format("give the source table a primary key, or sort the target by a String column {}", kRowIdColumn)});
   }
   for (const mirror::Field& field : operation.kind == OperationKind::kDelete ? std::span<const mirror::Field>() : operation.values) {
-    if (table->is_sinks_column(field.name)) {
-      throw RecordError("clickhouse.rejected", fmt::format("the source has a column {}, which the sink uses", field.name),
-                        {.hint = "exclude the column, or rename it with a transform"});
-    }
     if (!table->columns.contains(field.name)) {
       if (settings_.ignore_unknown_fields) continue;
       throw TransientError("clickhouse.missing_column", fmt::format("{} has no column {}", table->name, field.name),

@@ -10,6 +10,7 @@
 #include "column_ddl.hpp"
 #include "enum_labels.hpp"
 #include "owners_additions.hpp"
+#include "versions_table.hpp"
 
 namespace sluice::clickhouse_sink {
 namespace {
@@ -60,22 +61,33 @@ bool is_decoded(const MirrorTable& table, const Column& column, const TableColum
   if (column.stored.kind == kString) return source.type.kind == kTime && table.is_native;
   if (column.stored.kind == kOther) return !column.stored.names.empty() && is_sinks_comment(column.comment);
   if (!column.has_usual_type || is_nested(column.stored)) return false;
-  const Type chosen = stored_type(source, /*native=*/true);
+  TableColumn plain = source;
+  plain.type.is_unsigned = false;
+  const Type chosen = stored_type(plain, /*native=*/true);
   return column.stored == chosen || ((table.is_own || is_sinks_comment(column.comment)) && chosen.kind != kString);
 }
 
 }  // namespace
 
 MirrorTables::Definition MirrorTables::describe(const std::string& name) {
+  if (const auto known = storing_tables_.find(name); known != storing_tables_.end()) {
+    if (Definition table = describe(name, known->second); table && table->problem.empty()) return table;
+    storing_tables_.erase(known);
+  }
+  const std::optional<std::string> storing = find_storing_table(server_, settings_, name);
+  return storing ? describe(name, storing_tables_[name] = *storing) : nullptr;
+}
+
+MirrorTables::Definition MirrorTables::describe(const std::string& name, const std::string& storing_table) {
   const JsonValue rows = server_.select(fmt::format(
       "SELECT * FROM (SELECT name, type, default_kind AS default_type, default_expression, comment, is_in_sorting_key, "
       "is_in_partition_key, position FROM system.columns WHERE database = {0} AND table = {1}) AS c CROSS JOIN "
       "(SELECT uuid, engine_full, sorting_key, comment AS table_comment FROM system.tables WHERE database = {0} AND name = {1}) AS t "
       "ORDER BY position",
-      quote_literal(settings_.database), quote_literal(name)));
+      quote_literal(settings_.database), quote_literal(storing_table)));
   if (rows.begin() == rows.end()) return nullptr;
   const JsonValue first = *rows.begin();
-  auto table = std::make_shared<MirrorTable>(MirrorTable{catalog_.new_table(name)});
+  auto table = std::make_shared<MirrorTable>(MirrorTable{catalog_.new_table(name, storing_table)});
   table->uuid = first["uuid"].text();
   table->engine = first["engine_full"].text();
   table->is_own = first["table_comment"].text() == kOwnTableComment;
@@ -120,7 +132,7 @@ MirrorTables::Definition MirrorTables::get(const std::string& name) {
 
 MirrorTables::Definition MirrorTables::get(const std::string& name, const mirror::Table& source) {
   if (!source.native_types) return get(name);
-  if (const auto found = by_source_.find(source.name); found != by_source_.end() && found->second->name == name) return found->second;
+  if (const auto found = by_source_.find(source.name); found != by_source_.end() && found->second->shown == name) return found->second;
   auto table = std::make_shared<MirrorTable>(*get(name));
   for (const TableColumn& described : source.columns) {
     const auto found = table->columns.find(described.name);
@@ -168,7 +180,9 @@ void MirrorTables::create(const mirror::Table& table, const MirrorTable* replace
     if (!setting.starts_with("allow_nullable_key ")) parts.settings.emplace_back(setting);
   }
   const std::string engine = server_.engine(fmt::format("ReplacingMergeTree({}, {})", kVersionColumn, kDeletedColumn));
-  change(create_statement(server_.qualify(table.name), parts, engine, kOwnTableComment));
+  const std::string storing =
+      table.staging_for.empty() ? free_storing_name(server_, settings_, table.name, settings_.row_views) : table.name;
+  change(create_statement(server_.qualify(storing), parts, engine, kOwnTableComment));
   if (replaced != nullptr) copy_additions(*replaced, table);
 }
 
@@ -188,7 +202,7 @@ void MirrorTables::copy_additions(const MirrorTable& from, const mirror::Table& 
   if (additions.lost.empty()) return;
   context_.raise_condition(
       {.code = "clickhouse.definition_lost",
-       .subject = from.name,
+       .subject = from.shown,
        .text = fmt::format("table {} gets a new definition, which lacks these additions: {}", from.name, fmt::join(additions.lost, "; ")),
        .hint = "After the reload, adapt them to the new columns and add them again."});
   context_.sync_conditions();

@@ -13,9 +13,6 @@
 
 namespace sluice::clickhouse_sink {
 
-// The sorting key of a table whose source has no key.
-inline constexpr const char* kRowIdColumn = "_row_id";
-
 struct MirrorTable : Table {
   std::string uuid{};
   std::string engine{};                // with its clauses
@@ -64,6 +61,7 @@ class MirrorTables {
 
  private:
   [[nodiscard]] Definition describe(const std::string& name);
+  [[nodiscard]] Definition describe(const std::string& name, const std::string& storing_table);
   void copy_additions(const MirrorTable& from, const mirror::Table& to);
 
   const Settings& settings_;
@@ -72,6 +70,7 @@ class MirrorTables {
   Catalog catalog_;
   std::map<std::string, Definition> cached_;
   std::map<std::string, Definition> by_source_;
+  std::map<std::string, std::string> storing_tables_;  // as last found; it outlasts forget
 };
 
 }  // namespace sluice::clickhouse_sink

@@ -12,6 +12,7 @@
 
 #include "column_ddl.hpp"
 #include "connectors/lib/cdc/released_checkpoint.hpp"
+#include "versions_table.hpp"
 
 namespace sluice::clickhouse_sink {
 namespace {
@@ -53,7 +54,7 @@ void MirrorTarget::prepare() {
 std::string MirrorTarget::name_of(const mirror::SourceName& source) {
   const std::string topic = own_topic(source);
   std::string name = views_.choose_name(mirror::render_table_name(template_, source), topic);
-  require_table_name(name, name == settings_.checkpoint_table || name.starts_with(kStagingPrefix));
+  require_table_name(name, name == settings_.checkpoint_table || name.starts_with(kStagingPrefix) || name.starts_with(kVersionsPrefix));
   views_.add(name, topic);
   return name;
 }
@@ -69,10 +70,39 @@ void MirrorTarget::begin() {
 }
 
 void MirrorTarget::commit() {
-  for (const std::string& name : used_) {
-    if (const MirrorTables::Definition table = views_.has_views() ? tables_.find(name) : nullptr) views_.update(*table);
-  }
+  for (const std::string& name : used_) update_views(name);
   used_.clear();
+}
+
+void MirrorTarget::update_views(const std::string& name) {
+  const MirrorTables::Definition table = tables_.find(name);
+  if (!table) return;
+  std::vector<std::string> hidden{kVersionColumn, kDeletedColumn};
+  if (table->is_keyless()) hidden.emplace_back(kRowIdColumn);
+  views_.update(*table, std::move(hidden));
+}
+
+StoredNames MirrorTarget::names_in(MirrorTables::Definition stored, const mirror::Table& source) {
+  return StoredNames([stored = std::move(stored), &source](std::string_view name) {
+    if (stored && stored->columns.contains(substitute_name(name))) return true;
+    if (stored && stored->columns.contains(name)) return stored->is_sinks_column(name);
+    if (name != kRowIdColumn) return true;
+    // That name is free unless it would mark the table as keyless.
+    const std::vector<std::string> key = key_names(source.columns);
+    return !stored && (key.empty() || std::ranges::count(key, name) > 0);
+  });
+}
+
+TableColumn MirrorTarget::as_stored(TableColumn column, const StoredNames& names) const {
+  names.rename(column);
+  column.type.is_unsigned = column.type.is_unsigned && settings_.unsigned_integers;
+  return column;
+}
+
+mirror::Table MirrorTarget::as_stored(mirror::Table table, const StoredNames& names) const {
+  for (TableColumn& column : table.columns) column = as_stored(std::move(column), names);
+  for (std::string& name : table.former_columns) name = std::string(names.of(name));
+  return table;
 }
 
 // The state has the descriptions of the source tables.
@@ -114,17 +144,20 @@ std::optional<mirror::TableFacts> MirrorTarget::inspect(const std::string& table
   // The first read or write reports the problem.
   if (!found->problem.empty()) return facts;
   facts.key = found->source_key();
+  for (std::string& name : *facts.key) name = std::string(source_name(name));
   facts.key_may_be_longer = found->may_have_longer_key;
   if (settings_.ignore_unknown_fields && !settings_.create_tables) return facts;
   std::vector<std::string>& columns = facts.columns.emplace();
   for (const auto& [name, column] : found->columns) {
-    if (!found->is_sinks_column(name)) columns.push_back(name);
+    if (!found->is_sinks_column(name)) columns.emplace_back(source_name(name));
   }
   return facts;
 }
 
 void MirrorTarget::create(const mirror::Table& table) {
-  table.staging_for.empty() ? tables_.create(table) : create_staging(table);
+  if (!table.staging_for.empty()) return create_staging(table);
+  tables_.create(as_stored(table, names_in(nullptr, table)));
+  update_views(table.name);
 }
 
 bool MirrorTarget::needs_new_definition(const MirrorTable& live, const mirror::Table& staging) {
@@ -143,47 +176,57 @@ bool MirrorTarget::needs_new_definition(const MirrorTable& live, const mirror::T
   if (!rows_.read(live, staging, {}, 0).rows.empty()) return true;
   // The owner may have replaced the table since its definition was read. The next attempt then sees the new one.
   tables_.forget();
-  if (tables_.get(live.name)->uuid != live.uuid) return true;
+  if (tables_.get(live.shown)->uuid != live.uuid) return true;
   state_.write(recreated_key(staging.name), live.uuid);
   return false;
 }
 
 void MirrorTarget::create_staging(const mirror::Table& staging) {
   const MirrorTables::Definition live = tables_.get(staging.staging_for);
-  if (needs_new_definition(*live, staging)) {
+  if (needs_new_definition(*live, as_stored(staging, names_in(live, staging)))) {
     if (!live->is_own) {
       throw TransientError("clickhouse.table",
                            fmt::format("table {} needs another sorting key or column type, and the sink has not created it", live->name),
                            {.hint = "Create it again, empty and with the source's definition, or drop it so that the sink creates it."});
     }
-    tables_.create(staging, live.get());
+    tables_.create(as_stored(staging, names_in(nullptr, staging)), live.get());
   } else if (live->is_keyless() && live->is_own && settings_.create_tables) {
     // In place, each row would be there twice.
     tables_.change(fmt::format("CREATE TABLE IF NOT EXISTS {} AS {}", server_.qualify(staging.name), server_.qualify(live->name)));
   } else {
-    return save_reload(staging.name, Reload{.table = live->name, .uuid = live->uuid, .since = rows_.take_versions(*live, 1)});
+    return save_reload(staging.name, Reload{.table = live->shown, .uuid = live->uuid, .since = rows_.take_versions(*live, 1)});
   }
   save_reload(staging.name, Reload{.table = staging.name, .uuid = tables_.get(staging.name)->uuid});
 }
 
 void MirrorTarget::alter(const mirror::Table& table, const mirror::ColumnChange& change) {
-  tables_.alter(*tables_.get(locate(table).table), change, table.native_types);
+  const StoredNames names = names_in(table);
+  const MirrorTables::Definition found = tables_.get(locate(table).table);
+  tables_.alter(*found, {.kind = change.kind, .before = as_stored(change.before, names), .after = as_stored(change.after, names)},
+                table.native_types);
+  if (found->has_row_view()) update_views(found->shown);
 }
 
 void MirrorTarget::rename(const mirror::Table& from, const std::string& to) {
-  views_.drop(from.name);
-  if (tables_.find(from.name)) tables_.change(fmt::format("RENAME TABLE {} TO {}", server_.qualify(from.name), server_.qualify(to)));
+  const MirrorTables::Definition table = tables_.find(from.name);
+  if (!table) return;
+  views_.drop(*table);
+  const std::string storing = free_storing_name(server_, settings_, to, table->has_row_view());
+  tables_.change(fmt::format("RENAME TABLE {} TO {}", server_.qualify(table->name), server_.qualify(storing)));
+  if (table->has_row_view()) update_views(to);
 }
 
 void MirrorTarget::publish(const mirror::Table& staging, bool redefines) {
   const Reload reload = locate(staging);
   const MirrorTables::Definition table = tables_.get(reload.table);
   if (reload.since != 0) {
-    if (table->uuid != reload.uuid) report_incomplete(table->name, "the target table was dropped during a reload");
+    if (table->uuid != reload.uuid) report_incomplete(table->shown, "the target table was dropped during a reload");
     rows_.delete_older_rows(*table, reload.since);
     if (redefines) state_.write(recreated_key(staging.name), std::nullopt);
   } else if (table->uuid == reload.uuid) {
-    tables_.change(fmt::format("EXCHANGE TABLES {} AND {}", server_.qualify(staging.name), server_.qualify(staging.staging_for)));
+    const std::string storing = find_storing_table(server_, settings_, staging.staging_for).value_or(staging.staging_for);
+    tables_.change(fmt::format("EXCHANGE TABLES {} AND {}", server_.qualify(staging.name), server_.qualify(storing)));
+    if (storing != staging.staging_for) update_views(staging.staging_for);
   }
 }
 
@@ -193,7 +236,10 @@ void MirrorTarget::drop(const mirror::Table& staging) {
 }
 
 std::vector<mirror::StoredColumn> MirrorTarget::stored_columns(const mirror::Table& table) {
-  return tables_.stored_columns(locate(table).table, table);
+  if (!has_reserved_column(table.columns)) return tables_.stored_columns(locate(table).table, table);
+  std::vector<mirror::StoredColumn> columns = tables_.stored_columns(locate(table).table, as_stored(table, names_in(table)));
+  for (mirror::StoredColumn& column : columns) column.name = std::string(source_name(column.name));
+  return columns;
 }
 
 bool MirrorTarget::relax_columns(const MirrorTable& table, const mirror::Table& source, const mirror::RowOperation& operation) {
@@ -217,10 +263,23 @@ bool MirrorTarget::relax_columns(const MirrorTable& table, const mirror::Table& 
   if (actions.empty()) return false;
   rows_.flush();
   tables_.change(fmt::format("ALTER TABLE {} {}", server_.qualify(table.name), fmt::join(actions, ", ")));
+  if (table.has_row_view()) update_views(table.shown);
   return true;
 }
 
 void MirrorTarget::write(const mirror::Table& table, const mirror::RowOperation& operation) {
+  if (!has_reserved_column(table.columns) && !has_reserved_column(operation.key) && !has_reserved_column(operation.values))
+    return write_stored(table, operation);
+  const StoredNames names = names_in(table);
+  const std::vector<mirror::Field> key = names.of(operation.key);
+  const std::vector<mirror::Field> values = names.of(operation.values);
+  mirror::RowOperation renamed = operation;
+  renamed.key = key;
+  renamed.values = values;
+  write_stored(as_stored(table, names), renamed);
+}
+
+void MirrorTarget::write_stored(const mirror::Table& table, const mirror::RowOperation& operation) {
   const Reload reload = locate(table);
   used_.insert(table.live_name());
   MirrorTables::Definition found = tables_.get(reload.table, table);
@@ -234,7 +293,19 @@ void MirrorTarget::write(const mirror::Table& table, const mirror::RowOperation&
 
 mirror::RowPage MirrorTarget::read(const mirror::Table& table, const mirror::RowQuery& query) {
   const Reload reload = locate(table);
-  return rows_.read(*tables_.get(reload.table, table), table, query, reload.since);
+  const StoredNames names = names_in(table);
+  const mirror::Table source = as_stored(table, names);
+  std::vector<std::vector<mirror::Field>> matches;
+  matches.reserve(query.matches.size());
+  for (const std::vector<mirror::Field>& match : query.matches) matches.push_back(names.of(match));
+  mirror::RowQuery renamed = query;
+  renamed.matches = matches;
+  const MirrorTables::Definition found = tables_.get(reload.table, source);
+  mirror::RowPage page = rows_.read(*found, source, renamed, reload.since);
+  if (std::ranges::any_of(found->stored, [](const std::string& name) { return source_name(name) != name; })) {
+    for (mirror::StoredRow& row : page.rows) row.values = with_source_names(row.values);
+  }
+  return page;
 }
 
 std::optional<mirror::Predecessor> MirrorTarget::predecessor(const Assignment& partition) {

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "mirror_rows.hpp"
+#include "reserved_columns.hpp"
 #include "state_table.hpp"
 
 namespace sluice::clickhouse_sink {
@@ -60,6 +61,14 @@ class MirrorTarget final : public mirror::TableTarget {
   [[nodiscard]] Reload locate(const mirror::Table& table);
   [[nodiscard]] bool needs_new_definition(const MirrorTable& live, const mirror::Table& staging);
   void create_staging(const mirror::Table& staging);
+  // The column names of `stored`, or of a new table for `source` if it is null.
+  [[nodiscard]] static StoredNames names_in(MirrorTables::Definition stored, const mirror::Table& source);
+  [[nodiscard]] StoredNames names_in(const mirror::Table& source) { return names_in(tables_.find(locate(source).table), source); }
+  // These apply the names, and `unsigned_integers`.
+  [[nodiscard]] TableColumn as_stored(TableColumn column, const StoredNames& names) const;
+  [[nodiscard]] mirror::Table as_stored(mirror::Table table, const StoredNames& names) const;
+  void write_stored(const mirror::Table& table, const mirror::RowOperation& operation);
+  void update_views(const std::string& name);
   // Makes the sink's columns Nullable if the operation leaves them without a value. Returns true if it has changed the table.
   [[nodiscard]] bool relax_columns(const MirrorTable& table, const mirror::Table& source, const mirror::RowOperation& operation);
 

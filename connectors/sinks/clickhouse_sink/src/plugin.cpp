@@ -15,7 +15,8 @@ constexpr sluice::Code kClickhouseSinkCodes[] = {
     {"clickhouse.table", sluice::CodeKind::kRetry,
      "A table is missing or not writable, or its engine or sorting key does not suit `cdc` mode."},
     {"clickhouse.time_truncated", sluice::CodeKind::kInvalidInput, "A time is more precise than its column, so the server dropped digits."},
-    {"clickhouse.view", sluice::CodeKind::kRetry, "The sink cannot create or change the view that has the name of a table's topic."},
+    {"clickhouse.view", sluice::CodeKind::kRetry,
+     "The sink cannot create or change the view that has the name of a table or of its topic."},
 };
 
 SLUICE_PLUGIN("clickhouse_sink", SLUICE_SDK_VERSION, sluice::clickhouse_sink::ClickhouseSink);

@@ -2,6 +2,7 @@
 #include "row_encoder.hpp"
 
 #include <algorithm>
+#include <cfloat>
 
 #include <sluice/values/notation.hpp>
 #include <sluice/values/spelling.hpp>
@@ -28,6 +29,10 @@ bool is_sinks_decimal(const Column& column) {
   return column.stored.kind == TypeKind::kDecimal && is_sinks_comment(column.comment);
 }
 
+bool may_exceed_double(JsonValue field) {
+  return field.kind() == JsonKind::kNumber && field.text().size() > DBL_DIG;
+}
+
 }  // namespace
 
 std::string& RowEncoder::begin_member(std::string_view name) {
@@ -38,7 +43,7 @@ std::string& RowEncoder::begin_member(std::string_view name) {
 
 values::Fit RowEncoder::decode(const std::string& name, const Column& column, JsonValue field) {
   static const Type kUndescribed;
-  const Type* const described = described_type(schema_, name);
+  const Type* const described = declared_type(schema_, name);
   const Type& source = described != nullptr ? *described : kUndescribed;
   const bool has_database_text = schema_ != nullptr && schema_->has_database_text;
   if (storages_.size() >= kCachedStoragesMax) storages_.clear();
@@ -50,7 +55,8 @@ values::Fit RowEncoder::decode(const std::string& name, const Column& column, Js
                   source)};
   }
   const values::Fit fit = decoder_.decode(field, cached.storage, has_database_text, value_);
-  return source.kind == TypeKind::kString && values::loses_text(field, value_.kind) ? std::max(fit, values::Fit::kRounded) : fit;
+  const bool is_text = source.kind == TypeKind::kString || (described == nullptr && field.kind() == JsonKind::kString);
+  return is_text && values::loses_text(field, value_.kind) ? std::max(fit, values::Fit::kRounded) : fit;
 }
 
 void RowEncoder::check(std::string_view name, JsonValue value) {
@@ -79,7 +85,7 @@ void RowEncoder::add_native(const std::string& name, const Column& column, JsonV
   const values::Fit fit = decode(name, column, field);
   const bool needs_null = value_.is_null() && !is_nullable(column.type);
   if ((fit > values::Fit::kRespelled || needs_null) && column.comment.starts_with(kKeyComment))
-    throw values::key_misfit(table_->name, name);
+    throw values::key_misfit(table_->shown, name);
   if (needs_null) needs_.push_back({.name = name});
   const std::size_t start = begin_member(name).size();
   values::append_json(value_, values::JsonStyle::kEvent, members_);
@@ -98,14 +104,22 @@ bool RowEncoder::add_owners_array(const std::string& name, const Column& column,
   return true;
 }
 
+// For a column that the sink has typed.
+bool RowEncoder::needs_decoding(const std::string& name, const Column& column, JsonValue field) const {
+  const TypeKind kind = column.stored.kind;
+  if (field.is_null() || is_nested(column.stored) || kind == TypeKind::kBinary || declared_type(schema_, name) != nullptr) return true;
+  if (infers_types(settings_)) return kind != TypeKind::kString;
+  return kind == TypeKind::kDouble ? may_exceed_double(field) : kind == TypeKind::kDecimal && field.kind() == JsonKind::kNumber;
+}
+
 void RowEncoder::add_field(JsonValue field) {
-  if (field.is_null() && field.key().starts_with(values::kOriginalPrefix)) return;
-  if (const auto found = table_->columns.find(field.key()); found != table_->columns.end()) {
+  const auto found = table_->columns.find(field.key());
+  const bool has_column = found != table_->columns.end();
+  if (field.is_null() && (field.key().starts_with(values::kOriginalPrefix) || (!has_column && infers_types(settings_)))) return;
+  if (has_column) {
     const auto& [name, column] = *found;
     if (is_sinks_comment(column.comment) && column.stored.kind != TypeKind::kOther) {
-      const bool is_special = field.is_null() || is_nested(column.stored) || column.stored.kind == TypeKind::kBinary;
-      const bool may_round = field.kind() == JsonKind::kNumber && is_sinks_decimal(column);
-      if (is_special || may_round || described_type(schema_, name) != nullptr) return add_native(name, column, field);
+      if (needs_decoding(name, column, field)) return add_native(name, column, field);
     } else if (add_owners_array(name, column, field)) {
       return;
     }
@@ -114,26 +128,35 @@ void RowEncoder::add_field(JsonValue field) {
   field.append_json(begin_member(field.key()));
 }
 
-std::vector<mirror::PlanColumn> RowEncoder::encode(const Table& table, const TableSchema* schema, JsonValue row) {
+bool RowEncoder::needs_conversion(const SourceRow& row) const {
+  if (row.is_renamed) return true;
+  if (table_->is_native ? row.schema != nullptr || infers_types(settings_) : row.schema != nullptr && settings_.native_types) return true;
+  for (const JsonValue field : row.fields) {
+    if (table_->is_native ? may_exceed_double(field) : field.is_null() && infers_types(settings_)) return true;
+  }
+  const auto is_special = [](const auto& entry) { return always_needs_decoding(entry.second) || is_sinks_decimal(entry.second); };
+  return table_->is_native && std::ranges::any_of(table_->columns, is_special);
+}
+
+std::vector<mirror::PlanColumn> RowEncoder::encode(const Table& table, const SourceRow& row) {
   table_ = &table;
-  schema_ = schema;
-  row_ = row;
+  schema_ = row.schema;
+  row_ = row.fields;
   members_.clear();
   defaulted_ = {};
   needs_.clear();
   misfits_.clear();
-  const auto is_special = [](const auto& entry) { return always_needs_decoding(entry.second) || is_sinks_decimal(entry.second); };
-  if (schema != nullptr ? !table.is_native && !settings_.native_types
-                        : !table.is_native || std::ranges::none_of(table.columns, is_special)) {
-    for (const JsonValue field : row) check(field.key(), field);
+  has_converted_ = needs_conversion(row);
+  if (!has_converted_) {
+    for (const JsonValue field : row_) check(field.key(), field);
     return {};
   }
-  for (const JsonValue field : row) add_field(field);
+  for (const JsonValue field : row_) add_field(field);
   for (const auto& [name, column] : table.columns) {
-    if (always_needs_decoding(column) && !row[name].exists()) add_native(name, column, {});
+    if (always_needs_decoding(column) && !row_[name].exists()) add_native(name, column, {});
   }
   if (!needs_.empty()) return needs_;
-  for (const auto& [name, fit] : misfits_) report_.add(table.name, name, fit);
+  for (const auto& [name, fit] : misfits_) report_.add(table.shown, source_name(name), fit);
   return {};
 }
 

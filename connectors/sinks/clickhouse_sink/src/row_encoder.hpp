@@ -11,6 +11,7 @@
 #include <sluice/values/misfit_report.hpp>
 
 #include "server.hpp"
+#include "source_rows.hpp"
 #include "table.hpp"
 
 namespace sluice::clickhouse_sink {
@@ -22,8 +23,10 @@ class RowEncoder {
 
   // Returns the columns that must first be added or become Nullable. If there are none, it has reported the values that do not fit.
   // Throws RecordError.
-  [[nodiscard]] std::vector<mirror::PlanColumn> encode(const Table& table, const TableSchema* schema, JsonValue row);
-  // The row's JSON without its braces. Empty if the row needs no conversion.
+  [[nodiscard]] std::vector<mirror::PlanColumn> encode(const Table& table, const SourceRow& row);
+  // False if the payload can be inserted as it is.
+  [[nodiscard]] bool has_converted() const { return has_converted_; }
+  // The converted row's JSON without its braces.
   [[nodiscard]] const std::string& members() const { return members_; }
   // A column in which the server will store its default instead of a null. Empty if there is none.
   [[nodiscard]] std::string_view defaulted_column() const { return defaulted_; }
@@ -37,6 +40,8 @@ class RowEncoder {
   };
 
   [[nodiscard]] values::Fit decode(const std::string& name, const Column& column, JsonValue field);
+  [[nodiscard]] bool needs_conversion(const SourceRow& row) const;
+  [[nodiscard]] bool needs_decoding(const std::string& name, const Column& column, JsonValue field) const;
   void check(std::string_view name, JsonValue value);
   void add_field(JsonValue field);
   void add_native(const std::string& name, const Column& column, JsonValue field);
@@ -56,6 +61,7 @@ class RowEncoder {
   const Table* table_ = nullptr;
   const TableSchema* schema_ = nullptr;
   JsonValue row_;
+  bool has_converted_ = false;
   std::string members_;
   std::string_view defaulted_;
   std::vector<mirror::PlanColumn> needs_;

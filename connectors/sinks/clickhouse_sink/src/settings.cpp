@@ -3,6 +3,7 @@
 
 #include <chrono>
 
+#include <sluice/change/row_describer.hpp>
 #include <sluice/mirror/table_target.hpp>
 
 namespace sluice::clickhouse_sink {
@@ -31,6 +32,11 @@ void Settings::bind(Binding<Settings>& b) {
              "In `cdc` mode, rename and drop columns, and rename tables, as the source does.");
   b.optional("native_types", &Settings::native_types, false,
              "Give new tables native types, keep the original of a value that does not fit, and accept a longer sorting key.");
+  b.optional("infer_types", &Settings::infer_types, false, kInferTypesDescription);
+  b.optional("row_views", &Settings::row_views, false,
+             "Give the name of a new mirror or keyed table to a view of its current rows, and store them in `_sluice_versions_NAME`.");
+  b.optional("unsigned_integers", &Settings::unsigned_integers, false,
+             "Create `UInt64` instead of `Decimal(20, 0)` for MySQL's `BIGINT UNSIGNED`.");
   b.optional("checkpoint_table", &Settings::checkpoint_table, "sluice_checkpoints", {.min = 1, .max = 255},
              "Table for the mirror's state in `cdc` mode. The sink creates it if it is missing.");
   bind_gaps(b);

@@ -25,6 +25,8 @@ inline constexpr const char* kTokenSetting = "insert_deduplication_token";
 
 inline constexpr const char* kVersionColumn = "_version";
 inline constexpr const char* kDeletedColumn = "_deleted";
+// The sorting key of a table whose source has no key.
+inline constexpr const char* kRowIdColumn = "_row_id";
 
 enum class Mode : std::uint8_t { kInsert, kCdc };
 constexpr auto enum_names(Mode /*tag*/) {
@@ -46,6 +48,9 @@ struct Settings : BulkSettings, GapSettings {
   bool create_tables = false;
   bool follow_migrations = false;
   bool native_types = false;
+  bool infer_types = false;
+  bool row_views = false;
+  bool unsigned_integers = false;
   std::string checkpoint_table{};
   Secret token{};
 

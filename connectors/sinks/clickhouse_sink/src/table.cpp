@@ -18,6 +18,10 @@ Loss Table::check_loss(std::string_view field, JsonValue value) const {
                       fmt::format("the field {} has text without digits, which would be 0 in {}", column->first, place),
                       {.hint = "send a number or null, or omit the field"});
   }
+  if (loss == Loss::kNoSuchDay) {
+    throw RecordError("clickhouse.rejected", fmt::format("the field {} has a date that does not exist, for {}", column->first, place),
+                      {.hint = "correct the date, or use a String column"});
+  }
   if (loss == Loss::kDecimalDigits) {
     throw RecordError("clickhouse.rejected", fmt::format("the field {} has more decimal places than {}", column->first, place),
                       {.hint = "use a larger scale, round the value, or set truncate_decimals = true"});

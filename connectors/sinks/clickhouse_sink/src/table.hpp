@@ -25,13 +25,15 @@ struct Column {
 };
 
 struct Table {
-  std::string name{};
+  std::string name{};   // of the table that stores the rows
+  std::string shown{};  // the name that queries use
   std::map<std::string, Column, std::less<>> columns{};
   std::chrono::steady_clock::time_point read_at{};
   std::function<void(const Table&, const std::string& column)> on_truncated_time{};
   bool is_native = false;    // a column has the comment of a native type
   std::string conversion{};  // for Server::insert
 
+  [[nodiscard]] bool has_row_view() const { return name != shown; }
   // Throws RecordError for a number that the server would wrap, clamp or truncate. No server setting prevents that.
   // Reports a time that is more precise than its column. Returns Loss::kNull for a null that its column cannot hold.
   [[nodiscard]] Loss check_loss(std::string_view field, JsonValue value) const;

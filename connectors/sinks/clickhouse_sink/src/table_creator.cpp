@@ -6,8 +6,12 @@
 #include <algorithm>
 #include <utility>
 
+#include <sluice/values/numbers.hpp>
+
 #include "column_ddl.hpp"
+#include "connectors/lib/cdc/described_payload.hpp"
 #include "type_map.hpp"
+#include "versions_table.hpp"
 
 namespace sluice::clickhouse_sink {
 namespace {
@@ -25,15 +29,14 @@ std::string_view commented_topic(std::string_view table, std::string_view commen
   return comment.starts_with(kTopicTableComment) ? comment.substr(kTopicTableComment.size()) : std::string_view();
 }
 
-bool has_fraction(JsonValue value) {
-  return value.kind() == JsonKind::kNumber && value.text().find_first_of(".eE") != std::string_view::npos;
-}
-
-Type type_for_field(const TableSchema* schema, JsonValue field) {
-  if (const Type* const described = described_type(schema, field.key())) return *described;
-  if (field.kind() == JsonKind::kBool) return {.kind = TypeKind::kBool};
-  if (has_fraction(field)) return {.kind = TypeKind::kDouble};
-  return {.kind = field.kind() == JsonKind::kNumber && field.as_int64() ? TypeKind::kInt64 : TypeKind::kString};
+// Only a table with native types can keep the original of a value that does not fit a time or a decimal.
+values::Inference inference_for(const Settings& settings, bool native) {
+  const bool is_typed = infers_types(settings) && native;
+  return {.finds_times = is_typed,
+          .skips_nulls = infers_types(settings) && !settings.ignore_unknown_fields,  // which would never add the column later
+          .large_integer = is_typed ? TypeKind::kDecimal : TypeKind::kString,
+          .fraction = is_typed ? TypeKind::kDecimal : TypeKind::kDouble,
+          .nested = TypeKind::kString};
 }
 
 void check_new_column(std::string_view name, std::size_t position) {
@@ -61,9 +64,13 @@ std::vector<std::string> described_key(const TableSchema* schema, JsonValue row,
 
 }  // namespace
 
-const Type* described_type(const TableSchema* schema, std::string_view field) {
-  const TableColumn* const column = schema != nullptr ? schema->find(field) : nullptr;
-  return column != nullptr && column->type.kind != TypeKind::kUnknown ? &column->type : nullptr;
+Type TableCreator::column_type(const TableSchema* schema, JsonValue field, bool native) const {
+  if (const Type* const declared = declared_type(schema, field.key())) return *declared;
+  Type type = values::infer_type(field, inference_for(settings_, native));
+  // A double is better than a decimal that would round the number.
+  if (type.kind == TypeKind::kDecimal && !fits_open_decimal(field.text()) && values::parse_double(field.text()))
+    type.kind = TypeKind::kDouble;
+  return type;
 }
 
 TableCreator::KnownTable& TableCreator::find(const std::string& table) {
@@ -75,11 +82,13 @@ TableCreator::KnownTable& TableCreator::find(const std::string& table) {
 TableCreator::KnownTable& TableCreator::read(const std::string& table) {
   if (tables_.size() >= kKnownTablesMax) tables_.clear();
   has_read_ = true;
-  KnownTable known{.read_at = std::chrono::steady_clock::now()};
+  const std::optional<std::string> storing = find_storing_table(server_, settings_, table);
+  KnownTable known{.name = storing.value_or(table), .read_at = std::chrono::steady_clock::now()};
+  if (!storing) return tables_[table] = std::move(known);
   const JsonValue rows = server_.select(
       fmt::format("SELECT * FROM (SELECT name, type, comment, is_in_sorting_key FROM system.columns WHERE database = {0} AND table = {1}) "
-                  "AS c CROSS JOIN (SELECT comment AS table_comment FROM system.tables WHERE database = {0} AND name = {1}) AS t",
-                  quote_literal(settings_.database), quote_literal(table)));
+                  "AS c CROSS JOIN (SELECT engine, comment AS table_comment FROM system.tables WHERE database = {0} AND name = {1}) AS t",
+                  quote_literal(settings_.database), quote_literal(known.name)));
   if (rows.begin() != rows.end()) known.topic = commented_topic(table, (*rows.begin())["table_comment"].text());
   for (const JsonValue row : rows) known.is_native = known.is_native || is_sinks_comment(row["comment"].text());
   for (const JsonValue row : rows) {
@@ -88,6 +97,8 @@ TableCreator::KnownTable& TableCreator::read(const std::string& table) {
     const Type stored = parse_stored_type(type, commented_type(row["comment"].text()));
     const bool is_owners_nested = settings_.native_types && is_nested(stored);
     const bool is_own = known.is_native ? is_sinks_comment(row["comment"].text()) : !known.topic.empty() && !is_owners_nested;
+    if (!known.topic.empty() && row["is_in_sorting_key"].text() == "1" && row["engine"].text().ends_with("ReplacingMergeTree"))
+      known.key.push_back(name);
     known.columns[name].found = {.name = name,
                                  .type = stored,
                                  .not_null = known.is_native && !is_nullable(type),
@@ -104,14 +115,17 @@ void TableCreator::create_if_missing(const std::string& table, std::string_view 
   std::vector<TableColumn> columns;
   for (const JsonValue field : row) {
     if (std::ranges::count(columns, field.key(), &TableColumn::name) > 0) continue;
+    const bool is_key = std::ranges::count(key, field.key()) > 0;
+    Type type = column_type(schema, field, settings_.native_types);
+    if (type.kind == TypeKind::kUnknown && !is_key) continue;
     check_new_column(field.key(), columns.size());
     const TableColumn* const described = schema != nullptr ? schema->find(field.key()) : nullptr;
     columns.push_back({.name = std::string(field.key()),
-                       .type = type_for_field(schema, field),
-                       .key = std::ranges::count(key, field.key()) > 0,
+                       .type = std::move(type),
+                       .key = is_key,
                        .not_null = described != nullptr && described->not_null});
   }
-  if (columns.empty()) throw RecordError("clickhouse.rejected", "cannot create the table " + table + " from a record without fields");
+  if (columns.empty()) throw RecordError("clickhouse.rejected", "cannot create the table " + table + " from a record without values");
   TableParts parts = table_parts(columns, settings_.native_types);
   // The description orders the key, and the row orders the columns.
   parts.key.resize(key.size());
@@ -123,7 +137,8 @@ void TableCreator::create_if_missing(const std::string& table, std::string_view 
   if (parts.key.empty()) parts.settings.emplace_back("non_replicated_deduplication_window = 100");
   const std::string engine = server_.engine(parts.key.empty() ? "MergeTree" : "ReplacingMergeTree");
   const std::string comment = topic == table ? std::string(kRowTableComment) : fmt::format("{}{}", kTopicTableComment, topic);
-  server_.change_table(create_statement(server_.qualify(table), parts, engine, comment));
+  const std::string storing = free_storing_name(server_, settings_, table, /*with_view=*/settings_.row_views && !key.empty());
+  server_.change_table(create_statement(server_.qualify(storing), parts, engine, comment));
 }
 
 const std::string& TableCreator::claim(const std::string& table, std::string_view topic, const TableSchema* schema, JsonValue row) {
@@ -139,15 +154,26 @@ std::vector<mirror::PlanColumn> TableCreator::unchecked_fields(const KnownTable&
     const auto want = [&](const Type& type) { wanted.push_back({.name = std::string(field.key()), .type = type, .not_null = true}); };
     const auto known = table.columns.find(field.key());
     if (known == table.columns.end()) {
-      if (!settings_.ignore_unknown_fields) want(type_for_field(schema, field));
+      const Type type = settings_.ignore_unknown_fields ? Type() : column_type(schema, field, table.is_native);
+      if (type.kind != TypeKind::kUnknown) want(type);
       continue;
     }
     const KnownColumn& column = known->second;
     if (column.found.is_fixed) continue;
-    if (const Type* const described = described_type(schema, field.key())) {
+    if (const Type* const described = declared_type(schema, field.key())) {
       if (*described != column.checked) want(*described);
-    } else if (has_fraction(field) && bare_type(column.found.native) == "Int64") {
-      want({.kind = TypeKind::kDecimal, .precision = 38, .scale = table.is_native ? kOpenDecimalScale : 18});  // holds every Int64
+      continue;
+    }
+    const TypeKind has = column.found.type.kind;
+    if (has != TypeKind::kInt64 && has != TypeKind::kDate) continue;
+    const values::Inference rule = inference_for(settings_, table.is_native);
+    const Type inferred = values::infer_type(field, rule);
+    if (has == TypeKind::kDate) {
+      if (inferred.kind == TypeKind::kTimestamp || inferred.kind == TypeKind::kTimestampTz) want(inferred);
+    } else if (inferred.kind == rule.fraction && bare_type(column.found.native) == "Int64") {
+      // Both types hold every Int64.
+      const Type exact{.kind = TypeKind::kDecimal, .precision = 38, .scale = table.is_native ? kOpenDecimalScale : 18};
+      want(inferred.kind == TypeKind::kDecimal ? inferred : exact);
     }
   }
   return wanted;
@@ -188,12 +214,36 @@ void TableCreator::provide(const std::string& table, const TableSchema* schema, 
   }
   // A plan for an old definition could undo another worker's change.
   const std::vector<std::string> actions = plan_actions(read(table), schema, wanted);
+  const std::string storing = server_.qualify(storing_table(table));
   tables_.erase(table);
-  if (!actions.empty()) server_.change_table(fmt::format("ALTER TABLE {} {}", server_.qualify(table), fmt::join(actions, ", ")));
+  if (!actions.empty()) server_.change_table(fmt::format("ALTER TABLE {} {}", storing, fmt::join(actions, ", ")));
+}
+
+void TableCreator::check_key(const std::string& table, const TableSchema* schema, JsonValue row) {
+  KnownTable& known = find(table);
+  const auto has_value = [&](const std::string& column) {
+    return column == settings_.id_column || (row[column].exists() && !row[column].is_null());
+  };
+  // All such rows would replace each other.
+  if (!known.key.empty() && std::ranges::none_of(known.key, has_value)) {
+    throw RecordError("clickhouse.rejected",
+                      fmt::format("the record has no value for the key ({}) of {}", fmt::join(known.key, ", "), table),
+                      {.hint = "send the key, or write such records to another table"});
+  }
+  if (!settings_.row_views || known.topic.empty() || schema == nullptr || std::exchange(known.is_key_checked, true)) return;
+  const std::vector<std::string> key = key_names(schema->columns);
+  if (key.empty() || cdc::is_envelope(row, *schema)) return;
+  const std::string subject = table + " key";
+  if (std::ranges::is_permutation(key, known.key)) return context_.clear_condition("clickhouse.table", subject);
+  context_.set_condition({.code = "clickhouse.table",
+                          .subject = subject,
+                          .text = fmt::format("the source's key is ({}), but {} does not replace rows by it", fmt::join(key, ", "), table),
+                          .hint = fmt::format("keep the key's fields in the records, drop {}, and send the rows again", known.name)});
 }
 
 bool TableCreator::prepare(const std::string& table, const TableSchema* schema, JsonValue row) {
   create_if_missing(table, /*topic=*/table, schema, row);
+  check_key(table, schema, row);
   // Another worker may have created the table with other columns.
   if (const auto wanted = unchecked_fields(find(table), schema, row); !wanted.empty()) provide(table, schema, wanted);
   return std::exchange(has_read_, false);

@@ -7,6 +7,7 @@
 #include <array>
 
 #include <sluice/values/addresses.hpp>
+#include <sluice/values/numbers.hpp>
 #include <sluice/values/times.hpp>
 #include <sluice/values/widening.hpp>
 
@@ -16,6 +17,7 @@ namespace sluice::clickhouse_sink {
 namespace {
 
 constexpr int kDecimalDigitsMax = 76;
+constexpr int kUint64Digits = 20;
 constexpr int kMicroseconds = 6;
 constexpr int kNanoseconds = 9;
 
@@ -45,6 +47,10 @@ Type decimal_type(int precision, int scale) {
   return {.kind = TypeKind::kDecimal, .precision = precision, .scale = scale};
 }
 
+bool is_uint64(const Type& stored) {
+  return stored.kind == TypeKind::kInt64 && stored.precision == kUint64Digits;
+}
+
 bool is_unbounded_decimal(const Type& type) {
   return type.kind == TypeKind::kDecimal && (type.precision == 0 || type.precision > kDecimalDigitsMax);
 }
@@ -60,6 +66,7 @@ bool has_nested_counterpart(const Type& type) {
 Type stored_value_type(const Type& type, bool native) {
   using enum TypeKind;
   if (type.notation && !native) return {.kind = kString};
+  if (type.is_unsigned) return {.kind = kInt64, .precision = kUint64Digits};
   if (type.kind == kOther && (!type.names.empty() || values::address_bits(type) != 0)) return type;
   if (type.kind == kTimestamp || type.kind == kTimestampTz)
     return {.kind = kTimestampTz, .scale = std::clamp(type.scale, kMicroseconds, kNanoseconds)};
@@ -146,6 +153,14 @@ values::Fit text_as_bytes(values::Value& value) {
   return values::Fit::kExact;
 }
 
+// The value is a whole decimal without leading zeros.
+values::Fit limit_to_uint64(values::Value& value) {
+  constexpr std::string_view kHighest = "18446744073709551615";
+  if (!value.text.starts_with('-') && (value.text.size() < kHighest.size() || value.text <= kHighest)) return values::Fit::kExact;
+  value.reset();
+  return values::Fit::kReplaced;
+}
+
 bool is_exact_number(const Type& type) {
   return values::is_integer_kind(type.kind) || type.kind == TypeKind::kDecimal;
 }
@@ -155,8 +170,8 @@ Type widened_exact_number(const Type& has, const Type& needs, bool native) {
   const int needs_whole = needs.precision - needs.scale;
   // An integer type holds only some values of its last digit.
   const int spare = has.kind != TypeKind::kDecimal && needs.kind == TypeKind::kDecimal ? 1 : 0;
-  if (has_whole - spare >= needs_whole && has.scale >= needs.scale) return has;
-  if (has.kind != TypeKind::kDecimal && needs.kind != TypeKind::kDecimal) return needs;
+  if (has_whole - spare >= needs_whole && has.scale >= needs.scale && !is_uint64(has)) return has;
+  if (has.kind != TypeKind::kDecimal && needs.kind != TypeKind::kDecimal && !is_uint64(has) && !is_uint64(needs)) return needs;
   // The stored values must fit. A later one that does not keeps its original.
   const int scale = std::max(has.scale, native ? std::min(needs.scale, kDecimalDigitsMax - has_whole) : needs.scale);
   const int precision = std::max(has_whole, needs_whole) + scale;
@@ -179,6 +194,11 @@ std::optional<Type> widened_type(const Type& has, const Type& needs, bool native
 }
 
 }  // namespace
+
+bool fits_open_decimal(std::string_view number) {
+  const std::optional<values::Number> parts = values::split_number(number);
+  return parts && parts->scale() <= kOpenDecimalScale && parts->whole_digits() <= kDecimalDigitsMax - kOpenDecimalScale;
+}
 
 std::vector<std::string> labels_of(const Type& type) {
   if (type.kind == TypeKind::kList) return labels_of(type.children.at(0));
@@ -212,6 +232,7 @@ std::string spell_enum(std::vector<std::string> labels, const std::vector<int>& 
 std::string spell_type(const Type& stored, bool nullable) {
   using enum TypeKind;
   if (nullable && !is_nested(stored)) return fmt::format("Nullable({})", spell_type(stored, false));
+  if (is_uint64(stored)) return "UInt64";
   if (stored.kind == kDecimal) return fmt::format("Decimal({}, {})", stored.precision, stored.scale);
   if (stored.kind == kTimestampTz) return fmt::format("DateTime64({}, 'UTC')", stored.scale);
   if (stored.kind == kOther && !stored.names.empty()) return spell_enum(stored.names, spread_numbers(stored.names.size()));
@@ -247,6 +268,7 @@ values::Storage storage_of(const Type& stored, const Type& source, StorageOption
   if (stored.kind == kString && source.kind == kTime) return {.kind = kTime, .scale = kNanoseconds};
   if (stored.kind == kString && source.kind == kUuid) return {.kind = kUuid};
   if (stored.kind == kBinary && source.kind != kBinary && source.kind != kUnknown) return {.adjust = text_as_bytes};
+  if (is_uint64(stored)) return {.kind = kDecimal, .precision = kUint64Digits, .adjust = limit_to_uint64};
   values::Storage storage{.kind = stored.kind,
                           .precision = stored.kind == kDecimal ? stored.precision : 0,
                           .scale = stored.scale,
@@ -289,6 +311,11 @@ std::optional<std::string> changed_column_type(std::string_view current, const T
   // A value that does not fit such a column holds the table.
   const bool is_owners_number = is_unbounded_decimal(after.type) && has.kind == TypeKind::kDecimal;
   if (!is_own && (bare_type(current) == "String" || is_owners_number)) return std::string(current);
+  if (!is_own && is_uint64(has) && is_exact_number(needs) && needs.scale == 0 && needs.precision < kUint64Digits)
+    return std::string(current);
+  // The source has converted the current rows, so they fit the other signedness.
+  if (is_own && is_uint64(has) != is_uint64(needs) && values::is_integer_kind(has.kind) && values::is_integer_kind(needs.kind))
+    return spell_type(is_uint64(needs) ? needs : Type{.kind = TypeKind::kInt64}, is_nullable(current));
   const std::optional<Type> widened = widened_type(has, needs, native);
   if (!widened) return std::nullopt;
   return *widened == has ? std::string(current) : spell_type(*widened, is_nullable(current));

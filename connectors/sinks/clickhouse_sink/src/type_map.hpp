@@ -18,6 +18,8 @@ inline constexpr int kOpenDecimalScale = 9;
 [[nodiscard]] inline bool is_nested(const Type& type) {
   return type.kind >= TypeKind::kList;
 }
+// True if a column for decimals without a precision holds the number exactly.
+[[nodiscard]] bool fits_open_decimal(std::string_view number);
 // The labels of an enum or of a list of enums. It is empty for other types.
 [[nodiscard]] std::vector<std::string> labels_of(const Type& type);
 // Replaces those labels. Without any, the enum becomes a string.
