@@ -17,6 +17,7 @@ namespace {
 
 // It keeps common_form from comparing JSON by its text.
 constexpr std::string_view kEventTypePrefix = "event value of ";
+constexpr std::int64_t kPaddedKeyBytesMax = 1 << 16;
 
 // Returns nothing unless `text` is \x and pairs of hexadecimal digits.
 std::optional<std::string> decode_event_bytes(std::string_view text) {
@@ -95,6 +96,15 @@ void append_event_value(const Column& column, std::string_view canonical, JsonVa
   } else {
     append_json_string(text, out);
   }
+}
+
+void add_padding(const Column& column, int length, std::string& text) {
+  if (column.form != Form::kPadded) return;
+  const std::string_view digits = std::string_view(column.type).substr(column.type.rfind('(') + 1);
+  const std::int64_t wanted = values::parse_integer(digits.substr(0, digits.find(')'))).value_or(length);
+  const auto starts_character = [](char c) { return (static_cast<unsigned char>(c) & 0xC0U) != 0x80U; };
+  const std::int64_t missing = std::min(wanted, kPaddedKeyBytesMax) - std::ranges::count_if(text, starts_character);
+  if (missing > 0) text.append(static_cast<std::size_t>(missing), ' ');
 }
 
 ArrayJson::ArrayJson(const Type& type) : storage_(values::Storage::of(type)) {

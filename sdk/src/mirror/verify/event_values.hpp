@@ -34,4 +34,8 @@ class ArrayJson {
   std::string text_;
 };
 
+// Gives a value of such a column the padding of PostgreSQL's char(n). `length` counts only if the column's type, a domain, does not show
+// it.
+void add_padding(const Column& column, int length, std::string& text);
+
 }  // namespace sluice::compare

@@ -7,6 +7,7 @@
 #include <cmath>
 #include <map>
 
+#include <sluice/change/table_info.hpp>
 #include <sluice/json_document.hpp>
 #include <sluice/outcome.hpp>
 #include <sluice/values/numbers.hpp>
@@ -130,7 +131,9 @@ CommonForm common_form(const Column& source, const Column& target) {
   if (is_textual(target.form)) {
     // A change event spells these types differently than the source database does.
     if (source.form == Form::kBool || source.form == Form::kTime) return {source.form, false};
-    return {source.form == Form::kPadded && !source.key ? Form::kPadded : Form::kText, true};
+    // The target may have a key of PostgreSQL's char(n) with or without its padding, and finds both. No source pads or trims other keys.
+    const bool has_one_spelling = source.key && (source.type.starts_with(cdc::kMysqlTypePrefix) || source.type == "bpchar");
+    return {source.form == Form::kPadded && !has_one_spelling ? Form::kPadded : Form::kText, true};
   }
   if (is_textual(source.form) && target.form == Form::kJson && (target.type == "json" || target.type == "jsonb"))
     return {Form::kJson, false};

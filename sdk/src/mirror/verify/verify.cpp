@@ -61,6 +61,7 @@ class VerifiedTable final : public compare::Table {
   [[nodiscard]] bool is_stale(JsonValue field) const;
   void visit_rows(const RowPage& page, const compare::RowVisitor& visit);
   [[nodiscard]] bool load_sample();
+  [[nodiscard]] compare::Key padded(compare::Key key) const;
 
   TypedTarget target_;
   mirror::Table table_;
@@ -157,11 +158,21 @@ bool VerifiedTable::load_sample() {
   return true;
 }
 
+compare::Key VerifiedTable::padded(compare::Key key) const {
+  for (std::size_t i = 0; i < key_.size(); ++i) {
+    const auto described = std::ranges::find(table_.columns, key_[i].name, &TableColumn::name);
+    compare::add_padding(key_[i], described == table_.columns.end() ? 0 : described->type.precision, key.at(i));
+  }
+  return key;
+}
+
 bool VerifiedTable::find_rows(std::span<const compare::Key> keys, const compare::RowVisitor& visit) {
   if (!load_sample()) return true;
   // Each row must be visited once.
+  std::set spellings(keys.begin(), keys.end());
+  for (const compare::Key& key : keys) spellings.insert(padded(key));
   std::string list = "[";
-  for (const compare::Key& key : std::set(keys.begin(), keys.end())) {
+  for (const compare::Key& key : spellings) {
     list += list.size() > 1 ? ",[" : "[";
     for (const std::size_t part : key_order_) {
       if (list.back() != '[') list += ',';
