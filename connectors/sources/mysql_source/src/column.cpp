@@ -125,7 +125,12 @@ cdc::ColumnEntry Column::header_entry(int key_position, const Settings& settings
     type.type = oid::kBytea;
   }
   const bool may_be_null = is_nullable_ || (settings.zero_dates_as_null && is_point_in_time());
-  return {.name = name_, .type = type, .key = key_position != 0, .key_position = key_position, .not_null = !may_be_null};
+  return {.name = name_,
+          .type = type,
+          .key = key_position != 0,
+          .key_position = key_position,
+          .not_null = !may_be_null,
+          .details = {.is_unsigned = type.type == oid::kNumeric && !is_decimal_type(type_) && type_ != MYSQL_TYPE_BIT}};
 }
 
 debezium::Column Column::connect_column() const {
