@@ -300,7 +300,11 @@ bool ComparedTable::find_rows(std::span<const compare::Key> keys, const compare:
     for (const KeyPart& part : key_parts_) {
       const std::optional<std::string> literal = literal_of(part, key);
       if (!literal) return false;
-      sql::append_item(equal, fmt::format("{} = {}", part.target->column.quoted, *literal), " AND ");
+      const std::string& column = part.target->column.quoted;
+      // The key may be stored with the padding of PostgreSQL's char(n). The character after the space ends the range of its spellings.
+      const bool may_be_padded = part.form == Form::kPadded && part.target->type.base == "varchar";
+      sql::append_item(equal, fmt::format("{} {} {}", column, may_be_padded ? ">=" : "=", *literal), " AND ");
+      if (may_be_padded) equal += fmt::format(" AND {} < {}", column, sql_.literal(key.at(part.position) + '!'));
     }
     sql::append_item(alternatives, equal, " OR ");
   }

@@ -254,9 +254,12 @@ void ComparedTable::select(const std::vector<compare::Column>& columns, const co
   }
   const std::vector<std::string> key = compare::key_names(columns);
   for (const std::string& name : index.columns) {
-    append_item(inner_key_, "t." + quote(attribute(name)->column.name));
+    // A text column may have the padding of the source's char(n).
+    const bool is_cast =
+        std::ranges::find(columns, name, &compare::Column::name)->form == Form::kPadded && attribute(name)->base_type != "bpchar";
+    append_item(inner_key_, fmt::format("t.{}{}", quote(attribute(name)->column.name), is_cast ? "::bpchar" : ""));
     append_item(outer_key_, fmt::format("r.c{}", std::ranges::find(columns, name, &compare::Column::name) - columns.begin()));
-    const std::string& type = attribute(name)->parameter_type;
+    const std::string type = is_cast ? "bpchar" : attribute(name)->parameter_type;
     const bool is_decoded = std::ranges::find(columns, name, &compare::Column::name)->form == Form::kBytes && is_string_type(type);
     key_parts_.push_back({static_cast<std::size_t>(std::ranges::find(key, name) - key.begin()), type, is_decoded});
   }

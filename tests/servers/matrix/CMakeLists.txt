@@ -9,6 +9,8 @@ foreach(group IN ITEMS clickhouse http iceberg kafka mongodb mysql opensearch pa
   sluice_matrix_test(Matrix.${group} matrix_test.py ${group})
 endforeach()
 
+sluice_matrix_test(Matrix.source_types source_types_test.py)
+
 sluice_matrix_test(ProxyFaults.coverage recovery_test.py Coverage)
 foreach(group IN ITEMS clickhouse http iceberg kafka mongodb mysql opensearch postgres queues s3)
   sluice_matrix_test(ProxyFaults.${group} recovery_test.py ${group})

@@ -27,7 +27,7 @@ std::vector<std::string> read_list(JsonValue array) {
 }  // namespace
 
 Cursors::Cursors(const PollingSettings& settings, std::optional<std::string_view> state, std::string_view error_code)
-    : settings_(&settings) {
+    : settings_(&settings), trims_padding_(settings.trim_padding) {
   const auto unusable = [&](const char* reason) {
     return FatalError(std::string(error_code), reason,
                       {.hint = "Restore the old settings, or give the connector a new key to read all rows again."});
@@ -42,6 +42,7 @@ Cursors::Cursors(const PollingSettings& settings, std::optional<std::string_view
     } catch (const RecordError&) {
       throw unusable("the stored state was not written by a polling source");
     }
+    trims_padding_ = root["trims_padding"].as_bool().value_or(false);
     const bool has_list = !settings.tables.empty();
     if (root["table"].text() != settings.table || root["tables"].exists() != has_list ||
         read_list(root["columns"]) != settings.cursor_columns) {
@@ -68,12 +69,14 @@ void Cursors::advance(std::size_t table, CursorValues values) {
 
 std::string Cursors::encode() const {
   const std::string columns = json_list(settings_->cursor_columns);
+  const char* const padding = trims_padding_ ? R"(,"trims_padding":true)" : "";
   if (settings_->tables.empty())
-    return fmt::format(R"({{"table":{},"columns":[{}],"cursor":[{}]}})", cdc::json_quote(settings_->table), columns, json_list(values_));
+    return fmt::format(R"({{"table":{},"columns":[{}],"cursor":[{}]{}}})", cdc::json_quote(settings_->table), columns, json_list(values_),
+                       padding);
   std::string tables;
   for (std::size_t i = 0; i < settings_->tables.size(); ++i)
     append_item(tables, fmt::format("{}:[{}]", cdc::json_quote(settings_->tables[i]), json_list(of(i))), ",");
-  return fmt::format(R"({{"tables":{{{}}},"columns":[{}]}})", tables, columns);
+  return fmt::format(R"({{"tables":{{{}}},"columns":[{}]{}}})", tables, columns, padding);
 }
 
 }  // namespace sluice::sql

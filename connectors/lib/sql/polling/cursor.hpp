@@ -23,10 +23,13 @@ class Cursors {
   // `table` is a position in PollingSettings::relations.
   [[nodiscard]] const CursorValues& of(std::size_t table) const { return table == current_ ? values_ : (*others_)[table]; }
   void advance(std::size_t table, CursorValues values);
+  // PollingSettings::trim_padding at the first start.
+  [[nodiscard]] bool trims_padding() const { return trims_padding_; }
   [[nodiscard]] std::string encode() const;
 
  private:
   const PollingSettings* settings_;
+  bool trims_padding_;
   std::shared_ptr<const std::vector<CursorValues>> others_;
   std::size_t current_ = 0;
   CursorValues values_;  // of the table `current_`

@@ -22,6 +22,7 @@ void PageReader::set_format(std::variant<cdc::RowJson, ConnectRow> format, std::
   if (const auto* const json = std::get_if<cdc::RowJson>(&format))
     destination.headers = {{cdc::kColumnsHeader, json->header(settings_.full_schema)}};
   destination_ = std::make_shared<cdc::Destination>(std::move(destination));
+  if (const auto* const json = std::get_if<cdc::RowJson>(&format)) trimmer_ = cdc::PaddingTrimmer(json->columns());
   format_ = std::move(format);
   cursor_fields_ = std::move(cursor_fields);
 }
@@ -81,6 +82,7 @@ std::optional<PageReader::Encoded> PageReader::read_row() {
   if (!fetch(row_)) return std::nullopt;
   Encoded row{.event = {.destination = destination_}, .cursor = row_.cursor, .group = row_.group};
   if (const auto* const json = std::get_if<cdc::RowJson>(&*format_)) {
+    if (trims_padding_) trimmer_.trim(row_.cells);
     row.event.key = json->key(row_.cells);
     json->append_row(row_.cells, row.event.payload.emplace());
   } else {
@@ -114,6 +116,7 @@ bool PageReader::start_page(const CursorValues& cursor) {
 }
 
 bool PageReader::step(Cursors& cursors, cdc::Outbox<Cursors>& outbox) {
+  trims_padding_ = cursors.trims_padding();
   if (!next_ && !start_page(cursors.of(index_))) return false;
   std::optional<Encoded> row = std::exchange(next_, read_row());
   if (!next_ || next_->group != row->group) cursors.advance(index_, std::move(row->cursor));

@@ -9,6 +9,7 @@
 #include <sluice/context.hpp>
 
 #include "connectors/lib/cdc/outbox.hpp"
+#include "connectors/lib/cdc/padding.hpp"
 #include "connectors/lib/cdc/row_json.hpp"
 #include "connectors/lib/sql/polling/connect_row.hpp"
 #include "connectors/lib/sql/polling/cursor.hpp"
@@ -78,6 +79,8 @@ class PageReader {
   const std::string table_;
   const std::string database_;
   std::optional<std::variant<cdc::RowJson, ConnectRow>> format_;
+  cdc::PaddingTrimmer trimmer_;  // for `format_`
+  bool trims_padding_ = false;
   std::vector<std::size_t> cursor_fields_;
   std::shared_ptr<const cdc::Destination> destination_;
 

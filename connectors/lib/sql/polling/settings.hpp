@@ -26,6 +26,7 @@ struct PollingSettings {
   std::vector<std::string> key_columns;
   PayloadFormat row_format = PayloadFormat::kJson;
   bool full_schema = false;
+  bool trim_padding = false;  // a setting only of PostgreSQL's source
   Duration poll_interval{};
   std::uint32_t page_rows = 0;
   bool wait_for_transactions = true;

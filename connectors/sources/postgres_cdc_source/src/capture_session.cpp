@@ -66,6 +66,7 @@ CaptureSession::CaptureSession(const CdcConfig& config, const Context& context, 
   if (first_start) {
     std::random_device entropy;
     capture.slot = config_.slot;
+    capture.trims_padding = config_.trim_padding;
     capture.signal_cursor = progress.signal_cursor;
     capture.system_id = slot_.system_id();
     capture.generation = fmt::format("{:08x}{:08x}", entropy(), entropy());

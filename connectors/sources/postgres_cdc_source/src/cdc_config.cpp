@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include "connectors/lib/cdc/name_pattern.hpp"
+#include "connectors/lib/cdc/padding.hpp"
 #include "connectors/lib/debezium/name_filter.hpp"
 
 namespace sluice::postgres {
@@ -33,6 +34,7 @@ void CdcConfig::bind(Binding<CdcConfig>& b) {
   b.optional("publication", &CdcConfig::publication, "", "Publication name. Defaults to `sluice_` plus the connector key.");
   b.optional("slot", &CdcConfig::slot, "", "Replication slot name, with the same default. Changing it starts over with a new snapshot.");
   b.optional("failover_slot", &CdcConfig::failover_slot, false, "Let standbys synchronize the slot, on PostgreSQL 17 and later.");
+  b.optional("trim_padding", &CdcConfig::trim_padding, false, cdc::kTrimPaddingDescription);
   b.optional("snapshot_readers", &CdcConfig::snapshot_readers, 2, {1, 16}, "Connections that read snapshots in parallel.");
   bind_capture(b);
   bind_query(b);

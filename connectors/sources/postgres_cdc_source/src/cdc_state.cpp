@@ -239,8 +239,9 @@ std::string CdcState::encode() const {
       cdc::json_quote(capture->slot), cdc::json_quote(capture->system_id), cdc::json_quote(capture->generation), position.lsn,
       position.index, capture->epoch, capture->fork, capture->next_oid, latest->timeline.id, latest->timeline.start, unseen,
       fmt::join(requests, ","));
-  const std::string tail = fmt::format("}}{}{}{}{}}}", capture->encoded_excluded, capture->dropped.encode(),
-                                       debezium::encode_signal_cursor(capture->signal_cursor), at_rest ? R"(,"at_rest":true)" : "");
+  const std::string tail = fmt::format("}}{}{}{}{}{}}}", capture->encoded_excluded, capture->dropped.encode(),
+                                       debezium::encode_signal_cursor(capture->signal_cursor), at_rest ? R"(,"at_rest":true)" : "",
+                                       capture->trims_padding ? R"(,"trims_padding":true)" : "");
   return capture->encoded_tables.between(head, capture->tables, tail);
 }
 
@@ -261,6 +262,7 @@ CdcState CdcState::decode(std::string_view text, Latest& latest) {
   stored.fork = optional_number(root["fork"]);
   stored.next_oid = static_cast<Oid>(optional_number(root["next_oid"]));
   stored.signal_cursor = root["signal_cursor"].text();
+  stored.trims_padding = root["trims_padding"].as_bool().value_or(false);
   state.at_rest = root["at_rest"].as_bool().value_or(false);
   for (const JsonValue table : root["snapshots"]) state.put(decode_table(table));
   Exclusions excluded;

@@ -109,6 +109,7 @@ struct Capture {
   std::uint64_t fork = 0;       // where the server's history left that of the last server
   std::uint64_t revision = 0;   // grows with each edit; not stored
   Oid next_oid = 0;             // above every table of the last observation, captured or not; 0 if unknown
+  bool trims_padding = false;   // `trim_padding` at the first start
   std::map<Oid, std::shared_ptr<const TableState>> tables = {};
   cdc::DroppedTables dropped = {};
   Exclusions excluded = {};  // set by CdcState::set_excluded

@@ -29,6 +29,13 @@ std::string table_members(const TableName& table) {
   return fmt::format(R"(,"schema":{},"table":{})", cdc::json_quote(table.schema), cdc::json_quote(table.name));
 }
 
+template <typename Entry>
+void trim_json_values(const std::string& column, std::vector<Entry>& entries) {
+  for (Entry& entry : entries) {
+    while (entry.column == column && entry.value.ends_with(" \"")) entry.value.erase(entry.value.size() - 2, 1);
+  }
+}
+
 }  // namespace
 
 std::string source_names(const CdcConfig& config, std::string_view database, const TableName& table) {
@@ -163,7 +170,17 @@ bool EventWriter::learn_labels(TableLayout& table, const Tuple& row) {
   return config_.full_schema && !config_.is_debezium() && table.format.learn_labels(row, catalog_);
 }
 
-void EventWriter::emit(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows) {
+const Tuple* EventWriter::trimmed(TableLayout& table, const Tuple* row, Tuple& buffer) const {
+  if (row == nullptr || !trims_padding()) return row;
+  if (!table.trimmer) table.trimmer.emplace(table.format.columns());
+  if (table.trimmer->empty()) return row;
+  table.trimmer->trim(buffer = *row);
+  return &buffer;
+}
+
+void EventWriter::emit(TableLayout& table, char op, const Stamp& stamp, cdc::RowImages rows) {
+  rows.before = trimmed(table, rows.before, trimmed_before_);
+  rows.after = trimmed(table, rows.after, trimmed_after_);
   for (const Tuple* const row : {rows.before, rows.after}) {
     if (row != nullptr && learn_labels(table, *row)) table.events.reset();
   }
@@ -200,7 +217,12 @@ void EventWriter::marker(TableLayout& table, cdc::Marker::Kind kind, const Stamp
                   {kind, static_cast<std::int64_t>(stamp.position.lsn), static_cast<std::int64_t>(stamp.position.index)}, stamp.time_us);
 }
 
-void EventWriter::bulk(TableLayout& table, const cdc::BulkChange& change, const Stamp& stamp) {
+void EventWriter::bulk(TableLayout& table, cdc::BulkChange change, const Stamp& stamp) {
+  for (const ColumnDescription& column : table.format.columns()) {
+    if (!trims_padding() || !cdc::is_padded(column)) continue;
+    trim_json_values(column.name, change.values);
+    trim_json_values(column.name, change.terms);
+  }
   emitter_.bulk(described(table, stamp), change, static_cast<std::int64_t>(stamp.position.lsn),
                 static_cast<std::int64_t>(stamp.position.index), stamp.time_us);
 }
@@ -213,7 +235,8 @@ Stamp EventWriter::next_stamp() {
   return {.position = last_stamp_, .lsn = lsn, .time_us = context_.wall_us()};
 }
 
-void EventWriter::row(TableLayout& table, const Tuple& row) {
+void EventWriter::row(TableLayout& table, const Tuple& stored) {
+  const Tuple& row = *trimmed(table, &stored, trimmed_after_);
   if (learn_labels(table, row)) {
     end_rows();
     table.events.reset();

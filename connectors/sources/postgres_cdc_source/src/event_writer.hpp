@@ -10,6 +10,7 @@
 #include <sluice/change/table_info.hpp>
 #include "cdc_state.hpp"
 #include "connectors/lib/cdc/emitter.hpp"
+#include "connectors/lib/cdc/padding.hpp"
 #include "pgoutput.hpp"
 
 namespace sluice::postgres {
@@ -30,8 +31,9 @@ struct TableLayout {
   std::optional<Numbers> column_ids;  // absent if the attnums are unknown
   std::vector<SourceColumn> columns = {};
   std::vector<std::string> generated = {};
-  std::vector<cdc::Expression> expressions = {};  // of `generated`
-  std::shared_ptr<cdc::EventTable> events = {};   // cached by EventWriter
+  std::vector<cdc::Expression> expressions = {};    // of `generated`
+  std::shared_ptr<cdc::EventTable> events = {};     // cached by EventWriter
+  std::optional<cdc::PaddingTrimmer> trimmer = {};  // likewise
 };
 
 // The layout of a table's snapshot rows: its published columns without the excluded ones.
@@ -61,14 +63,14 @@ class EventWriter {
   void commit() { emitter_.commit(static_cast<std::int64_t>(state_.position.lsn)); }
   void resume_transaction() { emitter_.resume_transaction(); }
   void marker(TableLayout& table, cdc::Marker::Kind kind, const Stamp& stamp);
-  void bulk(TableLayout& table, const cdc::BulkChange& change, const Stamp& stamp);
+  void bulk(TableLayout& table, cdc::BulkChange change, const Stamp& stamp);
 
   // The rest is for use between transactions.
   // Follows every event so far, also those of earlier connections, and precedes the next transaction.
   [[nodiscard]] Stamp next_stamp();
   void begin_snapshot(TableLayout& table) { truncate(table, next_stamp()); }
   // The rows of a table are collected in blocks. Call end_rows() before any other event, and before the state covers them.
-  void row(TableLayout& table, const Tuple& row);
+  void row(TableLayout& table, const Tuple& stored);
   [[nodiscard]] bool prefers_typed_cells() const { return emitter_.prefers_typed_cells(); }
   void end_rows() { emitter_.end_block(); }
   void absent_row(TableLayout& table, const Tuple& key) { emit(table, 'd', next_stamp(), {.before = &key, .before_is_key = true}); }
@@ -90,7 +92,10 @@ class EventWriter {
   [[nodiscard]] cdc::Change change_of(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
   // Returns true if the row has a new enum label, so that the table must be described again.
   [[nodiscard]] bool learn_labels(TableLayout& table, const Tuple& row);
-  void emit(TableLayout& table, char op, const Stamp& stamp, const cdc::RowImages& rows);
+  [[nodiscard]] bool trims_padding() const { return state_.capture->trims_padding && !config_.is_debezium(); }
+  // Returns `row`, which may be null, or `buffer` with a copy that has no padding.
+  [[nodiscard]] const Tuple* trimmed(TableLayout& table, const Tuple* row, Tuple& buffer) const;
+  void emit(TableLayout& table, char op, const Stamp& stamp, cdc::RowImages rows);
 
   const CdcConfig& config_;
   const Context& context_;
@@ -101,6 +106,8 @@ class EventWriter {
   Position last_stamp_;
   std::string source_;
   std::string sequence_;
+  Tuple trimmed_before_;
+  Tuple trimmed_after_;
   std::array<cdc::SourceNumber, 3> numbers_{};
   std::set<Oid> warned_;  // of skipped rows in this poll, so that a row needs no call to the host
 };

@@ -144,20 +144,24 @@ ReadOnlyView::Layout ReadOnlyView::select(std::size_t table, std::int64_t commit
   const TableName& name = table_ ? table_->name : query_->name;
   TableLayout layout =
       table_ ? layout_of(*table_, sql_) : TableLayout{.name = name, .format = RowFormat(query_->columns, sql_), .column_ids = {}};
-  return {
-      .rows = std::move(layout.format),
-      .topic = config_.whole_transactions ? "" : name.topic(config_),
-      .info = {.origin = origin_,
-               .id = std::to_string(name.oid),
-               .schema = name.schema,
-               .name = name.name,
-               .has_column_ids = table_ != nullptr,
-               .column_ids = layout.column_ids.value_or(Numbers()),
-               .generated = std::move(layout.generated)},
-      .source = fmt::format(R"({},"snapshot":"true","txId":null,"ts_ms":{},"lsn":{})", source_names(config_, PQdb(sql_.get()), name),
-                            time_us / 1000, commit),
-      .key = table_ ? key_positions(*table_) : std::vector<std::size_t>(),
-      .order = !table_ ? 0 : cdc::Fingerprint().add(static_cast<std::int64_t>(table_->shape.basis)).add(table_->shape.filenode).value()};
+  trimmer_ = config_.trim_padding && !config_.is_debezium() ? cdc::PaddingTrimmer(layout.format.columns()) : cdc::PaddingTrimmer();
+  // A read with another `trim_padding` starts the table again.
+  cdc::Fingerprint order;
+  if (table_) order.add(static_cast<std::int64_t>(table_->shape.basis)).add(table_->shape.filenode);
+  if (!trimmer_.empty()) order.add("trimmed");
+  return {.rows = std::move(layout.format),
+          .topic = config_.whole_transactions ? "" : name.topic(config_),
+          .info = {.origin = origin_,
+                   .id = std::to_string(name.oid),
+                   .schema = name.schema,
+                   .name = name.name,
+                   .has_column_ids = table_ != nullptr,
+                   .column_ids = layout.column_ids.value_or(Numbers()),
+                   .generated = std::move(layout.generated)},
+          .source = fmt::format(R"({},"snapshot":"true","txId":null,"ts_ms":{},"lsn":{})", source_names(config_, PQdb(sql_.get()), name),
+                                time_us / 1000, commit),
+          .key = table_ ? key_positions(*table_) : std::vector<std::size_t>(),
+          .order = !table_ ? 0 : order.value()};
 }
 
 // A sort would send no row until it has read the whole table, and would fill the server's disk.
@@ -196,7 +200,12 @@ bool ReadOnlyView::next_of_query(Tuple& row) {
 }
 
 bool ReadOnlyView::next(Tuple& row) {
-  if (query_ != nullptr) return next_of_query(row);
+  if (!(query_ != nullptr ? next_of_query(row) : next_of_table(row))) return false;
+  trimmer_.trim(row);
+  return true;
+}
+
+bool ReadOnlyView::next_of_table(Tuple& row) {
   std::optional<std::string_view> line;
   try {
     line = sql_.next_copy_row();

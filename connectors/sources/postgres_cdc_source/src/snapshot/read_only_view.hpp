@@ -2,6 +2,7 @@
 #pragma once
 
 #include "catalog/catalog.hpp"
+#include "connectors/lib/cdc/padding.hpp"
 #include "connectors/lib/cdc/snapshot_view.hpp"
 #include "snapshot/binary_rows.hpp"
 #include "snapshot/query_read.hpp"
@@ -26,6 +27,7 @@ class ReadOnlyView final : public cdc::SnapshotView {
   [[nodiscard]] Listing describe();
   void add_query(QueryRead query, Listing& listing);
   [[nodiscard]] bool next_of_query(Tuple& row);
+  [[nodiscard]] bool next_of_table(Tuple& row);
   void lock(const TableDefinition& table);
   // Throws RecordError if the snapshot has survived the error of the current table, and otherwise the error itself.
   // Call it only from the handler that has caught `error`.
@@ -44,6 +46,7 @@ class ReadOnlyView final : public cdc::SnapshotView {
   Rows query_row_;
   std::vector<std::string> utc_cells_;
   std::size_t width_ = 0;
+  cdc::PaddingTrimmer trimmer_;
   RowBlock block_;
   bool allows_typed_cells_ = false;
   std::optional<BinaryRows> binary_;
