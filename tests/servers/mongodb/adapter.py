@@ -84,8 +84,7 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         good = ('\ufeff{"n": [1, 9007199254740993, -9223372036854775808, 18446744073709551615, 0.1, 12345678901234567890.10, 1e400, '
                 '0.30000000000000004, 9007199254740993.0], '
                 '"s": "😀\\u0000", "": "", "a.b": {"$numberLong": "1"}, "z": [null, true, {}]}\r\n')
-        bad = ["", "[]", '{"$set": {"a": 1}}', '{"a": 1, "a": 2}', '{"a\\u0000": 1}', '{"_id": [1]}', '{"_id": null}', '{"_id": {"$gt": ""}}',
-               '{"n": %s}' % ("7" * 35), None]
+        bad = ["", "[]", '{"a": 1, "a": 2}', '{"a\\u0000": 1}', '{"n": %s}' % ("7" * 35), None]
         self.fail_write_concern("insert", {"times": 1})
         self.deliver([{"key": "k", "payload": payload} for one in bad for payload in (good, one)])
         numbers = [1, Int64(2**53 + 1), Int64(-2**63), Decimal128(str(2**64 - 1)), 0.1, Decimal128("12345678901234567890.10"), Decimal128("1e400"),
@@ -103,10 +102,11 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
                    ('{"id": 9007199254740993}', {"n": 4}), ('{"y": 2, "x": 1}', {"n": 5}), ('{"x": 1, "y": 2}', {"n": 6}),
                    (operator, None), (operator, {"n": 7}), ("b", {"_id": "c"}), (None, {"n": 8}), (None, {"_id": 9, "n": 9})]
         self.deliver([{"key": key, "payload": row and json.dumps(row)} for key, row in changes])
-        self.assertCountEqual(self.read(), [{"_id": "a", "n": 2}, {"_id": 2**53 + 1, "n": 4}, {"_id": {"x": 1, "y": 2}, "n": 6}, {"_id": 9, "n": 9}])
-        self.assertEqual(self.dead_lettered(), 4)
+        self.assertCountEqual(self.read(), [{"_id": "a", "n": 2}, {"_id": 2**53 + 1, "n": 4}, {"_id": {"x": 1, "y": 2}, "n": 6}, {"_id": 9, "n": 9},
+                                            {"_id": "b", "_id_": "c"}])
+        self.assertEqual(self.dead_lettered(), 3)
         self.deliver([{"key": str(n), "payload": json.dumps({"n": n if n % 300 else 2})} for n in range(300, 1000)])
-        self.assertEqual((len(self.read()), self.dead_lettered()), (4 + 697, 4 + 3))
+        self.assertEqual((len(self.read()), self.dead_lettered()), (5 + 697, 3 + 3))
 
     def test_a_value_that_an_index_cannot_hold_is_rejected_alone(self):
         self.connect(self.create())
@@ -184,26 +184,23 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
         self.assertEqual(self.dead_lettered(), 5)
         self.assertIn(f"not authorized to write to {self.name}.t", self.doctor(settings))
 
-    def test_a_retried_change_is_applied_and_reported(self):
+    def test_a_retried_change_replaces_no_newer_document(self):
         self.connect(self.create_mirror())
-        self.deliver([debezium(event(1, "c", 1, n="x", big="retried")), debezium(event(2, "u", 1, n=2, big="newer"))])
-        self.acknowledge("mirror.incomplete")
+        self.deliver([debezium(event(1, "c", 1, n="x", big="old")), debezium(event(2, "u", 1, n=2, big="newer")), debezium(event(3, "c", 2, n="x", big="last"))])
         self.db.command("collMod", "t", validator={})
         self.daemon.command("dlq", "retry", self.name)
-        self.wait(lambda: self.mirrored() == {1: ("x", "retried")}, "the retried event")
-        self.wait_for_conditions("mirror.incomplete")
-        self.assertIn("may have replaced a newer change", self.conditions()["mirror.incomplete"]["text"])
-        self.assertTrue(self.conditions()["mirror.incomplete"]["lasting"])
+        self.wait(lambda: 2 in self.mirrored(), "the retried events")
+        self.assertEqual(self.mirrored(), {1: (2, "newer"), 2: ("x", "last")})
 
     def test_a_retried_truncate_deletes_nothing(self):
         settings = self.create() | {"mode": "cdc", "collection": None}
         self.connect(settings | {"checkpoint_collection": "items"})  # rejects every event of that table
-        self.deliver([debezium(event(1, "t")), debezium(event(2, "c", 1, n=1))])
+        self.deliver([debezium(event(1, "t"))])
         self.db["items"].insert_one({"_id": 2})
         self.connect(settings)
         self.wait_until_running()
         self.daemon.command("dlq", "retry", self.name)
-        self.wait(lambda: self.db["items"].find_one(1), "the retried event")
+        self.wait_for_error("could replace a later change")
         self.assertEqual(self.db["items"].find_one(2), {"_id": 2})
 
     def test_a_held_table_goes_on_when_the_validator_accepts_it(self):

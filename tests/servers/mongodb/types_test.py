@@ -5,12 +5,17 @@ import os
 import random
 import tomllib
 import unittest
+import uuid
 from datetime import datetime
 from decimal import ROUND_HALF_UP, Context
 
 from bson import Decimal128
 
+from tests.servers.document_cases import EDITION_3, DocumentCases, described
 from tests.servers.matrix import destinations, origins
+from tests.servers.mirror_conformance.servers import shared
+from tests.servers.mongodb.adapter import Server
+from tests.support import catalogue
 from tests.support.connector_files import toml
 from tests.support.command_line import BUILD, main
 from tests.support.daemon import Daemon
@@ -181,10 +186,126 @@ class NativeTypes(unittest.TestCase):
         self.assertEqual(self.rows(self.name),
                          [{"id": 1, "text": "a", "updated_at": datetime(2024, 6, 1), "doc": {"a": 1}, "tags": ["a"], "raw": b"a", "at": ROUNDED}])
 
+    def use_edition_3(self):
+        self.daemon.deploy(self.name, f"{EDITION_3}\n{self.job}")
+
+    def joined(self, name, other, field):
+        return len(list(self.db[name].aggregate([{"$lookup": {"from": other, "localField": field, "foreignField": "_id", "as": "found"}}, {"$unwind": "$found"}])))
+
+    def test_a_mirror_joins_on_native_ids_and_keeps_older_ones(self):
+        self.create_job(origins.PostgresChanges)
+        self.drain("CREATE TABLE old (id uuid PRIMARY KEY, n int); INSERT INTO old VALUES (md5('1')::uuid), (md5('2')::uuid)")
+        self.use_edition_3()
+        self.drain("""UPDATE old SET n = 1; CREATE TABLE users (id uuid PRIMARY KEY); INSERT INTO users SELECT md5(n::text)::uuid FROM generate_series(1, 3) n;
+            CREATE TABLE own (_id uuid PRIMARY KEY); INSERT INTO own TABLE users; CREATE TABLE days (id date PRIMARY KEY); INSERT INTO days VALUES ('2024-05-01'), ('infinity');
+            CREATE TABLE wide (id numeric(50) PRIMARY KEY); INSERT INTO wide VALUES (1), (1e45 + 1), (1e45 + 2), (1e45 + 3);
+            CREATE TABLE orders (u uuid, day date DEFAULT '2024-05-01', w numeric DEFAULT 1, raw bytea DEFAULT 'a', PRIMARY KEY (u, day, w, raw));
+            INSERT INTO orders TABLE users""")
+        self.drain("""DELETE FROM wide WHERE id = 1e45 + 2; DELETE FROM own WHERE _id = md5('1')::uuid; UPDATE orders SET raw = 'b';
+                      ALTER TABLE users RENAME TO people; DELETE FROM people WHERE id = md5('1')::uuid""")
+        self.assertEqual([self.joined("orders", *each) for each in (("people", "u"), ("own", "u"), ("days", "day"), ("wide", "w"))], [2, 2, 3, 3])
+        self.assertEqual([(type(row["_id"]), row["n"]) for row in self.db.old.find()], [(str, 1)] * 2)
+        self.verify()
+
+    def test_a_mirror_stores_reserved_names(self):
+        self.create_job(origins.PostgresChanges)
+        self.drain(f"""CREATE TABLE t ("$k" int, "a.b" int, _id timestamp, PRIMARY KEY ("$k", "a.b")); INSERT INTO t VALUES (1, 1, '{AT}4'), (2, 2, NULL);
+                       CREATE TABLE bag (_id int); ALTER TABLE bag REPLICA IDENTITY FULL; INSERT INTO bag VALUES (1), (1), (2)""")
+        self.drain("""DELETE FROM t WHERE "$k" = 2; DELETE FROM bag WHERE _id = 2""")
+        self.assertEqual(self.rows("t") + self.rows("bag"),
+                         [{"$k": 1, "a.b": 1, "_id_": ROUNDED, "_sluice_original__id_": "2024-05-01T01:02:03.1234"}, {"_id_": 1}, {"_id_": 1}])
+        self.verify()
+        self.drain("ALTER TABLE t RENAME _id TO at; UPDATE t SET at = at")
+        self.assertEqual(self.rows("t"), [{"$k": 1, "a.b": 1, "at": ROUNDED, "_sluice_original_at": "2024-05-01T01:02:03.1234"}])
+
+    def test_unsigned_integers_join_sort_and_sum(self):
+        self.create_job(origins.MysqlChanges)
+        self.use_edition_3()
+        self.drain(f"""CREATE TABLE parent (id serial PRIMARY KEY); CREATE TABLE child (_id bigint unsigned PRIMARY KEY, n bigint unsigned,
+                       FOREIGN KEY (_id) REFERENCES parent (id) ON DELETE CASCADE);
+                       INSERT INTO parent VALUES (9), (10), (11), ({2**64 - 3}), ({2**64 - 2}); INSERT INTO child SELECT id, id FROM parent""")
+        self.drain("DELETE FROM parent WHERE id = 11")
+        expected = [9, 10, 2**64 - 3, 2**64 - 2]
+        self.assertEqual(([int(str(row["n"])) for row in self.rows("child")], self.joined("child", "parent", "n")), (expected, 4))
+        self.assertEqual(str(self.db.child.aggregate([{"$group": {"_id": 0, "n": {"$sum": "$n"}}}]).next()["n"]), str(sum(expected)))
+        self.verify()
+
     def test_a_stored_event_does_not_get_the_types_of_its_columns(self):
         self.create_job(origins.PostgresChanges, sink='mode = "insert"\n')
         self.drain("CREATE TABLE t (op int PRIMARY KEY, source date); INSERT INTO t VALUES (1, '2024-05-01')")
         self.assertEqual([(event["op"], event["source"]["table"]) for event in self.rows("public.t") if event.get("after")], [("r", "t")])
+
+
+class Plain(DocumentCases, catalogue.SinkCase):
+    plugin, prefix, build = "mongodb_sink", "mongodb", BUILD
+
+    def setUp(self):
+        self.server = shared(Server)
+        super().setUp()
+        self.db = self.enterContext(self.server.client())[self.name]
+
+    def plain(self, **settings):
+        return {"url": self.server.uri, "username": "sluice", "password": catalogue.PASSWORD, "database": self.name, **settings}
+
+    def keyed(self, **settings):
+        return self.plain(mode="upsert", **settings)
+
+    def stored(self):
+        return list(self.db.data.find({}, {"_id": False}).sort("id"))
+
+    def summary(self, field):
+        found = self.db.data.aggregate([{"$group": {"_id": 0, "max": {"$max": f"${field}"}, "sum": {"$sum": f"${field}"}}}]).next()
+        return float(str(found["max"])), float(str(found["sum"]))
+
+    def since(self, field, time):
+        return [row["id"] for row in self.db.data.find({field: {"$gte": datetime.fromisoformat(time)}}).sort("id")]
+
+    def accept_text(self, field, accepts):
+        self.db.command("collMod" if accepts else "create", "data", validator={} if accepts else {field: {"$not": {"$type": "string"}}})
+
+    def test_an_upsert_keeps_the_form_of_a_collections_ids(self):
+        key, row = json.dumps({"id": TOKEN}), {"id": TOKEN}
+        for editions, id_type in ((2, 3), str), ((3, 2), uuid.UUID):
+            for edition in editions:
+                self.connect(self.keyed(), f"edition = {edition}")
+                self.deliver([described("key(id) struct<id: uuid>", row, key)])
+                self.assertEqual([type(found["_id"]) for found in self.db.data.find()], [id_type])
+            self.restart()
+            self.deliver([{"key": key, "payload": None}])
+            self.assertEqual(self.stored(), [])
+            self.db.data.drop()
+            self.restart()
+
+    def test_native_ids_outlast_their_marker(self):
+        self.connect(self.keyed(), EDITION_3)
+        for _ in range(2):
+            self.deliver([described("key(id) struct<id: uuid>", {"id": TOKEN}, json.dumps({"id": TOKEN}))])
+            self.db.sluice_checkpoints.drop()
+            self.restart()
+        self.assertEqual([type(found["_id"]) for found in self.db.data.find()], [uuid.UUID])
+
+    def test_reserved_names_are_stored(self):
+        self.connect(self.keyed(), "edition = 2")
+        self.deliver([described("key(id) struct<id: int64, _id: int64>", {"id": 1, "_id": 1}, '{"id": 1}'),
+                      {"key": '{"id": 2, "$k": 1}', "payload": '{"id": 2, "_id": "own", "$set": {"a": 1}, "a.b": 1}'}])
+        self.connect(self.plain())
+        self.put({"id": 3, "_id": {"$oid": "a"}, "$x": 1}, {"id": 4, "_id": None}, {"id": 5, "_id": [1], "_id_": 1})
+        self.assertEqual(self.stored(), [{"id": 1, "_id_": 1}, {"id": 2, "_id_": "own", "$set": {"a": 1}, "a.b": 1},
+                                         {"id": 3, "_id_": {"$oid": "a"}, "$x": 1}, {"id": 4, "_id_": None}])
+        self.assertEqual(self.dead_lettered(), 1)
+
+    def test_topics_share_no_collection_with_a_prefix_or_without_list_collections(self):
+        self.send_to(self.plain(collection="raw_{plain_name}"), "a-b", "a_b", "c-d")
+        self.wait_for_error("would share the collection raw_a_b")
+        self.wait(lambda: self.db.list_collection_names() == ["raw_c_d"], "the other topic")
+        actions = ["find", "insert", "update", "createCollection"]
+        self.db.command("createRole", "some", roles=[], privileges=[{"resource": {"db": self.name, "collection": ""}, "actions": actions}])
+        self.db.command("createUser", "writer", pwd=catalogue.PASSWORD, roles=["some"])
+        settings = self.plain(collection="{plain_name}", username="writer", url=self.server.uri + self.name)
+        self.send_to(settings, "e-f")
+        self.wait(self.db.e_f.find_one, "the first topic")
+        self.send_to(settings, "e_f")
+        self.wait_for_error("would share the collection e_f")
 
 
 if __name__ == "__main__":

@@ -190,12 +190,16 @@ void add_bson_record(const BsonSettings& settings, const Batch& batch, const Rec
   if (record.is_tombstone()) {
     if (!settings.delete_on_tombstone) reject_record("the record has no value; set bson.delete_on_tombstone, or filter tombstones out");
     if (!record.has_key()) reject_record("the record has neither a key nor a value");
-    return writer.add(collection, Action::kDelete, chosen_id(settings, batch, record, {}));
+    Document id = chosen_id(settings, batch, record, {});
+    if (writer.admit(collection, id)) writer.add(collection, Action::kDelete, std::move(id));
+    return;
   }
   const Document value = parse_document(record.payload_or_empty(), "value");
   const bool keeps_id = !settings.overwrite_id && bson_has_field(value.get(), "_id");
   Document id = keeps_id ? copied_id(value, "value", true) : chosen_id(settings, batch, record, value);
   const bool updates = settings.write == Write::kUpdate || settings.write == Write::kUpdateWithTimestamps;
+  const bool is_from_position = !keeps_id && settings.id <= IdSource::kPosition;  // so only a replay repeats it
+  if (!is_from_position && settings.write != Write::kInsert && !writer.admit(collection, id, updates)) return;
   std::optional<Document> filter;
   if (settings.business_key || updates) filter = settings.business_key ? business_key_filter(settings, id) : same_id(id);
   Document fields = filter ? Document() : std::move(id);
@@ -214,7 +218,6 @@ void add_bson_record(const BsonSettings& settings, const Batch& batch, const Rec
     }
     return writer.add(collection, updates ? Action::kUpdateMatch : Action::kReplaceMatch, std::move(operation));
   }
-  const bool is_from_position = !keeps_id && settings.id <= IdSource::kPosition;  // so only a replay repeats it
   const Action with_own_id = settings.write == Write::kInsert ? Action::kInsertOnly : Action::kReplace;
   writer.add(collection, is_from_position ? Action::kInsert : with_own_id, std::move(fields));
 }

@@ -75,6 +75,11 @@ void append_update_many(const BulkHandle& bulk, const Document& filter, const Do
   }
 }
 
+bool BulkWriter::admit(const Collection& collection, const Document& match, bool merges) {
+  const std::string_view bytes(reinterpret_cast<const char*>(bson_get_data(match.get())), match.get()->len);
+  return collection.is_time_series || order_.admit(record_, collection.name, bytes, merges);
+}
+
 // After a rejection, the later operations of other collections are repeated. A time series would store them twice,
 // and kInsertOnly would reject them as duplicates.
 void BulkWriter::add(const Collection& collection, Action action, Document document) {
@@ -110,6 +115,7 @@ void BulkWriter::flush() {
     if (auto failure = send(collection, {operations.begin(), end})) first = std::move(failure);
   }
   if (first) record_ = first->record;
+  order_.settle(record_, [](std::uint32_t /*index*/) { return false; });
   result_.deliver_until(record_);
   if (!first) return;
   if (!first->rejection.blames_collection) reject_record(first->rejection.text);

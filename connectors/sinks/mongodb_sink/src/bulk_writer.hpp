@@ -11,6 +11,7 @@
 #include <sluice/sink.hpp>
 
 #include "collections.hpp"
+#include "connectors/lib/documents/retry_order.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -30,11 +31,13 @@ enum class Action : std::uint8_t {
 class BulkWriter {
  public:
   // With `several_collections`, a collection that refuses writes fails only its own records.
-  BulkWriter(Client& client, WriteResult& result, bool several_collections)
-      : client_(client), result_(result), several_collections_(several_collections) {}
+  BulkWriter(Client& client, WriteResult& result, documents::RetryOrder& order, bool several_collections)
+      : client_(client), result_(result), order_(order), several_collections_(several_collections) {}
 
   // The following operations belong to the record at this index.
   void begin_record(std::uint32_t index) { record_ = index; }
+  // Call it first if the record can replace or delete the document that `match` identifies. Behaves as RetryOrder::admit does.
+  [[nodiscard]] bool admit(const Collection& collection, const Document& match, bool merges = false);
   void add(const Collection& collection, Action action, Document document);
   // Delivers the records before the current one. If the server rejects one, delivers those before it and throws RecordError.
   void flush();
@@ -54,6 +57,7 @@ class BulkWriter {
 
   Client& client_;
   WriteResult& result_;
+  documents::RetryOrder& order_;
   bool several_collections_;
   std::uint32_t record_ = 0;
   std::map<std::string, std::vector<Operation>> operations_;

@@ -32,16 +32,6 @@ Document any_id_of(std::span<const Document> documents, const char* op = "$in") 
   return Document(BCON_NEW(op, BCON_ARRAY(ids.get())));
 }
 
-// The `_id` has the event's JSON even with native types, because rounding could merge two rows.
-Document id_of_key(std::span<const Field> key) {
-  if (key.size() == 1) return single("_id", key.front().value);
-  std::vector<Field> sorted(key.begin(), key.end());
-  std::ranges::sort(sorted, {}, &Field::name);
-  Document fields;
-  for (const Field& field : sorted) fields.add(field.name, field.value);
-  return single("_id", fields);
-}
-
 void add_column(Document& document, std::string_view name, const Field& field, const DatePaths& dates) {
   if (field.typed != nullptr) return add_native(document, name, *field.typed);
   document.add(name, field.value, dates.below(field.name));
@@ -50,8 +40,8 @@ void add_column(Document& document, std::string_view name, const Field& field, c
 Document with_columns(Document id, const mirror::RowOperation& operation, const DatePaths& dates) {
   const std::span<const Field> values = operation.values;
   const auto own_id = std::ranges::find(values, std::string_view("_id"), &Field::name);
-  if (own_id != values.end() && !bson_equal(single("_id", own_id->value).get(), id.get())) {
-    reject_record("the column _id is not the table's key");
+  if (own_id != values.end() && !bson_equal(single("_id", own_id->value).get(), IdForm().id_of(operation.key).get())) {
+    reject_record("the column _id differs from the event's key");
   }
   for (const Field& field : values) {
     const bool is_omitted = operation.kind == RowKind::kPut && field.value.is_null() && field.name.starts_with(values::kOriginalPrefix);
@@ -66,28 +56,29 @@ Document get_field(std::string_view name) {
 }
 
 // An array turns a missing field into null: older documents lack the columns that were added since.
-Document same_fields(std::span<const Field> fields, const DatePaths& dates) {
+Document same_fields(std::span<const Field> fields, const mirror::Table& table, const IdForm& form, const DatePaths& dates) {
   if (fields.empty()) reject_record("the event has no column that identifies the old row");
   Document stored;
   Document wanted;
   for (std::size_t i = 0; i < fields.size(); ++i) {
     stored.add(std::to_string(i), get_field(fields[i].name));
     Document literal;
-    add_column(literal, "$literal", fields[i], dates);
+    fields[i].name == "_id" ? form.add_part(literal, "$literal", fields[i], table.columns)
+                            : add_column(literal, "$literal", fields[i], dates);
     wanted.add(std::to_string(i), literal);
   }
   return single("$expr", Document(BCON_NEW("$eq", "[", BCON_ARRAY(stored.get()), BCON_ARRAY(wanted.get()), "]")));
 }
 
-Document filter_of(const mirror::RowQuery& query, const DatePaths& dates) {
+Document filter_of(const mirror::RowQuery& query, const mirror::Table& table, const IdForm& form, const DatePaths& dates) {
   if (query.matches.empty()) return {};
   if (query.matches_key) {
     std::vector<Document> ids;
-    for (const std::vector<Field>& key : query.matches) ids.push_back(id_of_key(key));
+    for (const std::vector<Field>& key : query.matches) ids.push_back(form.id_of(key, table.columns));
     return single("_id", any_id_of(ids));
   }
   Document any;
-  for (std::size_t i = 0; i < query.matches.size(); ++i) any.add(std::to_string(i), same_fields(query.matches[i], dates));
+  for (std::size_t i = 0; i < query.matches.size(); ++i) any.add(std::to_string(i), same_fields(query.matches[i], table, form, dates));
   return Document(BCON_NEW("$or", BCON_ARRAY(any.get())));
 }
 
@@ -133,6 +124,23 @@ void CollectionTarget::throw_if_rejected(const std::optional<Rejection>& rejecti
   throw TransientError("mongodb.server", rejection->text, detail);
 }
 
+IdForm CollectionTarget::choose_id_form(const mirror::Table& table, bool is_new) {
+  return IdForm::choose(
+      client(), settings_, table.live_name(),
+      {.columns = table.columns, .has_native_types = table.native_types, .is_new = is_new, .staging = staging_name(table.live_name())});
+}
+
+const IdForm& CollectionTarget::id_form(const mirror::Table& table, bool writes) {
+  static const IdForm kJsonForm;
+  // Both forms are equal for other keys.
+  if (!table.columns.empty() && std::ranges::none_of(table.columns, has_native_id)) return kJsonForm;
+  const std::string& live = table.live_name();
+  if (const auto found = id_forms_.find({live, writes}); found != id_forms_.end()) return found->second;
+  id_forms_.erase({live, false});
+  IdForm form = writes ? choose_id_form(table, /*is_new=*/false) : IdForm::stored(client(), settings_, live);
+  return id_forms_[{live, writes}] = std::move(form);
+}
+
 std::string CollectionTarget::name_of(const mirror::SourceName& source) {
   std::string name(source.table);
   if (!name.empty() && !source.schema.empty() && source.schema != "public") name = fmt::format("{}.{}", source.schema, source.table);
@@ -161,6 +169,8 @@ std::optional<mirror::TableFacts> CollectionTarget::inspect(const std::string& t
 void CollectionTarget::create(const mirror::Table& table) {
   plain_names_.create_view(client(), table.name);
   if (table.native_types && table.staging_for.empty()) mark_native_types(client(), settings_, table.name);
+  id_forms_.clear();
+  if (table.staging_for.empty()) static_cast<void>(choose_id_form(table, /*is_new=*/true));
   run(single("create", table.name), {kNamespaceExists});
 }
 
@@ -184,6 +194,11 @@ void CollectionTarget::alter(const mirror::Table& table, const ColumnChange& cha
     throw TransientError(std::string(mirror::kValuesLost), fmt::format("column {} now needs another BSON type", change.after.name),
                          {.hint = "The table needs a snapshot."});
   }
+  if (change.kind == ColumnChange::Kind::kRetype && has_native_id(change.before) != has_native_id(change.after) &&
+      IdForm::stored(client(), settings_, table.live_name()).is_native()) {
+    throw TransientError(std::string(mirror::kValuesLost), fmt::format("the new type of column {} changes every _id", change.after.name),
+                         {.hint = "The table needs a snapshot."});
+  }
   if (change.kind == ColumnChange::Kind::kAdd || change.kind == ColumnChange::Kind::kRetype) return;
   if (change.kind == ColumnChange::Kind::kRename) check_rename(table, change);
   const Document pipeline = pipeline_of(change);
@@ -201,6 +216,10 @@ void CollectionTarget::alter(const mirror::Table& table, const ColumnChange& cha
 void CollectionTarget::rename(const mirror::Table& from, const std::string& to) {
   Document request = single("renameCollection", settings_.database + '.' + from.name);
   request.add("to", settings_.database + '.' + to);
+  id_forms_.clear();
+  if (const IdForm form = IdForm::stored(client(), settings_, from.name);
+      form.is_native() || IdForm::stored(client(), settings_, to).is_native())
+    form.store(client(), settings_, to);
   plain_names_.drop_view(client(), from.name);
   plain_names_.create_view(client(), to);
   run(std::move(request), {kNamespaceNotFound}, "admin");
@@ -263,7 +282,8 @@ void CollectionTarget::write(const mirror::Table& table, const mirror::RowOperat
     return for_each_page_of_ids(table.name,
                                 [&](std::span<const Document> page) { delete_many(table.name, single("_id", any_id_of(page))); });
   }
-  Document id = operation.key.empty() ? id_from_text(operation.row_id) : id_of_key(operation.key);
+  Document id =
+      operation.key.empty() ? id_from_text(operation.row_id) : id_form(table, /*writes=*/true).id_of(operation.key, table.columns);
   Operation next{.action = Action::kDelete, .document = with_columns(std::move(id), operation, dates_)};
   if (operation.kind == RowKind::kUpdate) {
     next.action = Action::kMerge;
@@ -339,7 +359,9 @@ void CollectionTarget::for_each_page_of_ids(const std::string& collection, const
 mirror::RowPage CollectionTarget::read(const mirror::Table& table, const mirror::RowQuery& query) {
   const Document after = id_from_text(query.cursor);
   mirror::RowPage page;
-  const Query selected{.filter = filter_of(query, dates_), .after = query.cursor.empty() ? nullptr : &after, .limit = query.limit};
+  const Query selected{.filter = filter_of(query, table, id_form(table, /*writes=*/false), dates_),
+                       .after = query.cursor.empty() ? nullptr : &after,
+                       .limit = query.limit};
   RowReader reader(table, dates_);
   for (const Document& document : find(table.name, selected)) {
     page.rows.push_back({.id = id_text(document), .values = reader.json(document)});

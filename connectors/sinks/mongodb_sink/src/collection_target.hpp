@@ -31,6 +31,7 @@ class CollectionTarget final : public mirror::TableTarget {
   [[nodiscard]] std::vector<mirror::StoredColumn> stored_columns(const mirror::Table& table) override;
   void write(const mirror::Table& table, const mirror::RowOperation& operation) override;
   void flush() override;
+  void begin() override { id_forms_.clear(); }
   void rollback() override { buffers_.clear(); }
   [[nodiscard]] mirror::RowPage read(const mirror::Table& table, const mirror::RowQuery& query) override;
 
@@ -57,6 +58,9 @@ class CollectionTarget final : public mirror::TableTarget {
   };
 
   [[nodiscard]] Client& client();
+  // Only a write chooses the form.
+  [[nodiscard]] const IdForm& id_form(const mirror::Table& table, bool writes);
+  [[nodiscard]] IdForm choose_id_form(const mirror::Table& table, bool is_new);
   // Returns the reply of a command that succeeded or failed with a tolerated code.
   Document run(Document request, std::initializer_list<std::int64_t> tolerated = {}, const char* database = nullptr);
   void throw_if_rejected(const std::optional<Rejection>& rejection) const;
@@ -73,7 +77,8 @@ class CollectionTarget final : public mirror::TableTarget {
   NameTemplate template_ = settings_.collection_template();
   PlainNames plain_names_{settings_};
   const DatePaths dates_{settings_.date_fields};
-  std::map<std::string, Buffer> buffers_;  // by collection
+  std::map<std::string, Buffer> buffers_;                    // by collection
+  std::map<std::pair<std::string, bool>, IdForm> id_forms_;  // by the arguments of id_form, in this transaction
   std::optional<Client> client_;
 };
 

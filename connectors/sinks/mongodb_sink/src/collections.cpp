@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "bulk_writer.hpp"
+#include "markers.hpp"
 
 namespace sluice::mongodb_sink {
 namespace {
@@ -54,12 +54,20 @@ Document list_request(const std::string& name, bool with_options) {
 }
 
 void mark_native_types(Client& client, const Settings& settings, const std::string& name) {
-  const BulkHandle bulk = client.new_bulk(settings.checkpoint_collection);
-  append_operation(bulk, Action::kReplace, native_types_marker(name));
-  if (const auto rejection = client.execute(bulk)) {
-    throw ConnectorError("mongodb.server", fmt::format("cannot write to {}: {}", settings.checkpoint_collection, rejection->text),
-                         {.hint = "Grant the role readWrite, or set `native_types = false`."});
-  }
+  write_marker(client, settings, Action::kReplace, native_types_marker(name), "native_types");
+}
+
+// No view records which topic has a name with a prefix or a suffix, so neither topic may write to it.
+void Collections::refuse_shared_name(const Batch::Location& origin) {
+  const std::string& pattern = settings_.collection;
+  if (origin.topic == checked_topic_ || pattern.find("{plain_name}") == std::string::npos || pattern.find("topic}") != std::string::npos)
+    return;
+  const std::string plain = plain_name("", origin.topic);
+  const auto rival = topics_.find_rival(origin, pattern, [&](std::string_view stream, std::string_view topic) {
+    return plain_name("", topic) == plain && !settings_.topic_collections.contains(kafka_name(stream, topic));
+  });
+  if (rival) throw shared_collection(*rival, origin.topic, name_);
+  checked_topic_ = origin.topic;
 }
 
 const std::string& Collections::name_for(Client& client, const Batch& batch, const Record& record, std::string_view fallback) {
@@ -70,8 +78,11 @@ const std::string& Collections::name_for(Client& client, const Batch& batch, con
     name_ = fallback;
   } else {
     template_.render(batch, record, name_);
-    if (settings_.collection == "{plain_name}" && settings_.is_target_name(fallback))
-      name_ = plain_names_.claim(client, name_, std::string(fallback));
+    if (settings_.collection == "{plain_name}" && settings_.is_target_name(fallback)) {
+      name_ = plain_names_.claim(client, name_, std::string(fallback), topics_);
+    } else {
+      refuse_shared_name(batch.origin_of(record));
+    }
   }
   if (!settings_.is_target_name(name_)) reject_record(fmt::format("\"{}\" cannot be a target collection", name_.substr(0, 255)));
   return name_;
@@ -80,7 +91,8 @@ const std::string& Collections::name_for(Client& client, const Batch& batch, con
 const Collection& Collections::find(Client& client, const std::string& name) {
   if (const auto found = cache_.find(name); found != cache_.end()) return found->second;
   const std::string type = list_collection(client, name, false).text("cursor.firstBatch.0.type");
-  Collection collection{.name = name, .is_time_series = type == "timeseries", .date_fields = settings_.date_fields};
+  Collection collection{
+      .name = name, .is_time_series = type == "timeseries", .date_fields = settings_.date_fields, .was_missing = type.empty()};
   const bool inserts = settings_.mode == Mode::kBson ? settings_.bson.write == Write::kInsert : settings_.mode == Mode::kInsert;
   if (type == "view" || (collection.is_time_series && (!inserts || !settings_.payload_field.empty()))) {
     const std::string text =
@@ -104,6 +116,26 @@ bool Collections::has_native_types(Client& client, const std::string& name) {
   if (is_empty) mark_native_types(client, settings_, name);
   known = is_empty || client.find_one(settings_.checkpoint_collection, native_types_marker(name));
   return *known;
+}
+
+const InferredFields* Collections::infer(Client& client, const std::string& name, const TableSchema* declared, JsonValue row) {
+  Collection& collection = cache_.at(name);
+  if (!collection.inferred) collection.inferred.emplace(client, settings_, name, collection.was_missing);
+  if (!collection.inferred->is_enabled()) return nullptr;
+  collection.inferred->learn(client, settings_, declared, row);
+  return &*collection.inferred;
+}
+
+const IdForm& Collections::id_form(Client& client, const std::string& name, std::span<const TableColumn> columns, bool deletes) {
+  Collection& collection = cache_.at(name);
+  if (!deletes && !collection.has_chosen_ids) {
+    collection.ids = IdForm::choose(
+        client, settings_, name,
+        {.columns = columns, .has_native_types = collection.has_native_types.value_or(false), .is_new = collection.was_missing});
+    collection.has_chosen_ids = true;
+  }
+  if (!collection.ids) collection.ids = IdForm::stored(client, settings_, name);
+  return *collection.ids;
 }
 
 void Collections::check(Client& client) {

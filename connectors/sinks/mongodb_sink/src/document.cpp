@@ -26,14 +26,6 @@ const char* data_of(std::string_view text) {
   return text.empty() ? "" : text.data();
 }
 
-void check_names(JsonValue fields) {
-  std::vector<std::string_view> names;
-  for (const JsonValue field : fields) names.push_back(field.key());
-  std::ranges::sort(names);
-  if (const auto twice = std::ranges::adjacent_find(names); twice != names.end())
-    reject_record(fmt::format("field \"{}\" appears twice", *twice));
-}
-
 std::string significant_digits(std::string_view number) {
   std::string digits(number.substr(0, number.find_first_of("eE")));
   std::erase(digits, '.');
@@ -183,25 +175,12 @@ std::string Document::hex(const char* path) const {
   return digits;
 }
 
-Document id_of(std::span<const JsonValue> key) {
-  if (key.empty()) reject_record("the key has no fields");
-  if (key.size() == 1) return single("_id", key.front());
-  // MongoDB compares documents field by field, so the order must not depend on the producer.
-  std::vector<JsonValue> sorted(key.begin(), key.end());
-  std::ranges::sort(sorted, {}, &JsonValue::key);
-  Document fields;
-  for (const JsonValue field : sorted) fields.add(field.key(), field);
-  return single("_id", fields);
-}
-
-void check_fields(const Document& id, JsonValue object) {
-  check_names(object);
-  if (const JsonValue own_id = object["_id"]; own_id.exists() && !bson_equal(single("_id", own_id).get(), id.get())) {
-    reject_record("the field _id differs from the record's key in value or type");
-  }
-  for (const JsonValue field : object) {
-    if (field.key().starts_with('$')) reject_record(fmt::format("the top-level field \"{}\" starts with $", field.key()));
-  }
+void check_names(JsonValue fields) {
+  std::vector<std::string_view> names;
+  for (const JsonValue field : fields) names.push_back(field.key());
+  std::ranges::sort(names);
+  if (const auto twice = std::ranges::adjacent_find(names); twice != names.end())
+    reject_record(fmt::format("field \"{}\" appears twice", *twice));
 }
 
 Document same_id(const Document& document) {

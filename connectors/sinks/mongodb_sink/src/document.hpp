@@ -4,7 +4,6 @@
 #include <bson/bson.h>
 
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -75,10 +74,8 @@ template <typename T>
   return out;
 }
 
-// {_id: value} for one key field, {_id: {name: value, …}} for several.
-[[nodiscard]] Document id_of(std::span<const JsonValue> key);
-// Throws RecordError unless the object's members can be the top-level fields of the document with this `_id`.
-void check_fields(const Document& id, JsonValue object);
+// Throws RecordError if two of the object's members have the same name.
+void check_names(JsonValue fields);
 // A filter that never reads the `_id` as an operator.
 [[nodiscard]] Document same_id(const Document& document);
 

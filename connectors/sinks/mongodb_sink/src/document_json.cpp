@@ -11,6 +11,7 @@
 #include <sluice/values/bytes.hpp>
 #include <sluice/values/times.hpp>
 
+#include "id_form.hpp"
 #include "native_types.hpp"
 
 namespace sluice::mongodb_sink {
@@ -160,6 +161,7 @@ RowReader::RowReader(const mirror::Table& table, const DatePaths& dates) : dates
     columns_.emplace(column.name,
                      Column{.kind = column.type.kind,
                             .is_key = column.key,
+                            .has_native_id = has_native_id(column),
                             .storage = table.native_types ? native_storage(column, dates, /*has_database_text=*/true) : std::nullopt});
   }
 }
@@ -169,7 +171,7 @@ bool RowReader::append_from_id(const Document& document, const bson_iter_t& fiel
   const char* const name = bson_iter_key(&field);
   const std::optional<Document> parts = document.child("_id");
   bson_iter_t part;
-  if (!bson_iter_init_find(&part, (parts ? *parts : document).get(), parts ? name : "_id")) return false;
+  if (!bson_iter_init_find(&part, (parts ? *parts : document).get(), parts ? id_part_name(name).c_str() : "_id")) return false;
   std::string json;
   append_bson_value(part, {}, TypeKind::kUnknown, json);
   static_cast<void>(decoder_.decode(key_.parse(json), storage, /*has_database_text=*/true, value_));
@@ -193,7 +195,9 @@ std::string RowReader::json(const Document& document) {
     if (out.size() > 1) out += ',';
     append_json_string(name, out);
     out += ':';
-    if (column == nullptr || !column->storage) {
+    if (name == "_id" && column->has_native_id) {
+      append_native_value(field, {.kind = column->kind}, out);
+    } else if (column == nullptr || !column->storage) {
       append_bson_value(field, dates_.below(name), column == nullptr ? TypeKind::kUnknown : column->kind, out);
     } else if (!column->is_key || !append_from_id(document, field, *column->storage, out)) {
       append_native_value(field, *column->storage, out);

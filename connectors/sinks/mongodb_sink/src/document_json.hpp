@@ -26,6 +26,7 @@ class RowReader {
   struct Column {
     TypeKind kind;
     bool is_key;
+    bool has_native_id;
     std::optional<values::Storage> storage;
   };
 

@@ -8,6 +8,17 @@
 #include "connectors/lib/cdc/described_payload.hpp"
 
 namespace sluice::mongodb_sink {
+namespace {
+
+// False if the field `_id` is an ordinary column, which has the key's value only by chance.
+bool is_own_id_the_key(const DescribedRows::Row& row, const Document& id) {
+  const JsonValue own_id = row.fields["_id"];
+  if (!can_be_id(own_id) || !bson_equal(single("_id", own_id).get(), id.get())) return false;
+  const TableColumn* const column = row.table == nullptr ? nullptr : row.table->find("_id");
+  return column == nullptr || column->key || std::ranges::none_of(row.table->columns, &TableColumn::key);
+}
+
+}  // namespace
 
 void MongodbSink::open() {
   check_connectivity(context_, settings_.connect.policy(), [this] { collections_.check(client_.emplace(settings_, context_)); });
@@ -18,33 +29,43 @@ void MongodbSink::open() {
                                       .follow_migrations = settings_.follow_migrations,
                                       .rename_tables = settings_.follow_migrations,
                                       .merges_untracked = settings_.collection_template().is_constant(),
-                                      .applies_late_retries = true,
                                       .native_types = settings_.native_types};
   mirror_.emplace(target_, options, context_);
 }
 
 std::string MongodbSink::act_detached(const Config& settings, Context& context, const ActionRequest& request) {
   if (settings.mode != Mode::kCdc) throw RecordError("mongodb.record", "only a sink in cdc mode mirrors tables");
-  CollectionTarget target(settings, context);
+  CollectionTarget collections(settings, context);
+  documents::RenamingTarget target(collections, stored_field_name, "mongodb.record");
   return mirror::verify_action(target, context, request, /*shared=*/!settings.apply_truncates);
 }
 
 void MongodbSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) {
-  for (const Assignment& part : parts) collections_.reserve(part.topic());
-  if (!mirror_) return;
+  topics_.assign(parts);
+  if (!mirror_) return order_.assign(parts);
   mirror_->assign(parts);
   mirror_->start_maintenance();
 }
 
 void MongodbSink::revoke(std::span<const Assignment> parts) {
+  topics_.revoke(parts);
   if (mirror_) mirror_->revoke(parts);
 }
 
 void MongodbSink::write(const Batch& batch, WriteResult& result) {
   if (mirror_) return mirror_->write(batch, result);
   context_.throw_if_cancelled();
-  BulkWriter writer(*client_, result, collections_.depends_on_record());
-  write_records(batch, writer);
+  collections_.begin_batch();
+  BulkWriter writer(*client_, result, order_, collections_.depends_on_record());
+  order_.run(batch, [&] {
+    try {
+      write_records(batch, writer);
+    } catch (const OutcomeError& error) {
+      if (error.outcome().scope == OutcomeScope::kRecord)
+        order_.settle(result.accepted() + 1, [](std::uint32_t /*index*/) { return true; });
+      throw;
+    }
+  });
 }
 
 void MongodbSink::write_records(const Batch& batch, BulkWriter& writer) {
@@ -68,38 +89,30 @@ void MongodbSink::write_records(const Batch& batch, BulkWriter& writer) {
   after_rejection_ = false;
 }
 
-Document MongodbSink::document_id(const Batch& batch, const Record& record, JsonValue own_id) {
-  if (settings_.mode == Mode::kUpsert && record.has_key()) {
-    if (!record.key_or_empty().starts_with('{')) return single("_id", record.key_or_empty());
-    std::vector<JsonValue> fields;
-    for (const JsonValue field : key_.parse(record.key_or_empty())) fields.push_back(field);
-    return id_of(fields);
-  }
-  if (own_id.is_null()) reject_record("the field _id is null");
-  if (own_id.exists()) return single("_id", own_id);
-  if (settings_.mode == Mode::kUpsert) {
-    const TableSchema* const table = record.is_tombstone() ? nullptr : schemas_.read(record);
-    if (table == nullptr || std::ranges::any_of(table->columns, &TableColumn::key))
-      reject_record("an upsert needs a record key or the field _id");
-  }
-  return single("_id", dedup_key(batch, record));
+std::optional<Document> MongodbSink::read_key(const Record& record) {
+  key_fields_.clear();
+  if (settings_.mode != Mode::kUpsert || !record.has_key()) return std::nullopt;
+  if (!record.key_or_empty().starts_with('{')) return single("_id", record.key_or_empty());
+  for (const JsonValue field : key_.parse(record.key_or_empty())) key_fields_.push_back({.name = field.key(), .value = field});
+  return IdForm().id_of(key_fields_);
 }
 
-Document MongodbSink::document_of(const Batch& batch, const Record& record, const Collection& collection) {
-  const JsonValue object = payload_.parse(record.payload_or_empty());
-  if (object.kind() != JsonKind::kObject) reject_record("the payload is not a JSON object");
-  Document document = document_id(batch, record, object["_id"]);
-  check_fields(document, object);
-  const TableSchema* const table = settings_.native_types ? schemas_.read_closest(record) : nullptr;
-  if (table != nullptr && !cdc::is_envelope(object, *table) && collections_.has_native_types(*client_, collection.name)) {
-    rows_.add_fields(document, object, *table, collection);
-    return document;
-  }
-  const DatePaths dates(collection.date_fields);
-  for (const JsonValue field : object) {
-    if (field.key() != "_id") document.add(field.key(), field, dates.below(field.key()));
-  }
-  return document;
+DescribedRows::Row MongodbSink::read_row(const Record& record, const Collection& collection) {
+  if (record.is_tombstone() || !settings_.payload_field.empty()) return {};
+  DescribedRows::Row row{.fields = payload_.parse(record.payload_or_empty())};
+  if (row.fields.kind() != JsonKind::kObject) reject_record("the payload is not a JSON object");
+  check_names(row.fields);
+  if (settings_.native_types || settings_.infer_types) row.table = schemas_.read_closest(record);
+  if (row.table != nullptr && cdc::is_envelope(row.fields, *row.table)) row.table = nullptr;
+  row.has_native_types = settings_.native_types && row.table != nullptr && collections_.has_native_types(*client_, collection.name);
+  if (settings_.infer_types) row.inferred = collections_.infer(*client_, collection.name, row.table, row.fields);
+  return row;
+}
+
+Document MongodbSink::position_id(const Batch& batch, const Record& record, JsonValue fields, const Collection& collection) {
+  if (settings_.mode == Mode::kUpsert && (record.is_tombstone() || !keyless_.admit(schemas_.read(record), fields, collection.name)))
+    throw RecordError("mongodb.record", "an upsert needs a record key or the field _id", {.hint = kKeyHint});
+  return single("_id", dedup_key(batch, record));
 }
 
 void MongodbSink::add_record(const Batch& batch, const Record& record, BulkWriter& writer) {
@@ -109,17 +122,27 @@ void MongodbSink::add_record(const Batch& batch, const Record& record, BulkWrite
   }
   const Collection& collection = collections_.find(*client_, collections_.name_for(*client_, batch, record, topic));
   if (settings_.mode == Mode::kBson) return add_bson_record(settings_.bson, batch, record, collection, writer);
-  const Action action = settings_.mode == Mode::kInsert ? Action::kInsert : Action::kReplace;
-  if (record.is_tombstone()) {
-    if (settings_.mode == Mode::kInsert) reject_record("a tombstone cannot be inserted");
-    writer.add(collection, Action::kDelete, document_id(batch, record, {}));
-  } else if (settings_.payload_field.empty()) {
-    writer.add(collection, action, document_of(batch, record, collection));
+  if (record.is_tombstone() && settings_.mode == Mode::kInsert) reject_record("a tombstone cannot be inserted");
+  std::optional<Document> id = read_key(record);
+  if (id && !writer.admit(collection, *id)) return;
+  DescribedRows::Row row = read_row(record, collection);
+  if (id) {
+    row.is_id_the_key = is_own_id_the_key(row, *id);
+  } else if (can_be_id(row.fields["_id"])) {
+    row.is_id_the_key = true;
+    id = single("_id", row.fields["_id"]);
+    if (!writer.admit(collection, *id)) return;
   } else {
-    Document document = document_id(batch, record, {});
-    document.add(settings_.payload_field, record.payload_or_empty());
-    writer.add(collection, action, std::move(document));
+    id = position_id(batch, record, row.fields, collection);
   }
+  if (!key_fields_.empty()) {
+    const std::span<const TableColumn> columns = row.table != nullptr ? row.table->columns : std::span<const TableColumn>();
+    const IdForm& form = collections_.id_form(*client_, collection.name, columns, /*deletes=*/record.is_tombstone());
+    if (form.is_native()) id = form.id_of(key_fields_, columns);
+  }
+  if (record.is_tombstone()) return writer.add(collection, Action::kDelete, *std::move(id));
+  settings_.payload_field.empty() ? rows_.add_fields(*id, row, collection) : id->add(settings_.payload_field, record.payload_or_empty());
+  writer.add(collection, settings_.mode == Mode::kInsert ? Action::kInsert : Action::kReplace, *std::move(id));
 }
 
 }  // namespace sluice::mongodb_sink

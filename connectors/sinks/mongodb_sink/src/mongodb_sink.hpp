@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <vector>
 
 #include <sluice/change/table_schema.hpp>
 #include <sluice/mirror/mirror.hpp>
@@ -9,7 +10,10 @@
 #include <sluice/plugin.hpp>
 
 #include "collection_target.hpp"
+#include "connectors/lib/documents/keyless_rows.hpp"
+#include "connectors/lib/documents/renaming_target.hpp"
 #include "described_rows.hpp"
+#include "markers.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -34,21 +38,33 @@ class MongodbSink final : public Sink {
   static std::string act_detached(const Config& settings, Context& context, const ActionRequest& request);
 
  private:
+  static constexpr const char* kKeyHint = "Name the key with the transform `set_key`, or set `mode = \"insert\"`.";
+
   void write_records(const Batch& batch, BulkWriter& writer);
   void add_record(const Batch& batch, const Record& record, BulkWriter& writer);
-  [[nodiscard]] Document document_of(const Batch& batch, const Record& record, const Collection& collection);
-  [[nodiscard]] Document document_id(const Batch& batch, const Record& record, JsonValue own_id);
+  // In upsert mode, returns the `_id` with the key's JSON, and fills key_fields_. Nothing for a record without a key.
+  [[nodiscard]] std::optional<Document> read_key(const Record& record);
+  [[nodiscard]] DescribedRows::Row read_row(const Record& record, const Collection& collection);
+  // The `_id` of a record without a key or an `_id` of its own.
+  [[nodiscard]] Document position_id(const Batch& batch, const Record& record, JsonValue fields, const Collection& collection);
 
   const Settings settings_;
   Context& context_;
-  Collections collections_{settings_};
+  documents::AssignedTopics topics_{context_};
+  Collections collections_{settings_, topics_};
   JsonDocument payload_;
   JsonDocument key_;
+  std::vector<mirror::Field> key_fields_;
   TableSchemaReader schemas_;
   DescribedRows rows_{context_};
   bool after_rejection_ = false;
   std::optional<Client> client_;
-  CollectionTarget target_{settings_, context_};
+  documents::KeylessRows keyless_{context_, "mongodb.no_key", kKeyHint};
+  documents::RetryOrder order_{context_,
+                               retry_store(client_, settings_),
+                               {.unordered = "mongodb.retry_order", .record = "mongodb.record", .server = "mongodb.server"}};
+  CollectionTarget collection_target_{settings_, context_};
+  documents::RenamingTarget target_{collection_target_, stored_field_name, "mongodb.record"};
   std::optional<mirror::Mirror> mirror_;  // in cdc mode
 };
 

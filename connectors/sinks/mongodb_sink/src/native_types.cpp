@@ -46,47 +46,6 @@ Fit fit_member_names(Value& value) {
   return Fit::kRounded;
 }
 
-Storage bson_storage(const Type& type) {
-  using enum TypeKind;
-  switch (type.kind) {
-    case kInt16:
-    case kInt32:
-    case kInt64:
-      return type.is_guess ? bson_storage({}) : Storage{.kind = kInt64};
-    case kFloat:
-      return {.kind = kDouble};
-    case kDecimal:
-      return {.kind = kDecimal, .significant_digits = kDecimal128Digits};
-    case kOther:
-      return {.kind = kString};
-    case kDate:
-      return {.kind = kDate, .min = kFirstDay, .max = kLastDay};
-    case kTime:
-      return {.kind = kTime, .scale = 9};
-    case kTimestamp:
-    case kTimestampTz:
-      return {.kind = type.kind,
-              .scale = 3,
-              .count_digits = Storage::of(type).count_digits,
-              .min = kFirstDay * kDayMilliseconds,
-              .max = ((kLastDay + 1) * kDayMilliseconds) - 1};
-    case kUnknown:
-    case kJson:
-      return {.kind = kJson, .max = kStoredNestingMax, .children = {bson_storage({.kind = kDecimal})}, .adjust = fit_member_names};
-    case kList:
-      return {.kind = kList, .nests = true, .children = {bson_storage(type.children.at(0))}};
-    case kMap:
-    case kStruct: {
-      if (type.kind == kMap && type.children.at(0).kind != kString) return bson_storage({});
-      Storage storage{.kind = type.kind, .names = type.names, .adjust = fit_member_names};
-      for (const Type& child : type.children) storage.children.push_back(bson_storage(child));
-      return storage;
-    }
-    default:
-      return {.kind = type.kind};
-  }
-}
-
 // MongoDB compares all numbers with each other, and has one type for dates and timestamps.
 TypeKind comparison_class(const Type& type) {
   using enum TypeKind;
@@ -172,6 +131,47 @@ bool append_native(bson_t* bson, const char* key, int length, const Value& value
 }
 
 }  // namespace
+
+Storage bson_storage(const Type& type) {
+  using enum TypeKind;
+  switch (type.kind) {
+    case kInt16:
+    case kInt32:
+    case kInt64:
+      return type.is_guess ? bson_storage({}) : Storage{.kind = kInt64};
+    case kFloat:
+      return {.kind = kDouble};
+    case kDecimal:
+      return {.kind = kDecimal, .significant_digits = kDecimal128Digits};
+    case kOther:
+      return {.kind = kString};
+    case kDate:
+      return {.kind = kDate, .min = kFirstDay, .max = kLastDay};
+    case kTime:
+      return {.kind = kTime, .scale = 9};
+    case kTimestamp:
+    case kTimestampTz:
+      return {.kind = type.kind,
+              .scale = 3,
+              .count_digits = Storage::of(type).count_digits,
+              .min = kFirstDay * kDayMilliseconds,
+              .max = ((kLastDay + 1) * kDayMilliseconds) - 1};
+    case kUnknown:
+    case kJson:
+      return {.kind = kJson, .max = kStoredNestingMax, .children = {bson_storage({.kind = kDecimal})}, .adjust = fit_member_names};
+    case kList:
+      return {.kind = kList, .nests = true, .children = {bson_storage(type.children.at(0))}};
+    case kMap:
+    case kStruct: {
+      if (type.kind == kMap && type.children.at(0).kind != kString) return bson_storage({});
+      Storage storage{.kind = type.kind, .names = type.names, .adjust = fit_member_names};
+      for (const Type& child : type.children) storage.children.push_back(bson_storage(child));
+      return storage;
+    }
+    default:
+      return {.kind = type.kind};
+  }
+}
 
 std::optional<Storage> native_storage(const TableColumn& column, const DatePaths& dates, bool has_database_text) {
   const TypeKind kind = column.type.kind;

@@ -12,6 +12,7 @@
 
 namespace sluice::mongodb_sink {
 
+[[nodiscard]] values::Storage bson_storage(const Type& type);
 // Nothing if the column's JSON is stored as it is, by Document::add. `dates` are those of the whole document.
 [[nodiscard]] std::optional<values::Storage> native_storage(const TableColumn& column, const DatePaths& dates, bool has_database_text);
 // True if MongoDB compares the stored values of one type with those of the other.

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "plain_names.hpp"
 
+#include <fmt/format.h>
+
+#include <set>
+
 #include "collections.hpp"
 
 namespace sluice::mongodb_sink {
@@ -14,10 +18,16 @@ std::string collection_type(Client& client, const std::string& name) {
 std::set<std::string> own_views(Client& client, const std::string& collection) {
   Document request(BCON_NEW("listCollections", BCON_INT32(1)));
   request.add("filter", single("options.viewOn", collection));
+  Document reply = client.try_command(std::move(request));
+  // Without the privilege listCollections, only the name can tell.
+  if (reply.integer("code") == kUnauthorized) {
+    reply = client.command(Document(BCON_NEW("listCollections", BCON_INT32(1), "nameOnly", BCON_BOOL(true), "authorizedCollections",
+                                             BCON_BOOL(true), "filter", "{", "type", "view", "}")));
+  }
   std::set<std::string> names;
-  for (const Document& view : client.try_command(std::move(request)).children("cursor.firstBatch")) {
+  for (const Document& view : reply.children("cursor.firstBatch")) {
     const std::string name = view.text("name");
-    if (!view.child("options.pipeline.0") && plain_name("", name) == collection) names.insert(name);
+    if (!view.child("options.pipeline.0") && name != collection && plain_name("", name) == collection) names.insert(name);
   }
   return names;
 }
@@ -40,16 +50,23 @@ bool is_unclaimed(Client& client, const std::string& collection) {
 
 }  // namespace
 
+TransientError shared_collection(std::string_view other, std::string_view topic, std::string_view collection) {
+  return TransientError("mongodb.server", fmt::format("{} and {} would share the collection {}", other, topic, collection),
+                        {.hint = fmt::format("Give {} another collection in `topic_collections`.", topic)});
+}
+
 const std::string& PlainNames::choose(Client& client, const std::string& plain, const std::string& default_name) {
   if (const auto found = chosen_.find(default_name); found != chosen_.end()) return found->second;
   const std::string type = collection_type(client, default_name);
   return chosen_[default_name] = type.empty() || type == "view" ? plain : default_name;
 }
 
-const std::string& PlainNames::claim(Client& client, const std::string& plain, const std::string& topic) {
+const std::string& PlainNames::claim(Client& client, const std::string& plain, const std::string& topic,
+                                     const documents::AssignedTopics& topics) {
   if (const auto found = chosen_.find(topic); found != chosen_.end()) return found->second;
   if (plain != topic) {
-    if (settings_.is_target_name(plain) && !reserved_.contains(plain) && collection_type(client, topic).empty() &&
+    const auto is_plain = [&](std::string_view /*stream*/, std::string_view other) { return other == plain; };
+    if (settings_.is_target_name(plain) && !topics.find(is_plain) && collection_type(client, topic).empty() &&
         is_unclaimed(client, plain)) {
       add_view(client, topic, plain);
       // Another worker has claimed the collection at the same time.
@@ -60,8 +77,7 @@ const std::string& PlainNames::claim(Client& client, const std::string& plain, c
   std::set<std::string> others = own_views(client, plain);
   others.erase(topic);
   if (others.empty()) return chosen_[topic] = plain;
-  throw TransientError("mongodb.server", *others.begin() + " and " + topic + " would share the collection " + plain,
-                       {.hint = "Give " + topic + " another collection in `topic_collections`."});
+  throw shared_collection(*others.begin(), topic, plain);
 }
 
 void PlainNames::create_view(Client& client, const std::string& collection) const {

@@ -2,12 +2,14 @@
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
 
 #include "client.hpp"
+#include "connectors/lib/documents/assigned_topics.hpp"
 
 namespace sluice::mongodb_sink {
+
+[[nodiscard]] TransientError shared_collection(std::string_view other, std::string_view topic, std::string_view collection);
 
 // With `collection = "{plain_name}"`, keeps the default name of a collection working where the two differ.
 class PlainNames {
@@ -19,18 +21,16 @@ class PlainNames {
   }
   // Returns the default name if a collection has it already.
   [[nodiscard]] const std::string& choose(Client& client, const std::string& plain, const std::string& default_name);
-  // Outside cdc mode. Also returns the topic's name if another topic has the plain name. The view records the owner. Throws
-  // TransientError if no name is left.
-  [[nodiscard]] const std::string& claim(Client& client, const std::string& plain, const std::string& topic);
-  // Keeps other topics from claiming this one's name.
-  void reserve(std::string_view topic) { reserved_.emplace(topic); }
+  // Outside cdc mode. Also returns the topic's name if another topic has the plain name, or is called so. The view records the owner.
+  // Throws TransientError if no name is left.
+  [[nodiscard]] const std::string& claim(Client& client, const std::string& plain, const std::string& topic,
+                                         const documents::AssignedTopics& topics);
   // Creates a view under the default name of a chosen collection, which need not exist yet.
   void create_view(Client& client, const std::string& collection) const;
   void drop_view(Client& client, const std::string& collection) const;
 
  private:
   const Settings& settings_;
-  std::set<std::string> reserved_;
   std::map<std::string, std::string> chosen_;  // by default name
 };
 

@@ -3,6 +3,7 @@
 
 #include <chrono>
 
+#include <sluice/change/row_describer.hpp>
 #include <sluice/mirror/table_target.hpp>
 #include <sluice/utf8.hpp>
 
@@ -52,11 +53,14 @@ void Settings::bind(Binding<Settings>& b) {
              "Paths of the fields that are stored as dates, from ISO 8601 text or Unix milliseconds.");
   b.optional("native_types", &Settings::native_types, false,
              "Choose BSON types by the source's column types, in collections that are new or empty.");
+  b.optional("native_ids", &Settings::native_ids, false,
+             "With `native_types`, a key that is a UUID, a decimal, a date or binary data has that type in the `_id` of a new collection.");
+  b.optional("infer_types", &Settings::infer_types, false, kInferTypesDescription);
   b.optional("apply_truncates", &Settings::apply_truncates, true, "In `cdc` mode, truncate events and snapshots remove documents.");
   b.optional("follow_migrations", &Settings::follow_migrations, false,
              "In `cdc` mode, rename and drop fields, and rename collections, when the source does.");
   b.optional("checkpoint_collection", &Settings::checkpoint_collection, "sluice_checkpoints", {.min = 1, .max = 120},
-             "Collection for the mirror's state, and for the list of collections with native types.");
+             "Collection for the sink's state, such as a mirror's progress and each collection's types.");
   bind_gaps(b);
   b.optional("timeout", &Settings::timeout, std::chrono::minutes(1), {Duration{10}, std::chrono::hours(1)},
              "Longest wait for one response. `socketTimeoutMS` in `url` overrides it.");

@@ -67,6 +67,8 @@ struct Settings : GapSettings {
   std::vector<std::string> date_fields;
   Duration timeout{};
   bool native_types = false;
+  bool native_ids = false;
+  bool infer_types = false;
   bool apply_truncates = true;
   bool follow_migrations = false;
   std::string checkpoint_collection;
