@@ -36,8 +36,8 @@ using Elasticsearch = SinkTest<ElasticsearchSink, SearchServer>;
 
 TEST_F(Elasticsearch, ItemErrorsInsideA200RejectOnlyTheirRecords) {
   open(R"("index": "docs", "gzip": true)");
-  EXPECT_THAT(rejected(send({R"({"n":9007199254740993})", "[1]", R"({"n":"x"})", "\xEF\xBB\xBF{\r\n\"n\": 2\r\n}\r\n", R"({"_id":"other"})",
-                             "{}\n{\"delete\":{\"_id\":\"1\"}}", R"({"n":1,"n":1})", R"({"n":3})"})),
+  EXPECT_THAT(rejected(send({R"({"n":9007199254740993})", "[1]", R"({"n":"x"})", "\xEF\xBB\xBF{\r\n\"n\": 2\r\n}\r\n",
+                             R"({"_id":1,"_id_":1})", "{}\n{\"delete\":{\"_id\":\"1\"}}", R"({"n":1,"n":1})", R"({"n":3})"})),
               ElementsAre(1, 2, 4, 5, 6));
   EXPECT_THAT(server_.documents("docs", "n"), ElementsAre("9007199254740993", "2", "3"));
   EXPECT_EQ(server_.seen().size(), 3U);

@@ -12,17 +12,21 @@ from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 
+from tests.servers.document_cases import EDITION_3, DocumentCases, described
+from tests.servers.matrix import origins
 from tests.servers.mirror_conformance.servers import shared
 from tests.servers.opensearch.adapter import Server
 from tests.support import catalogue
 from tests.support.catalogue_http import request
 from tests.support.command_line import BUILD, main
+from tests.support.connector_files import toml
 from tests.support.minio_server import isolate_from_aws
 from tests.support.postgres_server import Postgres
 from tests.support.quiet_server import QuietHandler, QuietServer
 from tests.support.seed import choose_seed
 
 TOASTED = "(SELECT string_agg(md5(i::text), ' ') FROM generate_series(1, 1200) i)"
+RESERVED = ["_index", "_source", "_version", "_routing", "_seq_no", "_primary_term", "_ignored", "_field_names", "_nested_path", "_data_stream_timestamp"]
 
 
 class Case(catalogue.SinkCase):
@@ -226,6 +230,33 @@ class Mirror(Case):
         self.assertIn("team", str(self.call("GET", "t/_mapping")))
         self.verify()
 
+    def test_reserved_names_are_mirrored(self):
+        columns = "id int, doc jsonb, " + ", ".join(f"{name} numeric DEFAULT 1" for name in ["_id", "_doc_count", *RESERVED])
+        self.mirror(f"""CREATE TABLE t ({columns}, PRIMARY KEY (_id, _index)); CREATE TABLE bag (LIKE t); ALTER TABLE bag REPLICA IDENTITY FULL;
+                        INSERT INTO t (id, _id, _version) VALUES (1, 1, 'NaN'), (2, 2, 2), (3, 3, 3); INSERT INTO bag TABLE t""")
+        for table in "t", "bag":
+            self.finds([1, 2, 3], table)
+            self.sql(f"DELETE FROM {table} WHERE id = 2; UPDATE {table} SET _id = 4 WHERE id = 3")
+            self.finds([3], table, range={"_id_": {"gt": 1}})
+        self.verify()
+        self.sql("ALTER TABLE t RENAME _version TO version; UPDATE t SET id = id")
+        self.finds([1], term={"_sluice_original_version": "NaN"})
+        self.verify()
+
+    def test_unsigned_integers_compare_and_sort(self):
+        origin = origins.MysqlChanges(self.daemon, self.addCleanup)
+        source, big = origin.section("source"), [9, 10, 2**64 - 3, 2**64 - 2, 2**64 - 1]
+        origin.sql("CREATE TABLE t (id bigint unsigned PRIMARY KEY); CREATE TABLE bag (id bigint unsigned); INSERT INTO t VALUES "
+                   + ", ".join(f"({n})" for n in big) + "; INSERT INTO bag SELECT * FROM t")
+        sink = {"plugin": self.plugin, **self.settings()}
+        self.daemon.deploy(origin.name, f"{EDITION_3}\nsink = {toml(sink)}\n{source}")
+        self.daemon.command("reload")
+        for table in "t", "bag":
+            self.finds(big, table)
+            origin.sql(f"DELETE FROM {table} WHERE id = {big[3]}")
+            self.finds([big[4]], table, range={"id": {"gt": big[2]}})
+        self.daemon.cli("mirror", "verify", f"{origin.name}_source", f"{origin.name}_sink")
+
     def test_an_existing_index_keeps_its_types(self):
         self.mirror("CREATE TABLE t (id int PRIMARY KEY, tags int[]); INSERT INTO t VALUES (1, '{1}')", native_types=False)
         self.finds([1])
@@ -235,7 +266,65 @@ class Mirror(Case):
         self.assertEqual(self.documents()[1], {"id": 2, "tags": "{2}", "price": "9.50"})
 
 
-class Plain(Case):
+class Plain(DocumentCases, Case):
+    prefix = "elasticsearch"
+
+    def plain(self, **settings):
+        return self.settings(**settings)
+
+    def keyed(self, **settings):
+        return self.settings(id="{key}", **settings)
+
+    def stored(self):
+        return self.documents("data")
+
+    def summary(self, field):
+        self.call("POST", "data/_refresh")
+        found = self.call("POST", "data/_search", {"aggs": {"n": {"stats": {"field": field}}}})["aggregations"]["n"]
+        return found["max"], found["sum"]
+
+    def since(self, field, time):
+        return self.ids("data", range={field: {"gte": time}})
+
+    def accept_text(self, field, accepts):
+        mapping = {"properties": {field: {"type": "long", "ignore_malformed": accepts}}}
+        self.call("PUT", "data/_mapping", mapping) if accepts else self.call("PUT", "data", {"mappings": mapping})
+
+    def test_inferred_lists_objects_and_large_integers_are_found(self):
+        self.call("PUT", "data", {"mappings": {"properties": {"place": {"type": "geo_point"}}}})
+        self.connect(self.keyed(mode="upsert"), EDITION_3)
+        first = {"id": 1, "tags": [None, "a"], "box": {"w": 1}, "big": 2**60 + 1, "place": {"lat": 1, "lon": 2}, "empty": []}
+        self.put(first, {"id": 2, "tags": "b", "box": {"w": 1.5}, "big": 2**60, "n": 1}, {"id": 2, "n": "n/a"})
+        self.put({"id": 2, "n": None})
+        self.deliver([described("struct<id: int64, guess: auto_int>", {"id": 3 + n, "guess": value}, str(3 + n)) for n, value in enumerate((1, 1.5))])
+        self.assertEqual((self.ids("data", term={"tags": "a"}), self.ids("data", term={"big": 2**60})), ([1], [2]))
+        self.assertEqual((self.summary("box.w"), self.summary("guess")), ((1.5, 2.5), (1.5, 2.5)))
+        self.assertEqual((self.stored()[0], self.stored()[1]["_sluice_original_n"]), (first, None))
+
+    def test_reserved_names_are_stored(self):
+        names = ["_id", "", ".a", "_id.x", *RESERVED]
+        self.connect(self.settings(), "edition = 2")
+        self.rows("struct<id: int64, _id: decimal, _doc_count: int64>", {"id": 1, "_id": "1.5", "_doc_count": -1})
+        self.put({"id": 2, "_type": 2, "_doc_count": 2} | dict.fromkeys(names, 2), {"id": 3, "_id": 1, "_id_": 1})
+        self.assertEqual(self.stored(), [{"id": 1, "_id_": 1.5, "_doc_count_": -1},
+                                         {"id": 2, "_type": 2, "_doc_count": 2} | {name.replace(".", "_") + "_": 2 for name in names}])
+        self.assertEqual(self.dead_lettered(), 1)
+
+    def test_a_retried_merge_stays_a_dead_letter(self):
+        self.accept_text("n", False)
+        self.connect(self.keyed(mode="upsert"))
+        self.put({"id": 1, "n": "old"}, {"id": 1, "n": 1})
+        self.accept_text("n", True)
+        self.daemon.command("dlq", "retry", self.name)
+        self.wait_for_error("would overwrite newer fields")
+        self.assertEqual(self.stored(), [{"id": 1, "n": 1}])
+
+    def test_topics_that_no_alias_tells_apart_share_no_index(self):
+        self.send_to(self.settings(), "Orders", "orders", "other")
+        self.wait_for_error("would share the index")
+        self.finds([1], "other")
+        self.assertEqual(list(self.call("GET", "*/_alias")), [f"{self.name}-other"])
+
     def test_an_upsert_removes_an_original_and_a_later_description_changes_no_type(self):
         self.connect(self.settings(mode="upsert", id="{key}"), "edition = 2")
         self.rows("struct<id: int64, n: decimal, box: struct<w: decimal(5,2)>>", {"id": 1, "n": "NaN", "box": {"w": "9.50"}}, {"id": 1, "n": "9.5"})
@@ -261,12 +350,7 @@ class Plain(Case):
         self.assertEqual(list(self.call("GET", "*/_alias")), [f"{self.name}-web_logs"])
 
     def send(self, *topics, **settings):
-        """Restarts the sink for these new topics."""
-        for topic in topics:
-            self.daemon.command("topic", "create", f"test/{topic}")
-            self.daemon.command("produce", f"test/{topic}", stdin=json.dumps(self.record({"id": 1, "topic": topic})))
-        streams = '\n[[streams]]\nstream = "test"\n'.join(f'topic = "{topic}"' for topic in topics)
-        self.daemon.define(self.name, self.plugin, self.settings(**settings), "edition = 2", streams)
+        self.send_to(self.settings(**settings), *topics)
 
     def test_topics_with_one_plain_name_share_no_index(self):
         self.call("PUT", "app-logs")

@@ -9,7 +9,9 @@
 #include <sluice/values/notation.hpp>
 #include <sluice/values/spelling.hpp>
 
+#include "field_names.hpp"
 #include "field_types.hpp"
+#include "inferred_types.hpp"
 #include "json_members.hpp"
 
 namespace sluice::elasticsearch_sink {
@@ -34,10 +36,11 @@ bool DescribedRows::adopt(const std::string& index) {
   constexpr const char* kUnmappedCode = "elasticsearch.unmapped";
   if (typed_.is_hidden(index) && !indexes_.has_documents(index).has_value()) {
     hidden_.insert(index);
-    context_.set_condition({.code = kUnmappedCode,
-                            .subject = index,
-                            .text = "the user may not read the index " + index + ", so new fields do not get their columns' types",
-                            .hint = "Let the user read the index and change its mapping, or set native_types = false."});
+    context_.set_condition(
+        {.code = kUnmappedCode,
+         .subject = index,
+         .text = "the user may not read the index " + index + ", so new fields do not get their columns' types",
+         .hint = "Let the user read the index and change its mapping, or set native_types = false and infer_types = false."});
     return false;
   }
   if (hidden_.erase(index) > 0) context_.clear_condition(kUnmappedCode, index);
@@ -51,28 +54,80 @@ bool DescribedRows::adopt(const std::string& index) {
   return is_empty || typed_.is_typed(index);
 }
 
-DescribedRows::Plan& DescribedRows::plan_for(const std::string& index, const TableSchema& table) {
-  Plan& plan = plans_[index];
-  if (plan.described == table.columns) return plan;
-  plan = {};
-  const bool has_types =
-      std::ranges::any_of(table.columns, [](const TableColumn& column) { return column.type.kind != TypeKind::kUnknown; });
-  if (has_types && adopt(index)) {
-    typed_.extend(index, table.columns);
-    for (mirror::StoredColumn& column : typed_.stored_columns(index, table.columns)) {
-      column.storage = values::with_notation(column.storage, table.find(column.name)->type);
-      plan.columns.emplace(column.name, column);
-    }
+void DescribedRows::plan_described(const std::string& index, const TableSchema& table, JsonValue row, Plan& plan) {
+  std::vector<TableColumn> columns = table.columns;
+  if (infers_) std::erase_if(columns, [](const TableColumn& column) { return column.type.kind == TypeKind::kUnknown; });
+  std::vector<TableColumn> mapped = columns;
+  for (std::size_t i = 0; infers_ && i < columns.size(); ++i) {
+    if (!columns[i].type.is_guess) continue;
+    mapped[i].type = guessed_integer_type(columns[i].name, row[columns[i].name], typed_.mapping(index));
+    columns[i].type = {.kind = TypeKind::kDecimal};
   }
-  plan.described = table.columns;
+  typed_.extend(index, mapped);
+  for (const TableColumn& column : columns) plan.columns[column.name];
+  for (mirror::StoredColumn& stored : typed_.stored_columns(index, columns)) {
+    const Type& type = std::ranges::find(columns, stored.name, &TableColumn::name)->type;
+    stored.storage = values::with_notation(stored.storage, type);
+    plan.columns[stored.name] = Column{.stored = stored, .type = type, .lists = {}};
+  }
+}
+
+// The index's mapping decides how a field is stored, because another worker or an earlier batch may have seen its first value.
+void DescribedRows::plan_inferred(const std::string& index, JsonValue row, Plan& plan) {
+  std::vector<TableColumn> added;
+  for (const JsonValue field : row) {
+    const std::string_view name = field.key();
+    if (plan.columns.contains(name) || name == kDocCountField || name.starts_with(values::kOriginalPrefix)) continue;
+    const JsonValue mapping = typed_.mapping(index);
+    Type type = inferred_field_type(field, mapping);
+    if (type.kind != TypeKind::kUnknown || find_field(mapping, name).exists())
+      added.push_back({.name = std::string(name), .type = std::move(type)});
+  }
+  if (added.empty()) return;
+  typed_.extend(index, added);
+  const JsonValue mapping = typed_.mapping(index);
+  for (const TableColumn& each : added) {
+    std::optional<Column>& column = plan.columns[each.name];
+    const std::optional<values::Storage> storage = inferred_storage(find_field(mapping, each.name));
+    if (!storage) continue;
+    const bool has_originals = find_field(mapping, values::original_column(each.name)).exists();
+    column = Column{.stored = {.name = each.name, .storage = *storage, .has_originals = has_originals},
+                    .type = {},
+                    .lists = values::Storage{.kind = TypeKind::kList, .nests = true, .children = {*storage}}};
+  }
+}
+
+DescribedRows::Plan& DescribedRows::plan_for(const std::string& index, const TableSchema& table, JsonValue row) {
+  Plan& plan = plans_[index];
+  if (plan.described != table.columns) {
+    plan.described.reset();
+    plan.columns.clear();
+    const auto has_type = [](const TableColumn& column) { return column.type.kind != TypeKind::kUnknown; };
+    if (infers_ || std::ranges::any_of(table.columns, has_type)) {
+      if (!plan.is_typed) plan.is_typed = adopt(index);
+      if (*plan.is_typed) plan_described(index, table, row, plan);
+    }
+    plan.described = table.columns;
+  }
+  if (infers_ && plan.is_typed == true) plan_inferred(index, row, plan);
   return plan;
 }
 
-values::Fit DescribedRows::append_value(const std::string& index, const std::string& column, std::string& out) {
+values::Fit DescribedRows::append_value(const std::string& index, const Column& column, JsonValue field, bool has_database_text,
+                                        std::string& out) {
+  const bool is_inferred = column.lists.has_value();
+  if (is_inferred && is_indexed_as_written(field, column.stored.storage.kind)) {
+    field.append_json(out);
+    return values::Fit::kExact;
+  }
+  const values::Storage& storage = is_inferred && field.kind() == JsonKind::kArray ? *column.lists : column.stored.storage;
+  values::Fit fit = decoder_.decode(field, storage, has_database_text, value_);
+  if ((is_inferred || column.type.kind == TypeKind::kString) && values::loses_text(field, value_.kind))
+    fit = std::max(fit, values::Fit::kRounded);
   const bool has_members = value_.kind >= TypeKind::kList && typed_.has_json(index);
   std::string whole;
   values::append_json(value_, values::JsonStyle::kNative, has_members ? whole : out);
-  return has_members ? fit_members(typed_, index, column, json_.parse(whole), out) : values::Fit::kExact;
+  return has_members ? std::max(fit, fit_members(typed_, index, column.stored.name, json_.parse(whole), out)) : fit;
 }
 
 // Even rounding is a warning if the column has outgrown its field, because 9.5 in a `long` gives wrong answers.
@@ -94,8 +149,8 @@ void DescribedRows::report(const std::string& index, const TableColumn& column, 
 }
 
 bool DescribedRows::append(const std::string& index, const TableSchema& table, JsonValue row, bool is_partial, std::string& out) {
-  Plan& plan = plan_for(index, table);
-  if (plan.columns.empty()) return false;
+  Plan& plan = plan_for(index, table, row);
+  if (std::ranges::none_of(plan.columns, [](const auto& entry) { return entry.second.has_value(); })) return false;
   const auto member = [&](std::string_view name) -> std::string& {
     if (out.back() != '{') out += ',';
     append_json_string(name, out);
@@ -108,20 +163,19 @@ bool DescribedRows::append(const std::string& index, const TableSchema& table, J
     if (field.key().starts_with(values::kOriginalPrefix)) {
       // The source's own original wins.
       if (std::string& original = originals[std::string(field.key())]; !field.is_null()) field.append_json(original.erase());
-    } else if (found == plan.columns.end()) {
+    } else if (found == plan.columns.end() || !found->second) {
       field.append_json(member(field.key()));
     } else {
-      mirror::StoredColumn& column = found->second;
-      values::Fit decoded = decoder_.decode(field, column.storage, table.has_database_text, value_);
-      if (values::loses_text(field, value_.kind) && table.find(column.name)->type.kind == TypeKind::kString)
-        decoded = std::max(decoded, values::Fit::kRounded);
-      const values::Fit fit = std::max(decoded, append_value(index, column.name, member(field.key())));
+      mirror::StoredColumn& column = found->second->stored;
+      const values::Fit fit = append_value(index, *found->second, field, table.has_database_text, member(field.key()));
       if (is_partial && column.has_originals) originals.try_emplace(values::original_column(column.name));
       if (fit == values::Fit::kExact) continue;
       const TableColumn kept{.name = values::original_column(column.name)};
       if (!column.has_originals) typed_.extend(index, {&kept, 1});
       column.has_originals = true;
-      report(index, *table.find(column.name), fit);
+      // A fraction has outgrown an inferred `long`.
+      const bool is_outgrown = found->second->lists && column.storage.kind == TypeKind::kInt64 && field.kind() == JsonKind::kNumber;
+      report(index, {.name = column.name, .type = is_outgrown ? Type{.kind = TypeKind::kDecimal} : found->second->type}, fit);
       std::string text;
       values::append_original(field, text);
       if (std::string& original = originals[kept.name]; original.empty()) original = cdc::json_quote(text);

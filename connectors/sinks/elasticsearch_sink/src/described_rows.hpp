@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -14,11 +15,11 @@
 
 namespace sluice::elasticsearch_sink {
 
-// Writes the rows of described tables to typed indexes, outside cdc mode.
+// Writes described and inferred fields to typed indexes, outside cdc mode.
 class DescribedRows {
  public:
-  DescribedRows(Cluster& cluster, Indexes& indexes, const Context& context)
-      : context_(context), indexes_(indexes), typed_(cluster), misfits_(context) {}
+  DescribedRows(Cluster& cluster, Indexes& indexes, const Context& context, bool infers, bool maps_unsigned)
+      : context_(context), infers_(infers), indexes_(indexes), typed_(cluster, maps_unsigned), misfits_(context) {}
 
   // An index may have been deleted or rolled over since the last batch.
   void begin_batch();
@@ -26,17 +27,28 @@ class DescribedRows {
   [[nodiscard]] bool append(const std::string& index, const TableSchema& table, JsonValue row, bool is_partial, std::string& out);
 
  private:
+  struct Column {
+    mirror::StoredColumn stored;
+    Type type;                             // kUnknown if it is inferred
+    std::optional<values::Storage> lists;  // for an inferred field, whose values may be single or lists
+  };
   struct Plan {
-    std::vector<TableColumn> described;
-    std::map<std::string, mirror::StoredColumn, std::less<>> columns;
+    std::optional<bool> is_typed;  // unknown until a row needs it
+    std::optional<std::vector<TableColumn>> described;
+    // An entry without a value is a field that is sent as it is.
+    std::map<std::string, std::optional<Column>, std::less<>> columns;
   };
 
   [[nodiscard]] bool adopt(const std::string& index);
-  [[nodiscard]] Plan& plan_for(const std::string& index, const TableSchema& table);
-  [[nodiscard]] values::Fit append_value(const std::string& index, const std::string& column, std::string& out);
+  [[nodiscard]] Plan& plan_for(const std::string& index, const TableSchema& table, JsonValue row);
+  void plan_described(const std::string& index, const TableSchema& table, JsonValue row, Plan& plan);
+  void plan_inferred(const std::string& index, JsonValue row, Plan& plan);
+  [[nodiscard]] values::Fit append_value(const std::string& index, const Column& column, JsonValue field, bool has_database_text,
+                                         std::string& out);
   void report(const std::string& index, const TableColumn& column, values::Fit fit);
 
   const Context& context_;
+  const bool infers_;
   Indexes& indexes_;
   TypedIndexes typed_;
   values::MisfitReport misfits_;

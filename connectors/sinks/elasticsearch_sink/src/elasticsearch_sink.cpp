@@ -7,6 +7,7 @@
 #include <map>
 #include <utility>
 
+#include <sluice/change/closest_type.hpp>
 #include <sluice/time/rfc3339.hpp>
 
 #include "connectors/lib/cdc/described_payload.hpp"
@@ -39,7 +40,11 @@ ElasticsearchSink::ElasticsearchSink(Config config, Context& context)
       api_(settings_, cluster_),
       index_template_("/index", settings_.mode == Mode::kDataStream ? settings_.alias() : settings_.index),
       id_template_("/id", settings_.id),
-      payload_(settings_.text_field, "payload_field") {}
+      payload_(settings_.text_field, "payload_field"),
+      order_(context,
+             {.read = [this](const std::string& key) { return state_.read_note(key); },
+              .write = [this](const std::string& key, const std::string& text) { return state_.write_note(key, text); }},
+             {.unordered = "elasticsearch.retry_order", .record = "elasticsearch.rejected", .server = "elasticsearch.unavailable"}) {}
 
 void ElasticsearchSink::open() {
   std::string index = index_template_.is_constant() ? index_template_.example() : "";
@@ -55,12 +60,14 @@ void ElasticsearchSink::open() {
                                       .rename_tables = settings_.follow_migrations,
                                       .exclusive_targets = true,
                                       .native_types = settings_.native_types};
-  mirror_.emplace(target_.emplace(settings_, context_), options, context_);
+  target_.emplace(index_target_.emplace(settings_, context_), stored_field_name, "elasticsearch.rejected");
+  mirror_.emplace(*target_, options, context_);
 }
 
 std::string ElasticsearchSink::act_detached(const Config& settings, Context& context, const ActionRequest& request) {
   if (settings.mode != Mode::kCdc) throw RecordError("elasticsearch.rejected", "only a sink in cdc mode mirrors tables");
-  IndexTarget target(settings, context, /*only_reads=*/true);
+  IndexTarget indexes(settings, context, /*only_reads=*/true);
+  documents::RenamingTarget target(indexes, stored_field_name, "elasticsearch.rejected");
   return mirror::verify_action(target, context, request, /*shared=*/false);
 }
 
@@ -81,18 +88,15 @@ void ElasticsearchSink::refuse_shared_indexes(std::span<const Assignment> parts)
 }
 
 void ElasticsearchSink::assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) {
-  for (const Assignment& part : parts) {
-    std::string topic(part.topic());
-    lower_ascii(topic);
-    topics_.insert(std::move(topic));
-  }
-  if (!mirror_) return;
+  topics_.assign(parts);
+  if (!mirror_) return order_.assign(parts);
   refuse_shared_indexes(parts);
   mirror_->assign(parts);
   mirror_->start_maintenance();
 }
 
 void ElasticsearchSink::revoke(std::span<const Assignment> parts) {
+  topics_.revoke(parts);
   if (mirror_) mirror_->revoke(parts);
 }
 
@@ -100,15 +104,40 @@ void ElasticsearchSink::write(const Batch& batch, WriteResult& result) {
   if (mirror_) return mirror_->write(batch, result);
   rows_.begin_batch();
   chosen_.clear();
-  body_.write(result, [&] {
+  const auto send_in_order = [&] {
     try {
-      for (const Record record : batch) body_.add([&](std::string& out) { encode_document(batch, record, out); });
-    } catch (const TransientError&) {
-      api_.send(body_);  // the error concerns the first record that is not settled
+      send_batch(batch);
+    } catch (const OutcomeError& error) {
+      settle_order(/*blames_next=*/error.outcome().scope == OutcomeScope::kRecord);
       throw;
     }
-    api_.send(body_);
-  });
+    settle_order(/*blames_next=*/false);
+  };
+  order_.run(batch, [&] { body_.write(result, send_in_order); });
+}
+
+void ElasticsearchSink::send_batch(const Batch& batch) {
+  try {
+    for (const Record record : batch) body_.add([&](std::string& out) { encode_document(batch, record, out); });
+  } catch (const TransientError&) {
+    api_.send(body_);  // the error concerns the first record that is not settled
+    throw;
+  }
+  api_.send(body_);
+}
+
+// No record is delivered unless the order is stored. A record that is retried may become a dead letter too.
+void ElasticsearchSink::settle_order(bool blames_next) {
+  const std::uint32_t settled = body_.settled();
+  body_.settle_until(0);
+  order_.settle(settled + (blames_next ? 1 : 0), [&](std::uint32_t row) { return row == settled || body_.rejected().contains(row); });
+  body_.settle_until(settled);
+}
+
+bool ElasticsearchSink::admit(const Record& record) {
+  // A data stream never replaces a document.
+  return settings_.mode == Mode::kDataStream ||
+         order_.admit(body_.size(), index_, id_, /*merges=*/settings_.mode == Mode::kUpsert && !record.is_tombstone());
 }
 
 void ElasticsearchSink::select_index(const Batch& batch, const Record& record) {
@@ -125,9 +154,19 @@ void ElasticsearchSink::choose_name(const Batch& batch, const Record& record) {
   std::string& chosen = chosen_[alias_];
   if (chosen.empty()) {
     if (is_index_name(alias_)) check_index_name(settings_, alias_);
-    std::string plain = plain_name("", batch.origin_of(record).topic);
+    const Batch::Location origin = batch.origin_of(record);
+    const auto rival = topics_.find_rival(origin, settings_.index, [&](std::string_view /*stream*/, std::string_view topic) {
+      return are_inseparable(settings_.index, std::string(origin.topic), std::string(topic));
+    });
+    if (rival) throw shared_index(*rival, origin.topic, index_);
+    std::string plain = plain_name("", origin.topic);
     lower_ascii(plain);
-    chosen = PlainNames(cluster_, indexes_).claim(index_, alias_, /*is_reserved=*/topics_.contains(plain));
+    const auto is_plain = [&](std::string_view /*stream*/, std::string_view topic) {
+      std::string name(topic);
+      lower_ascii(name);
+      return name == plain;
+    };
+    chosen = PlainNames(cluster_, indexes_).claim(index_, alias_, /*is_reserved=*/topics_.find(is_plain).has_value());
   }
   index_ = chosen;
 }
@@ -137,14 +176,11 @@ void ElasticsearchSink::begin_item(std::string_view action, std::string& out) co
   append_action(action, index_, id_, out);
 }
 
-bool ElasticsearchSink::is_row_without_key(const Record& record) {
-  if (record.has_key() || record.is_tombstone()) return false;
-  const TableSchema* const table = schemas_.read(record);
-  return table != nullptr && std::ranges::none_of(table->columns, &TableColumn::key);
-}
-
-bool ElasticsearchSink::select_id(const Batch& batch, const Record& record) {
-  if (settings_.id.empty() || (settings_.id == "{key}" && is_row_without_key(record))) {
+bool ElasticsearchSink::select_id(const Batch& batch, const Record& record, JsonValue document) {
+  const bool lacks_key = settings_.id == "{key}" && !record.has_key() && !record.is_tombstone();
+  if (lacks_key && !keyless_.admit(names_.rename(schemas_.read(record)), document, index_))
+    throw RecordError("record.invalid_name", "the record has no value for {key}", {.hint = kKeyHint});
+  if (settings_.id.empty() || lacks_key) {
     id_ = settings_.default_id == DefaultId::kKafka ? kafka_document_id(batch, record) : dedup_key(batch, record);
     return false;
   }
@@ -167,15 +203,50 @@ void ElasticsearchSink::encode_tombstone(const Batch& batch, const Record& recor
   const bool has_key = record.has_key() && (settings_.key_format == KeyFormat::kText || record.key() != "null");
   if (settings_.on_tombstone == OnTombstone::kIgnore || !has_key) return;
   select_index(batch, record);
-  if (select_id(batch, record)) begin_item("delete", out);
+  if (select_id(batch, record) && admit(record)) begin_item("delete", out);
+}
+
+const TableSchema* ElasticsearchSink::mark_unsigned(const Record& record, const TableSchema* table) {
+  const auto may_be_unsigned = [](const TableColumn& column) { return cdc::may_be_unsigned(column.type); };
+  if (table == nullptr || std::ranges::none_of(table->columns, may_be_unsigned)) return table;
+  const std::string_view columns = header_or_empty(record, cdc::kColumnsHeader);
+  if (columns.empty()) return table;
+  if (columns != unsigned_columns_ || *table != unmarked_) {
+    TableSchema marked = *table;
+    cdc::mark_unsigned_columns(columns, marked);
+    marked_ = std::move(marked);
+    unmarked_ = *table;
+    unsigned_columns_ = columns;
+  }
+  return &marked_;
 }
 
 void ElasticsearchSink::append_source(const Record& record, JsonValue document, std::string& out) {
   if (settings_.mapping == Mapping::kConnectSchema) return append_connect_document(document["schema"], document["payload"], out);
-  const TableSchema* const table = settings_.native_types && settings_.text_field.empty() ? schemas_.read_closest(record) : nullptr;
-  if (table == nullptr || cdc::is_envelope(document, *table) ||
-      !rows_.append(index_, *table, document, settings_.mode == Mode::kUpsert, out))
-    payload_.append_to(out);
+  static const TableSchema kUndescribed;
+  const TableSchema* table = settings_.native_types && settings_.text_field.empty() ? schemas_.read_closest(record) : nullptr;
+  if (table != nullptr && cdc::is_envelope(document, *table)) table = nullptr;
+  table = table == nullptr && infers_ ? &kUndescribed : names_.rename(mark_unsigned(record, table));
+  if (table == nullptr || !rows_.append(index_, *table, document, settings_.mode == Mode::kUpsert, out)) payload_.append_to(out);
+}
+
+JsonValue ElasticsearchSink::read_document(const Batch& batch, const Record& record) {
+  try {
+    const JsonValue document = payload_.read(record);
+    if (!settings_.text_field.empty() || settings_.mapping == Mapping::kConnectSchema) return document;
+    const std::string_view renamed = names_.rename(document, document[kDocCountField].exists() ? schemas_.read(record) : nullptr);
+    if (renamed.empty()) return document;
+    sluice_record copy = record.abi();
+    copy.payload = abi_bytes(renamed);
+    return payload_.read(Record(copy));
+  } catch (const RecordError&) {
+    // The record may be edited and retried, so its document's later records must be noted.
+    if (settings_.id == "{key}" && !record.key_or_empty().empty() && !index_template_.uses_content()) {
+      select_index(batch, record);
+      if (select_id(batch, record)) static_cast<void>(admit(record));
+    }
+    throw;
+  }
 }
 
 void ElasticsearchSink::encode_document(const Batch& batch, const Record& record, std::string& out) {
@@ -184,11 +255,12 @@ void ElasticsearchSink::encode_document(const Batch& batch, const Record& record
   if (is_explicit && (record.is_tombstone() || (settings_.text_field.empty() && (text.empty() || text == "null")))) {
     return encode_tombstone(batch, record, out);
   }
-  const JsonValue document = record.is_tombstone() ? JsonValue() : payload_.read(record);
+  const JsonValue document = record.is_tombstone() ? JsonValue() : read_document(batch, record);
   const bool has_schema = settings_.mapping == Mapping::kConnectSchema;
   if (is_explicit && has_schema && document["payload"].is_null()) return encode_tombstone(batch, record, out);
   select_index(batch, record);
-  const bool has_own_id = select_id(batch, record);
+  const bool has_own_id = select_id(batch, record, has_schema || !settings_.text_field.empty() ? JsonValue() : document);
+  if (has_own_id && !admit(record)) return;
   if (record.is_tombstone()) {
     if (has_own_id && settings_.mode != Mode::kDataStream) return begin_item("delete", out);
     throw RecordError("record.invalid_payload", "the record is a tombstone, which has no payload to store");

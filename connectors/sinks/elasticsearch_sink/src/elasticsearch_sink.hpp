@@ -3,7 +3,6 @@
 
 #include <map>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -15,7 +14,12 @@
 #include <sluice/plugin.hpp>
 
 #include "bulk_api.hpp"
+#include "connectors/lib/documents/assigned_topics.hpp"
+#include "connectors/lib/documents/keyless_rows.hpp"
+#include "connectors/lib/documents/renaming_target.hpp"
+#include "connectors/lib/documents/retry_order.hpp"
 #include "described_rows.hpp"
+#include "field_names.hpp"
 #include "index_target.hpp"
 #include "schema_mapping.hpp"
 
@@ -42,12 +46,19 @@ class ElasticsearchSink : public Sink {
   static std::string act_detached(const Config& settings, Context& context, const ActionRequest& request);
 
  private:
+  static constexpr const char* kKeyHint = R"(Name the key in `id`, as in id = "{field.NAME}", or set id = "" to append the rows.)";
+
+  void send_batch(const Batch& batch);
+  void settle_order(bool blames_next);
+  [[nodiscard]] JsonValue read_document(const Batch& batch, const Record& record);
   void encode_document(const Batch& batch, const Record& record, std::string& out);
   void encode_tombstone(const Batch& batch, const Record& record, std::string& out);
+  [[nodiscard]] const TableSchema* mark_unsigned(const Record& record, const TableSchema* table);
   void append_source(const Record& record, JsonValue document, std::string& out);
   // Returns false if the ID is the record's position.
-  bool select_id(const Batch& batch, const Record& record);
-  [[nodiscard]] bool is_row_without_key(const Record& record);
+  bool select_id(const Batch& batch, const Record& record, JsonValue document = {});
+  // Call it for an ID that is not the record's position. Behaves as RetryOrder::admit does.
+  [[nodiscard]] bool admit(const Record& record);
   void refuse_shared_indexes(std::span<const Assignment> parts);
   void select_index(const Batch& batch, const Record& record);
   void choose_name(const Batch& batch, const Record& record);
@@ -64,18 +75,28 @@ class ElasticsearchSink : public Sink {
   SchemaMappings mappings_{cluster_};
   Documents documents_{cluster_, api_};
   Indexes indexes_{cluster_, api_, documents_};
-  DescribedRows rows_{cluster_, indexes_, context_};
+  // A pipeline may change the types of the fields, and a payload field is always text.
+  const bool infers_ = settings_.infer_types && settings_.pipeline.empty() && settings_.text_field.empty();
+  DescribedRows rows_{cluster_, indexes_, context_, infers_, settings_.unsigned_integers};
+  FieldNames names_;
+  std::string unsigned_columns_;  // the header that marked_ follows from
+  TableSchema unmarked_;
+  TableSchema marked_;
+  StateIndex state_{settings_, context_, cluster_};
+  documents::RetryOrder order_;
+  documents::KeylessRows keyless_{context_, "elasticsearch.no_key", kKeyHint};
+  documents::AssignedTopics topics_{context_};
   const bool has_plain_names_ = settings_.mode != Mode::kDataStream && settings_.alias() != settings_.index;
   NameTemplate alias_template_{"/index", settings_.alias()};
   std::map<std::string, std::string> chosen_;  // by full name, in this batch
-  std::set<std::string> topics_;               // the assigned ones, in lower case
   std::string alias_;
   JsonDocument key_;
   BulkBody body_;
   std::string index_;  // of the record being encoded
   std::string id_;
   // In cdc mode.
-  std::optional<IndexTarget> target_;
+  std::optional<IndexTarget> index_target_;
+  std::optional<documents::RenamingTarget> target_;
   std::optional<mirror::Mirror> mirror_;
 };
 

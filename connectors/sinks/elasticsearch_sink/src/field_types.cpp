@@ -37,6 +37,7 @@ constexpr auto kFieldTypes = std::to_array<FieldType>({
     {TypeKind::kBool, "boolean", "boolean", "boolean"},
     {TypeKind::kInt64, "integer", "long", "long"},
     {TypeKind::kDouble, "number", "double", "double"},
+    {TypeKind::kDecimal, "unsigned", "unsigned_long", "long"},
     {TypeKind::kString, "string", "text", "string", kKeywordSubfield},
     {TypeKind::kBinary, "binary", "binary", "binary", kKeywordSubfield},
     {TypeKind::kUuid, "uuid", "keyword", "string", kKeywordLimit},
@@ -81,8 +82,9 @@ TypeKind stored_kind(const Type& type) {
   }
 }
 
-const FieldType& wanted_type(const Type& type) {
-  return *std::ranges::find(kFieldTypes, stored_kind(item_type(type)), &FieldType::kind);
+const FieldType& wanted_type(const Type& type, bool maps_unsigned = false) {
+  const TypeKind kind = maps_unsigned && type.is_unsigned ? TypeKind::kDecimal : stored_kind(item_type(type));
+  return *std::ranges::find(kFieldTypes, kind, &FieldType::kind);
 }
 
 bool is_flat_field(JsonValue field) {
@@ -115,6 +117,7 @@ values::Storage time_storage(TypeKind kind, const Type& type) {
 values::Storage storage_as(TypeKind kind, const Type& type) {
   using enum TypeKind;
   if (kind == kJson) return json_storage(JsonField::kMembers);
+  if (kind == kDecimal) return unsigned_storage();
   if (kind == kDouble && type.kind == kDecimal) return decimal_storage();
   if (kind == kDate || kind == kTime || kind == kTimestamp) return time_storage(kind, type);
   return {.kind = kind == kUuid ? kString : kind, .has_non_finite = false};
@@ -122,7 +125,7 @@ values::Storage storage_as(TypeKind kind, const Type& type) {
 
 class PropertyPlanner {
  public:
-  explicit PropertyPlanner(JsonValue templates) : templates_(templates) {}
+  PropertyPlanner(JsonValue templates, bool maps_unsigned) : templates_(templates), maps_unsigned_(maps_unsigned) {}
 
   [[nodiscard]] std::string properties(JsonValue parent, const std::string& prefix, std::span<const TableColumn> columns) const {
     const bool is_closed = (parent["dynamic"].exists() && parent["dynamic"].text() != "true") || parent["enabled"].as_bool() == false;
@@ -142,7 +145,7 @@ class PropertyPlanner {
 
  private:
   [[nodiscard]] std::string property(JsonValue field, const std::string& path, const Type& type) const {
-    const FieldType& wanted = wanted_type(type);
+    const FieldType& wanted = wanted_type(type, maps_unsigned_);
     if (field.exists() && (wanted.kind != TypeKind::kStruct || field["type"].exists() || is_json_object(field))) return "";
     if (auto chosen = field.exists() ? std::nullopt : apply_dynamic_templates(templates_, path, wanted.detected, wanted.type))
       return *chosen;
@@ -155,6 +158,7 @@ class PropertyPlanner {
   }
 
   JsonValue templates_;
+  bool maps_unsigned_;
 };
 
 }  // namespace
@@ -193,7 +197,8 @@ std::string member_mapping(std::string_view type) {
 
 bool is_outdated_field(JsonValue field, const Type& type) {
   const FieldType* const own = own_type(field);
-  return own != nullptr && type.kind != TypeKind::kUnknown && own != &wanted_type(type);
+  return own != nullptr && type.kind != TypeKind::kUnknown && own != &wanted_type(type) &&
+         own != &wanted_type(type, /*maps_unsigned=*/true);
 }
 
 std::optional<values::Storage> field_storage(JsonValue field, const Type& type) {
@@ -221,8 +226,14 @@ std::optional<values::Storage> field_storage(JsonValue field, const Type& type) 
   return storage_as(wanted.kind, type);
 }
 
-std::string missing_properties(JsonValue mapping, std::span<const TableColumn> columns) {
-  return PropertyPlanner(mapping["dynamic_templates"]).properties(mapping, "", columns);
+std::optional<values::Storage> inferred_storage(JsonValue field) {
+  const FieldType* const own = own_type(field);
+  if (own == nullptr || is_flat_field(field)) return std::nullopt;
+  return storage_as(own->kind, {.kind = own->kind == TypeKind::kTimestamp ? TypeKind::kTimestampTz : TypeKind::kDecimal});
+}
+
+std::string missing_properties(JsonValue mapping, std::span<const TableColumn> columns, bool maps_unsigned) {
+  return PropertyPlanner(mapping["dynamic_templates"], maps_unsigned).properties(mapping, "", columns);
 }
 
 }  // namespace sluice::elasticsearch_sink

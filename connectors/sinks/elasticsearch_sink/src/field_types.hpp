@@ -29,7 +29,9 @@ namespace sluice::elasticsearch_sink {
 [[nodiscard]] bool is_outdated_field(JsonValue field, const Type& type);
 // Nothing if the values are sent as they arrive, because the type is unknown or the owner has chosen another.
 [[nodiscard]] std::optional<values::Storage> field_storage(JsonValue field, const Type& type);
+// The storage of a single value of an undescribed field. Nothing unless the sink has chosen the mapping.
+[[nodiscard]] std::optional<values::Storage> inferred_storage(JsonValue field);
 // The `properties` object of the columns that the index's `mapping` lacks, or "".
-[[nodiscard]] std::string missing_properties(JsonValue mapping, std::span<const TableColumn> columns);
+[[nodiscard]] std::string missing_properties(JsonValue mapping, std::span<const TableColumn> columns, bool maps_unsigned);
 
 }  // namespace sluice::elasticsearch_sink

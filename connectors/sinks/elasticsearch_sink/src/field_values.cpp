@@ -4,6 +4,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
+#include <limits>
 #include <map>
 #include <vector>
 
@@ -41,6 +43,13 @@ Fit round_to_double(values::Value& value) {
   if (!number(text).has_same_magnitude(number(value.text))) return Fit::kRounded;
   if (text.size() <= kNumberSizeMax) value.text = std::move(text);
   return Fit::kExact;
+}
+
+Fit limit_to_unsigned(values::Value& value) {
+  std::uint64_t integer = 0;
+  if (std::from_chars(value.text.data(), value.text.data() + value.text.size(), integer).ec == std::errc()) return Fit::kExact;
+  value.reset();
+  return Fit::kReplaced;
 }
 
 // Keeps the last member of each name, as PostgreSQL's operators do, and only names that the server can index.
@@ -104,6 +113,10 @@ values::Storage decimal_storage() {
   return {.kind = TypeKind::kDecimal, .has_non_finite = false, .adjust = round_to_double};
 }
 
+values::Storage unsigned_storage() {
+  return {.kind = TypeKind::kDecimal, .precision = std::numeric_limits<std::uint64_t>::digits10 + 1, .adjust = limit_to_unsigned};
+}
+
 values::Storage json_storage(JsonField field) {
   Fit (*const fit_object)(values::Value&) = field == JsonField::kFlat ? &fit_json_object<kFlatTermBytes> : &fit_json_object<SIZE_MAX>;
   return {.kind = TypeKind::kJson,
@@ -131,7 +144,9 @@ bool is_same_value(JsonValue stored, const values::Value& value) {
   std::string wanted;
   stored.append_json(found);
   values::append_json(value, values::JsonStyle::kNative, wanted);
-  if (found == wanted || stored.kind() == JsonKind::kString) return found == wanted;
+  // Two unsigned integers can have the same double.
+  const bool are_integers = (found + wanted).find_first_not_of("0123456789") == std::string::npos;
+  if (found == wanted || are_integers || stored.kind() == JsonKind::kString) return found == wanted;
   const compare::Form form = stored.kind() == JsonKind::kNumber ? compare::Form::kDouble : compare::Form::kJson;
   return canonical_text(form, found) == canonical_text(form, wanted);
 }

@@ -13,6 +13,7 @@ namespace sluice::elasticsearch_sink {
 
 // A decimal that a double holds. It keeps its spelling, such as 9.50.
 [[nodiscard]] values::Storage decimal_storage();
+[[nodiscard]] values::Storage unsigned_storage();
 // The sink chooses the first, and the owner the others.
 enum class JsonField : std::uint8_t { kMembers, kFlat, kOther };
 // The first two take only objects, so any other value becomes the member _sluice_value of one.

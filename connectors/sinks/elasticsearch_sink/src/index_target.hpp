@@ -83,7 +83,7 @@ class IndexTarget final : public mirror::TableTarget {
   Documents documents_{cluster_, api_};
   Indexes indexes_{cluster_, api_, documents_};
   StateIndex state_{settings_, context_, cluster_};
-  TypedIndexes typed_{cluster_};
+  TypedIndexes typed_{cluster_, settings_.unsigned_integers};
   JsonMembers members_{typed_, context_};
   EventForm event_form_;
   BulkBody body_;

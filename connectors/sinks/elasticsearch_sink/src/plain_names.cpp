@@ -25,6 +25,19 @@ void normalize_plain_name(std::string& index) {
   if (index.starts_with('_')) index.insert(index.begin(), 't');
 }
 
+TransientError shared_index(std::string_view other, std::string_view topic, std::string_view index) {
+  return TransientError("elasticsearch.unavailable", fmt::format("{} and {} would share the index {}", other, topic, index),
+                        {.hint = "Write this topic with a sink that has another `index`."});
+}
+
+bool are_inseparable(std::string_view pattern, std::string one, std::string other) {
+  lower_ascii(one);
+  lower_ascii(other);
+  if (one == other) return true;
+  if (!pattern.starts_with("{plain_name}") || (is_index_name(one) && is_index_name(other))) return false;
+  return plain_form(one) == plain_form(other);
+}
+
 std::optional<std::set<std::string>> PlainNames::names_of(const std::string& name) {
   const HttpResult& response = cluster_.send("GET", index_path(name) + "/_alias");
   if (response.status == 403) return std::nullopt;
@@ -57,8 +70,7 @@ std::string PlainNames::claim(const std::string& plain, const std::string& full,
       std::ranges::find_if(names, [&](const std::string& name) { return name != plain && plain_form(name) == plain_form(full); });
   if (plain == full) {
     if (owner == names.end()) return plain;
-    throw TransientError("elasticsearch.unavailable", fmt::format("{} and {} would share the index {}", *owner, full, plain),
-                         {.hint = "Write this topic with a sink that has another `index`."});
+    throw shared_index(*owner, full, plain);
   }
   if (is_reserved || owner != names.end()) return full;
   if (!names.empty()) return indexes_.is_empty(plain) && !indexes_.add_alias(plain, full) ? plain : full;

@@ -12,6 +12,10 @@ namespace sluice::elasticsearch_sink {
 // Lowercases a name from {plain_name}, and puts a t before a leading underscore, which the server refuses.
 void normalize_plain_name(std::string& index);
 
+[[nodiscard]] TransientError shared_index(std::string_view other, std::string_view topic, std::string_view index);
+// True if the sink cannot keep two topics apart. Either their full names are equal, or one is invalid and their plain names are equal.
+[[nodiscard]] bool are_inseparable(std::string_view pattern, std::string one, std::string other);
+
 // Chooses between an index's name with {plain_name} and its `full` name, which has {topic} instead. The full name becomes an alias, and so
 // records which topic owns the index.
 class PlainNames {

@@ -8,7 +8,10 @@
 constexpr sluice::Code kElasticsearchSinkCodes[] = {
     {"elasticsearch.incomplete_document", sluice::CodeKind::kInvalidInput,
      "Up to release 0.2: a primary key changed, and the event lacked the row's TOAST values."},
+    {"elasticsearch.no_key", sluice::CodeKind::kInvalidInput, "`id` is the key, but rows have none, so each becomes a new document."},
     {"elasticsearch.rejected", sluice::CodeKind::kInvalidInput, "The record cannot be applied to the index. The message gives the reason."},
+    {"elasticsearch.retry_order", sluice::CodeKind::kConflict,
+     "A retried dead letter may have replaced a newer document. Compare it with the source."},
     {"elasticsearch.unavailable", sluice::CodeKind::kRetry,
      "The index is overloaded, blocked, closed or misconfigured. No record is skipped."},
     {"elasticsearch.unmapped", sluice::CodeKind::kRetry,

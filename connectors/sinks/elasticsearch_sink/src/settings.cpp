@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include <sluice/change/row_describer.hpp>
 #include <sluice/mirror/table_target.hpp>
 #include <sluice/name_template.hpp>
 #include <sluice/utf8.hpp>
@@ -28,12 +29,15 @@ void Settings::bind(Binding<Settings>& b) {
       "mapping", &Settings::mapping, Mapping::kDynamic,
       "With `connect_schema`, payloads are JsonConverter's `schema` and `payload`, and an index without a mapping gets the schema's.");
   b.optional("native_types", &Settings::native_types, false, "Map the fields of a new or empty index by the source's column types.");
+  b.optional("infer_types", &Settings::infer_types, false, kInferTypesDescription);
+  b.optional("unsigned_integers", &Settings::unsigned_integers, false,
+             "With `native_types`, map a new field for MySQL's `BIGINT UNSIGNED` as `unsigned_long` instead of `double`.");
   b.optional("pipeline", &Settings::pipeline, "", {.min = 0, .max = 255}, "Ingest pipeline, in `insert` and `data_stream` mode.");
   b.optional("apply_truncates", &Settings::apply_truncates, false, "In `cdc` mode, truncate events and snapshots remove documents.");
   b.optional("follow_migrations", &Settings::follow_migrations, false,
              "In `cdc` mode, rename and drop fields, and rename or replace indexes, when the source changes a table.");
   b.optional("checkpoint_index", &Settings::checkpoint_index, "sluice_checkpoints", {.min = 1, .max = 255},
-             "Index for the mirror's state in `cdc` mode. Its name also begins those of the indexes that collect reloads.");
+             "Index for the sink's state, such as a mirror's progress. Its name also begins those of the indexes that collect reloads.");
   bind_gaps(b);
   b.optional("api_key", &Settings::api_key, Secret(), {.min = 0, .max = 4096}, "Elasticsearch API key, in its Base64 `encoded` form.");
   b.optional("token", &Settings::token, Secret(), {.min = 0, .max = 16'384}, "Fixed bearer token, such as a service account's.");

@@ -51,6 +51,8 @@ struct Settings : BulkSettings, GapSettings {
   OnTombstone on_tombstone = OnTombstone::kAuto;
   Mapping mapping = Mapping::kDynamic;
   bool native_types = false;
+  bool infer_types = false;
+  bool unsigned_integers = false;
   std::string pipeline{};
   bool apply_truncates = false;
   bool follow_migrations = false;

@@ -59,12 +59,25 @@ void StateIndex::prepare_mapping() {
   has_mapping_ = true;
 }
 
-bool StateIndex::store(const Entry& entry) {
+const HttpResult& StateIndex::put(const std::string& id, const std::optional<std::string>& value) {
   if (!has_mapping_) prepare_mapping();
-  const std::string path = path_of(kStateIdPrefix + entry.first);
-  const HttpResult& response =
-      entry.second ? cluster_.post(path, "application/json", R"({"mirror":{"value":)" + cdc::json_quote(*entry.second) + "}}")
-                   : cluster_.send("DELETE", path);
+  return value ? cluster_.post(path_of(id), "application/json", R"({"mirror":{"value":)" + cdc::json_quote(*value) + "}}")
+               : cluster_.send("DELETE", path_of(id));
+}
+
+std::string StateIndex::read_note(const std::string& id) {
+  const HttpResult& response = cluster_.send("GET", path_of(id));
+  return is_refusal(response) ? "" : std::string(parse_response(response, response_)["_source"]["mirror"]["value"].text());
+}
+
+bool StateIndex::write_note(const std::string& id, const std::string& text) {
+  const HttpResult& response = put(id, text);
+  if (response.status / 100 != 2 && !is_refusal(response)) throw_http_error(response);
+  return !is_refusal(response);
+}
+
+bool StateIndex::store(const Entry& entry) {
+  const HttpResult& response = put(kStateIdPrefix + entry.first, entry.second);
   if (response.status / 100 == 2 || (response.status == 404 && !entry.second)) return true;
   // A 404 means that action.auto_create_index excludes the index, and a 400 that a template or a shard limit does.
   if (!is_refusal(response)) throw_http_error(response);

@@ -20,6 +20,9 @@ class StateIndex {
   void write(const std::string& key, const std::optional<std::string>& value);
   // The checkpoint that an earlier release stored under this id, or an empty text.
   [[nodiscard]] std::string read_released(const std::string& id);
+  // These two keep nothing in memory and set no condition. If the cluster refuses, they return an empty text and false.
+  [[nodiscard]] std::string read_note(const std::string& id);
+  [[nodiscard]] bool write_note(const std::string& id, const std::string& text);
 
  private:
   using Entry = std::pair<std::string, std::optional<std::string>>;
@@ -29,6 +32,7 @@ class StateIndex {
   [[nodiscard]] JsonValue get(const std::string& id);
   // Returns false if the cluster refuses.
   [[nodiscard]] bool store(const Entry& entry);
+  [[nodiscard]] const HttpResult& put(const std::string& id, const std::optional<std::string>& value);
   void prepare_mapping();
   void report_refusal(const HttpResult& response) const;
   void report_unsaved_events();

@@ -17,7 +17,7 @@ constexpr std::string_view kTypedMark = "sluice_native_types";
 
 [[noreturn]] void throw_cannot_map(const std::string& index, std::string_view reason) {
   throw TransientError("elasticsearch.unavailable", fmt::format("cannot map the columns of {}: {}", index, reason),
-                       {.hint = "Let the user read and change the index's mapping, or set native_types = false."});
+                       {.hint = "Let the user read and change the index's mapping, or set native_types = false and infer_types = false."});
 }
 
 // The server replaces the whole _meta object.
@@ -95,7 +95,7 @@ void TypedIndexes::try_to_map(const std::string& index, const std::string& prope
 void TypedIndexes::extend(const std::string& index, std::span<const TableColumn> columns) {
   const JsonValue found = mapping(index);
   if (!found.exists()) throw_cannot_map(index, "its mapping cannot be read");
-  const std::string properties = missing_properties(found, columns);
+  const std::string properties = missing_properties(found, columns, maps_unsigned_);
   if (properties.empty() && is_typed(index)) return;
   const std::string body =
       fmt::format(R"({{"_meta":{},"properties":{}}})", marked_meta(found["_meta"]), properties.empty() ? "{}" : properties);
@@ -103,7 +103,7 @@ void TypedIndexes::extend(const std::string& index, std::span<const TableColumn>
   const auto reason = put_mapping(index, body);
   if (!reason) return;
   // Another worker may have mapped the field since it was read.
-  if (missing_properties(mapping(index), columns) != properties) return extend(index, columns);
+  if (missing_properties(mapping(index), columns, maps_unsigned_) != properties) return extend(index, columns);
   throw RecordError("elasticsearch.rejected", fmt::format("cannot map the columns of {}: {}", index, *reason), {.http_status = 400});
 }
 

@@ -18,7 +18,7 @@ namespace sluice::elasticsearch_sink {
 // so its documents keep one form if the sink's state is lost.
 class TypedIndexes {
  public:
-  explicit TypedIndexes(Cluster& cluster) : cluster_(cluster) {}
+  TypedIndexes(Cluster& cluster, bool maps_unsigned) : cluster_(cluster), maps_unsigned_(maps_unsigned) {}
 
   // Drops the cached mappings.
   void forget() { cached_.clear(); }
@@ -55,6 +55,7 @@ class TypedIndexes {
   std::optional<std::string> put_mapping(const std::string& index, const std::string& body);
 
   Cluster& cluster_;
+  const bool maps_unsigned_;
   std::map<std::string, Cached> cached_;
 };
 

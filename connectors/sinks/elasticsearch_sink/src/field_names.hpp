@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+// The names that the server refuses at the top of a document.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include <sluice/change/table.hpp>
+#include <sluice/json_document.hpp>
+
+namespace sluice::elasticsearch_sink {
+
+// A document may set this field on purpose, to count as several in aggregations. Only a column of that name is renamed.
+inline constexpr std::string_view kDocCountField = "_doc_count";
+
+// The documents::NameRule of the server.
+[[nodiscard]] std::optional<std::string> stored_field_name(std::string_view name, bool is_whole_key);
+
+// Applies that rule outside cdc mode. Each result is valid until the next call of its function.
+class FieldNames {
+ public:
+  // The JSON of the renamed document. Empty if no name changes. `table` may be null. Throws RecordError.
+  [[nodiscard]] std::string_view rename(JsonValue document, const TableSchema* table);
+  [[nodiscard]] const TableSchema* rename(const TableSchema* table);
+
+ private:
+  std::string document_;
+  TableSchema table_;
+};
+
+}  // namespace sluice::elasticsearch_sink
