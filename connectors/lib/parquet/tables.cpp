@@ -118,9 +118,9 @@ SchemaPtr Tables::build(Description kind, const TableSchema& table, JsonValue pa
 }
 
 // A transform or `parquet.columns` may have given the column another type.
-void Tables::mark_unsigned(Schema& schema, std::string_view database_columns) const {
-  for (const ColumnDescription& source : describe_columns(database_columns)) {
-    if (source.native_type != "mysql:bigint unsigned" || settings_.columns.contains(source.name)) continue;
+void Tables::mark_unsigned(Schema& schema, const TableSchema& table) const {
+  for (const TableColumn& source : table.columns) {
+    if (!source.type.is_unsigned || settings_.columns.contains(source.name)) continue;
     for (ColumnId id = 0; id < schema.size(); ++id) {
       Column& column = schema[id];
       if (column.name == source.name && column.type == TypeKind::kDecimal && column.precision == kUnsignedDigits && column.scale == 0)
@@ -158,7 +158,10 @@ const TablePtr& Tables::find(const Record& record, JsonValue payload, Rules rule
     TableSchema table = uses_table_schema || kind == Description::kTypes ? parse_table_schema(text) : table_of_database(text);
     cdc::use_closest_types(database, table);
     const auto schema = std::make_shared<Schema>(*build(kind, table, payload, rules.types));
-    if (rules.types.narrow_numbers) mark_unsigned(*schema, database);
+    if (rules.types.narrow_numbers) {
+      cdc::mark_unsigned_columns(database, table);
+      mark_unsigned(*schema, table);
+    }
     built.schema = schema;
     built.is_partial = built.has_table_schema && is_partial(table);
   } catch (const std::invalid_argument& error) {

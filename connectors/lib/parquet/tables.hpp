@@ -48,7 +48,7 @@ class Tables {
   [[nodiscard]] SchemaPtr build(Description kind, const TableSchema& table, JsonValue payload, TypeSettings types) const;
   [[nodiscard]] SchemaPtr build_rows(const TableSchema& table, TypeSettings types) const;
   [[nodiscard]] bool keeps_original(const TableColumn& column) const;
-  void mark_unsigned(Schema& schema, std::string_view database_columns) const;
+  void mark_unsigned(Schema& schema, const TableSchema& table) const;
   void declare_configured(Schema& schema, ColumnId row) const;
 
   const WriterSettings& settings_;
