@@ -120,9 +120,9 @@ JobHistory::Review JobHistory::review(const JobFile& job, const ExpandedJob& exp
   if (known != records_.end() && known->second.path == path && known->second.values == now) return review;
   review.updates[path].text = json::serialize(now);
   if (!job.names_edition && (known == records_.end() || !known->second.values.contains(kLacksEdition))) {
-    review.updates[path].notice = fmt::format(
-        "{} names no edition, so it has the defaults of edition {}; write `edition = {}` in the first line of a new job file",
-        recorded_text(now, "file"), job.edition, kNewestEdition);
+    review.updates[path].notice =
+        fmt::format("{} names no edition, so it has the defaults of edition {}; write `edition = {}` in the first line of a new job file",
+                    recorded_text(now, "file"), job.edition, kNewestEdition);
   }
   review_other_names(job, now, names, review, findings);
   if (known == records_.end()) return review;
