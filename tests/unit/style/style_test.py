@@ -142,6 +142,12 @@ POSTGRES_OID = re.compile(r"(?<![\w.'-])(1007|1009|1016|1042|1043|1082|1083|1114
 POSTGRES_OID_FILES = ("sdk/include/sluice/change/postgres_oids.hpp", "sdk/python/sluice/_postgres_types.py", "sdk/src/pure/postgres_types.cpp",
                       "connectors/lib/postgres/", "connectors/sources/postgres_", "connectors/sinks/postgres_")
 PRODUCT = ("core/", "codec/", "sdk/", "runtime/", "connectors/", "templates/")
+# They create Sluice's own tables, or create or name the user's.
+TABLE_CREATORS = ("connectors/lib/postgres/private_table.cpp", "connectors/lib/mysql/private_table.cpp", "connectors/sinks/sqlite_sink/src/tables.cpp",
+                  "sdk/", "templates/", "runtime/", "connectors/sinks/clickhouse_sink/", "connectors/sources/",
+                  *(f"connectors/sinks/{sink}_sink/src/{name}.cpp" for sink in ("postgres", "mysql") for name in ("schema_follower", "table_load")),
+                  "connectors/sinks/postgres_sink/src/target_table.cpp", "connectors/sinks/postgres_sink/src/cures.cpp",
+                  "connectors/sinks/mysql_sink/src/row_tables.cpp", "connectors/lib/postgres/cutover_columns.cpp")
 # Signs of a second parser or planner: the pattern, an example, the files that may have it, and what to use instead.
 SINGLE_HOMES = [
     (r'"eE"', 'text.find_first_of("eE")', ("connectors/sinks/mongodb_sink/src/document.cpp", "connectors/lib/readers/plan/spellings.cpp"),
@@ -153,6 +159,16 @@ SINGLE_HOMES = [
     (r"enum class (Family|ColumnKind|ConnectKind)\b", "enum class Family {", (), "TypeKind"),
     (r"\b(drop_columns|rename_columns|add_columns)\(", "void rename_columns() {", ("sdk/src/mirror/plan/",), "mirror::plan"),
     (r"\b(DebeziumTables|debezium_tables|MovedRow|moved_row|PartitionNotes)\b", '#include "moved_row.hpp"', (), "sluice/mirror/untracked.hpp"),
+    (r"\b(inferred_type|type_of_value|type_for_field|has_fraction)\(|def infer_type\(value", "Type type_of_value(JsonValue value) {",
+     ("runtime/modules/connect/smt/",), "values::infer_type"),
+    (r"\b(DebeziumDdl|apply_described|widen_columns|widen_for_values|wider_columns|load_policy)\b", "void widen_columns() {", (), "sql::TablePlanner"),
+    (r"\b(check_(dates|scales|reals|lengths|mysql_values)|rounds_(number|value)|fits_(integer|text|bytes)|survives_as)\(", "check_scales(table);",
+     (), "sql::check_fit"),
+    (r"(\.|->)(has_postgres_text|is_debezium|is_from_mysql|needs_value_check)\b(?!\(| =)", "if (change.is_from_mysql) return;",
+     ("connectors/lib/sql/row_origin.hpp", "sdk/", "runtime/"), "the functions of row_origin.hpp"),
+    (r"\b(PlainRows|RejectedEvents|write_direct|load_blocks)\b", "class PlainRows {", (), "sql::TransactionLoop"),
+    (r"\b(CsvRows|CsvSurvey|CsvColumn|is_csv_offset|make_csv_decoder)\b", "class CsvRows {", (), "RowSplitter and ColumnSurvey"),
+    (r'"CREATE (\w+ |\{\})?TABLE ', '"CREATE TABLE sluice_held"', TABLE_CREATORS, "create_private_table"),
 ]
 LINES_MAX = 600
 COLUMNS_MAX = 140
