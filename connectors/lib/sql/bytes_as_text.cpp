@@ -10,6 +10,7 @@
 #include <sluice/values/bytes.hpp>
 
 #include "connectors/lib/sql/binary_values.hpp"
+#include "connectors/lib/sql/row_origin.hpp"
 #include "connectors/lib/sql/text.hpp"
 
 namespace sluice::sql {
@@ -23,7 +24,7 @@ std::string_view text_of_field(const mirror::Field& field) {
 
 // The field has the name of its target column, and its value has the source's name.
 bool BytesAsText::is_binary(const mirror::RowChange& change, const TableSchema* described, const mirror::Field& field) {
-  if (!native_types_ && !change.has_postgres_text && change.source_columns.empty()) return false;
+  if (!native_types_ && !has_database_text(change)) return false;
   if (const TableColumn* const column = described != nullptr ? described->find(field.name) : nullptr)
     return column->type.kind == TypeKind::kBinary;
   if (change.source_columns != source_columns_) {

@@ -23,6 +23,11 @@ namespace sluice::sql {
   return change.is_debezium;
 }
 
+// An input format has converted the event's values.
+[[nodiscard]] inline bool is_converted(const mirror::RowChange& change) {
+  return change.is_debezium || change.has_postgres_text;
+}
+
 // An event whose values can be finer than its types say.
 [[nodiscard]] inline bool lacks_exact_types(const mirror::RowChange& change) {
   return change.needs_value_check;

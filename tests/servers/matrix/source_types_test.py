@@ -36,6 +36,12 @@ class SourceTypes(unittest.TestCase):
             self.assertCountEqual([(row["id"], row["text"]) for row in sink.rows()],
                                   [(key.ljust(4), text.ljust(6)) if pads else (key, text) for key, text in rows], type(sink).__name__)
 
+    def start(self):
+        self.daemon.start()
+        keys = [f"{self.job}_source", *(f"{self.job}_s{number}" for number in range(len(self.sinks)))]
+        wait_for(lambda: all(self.daemon.status(key)["state"] == "running" for key in keys), "the connectors")
+        return self.daemon
+
     def differences(self, number):
         output = self.daemon.run("mirror", "verify", f"{self.job}_source", f"{self.job}_s{number}", "--json")[1]
         return [(row["kind"], row["key"]["id"]) for table in json.loads(output)["tables"] for row in table["differences"]]
@@ -47,9 +53,8 @@ class SourceTypes(unittest.TestCase):
                       f"DELETE FROM {TABLE} WHERE id = 'IT'; ALTER TABLE {TABLE} ADD more char(3) DEFAULT 'z'")
         self.expect(first_edition == 3, ("é", "b c"), ("UK", ""), ("FULL", "x"))
         self.assertEqual({row["more"] for row in self.sinks[2].rows()}, {"z" if first_edition == 3 else "z  "})
-        self.daemon.start()
+        self.start()
         for number in range(len(self.sinks)):
-            wait_for(lambda number=number: self.daemon.status(f"{self.job}_s{number}")["state"] == "running", "the sink")
             self.daemon.cli("mirror", "verify", f"{self.job}_source", f"{self.job}_s{number}")
         self.sinks[1].client.sql(f"UPDATE {TABLE} SET text = 'other' WHERE id LIKE 'é%'")
         self.sinks[3].client.query(f"ALTER TABLE {self.sinks[3].name}.{self.sinks[3].client.storing_table(TABLE)} "
@@ -73,7 +78,7 @@ class SourceTypes(unittest.TestCase):
         self.sinks[0].client.sql(f"CREATE TABLE {TABLE} (id text PRIMARY KEY, text text, updated_at timestamptz)")
         self.drain(3, f"INSERT INTO {TABLE} VALUES ('DE', 'a'), ('FR', 'a'), ('IT', 'a')")
         self.sinks[0].client.sql(f"UPDATE {TABLE} SET id = 'FR  ', text = 'other' WHERE id = 'FR'; UPDATE {TABLE} SET id = 'IT  ' WHERE id = 'IT'")
-        self.daemon.start()
+        self.start()
         self.assertEqual(self.differences(0), [("changed", "FR")])
 
     def test_polled_rows_keep_the_keys_of_their_first_edition(self):
@@ -102,7 +107,7 @@ class SourceTypes(unittest.TestCase):
         self.assertEqual(self.clickhouse("toTypeName(views), views"), ["Nullable(UInt64)", str(2**64 - 1)])
         self.drain(3, f"ALTER TABLE {TABLE} MODIFY clicks bigint; UPDATE {TABLE} SET clicks = -1")
         self.assertEqual(self.clickhouse("clicks"), ["-1"])
-        self.daemon.start().cli("mirror", "verify", f"{self.job}_source", f"{self.job}_s0")
+        self.start().cli("mirror", "verify", f"{self.job}_source", f"{self.job}_s0")
 
 
 if __name__ == "__main__":

@@ -21,7 +21,7 @@ def released_answers(destination, route, edition, case):
 
 
 def record(destination):
-    """A column that the user created follows one rule in every edition, so its answers are not recorded."""
+    """A column that the user created rejects the same values in every edition, apart from `Target.approximates`, so its answers are not recorded."""
     cases = {}
     for route, edition in trials(destination):
         for result in run_trial(destination, route, edition, with_user_tables=False) if edition in OLDER_EDITIONS else ():

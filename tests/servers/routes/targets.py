@@ -14,6 +14,7 @@ class Target:
     user_table_routes = ""  # those that also run with a table that the user created
     later_routes = "*"  # those that carry cases with `later` values
     can_allow_rounding = False
+    approximates = ""  # the cases that `allow_approximation` accepts, as it does before edition 3
     enforces_types = True  # otherwise a column may store a value beyond its declared type, unchanged
     in_edition_1 = {}  # the settings without which the sink creates no table
 
@@ -41,6 +42,8 @@ class Target:
 
 class SqlTarget(Target):
     routes = user_table_routes = "*"
+    can_allow_rounding = True
+    approximates = "long_real"
     in_edition_1 = {"create_tables": True}
 
     def create_table(self, types):
@@ -48,8 +51,6 @@ class SqlTarget(Target):
 
 
 class Postgres(SqlTarget):
-    can_allow_rounding = True
-
     def copy_arguments(self):
         return [self.settings["connection"], "--table", TABLE]
 
@@ -61,7 +62,7 @@ class Mysql(SqlTarget):
 
 class Sqlite(SqlTarget):
     routes = user_table_routes = "copy_* job_* access_log polling mirror debezium"
-    enforces_types = False
+    enforces_types = can_allow_rounding = False
     in_edition_1 = {}
 
     def copy_arguments(self):
@@ -70,6 +71,7 @@ class Sqlite(SqlTarget):
 
 class Clickhouse(Target):
     user_table_routes = "job_* polling"
+    approximates = "long_real long_seconds time_in_date"
     in_edition_1 = {"create_tables": True}
 
     def copy_arguments(self):

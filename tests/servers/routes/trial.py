@@ -37,6 +37,8 @@ def plan_tables(destination, name, edition):
     cases = [case for case in read_cases() if route.carries(case) and matches(name, case.routes)]
     created = [case for case in cases if case.column is None and (not case.later or matches(name, target.later_routes))]
     users = [case for case in cases if destination in (case.column or ()) and matches(name, target.user_table_routes)]
+    if edition in (1, 2):
+        users = [case for case in users if not matches(case.name, target.approximates)]
     alone = [] if route.rejects_single_rows else [case for case in created + users if case.misfit or case.later]
     groups = [[case for case in group if case not in alone] for group in (created, users)] + [[case] for case in alone]
     tables = [Table(group, shares_rows=route.shares_rows) for group in groups if group]

@@ -8,6 +8,7 @@
 #include <sluice/blocks/batch.hpp>
 
 #include "connectors/lib/sql/mirror/moved_tables.hpp"
+#include "connectors/lib/sql/row_origin.hpp"
 
 namespace sluice::sql {
 
@@ -221,7 +222,7 @@ RowChange* Mirror::decode(Session& sql, RecordDecoder& decoder, const Record& re
   RowChange* const change = untracked_.read(record, applied, decode_record, [&](const RowChange& first) {
     if (const auto name = source_label(first)) tracking_.marks.add(failover_mark(*name));
   });
-  if (change != nullptr && (change->needs_value_check || change->source != nullptr)) note_source(sql, record, *change);
+  if (change != nullptr && (lacks_exact_types(*change) || change->source != nullptr)) note_source(sql, record, *change);
   if (change != nullptr) check_order(record, *change);
   return change;
 }
@@ -261,10 +262,10 @@ void Mirror::note_source(Session& sql, const Record& record, const RowChange& ch
   const auto target = [&] { return sql.mirror()->target_of(change.schema, change.table); };
   const auto is_foreign = [&] { return !row.database.empty() && !change.database.empty() && row.database != change.database; };
   // Events without an input format have always been merged.
-  const bool may_merge = !settings_.apply_truncates || (!change.is_debezium && !change.has_postgres_text && change.source == nullptr);
+  const bool may_merge = !settings_.apply_truncates || (!is_converted(change) && change.source == nullptr);
   const bool truncates = change.operation == ChangeOperation::kTruncate && settings_.apply_truncates;
   // A retried dead letter of a tracked table has older columns.
-  const std::string_view columns = change.is_debezium || change.source_columns.empty() ? untracked_.signature(record, change) : "";
+  const std::string_view columns = has_source_table(change) ? "" : untracked_.signature(record, change);
   const bool is_current = (change.database.empty() || row.database == change.database) && (columns.empty() || row.columns == columns) &&
                           (!is_first || row.target == target().label());
   const bool refills = refill_after(row, record, change) != row.refill;

@@ -161,7 +161,8 @@ Table Catalog::new_table(const std::string& name, const std::string& storing_tab
 void Catalog::add_column(Table& table, JsonValue row) const {
   const ColumnType::Options options{.numbers_are_seconds = server_.dialect().reads_numbers_as_seconds,
                                     .truncate_decimals = settings_.truncate_decimals,
-                                    .truncate_times = settings_.truncate_times};
+                                    .truncate_times = settings_.truncate_times,
+                                    .is_exact = !settings_.allow_approximation && !is_sinks_comment(row["comment"].text())};
   const std::string_view type = row["type"].text();
   const std::string_view kind = row["default_type"].text();
   Column column{.type = std::string(type),

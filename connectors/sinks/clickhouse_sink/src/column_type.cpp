@@ -113,6 +113,7 @@ ColumnType::ColumnType(std::string_view text, Options options, std::size_t depth
     kind_ = Kind::kOtherNumber;
   }
   truncate_times_ = options.truncate_times;
+  is_exact_ = options.is_exact;
   if (name == "Variant" || name == "Dynamic") nullable_ = true;
 }
 
@@ -148,7 +149,7 @@ Loss ColumnType::loss_of_time(JsonValue value) const {
     (void)take_all(text, "+-");
     cut = decimal_places(text) > std::max(scale_, 0);
   }
-  return cut ? Loss::kTimeDigits : Loss::kNone;
+  return !cut ? Loss::kNone : is_exact_ ? Loss::kRounded : Loss::kTimeDigits;
 }
 
 Loss ColumnType::loss_of_tuple(JsonValue value) const {
@@ -168,10 +169,13 @@ Loss ColumnType::loss_of_text(std::string_view text) const {
   const std::string_view limit = take_all(text, "+-").ends_with('-') ? lowest_ : highest_;
   if (text.empty() && kind_ != Kind::kEnum && kind_ != Kind::kTime) return Loss::kEmptyNumber;
   if (kind_ == Kind::kDecimal) return decimal_places(text) > scale_ ? Loss::kDecimalDigits : Loss::kNone;
-  if (kind_ == Kind::kFloat32) return overflows_float(text, /*is_single=*/true) ? Loss::kRange : Loss::kNone;
-  if (kind_ == Kind::kFloat64) {
-    const bool may_overflow = text.size() > DBL_MAX_10_EXP || std::ranges::any_of(text, [](char c) { return c == 'e' || c == 'E'; });
-    return may_overflow && overflows_float(text, /*is_single=*/false) ? Loss::kRange : Loss::kNone;
+  if (kind_ == Kind::kFloat32 || kind_ == Kind::kFloat64) {
+    const bool is_single = kind_ == Kind::kFloat32;
+    const bool may_overflow =
+        is_single || text.size() > DBL_MAX_10_EXP || std::ranges::any_of(text, [](char c) { return c == 'e' || c == 'E'; });
+    if (may_overflow && overflows_float(text, is_single)) return Loss::kRange;
+    if (!is_exact_ || !values::split_number(text)) return Loss::kNone;
+    return (is_single ? values::parse_float(text).has_value() : values::parse_double(text).has_value()) ? Loss::kNone : Loss::kRounded;
   }
   if (highest_.empty()) return Loss::kNone;
   (void)take_all(text, "0");

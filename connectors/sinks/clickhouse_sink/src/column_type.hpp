@@ -12,7 +12,7 @@
 namespace sluice::clickhouse_sink {
 
 // How the server would change a value without an error, from the least to the most serious.
-enum class Loss : std::uint8_t { kNone, kTimeDigits, kNull, kEmptyNumber, kNoSuchDay, kDecimalDigits, kTimeRange, kRange };
+enum class Loss : std::uint8_t { kNone, kTimeDigits, kNull, kEmptyNumber, kNoSuchDay, kRounded, kDecimalDigits, kTimeRange, kRange };
 
 // Finds the JSON values that a column does not store unchanged. A value that the server rejects itself is left to the server.
 class ColumnType {
@@ -21,6 +21,7 @@ class ColumnType {
     bool numbers_are_seconds = false;  // in a DateTime64 column, and not ticks
     bool truncate_decimals = false;
     bool truncate_times = false;
+    bool is_exact = false;  // dropping the digits of a float or a time is Loss::kRounded
   };
 
   // `text` is a type as DESCRIBE TABLE prints it. An unknown or malformed type accepts every value.
@@ -42,6 +43,7 @@ class ColumnType {
   std::string_view lowest_ = "0";  // the digits of the limits, without a sign
   std::string_view highest_;
   bool truncate_times_ = false;
+  bool is_exact_ = false;
   int scale_ = 0;     // -1 for a date
   std::string name_;  // in a named tuple
   std::vector<ColumnType> elements_;

@@ -20,6 +20,8 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("truncate_decimals", &Settings::truncate_decimals, false,
              "Drop the digits beyond a decimal column's scale, instead of dead-lettering the record.");
   b.optional("truncate_times", &Settings::truncate_times, false, "Accept times that are more precise than their column without a warning.");
+  b.optional("allow_approximation", &Settings::allow_approximation, true,
+             "Let a column that you created round a float, or cut a time with a warning, instead of dead-lettering the record.");
   b.optional("insert_rows", &Settings::insert_rows, 5000, {1, 1'000'000},
              "Insert at once when this many rows are waiting. Keep it at most half of `batching.max_unacked_records`.");
   b.optional("insert_interval", &Settings::insert_interval, std::chrono::seconds(1), {Duration{0}, std::chrono::minutes(1)},

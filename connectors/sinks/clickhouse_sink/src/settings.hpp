@@ -41,6 +41,7 @@ struct Settings : BulkSettings, GapSettings {
   bool ignore_unknown_fields = false;
   bool truncate_decimals = false;
   bool truncate_times = false;
+  bool allow_approximation = true;
   std::uint32_t insert_rows = 0;
   Duration insert_interval{};
   std::map<std::string, std::string> settings{};

@@ -22,6 +22,10 @@ Loss Table::check_loss(std::string_view field, JsonValue value) const {
     throw RecordError("clickhouse.rejected", fmt::format("the field {} has a date that does not exist, for {}", column->first, place),
                       {.hint = "correct the date, or use a String column"});
   }
+  if (loss == Loss::kRounded) {
+    throw RecordError("clickhouse.rejected", fmt::format("the field {} has more digits than {}", column->first, place),
+                      {.hint = "use a more precise column type, or set allow_approximation = true"});
+  }
   if (loss == Loss::kDecimalDigits) {
     throw RecordError("clickhouse.rejected", fmt::format("the field {} has more decimal places than {}", column->first, place),
                       {.hint = "use a larger scale, round the value, or set truncate_decimals = true"});
