@@ -43,9 +43,16 @@ const TableSchema* RowPreparer::read_description(const Record& record, const Row
 
 void RowPreparer::adapt_table(RowChange& change) {
   if (!settings_.create_tables || settings_.load.has_plan()) return;
-  const PlannedTable* const table = tables_.find(change);
-  planner_.drop_untyped_nulls(change, source_.declared, table);
-  if (table == nullptr || !planner_.plan(change, source_.declared, table).is_empty()) tables_.adapt(change, source_);
+  const PlannedTable* table = tables_.find(change);
+  if (planner_.has_untyped_null(change, source_.declared, table)) {
+    // Someone may have added the column, and the null must then replace its value.
+    if (table != nullptr && reloaded_.emplace(change.schema, change.table).second) {
+      tables_.reload(change);
+      table = tables_.find(change);
+    }
+    planner_.drop_untyped_nulls(change, source_.declared, table);
+  }
+  if (table == nullptr || !planner_.plan(change, source_.declared, table, source_.may_widen).is_empty()) tables_.adapt(change, source_);
 }
 
 void RowPreparer::choose_upsert_key(const Record& record, RowChange& change) {
@@ -62,6 +69,8 @@ void RowPreparer::choose_upsert_key(const Record& record, RowChange& change) {
   if (described == nullptr && settings_.create_tables && !change.source_columns.empty() && !record.has_key())
     described = schemas_.read(record);
   if (record.is_tombstone() || (described != nullptr && std::ranges::any_of(described->columns, &TableColumn::key))) described = nullptr;
+  // A database's row with a record key comes from a table that has a key.
+  if (described != nullptr && described->has_database_text && record.has_key()) described = nullptr;
   if (described == nullptr && tables_.find(change) == nullptr)
     throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
   if (described == nullptr || !appended_.contains(change.table)) {
@@ -95,6 +104,9 @@ bool RowPreparer::prepare(const Record& record, RowChange& change) {
   if (database_.renames_reserved_tables && is_system_column(change.table) && source_.declared != nullptr &&
       !header_or_empty(record, cdc::kTableSchemaHeader).empty())
     change.table = system_column_replacement(change.table);
+  // Before edition 3, PostgreSQL follows only the types that a source declares, and not those of a decoder.
+  if (source_.declared != nullptr && !planner_.rules().follows_values)
+    source_.may_widen = !header_or_empty(record, cdc::kTableSchemaHeader).empty();
   if (settings_.follow_description) source_.column_options = header_or_empty(record, cdc::kColumnOptionsHeader);
   tables_.match_names(change);
   if (!settings_.follow_description) {

@@ -4,6 +4,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <sluice/change/table_schema.hpp>
@@ -20,6 +21,7 @@ class Mirror;
 struct RowSource {
   const TableSchema* declared = nullptr;  // with the stored names
   std::string_view column_options = {};   // the value of cdc::kColumnOptionsHeader
+  bool may_widen = true;
 };
 
 // The tables of a database server.
@@ -29,6 +31,8 @@ class TableEditor {
 
   // Null if the table is missing and the sink may create it. The result is valid until the next call of adapt.
   [[nodiscard]] virtual const PlannedTable* find(const RowChange& change) = 0;
+  // Makes the next call of find read the table again.
+  virtual void reload(const RowChange& change) = 0;
   // Locks the table against other workers, reads it again, and carries out the planner's plan. It may throw RepeatTransaction.
   virtual void adapt(const RowChange& change, const RowSource& source) = 0;
   // Whether the database keeps this name for a column of its own.
@@ -56,6 +60,7 @@ class RowPreparer {
               const TablePlanner& planner, TableEditor& tables)
       : database_(database), settings_(settings), context_(context), decoder_(decoder), order_(order), planner_(planner), tables_(tables) {}
 
+  void start_transaction() { reloaded_.clear(); }
   // `change` is the decoder's last result. Returns false if it needs no statement. Throws RecordError and ConnectorError.
   [[nodiscard]] bool prepare(const Record& record, RowChange& change);
   // Of the last prepared row.
@@ -79,8 +84,9 @@ class RowPreparer {
   ReservedColumns reserved_;
   StoredNames names_;
   RowSource source_;
-  std::vector<std::string> key_;                 // of the current row; a copy, because adapting the table would invalidate the names
-  std::set<std::string, std::less<>> appended_;  // the tables that allow_appending has accepted
+  std::vector<std::string> key_;  // of the current row; a copy, because adapting the table would invalidate the names
+  std::set<std::pair<std::string, std::string>> reloaded_;  // the schemas and tables of this transaction
+  std::set<std::string, std::less<>> appended_;             // the tables that allow_appending has accepted
 };
 
 }  // namespace sluice::sql

@@ -171,7 +171,7 @@ std::optional<Type> TablePlanner::widened(const Column& column, const Type& need
   return type == present ? std::nullopt : type;
 }
 
-TablePlan TablePlanner::plan(const RowChange& change, const TableSchema* declared, const PlannedTable* table) const {
+TablePlan TablePlanner::plan(const RowChange& change, const TableSchema* declared, const PlannedTable* table, bool may_widen) const {
   if (table == nullptr) return plan_table(change, declared);
   TablePlan plan;
   std::optional<std::vector<ColumnDescription>> source_columns;
@@ -186,7 +186,8 @@ TablePlan TablePlanner::plan(const RowChange& change, const TableSchema* declare
         if (!rules_.may_add || (rules_.adds_only_essentials && !is_key && field.value.exists()) || !is_first(field.name)) continue;
         if (!source_columns) source_columns = describe_columns(change.source_columns);
         plan.columns.push_back(new_column(field, /*is_key=*/false, declared, *source_columns));
-      } else if (column->chosen && rules_.may_retype && fields == &change.values && change.operation != ChangeOperation::kDelete) {
+      } else if (column->chosen && may_widen && rules_.may_retype && fields == &change.values &&
+                 change.operation != ChangeOperation::kDelete) {
         const Type* const given = declared_type(declared, field.name, i);
         std::optional<Type> type = given != nullptr || field.value.exists() ? needed_type(*column, given, field.value) : std::nullopt;
         if (type) type = widened(*column, *type, declared, given != nullptr && *given == *type);
@@ -198,12 +199,20 @@ TablePlan TablePlanner::plan(const RowChange& change, const TableSchema* declare
   return plan;
 }
 
+bool TablePlanner::is_untyped_null(const Field& field, const TableSchema* declared, const PlannedTable* table) const {
+  return field.value.is_null() && (table == nullptr || table->column(field.name) == nullptr) &&
+         declared_type(declared, field.name) == nullptr && std::ranges::count(rules_.key, field.name) == 0;
+}
+
+bool TablePlanner::has_untyped_null(const RowChange& change, const TableSchema* declared, const PlannedTable* table) const {
+  if (!rules_.guesses || !rules_.inference.skips_nulls || (declared == nullptr && !change.source_columns.empty())) return false;
+  const auto is_untyped = [&](const Field& field) { return is_untyped_null(field, declared, table); };
+  return std::ranges::any_of(change.values, is_untyped) || (change.match_whole_row && std::ranges::any_of(change.match, is_untyped));
+}
+
 void TablePlanner::drop_untyped_nulls(RowChange& change, const TableSchema* declared, const PlannedTable* table) const {
-  if (!rules_.guesses || !rules_.inference.skips_nulls || (declared == nullptr && !change.source_columns.empty())) return;
-  const auto is_untyped = [&](const Field& field) {
-    return field.value.is_null() && (table == nullptr || table->column(field.name) == nullptr) &&
-           declared_type(declared, field.name) == nullptr && std::ranges::count(rules_.key, field.name) == 0;
-  };
+  if (!has_untyped_null(change, declared, table)) return;
+  const auto is_untyped = [&](const Field& field) { return is_untyped_null(field, declared, table); };
   for (std::vector<Field>* const fields : {&change.values, &change.match}) {
     if (fields->empty() || (fields == &change.match && !change.match_whole_row)) continue;
     const Field first = fields->front();

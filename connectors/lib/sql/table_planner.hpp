@@ -65,10 +65,13 @@ class TablePlanner {
   explicit TablePlanner(PlanRules rules) : rules_(std::move(rules)), describer_(rules_.inference) {}
 
   // It only adds and widens, so earlier rows still fit. `table` is null if it is missing.
-  [[nodiscard]] TablePlan plan(const RowChange& change, const TableSchema* declared, const PlannedTable* table) const;
+  [[nodiscard]] TablePlan plan(const RowChange& change, const TableSchema* declared, const PlannedTable* table,
+                               bool may_widen = true) const;
   // The key that a new table would get.
   [[nodiscard]] std::vector<std::string> new_key(const RowChange& change, const TableSchema* declared) const;
-  // Removes the nulls that have neither a column nor a type. A row keeps at least one field.
+  // Whether the row has a null with neither a column nor a type, and the rules create no column for it.
+  [[nodiscard]] bool has_untyped_null(const RowChange& change, const TableSchema* declared, const PlannedTable* table) const;
+  // Removes those nulls. A row keeps at least one field.
   void drop_untyped_nulls(RowChange& change, const TableSchema* declared, const PlannedTable* table) const;
   // The wider type that a column of numbers or times needs for this value. The column must have `chosen`.
   [[nodiscard]] std::optional<Type> type_for_misfit(const Column& column, JsonValue value) const;
@@ -78,6 +81,7 @@ class TablePlanner {
   [[nodiscard]] TablePlan plan_table(const RowChange& change, const TableSchema* declared) const;
   [[nodiscard]] PlannedColumn new_column(const Field& field, bool is_key, const TableSchema* declared,
                                          const std::vector<ColumnDescription>& source_columns) const;
+  [[nodiscard]] bool is_untyped_null(const Field& field, const TableSchema* declared, const PlannedTable* table) const;
   [[nodiscard]] Type guess(JsonValue value) const;
   // Nothing if the column certainly needs no change.
   [[nodiscard]] std::optional<Type> needed_type(const Column& column, const Type* declared, JsonValue value) const;

@@ -20,13 +20,13 @@ std::string_view without_trailing_spaces(std::string_view text) {
   return text.substr(0, text.find_last_not_of(' ') + 1);
 }
 
+// A float holds a number if it prints the same digits. The trailing zeros of 1234570000 are no digits, as in 1.23457e9.
 Fit check_real(const values::Number& number, std::string_view text, const values::Storage& storage) {
   values::Value stored;
-  if (values::split_number(text)) return values::decode_scalar(text, storage, stored);
-  std::string plain;  // the text is like .5 or 5.
-  if (number.whole_digits() > 400 || number.scale() > 1100) return Fit::kReplaced;
-  values::append_rounded(number, std::max<std::int64_t>(number.scale(), 0), plain);
-  return values::decode_scalar(plain, storage, stored);
+  if (number.scale() >= 0 && values::split_number(text)) return values::decode_scalar(text, storage, stored);
+  std::string digits(number.digits);
+  std::erase(digits, '.');
+  return values::decode_scalar(digits + 'e' + std::to_string(number.exponent), storage, stored);
 }
 
 Fit check_number(std::string_view text, const values::Storage& storage) {
@@ -72,8 +72,8 @@ bool is_outside_day(std::string_view text) {
 
 // The servers read many spellings, so this looks only at the digits that they would drop.
 Fit check_time(std::string_view text, const values::Storage& storage) {
-  if (storage.kind == TypeKind::kDate ? has_time_of_day(text) : fraction_digits(text) > storage.scale && has_character(text, ':'))
-    return Fit::kRounded;
+  const std::string_view clock = text.substr(std::min(text.find(':'), text.size()));
+  if (storage.kind == TypeKind::kDate ? has_time_of_day(text) : fraction_digits(clock) > storage.scale) return Fit::kRounded;
   return (storage.kind == TypeKind::kTime ? is_outside_day(text) : is_impossible_date(text)) ? Fit::kReplaced : Fit::kExact;
 }
 

@@ -9,6 +9,7 @@ from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector_file, toml
 from tests.support.daemon import Daemon
 from tests.support.postgres_server import Postgres
+from tests.support.waiting import wait_for
 
 LONG = "é" * 70
 BIG = "12345678901234567890"
@@ -178,6 +179,25 @@ class RowTables:
         self.assertEqual([name.rstrip("_") for name in self.types("t")], ["id", "n", "quoted", "day", "xmin", "late"])
         self.assertEqual(self.select("id", "t WHERE n = 2.5 AND quoted = 2.5 AND day > '2026-03-01 10:00:00'"), [["2"]])
         self.assertEqual(self.select("id, late", "t ORDER BY id"), [["1", None], ["2", "7"], ["3", None]])
+
+    def test_a_null_replaces_the_value_in_a_column_that_someone_else_has_added(self):
+        self.deploy_sink(mode="upsert", key_columns=["id"], native_types=True, infer_types=True)
+        self.daemon.write("rows-1", '{"id": 1, "note": null}\n')
+        self.deploy_source("rows", "t")
+        self.daemon.start()
+        wait_for(lambda: self.daemon.delivered("out") == 1, "the first row")
+        self.sql("ALTER TABLE t ADD note text; UPDATE t SET note = 'old'")
+        self.daemon.write("rows-2", '{"id": 1, "n": null, "note": null}\n')
+        wait_for(lambda: self.daemon.delivered("out") == 2, "the second row")
+        self.assertEqual(self.select("id, note", "t"), [["1", None]])
+
+    def test_other_spellings_of_values_that_fit_are_stored(self):
+        self.sql(f"CREATE TABLE t (x float4, at {self.seconds})")
+        self.deploy_sink(allow_approximation=False)
+        self.daemon.write("rows-1", '{"x": 1234570000, "at": "2024.03.15 10:30:00"}\n{"x": ".5"}\n{"x": 16777217}\n')
+        self.deploy_source("rows", "t")
+        self.assertIn("1 dead letter", self.run_job(code=1))
+        self.assertEqual(self.select("at", "t WHERE x > 1e9") + self.select("x", "t WHERE x < 1e9"), [["2024-03-15 10:30:00"], ["0.5"]])
 
 
 class PostgresTables(RowTables, unittest.TestCase):

@@ -60,98 +60,96 @@ void ChangeWriter::check_name(std::string_view name) const {
   }
 }
 
-void ChangeWriter::prepare(const Table& table, RowChange& change) {
-  bool ChangeWriter::is_reserved(std::string_view table_name, std::string_view field) {
-    if (!sql::is_innodb_column(field)) return false;
-    if (!tables_.contains(table_name) && !TableState::read(sql_, table_name)) return true;
-    return !table(table_name).definitions().contains(lower_case(field));
-  }
+bool ChangeWriter::is_reserved(std::string_view table_name, std::string_view field) {
+  if (!sql::is_innodb_column(field)) return false;
+  if (!tables_.contains(table_name) && !TableState::read(sql_, table_name)) return true;
+  return !table(table_name).definitions().contains(lower_case(field));
+}
 
-  void ChangeWriter::prepare(const Table& table, RowChange& change, const TableSchema* described) {
-    bytes_.convert(change, described, [&](std::string_view name) { return table.has_text_column(name); });
-    find_columns(table, change.values);
-    if (change.match_whole_row) {
-      find_columns(table, change.match);
-    } else {
-      for (Field& field : change.match) field.column = &table.require(field.name);
-    }
-    find_columns(table, change.values);
-    if (settings_.mode != Mode::kCdc || (change.source_columns.empty() && !sql::lacks_exact_types(change))) return;
-    auto& fits = fits_[&table];
-    auto fit = fits.find(change.source_columns);
-    if (fit == fits.end()) {
-      // A MySQL source usually has the same collation, and a collision holds the table.
-      if (change.source_columns.find(cdc::kMysqlTypePrefix) == std::string_view::npos) warn_about_collation(table);
-      const bool fits_values = settings_.fits_values() && (sql::has_debezium_schema(change) || DdlNote::is_on(table));
-      fit = fits.try_emplace(std::string(change.source_columns), table, change.source_columns, exact_collation_, fitter_, fits_values,
-                             settings_.allow_rounding)
-                .first;
-    }
-    add_originals(table, fit->second.apply(change));
+void ChangeWriter::prepare(const Table& table, RowChange& change, const TableSchema* described) {
+  bytes_.convert(change, described, [&](std::string_view name) { return table.has_text_column(name); });
+  if (change.match_whole_row) {
+    find_columns(table, change.match);
+  } else {
+    for (Field& field : change.match) field.column = &table.require(field.name);
   }
+  find_columns(table, change.values);
+  if (settings_.mode != Mode::kCdc || (change.source_columns.empty() && !sql::lacks_exact_types(change))) return;
+  auto& fits = fits_[&table];
+  auto fit = fits.find(change.source_columns);
+  if (fit == fits.end()) {
+    // A MySQL source usually has the same collation, and a collision holds the table.
+    if (change.source_columns.find(cdc::kMysqlTypePrefix) == std::string_view::npos) warn_about_collation(table);
+    const bool fits_values = settings_.fits_values() && (sql::has_debezium_schema(change) || DdlNote::is_on(table));
+    fit = fits.try_emplace(std::string(change.source_columns), table, change.source_columns, exact_collation_, fitter_, fits_values,
+                           settings_.allow_rounding)
+              .first;
+  }
+  add_originals(table, fit->second.apply(change));
+}
 
-  // The earlier records of the transaction still fit the table when they are repeated.
-  void ChangeWriter::add_originals(const Table& table, const std::vector<std::string>& names) {
-    if (names.empty()) return;
-    std::string columns;
-    for (const std::string& added : names)
-      sql::append_item(columns, quote_name(added) + ' ' + define_type(kLongText, /*key=*/false, exact_collation_));
-    const std::string statement = fmt::format("ALTER TABLE {} ADD COLUMN ({})", table.quoted(), columns);
-    const std::string name = table.name();  // NOLINT(performance-unnecessary-copy-initialization): forget destroys the table
-    discard();
-    forget();
-    sql_.query("ROLLBACK");
-    try {
-      sql_.query(statement);
-    } catch (const mysql::ServerError& error) {
-      // Another worker may have added it.
-      const auto exists = [&](const std::string& added) { return Table(sql_, name).find(added) != nullptr; };
-      if (error.number() != ER_DUP_FIELDNAME || std::ranges::none_of(names, exists)) throw;
-    }
-    throw sql::RepeatTransaction("mysql.setup", fmt::format("table {} was altered, so the batch is written again", quote_name(name)));
+// The earlier records of the transaction still fit the table when they are repeated.
+void ChangeWriter::add_originals(const Table& table, const std::vector<std::string>& names) {
+  if (names.empty()) return;
+  std::string columns;
+  for (const std::string& added : names)
+    sql::append_item(columns, quote_name(added) + ' ' + define_type(kLongText, /*key=*/false, exact_collation_));
+  const std::string statement = fmt::format("ALTER TABLE {} ADD COLUMN ({})", table.quoted(), columns);
+  const std::string name = table.name();  // NOLINT(performance-unnecessary-copy-initialization): forget destroys the table
+  discard();
+  forget();
+  sql_.query("ROLLBACK");
+  try {
+    sql_.query(statement);
+  } catch (const mysql::ServerError& error) {
+    // Another worker may have added it.
+    const auto exists = [&](const std::string& added) { return Table(sql_, name).find(added) != nullptr; };
+    if (error.number() != ER_DUP_FIELDNAME || std::ranges::none_of(names, exists)) throw;
   }
+  throw sql::RepeatTransaction("mysql.setup", fmt::format("table {} was altered, so the batch is written again", quote_name(name)));
+}
 
-  void ChangeWriter::write(const Table& table, RowChange& change, const TableSchema* described) {
-    if (settings_.mode != Mode::kCdc) {
-      add_originals(table, fitter_.fit_row(change, described));
-      if (const Field* const rounded = fitter_.find_rounded(change.values, change)) {
-        const std::string& type = table.definition(rounded->column->name)->type.name;
-        throw RecordError("mysql.record", fmt::format("the value for column {} would be rounded to fit {}", rounded->column->quoted, type),
-                          {.hint = "Widen the column, or set `allow_rounding = true`."});
-      }
+void ChangeWriter::write(const Table& table, RowChange& change, const TableSchema* described) {
+  if (settings_.mode != Mode::kCdc) {
+    add_originals(table, fitter_.fit_row(change, described));
+    if (const Field* const rounded = fitter_.find_rounded(change.values, change)) {
+      const std::string& type = table.definition(rounded->column->name)->type.name;
+      throw RecordError("mysql.record", fmt::format("the value for column {} would be rounded to fit {}", rounded->column->quoted, type),
+                        {.hint = "Widen the column, or set `allow_rounding = true`."});
     }
-    for (const Field& field : change.values) {
-      if (field.column->kind == TypeKind::kBinary && !sql::has_database_text(change)) base64_.check(table.quoted(), field);
-    }
-    // Records whose fields differ only in order can then share a statement.
-    std::ranges::sort(change.values, {}, &Field::column);
-    rows_.write(table, change, settings_.mode == Mode::kCdc && !change.source_columns.empty() ? exact_collation_ : "");
   }
+  for (const Field& field : change.values) {
+    if (field.column->kind == TypeKind::kBinary && !sql::has_database_text(change)) base64_.check(table.quoted(), field);
+  }
+  // Records whose fields differ only in order can then share a statement.
+  std::ranges::sort(change.values, {}, &Field::column);
+  rows_.write(table, change, settings_.mode == Mode::kCdc && !change.source_columns.empty() ? exact_collation_ : "");
+}
 
-  void ChangeWriter::forget() {
-    fits_.clear();
-    tables_.clear();
-  }
+void ChangeWriter::forget() {
+  fits_.clear();
+  tables_.clear();
+}
 
-  void ChangeWriter::warn_about_collation(const Table& table) const {
-    if (!table.has_case_insensitive_key()) return context_.clear_condition("mysql.collation", table.quoted());
-    context_.set_condition({.code = "mysql.collation",
-                            .subject = table.quoted(),
-                            .text = fmt::format("a key of table {} ignores case, so different source rows can collide", table.quoted()),
-                            .hint = "Use the collation utf8mb4_nopad_bin (MariaDB) or utf8mb4_0900_bin (MySQL)."});
-  }
+void ChangeWriter::warn_about_collation(const Table& table) const {
+  if (!table.has_case_insensitive_key()) return context_.clear_condition("mysql.collation", table.quoted());
+  context_.set_condition({.code = "mysql.collation",
+                          .subject = table.quoted(),
+                          .text = fmt::format("a key of table {} ignores case, so different source rows can collide", table.quoted()),
+                          .hint = "Use the collation utf8mb4_nopad_bin (MariaDB) or utf8mb4_0900_bin (MySQL)."});
+}
 
-  void ChangeWriter::find_columns(const Table& table, std::vector<Field>& fields) const {
-    for (Field& field : fields) {
-      field.column = field.is_payload ? &table.require(field.name) : table.find(field.name);
-      if (field.column != nullptr || settings_.ignore_unknown_fields) continue;
-      const std::string text = fmt::format("table {} has no column {}", table.quoted(), quote_name(field.name));
-      const ErrorDetail detail{.hint = "Add the column, or set `ignore_unknown_fields`."};
-      // A column that was added at the source is in every later event, so a mirror waits.
-      if (settings_.mode != Mode::kCdc) throw RecordError("mysql.record", text, detail);
-      throw ConnectorError("mysql.setup", text, detail);
-    }
-    std::erase_if(fields, [](const Field& field) { return field.column == nullptr || (field.column->generated && !field.is_payload); });
+void ChangeWriter::find_columns(const Table& table, std::vector<Field>& fields) const {
+  for (Field& field : fields) {
+    field.column = field.is_payload ? &table.require(field.name) : table.find(field.name);
+    if (field.column != nullptr || settings_.ignore_unknown_fields) continue;
+    const std::string text = fmt::format("table {} has no column {}", table.quoted(), quote_name(field.name));
+    const ErrorDetail detail{.hint = "Add the column, or set `ignore_unknown_fields`."};
+    // A column that was added at the source is in every later event, so a mirror waits.
+    if (settings_.mode != Mode::kCdc) throw RecordError("mysql.record", text, detail);
+    throw ConnectorError("mysql.setup", text, detail);
   }
+  std::erase_if(fields, [](const Field& field) { return field.column == nullptr || (field.column->generated && !field.is_payload); });
+}
 
 }  // namespace sluice::mysql_sink

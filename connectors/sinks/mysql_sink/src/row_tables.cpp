@@ -121,6 +121,11 @@ const Table* RowTables::find(const RowChange& change) {
   return settings_.may_create_table() && !exists(change.table) ? nullptr : &writer_.table(change.table);
 }
 
+void RowTables::reload(const RowChange& /*change*/) {
+  writer_.flush();
+  writer_.forget();
+}
+
 std::string RowTables::define_new_columns(const sql::TablePlan& plan, const sql::RowSource& source) const {
   std::vector<TableColumn> columns;
   std::vector<sql::TrackedColumn> of_event;

@@ -18,6 +18,7 @@ class RowTables final : public sql::TableEditor {
   [[nodiscard]] const sql::TablePlanner& planner() const { return planner_; }
   [[nodiscard]] bool exists(std::string_view table);
   [[nodiscard]] const Table* find(const RowChange& change) override;
+  void reload(const RowChange& change) override;
   // DDL would commit the transaction, so this rolls back, runs it, and throws sql::RepeatTransaction.
   [[noreturn]] void adapt(const RowChange& change, const sql::RowSource& source) override;
   [[nodiscard]] bool is_reserved(const RowChange& change, std::string_view name) override {

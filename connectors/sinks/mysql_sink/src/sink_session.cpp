@@ -70,6 +70,7 @@ std::string SinkSession::begin_direct_load(std::string_view connector) {
 void SinkSession::start_transaction() {
   mirror_.start_transaction();
   engine_.start_transaction(*this);
+  preparer_.start_transaction();
   if (context_.monotonic_ns() < tables_expire_ns_) return;
   writer_.forget();
   row_tables_.forget();

@@ -102,6 +102,7 @@ void SinkSession::start_transaction() {
   writer_.discard();
   mirror_.start_transaction();
   engine_.start_transaction(*this);
+  preparer_.start_transaction();
   checked_.clear();
 }
 
@@ -145,6 +146,11 @@ const sql::PlannedTable* SinkSession::find(const RowChange& change) {
   target.load();
   if (!config_.may_create_table()) target.require_exists();
   return target.exists() ? &target : nullptr;
+}
+
+void SinkSession::reload(const RowChange& change) {
+  writer_.finish();
+  writer_.table(change.schema, change.table).load();
 }
 
 void SinkSession::adapt(const RowChange& change, const sql::RowSource& source) {

@@ -225,7 +225,9 @@ std::string TargetTable::define(sql::PlannedColumn planned, const RowChange& cha
   if (wanted.name == config_.payload_column) wanted.type = {.kind = TypeKind::kJson};
   const bool has_database_text =
       source.declared != nullptr ? source.declared->has_database_text : is_mirror || !change.source_columns.empty();
-  const std::string type = planned.source ? source_type(*planned.source) : choose_type(wanted, has_database_text);
+  // Before edition 3, the column of a field that a description omits gets no comment, so the sink does not widen it.
+  const bool is_omitted = source.declared != nullptr && !config_.infer_types && declared_type(source.declared, wanted.name) == nullptr;
+  const std::string type = planned.source ? source_type(*planned.source) : choose_type(wanted, has_database_text || is_omitted);
   return fmt::format("{} {}", checked_name(wanted.name), with_options(wanted.name, type, {source.column_options, source.declared}));
 }
 
@@ -283,12 +285,10 @@ bool TargetTable::adapt(const RowChange& change, const sql::RowSource& source, b
   if (config_.create_tables) sql_.query("SELECT pg_advisory_xact_lock(hashtext('sluice_ddl'))");
   comments_.clear();
   load();
-  sql::PlanRules rules = plan_rules(config_);
-  rules.may_retype = rules.may_retype && may_widen;
-  const sql::TablePlanner planner(std::move(rules));
+  const sql::TablePlanner planner(plan_rules(config_));
   if (!exists_ && config_.may_create_table()) create(planner.plan(change, source.declared, nullptr), change, source);
   require_exists();
-  const bool retypes = alter(planner.plan(change, source.declared, this), change, source);
+  const bool retypes = alter(planner.plan(change, source.declared, this, may_widen && source.may_widen), change, source);
   require_columns(change);
   return retypes;
 }
