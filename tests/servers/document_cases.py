@@ -55,8 +55,8 @@ class DocumentCases:
         self.assertEqual((self.dead_lettered(), self.codes()), (2, set()))
         self.deliver([described('table "t" struct<id: int64>', {"id": 3, "other": 1})])
         self.assertEqual(self.codes(), {(f"{self.prefix}.no_key", "info")})
-        self.restart()
-        self.deliver([described("struct<id: int64>", {"id": 4})])
+        self.connect(self.keyed(), "edition = 2")
+        self.deliver([described("struct<id: int64>", {"id": 4, "other": 1})])
         self.assertEqual(([row["id"] for row in self.stored()], self.codes()), ([3, 4], {(f"{self.prefix}.no_key", "warning")}))
 
     def test_a_retried_dead_letter_replaces_no_newer_document(self):

@@ -158,6 +158,12 @@ void CsvColumns::settle(Column& column, const std::string& name, const ColumnSur
   Choices& choices = column.choices;
   // Without `csv.survey`, a later cell makes a column plain text.
   if (!options_.survey && kind == TypeKind::kString) choices.kind = ChosenKind::kText;
+  // Until a number has shown the decimal separator, 1,2 may be a list, and 192.168.100.200 an address.
+  const bool knows_separator = options_of(column).decimal_separator != DecimalSeparator::kAuto;
+  if (kind == TypeKind::kString && choices.kind == ChosenKind::kNumber && !knows_separator) {
+    choices.kind = ChosenKind::kText;
+    stored_plan_.clear();
+  }
   if (!options_.survey || !has_filled_cell(survey) || choices.kind == ChosenKind::kText) return;
   stored_plan_.clear();
   if (choices.kind == ChosenKind::kNone) {

@@ -222,7 +222,7 @@ void TablePlanner::drop_untyped_nulls(RowChange& change, const TableSchema* decl
 }
 
 void allow_appending(const TableSchema* declared, std::string_view table, bool is_strict, std::string_view code, const Context& context) {
-  if (declared != nullptr && (declared->has_database_text || !declared->name.empty())) return;
+  if (declared != nullptr && is_source_table(*declared)) return;
   const std::string text = "table " + std::string(table) + " has no primary key to upsert by";
   const std::string hint = R"(Add one, set `key_columns` to the columns of a unique index, or set `mode = "insert"`.)";
   if (declared == nullptr) throw ConnectorError(std::string(code), text, {.hint = hint});

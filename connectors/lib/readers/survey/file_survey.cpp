@@ -94,8 +94,12 @@ class FilePass final : private Consumer {
       return csv_ && read_batches(*csv_);
     } catch (const Problem&) {
       if (!rules_.is_simple) throw;
-      return false;
+    } catch (const std::system_error&) {
+      throw;
+    } catch (const std::runtime_error&) {
+      if (!rules_.is_simple) throw;  // the rows before a damaged end are still read
     }
+    return false;
   }
 
   SurveyedFile end() {

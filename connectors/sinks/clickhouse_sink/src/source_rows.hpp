@@ -5,6 +5,7 @@
 
 #include <sluice/change/table_schema.hpp>
 
+#include "connectors/lib/cdc/unsigned_columns.hpp"
 #include "reserved_columns.hpp"
 #include "settings.hpp"
 
@@ -27,14 +28,9 @@ class SourceRows {
   [[nodiscard]] SourceRow rename(const SourceRow& row, const StoredNames& names);
 
  private:
-  [[nodiscard]] const TableSchema* with_unsigned_integers(const Record& record, const TableSchema& schema);
-
   const Settings& settings_;
   TableSchemaReader schemas_;
-  // `marked_` follows from these two.
-  std::string header_;
-  TableSchema unmarked_;
-  TableSchema marked_;
+  cdc::UnsignedColumns unsigned_;
   TableSchema renamed_schema_;
   JsonDocument renamed_fields_;
   std::string renamed_text_;

@@ -176,9 +176,9 @@ void ElasticsearchSink::begin_item(std::string_view action, std::string& out) co
   append_action(action, index_, id_, out);
 }
 
-bool ElasticsearchSink::select_id(const Batch& batch, const Record& record, JsonValue document) {
+bool ElasticsearchSink::select_id(const Batch& batch, const Record& record) {
   const bool lacks_key = settings_.id == "{key}" && !record.has_key() && !record.is_tombstone();
-  if (lacks_key && !keyless_.admit(names_.rename(schemas_.read(record)), document, index_))
+  if (lacks_key && !keyless_.admit(schemas_.read(record), index_))
     throw RecordError("record.invalid_name", "the record has no value for {key}", {.hint = kKeyHint});
   if (settings_.id.empty() || lacks_key) {
     id_ = settings_.default_id == DefaultId::kKafka ? kafka_document_id(batch, record) : dedup_key(batch, record);
@@ -206,27 +206,12 @@ void ElasticsearchSink::encode_tombstone(const Batch& batch, const Record& recor
   if (select_id(batch, record) && admit(record)) begin_item("delete", out);
 }
 
-const TableSchema* ElasticsearchSink::mark_unsigned(const Record& record, const TableSchema* table) {
-  const auto may_be_unsigned = [](const TableColumn& column) { return cdc::may_be_unsigned(column.type); };
-  if (table == nullptr || std::ranges::none_of(table->columns, may_be_unsigned)) return table;
-  const std::string_view columns = header_or_empty(record, cdc::kColumnsHeader);
-  if (columns.empty()) return table;
-  if (columns != unsigned_columns_ || *table != unmarked_) {
-    TableSchema marked = *table;
-    cdc::mark_unsigned_columns(columns, marked);
-    marked_ = std::move(marked);
-    unmarked_ = *table;
-    unsigned_columns_ = columns;
-  }
-  return &marked_;
-}
-
 void ElasticsearchSink::append_source(const Record& record, JsonValue document, std::string& out) {
   if (settings_.mapping == Mapping::kConnectSchema) return append_connect_document(document["schema"], document["payload"], out);
   static const TableSchema kUndescribed;
   const TableSchema* table = settings_.native_types && settings_.text_field.empty() ? schemas_.read_closest(record) : nullptr;
   if (table != nullptr && cdc::is_envelope(document, *table)) table = nullptr;
-  table = table == nullptr && infers_ ? &kUndescribed : names_.rename(mark_unsigned(record, table));
+  table = table == nullptr && infers_ ? &kUndescribed : names_.rename(unsigned_.mark(record, table));
   if (table == nullptr || !rows_.append(index_, *table, document, settings_.mode == Mode::kUpsert, out)) payload_.append_to(out);
 }
 
@@ -259,7 +244,7 @@ void ElasticsearchSink::encode_document(const Batch& batch, const Record& record
   const bool has_schema = settings_.mapping == Mapping::kConnectSchema;
   if (is_explicit && has_schema && document["payload"].is_null()) return encode_tombstone(batch, record, out);
   select_index(batch, record);
-  const bool has_own_id = select_id(batch, record, has_schema || !settings_.text_field.empty() ? JsonValue() : document);
+  const bool has_own_id = select_id(batch, record);
   if (has_own_id && !admit(record)) return;
   if (record.is_tombstone()) {
     if (has_own_id && settings_.mode != Mode::kDataStream) return begin_item("delete", out);

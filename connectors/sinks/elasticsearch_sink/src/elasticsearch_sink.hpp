@@ -14,6 +14,7 @@
 #include <sluice/plugin.hpp>
 
 #include "bulk_api.hpp"
+#include "connectors/lib/cdc/unsigned_columns.hpp"
 #include "connectors/lib/documents/assigned_topics.hpp"
 #include "connectors/lib/documents/keyless_rows.hpp"
 #include "connectors/lib/documents/renaming_target.hpp"
@@ -53,10 +54,9 @@ class ElasticsearchSink : public Sink {
   [[nodiscard]] JsonValue read_document(const Batch& batch, const Record& record);
   void encode_document(const Batch& batch, const Record& record, std::string& out);
   void encode_tombstone(const Batch& batch, const Record& record, std::string& out);
-  [[nodiscard]] const TableSchema* mark_unsigned(const Record& record, const TableSchema* table);
   void append_source(const Record& record, JsonValue document, std::string& out);
   // Returns false if the ID is the record's position.
-  bool select_id(const Batch& batch, const Record& record, JsonValue document = {});
+  bool select_id(const Batch& batch, const Record& record);
   // Call it for an ID that is not the record's position. Behaves as RetryOrder::admit does.
   [[nodiscard]] bool admit(const Record& record);
   void refuse_shared_indexes(std::span<const Assignment> parts);
@@ -79,12 +79,10 @@ class ElasticsearchSink : public Sink {
   const bool infers_ = settings_.infer_types && settings_.pipeline.empty() && settings_.text_field.empty();
   DescribedRows rows_{cluster_, indexes_, context_, infers_, settings_.unsigned_integers};
   FieldNames names_;
-  std::string unsigned_columns_;  // the header that marked_ follows from
-  TableSchema unmarked_;
-  TableSchema marked_;
+  cdc::UnsignedColumns unsigned_;
   StateIndex state_{settings_, context_, cluster_};
   documents::RetryOrder order_;
-  documents::KeylessRows keyless_{context_, "elasticsearch.no_key", kKeyHint};
+  documents::KeylessRows keyless_{context_, "elasticsearch.no_key", kKeyHint, settings_.infer_types};
   documents::AssignedTopics topics_{context_};
   const bool has_plain_names_ = settings_.mode != Mode::kDataStream && settings_.alias() != settings_.index;
   NameTemplate alias_template_{"/index", settings_.alias()};

@@ -49,10 +49,11 @@ def _changes_values(old: str, new: str) -> bool:
     return old != new and (old == "float" or (new == "string" and old not in _ONE_SPELLING))
 
 
-def _key_of(message: Message, fields: dict[str, Any]) -> tuple[str, ...]:
+def _key_of(message: Message, fields: dict[str, Any], is_strict: bool) -> tuple[str, ...]:
+    """With `is_strict`, only the table of a database or tap may lack a key."""
     if is_envelope(fields):
         raise RecordError("iceberg.event", 'a change event cannot be applied with mode = "upsert"', hint='Set mode = "cdc".')
-    if not (table := read_table_schema(message.headers)):
+    if not (table := read_table_schema(message.headers)) or (is_strict and not (table.key or table.name or table.has_database_text)):
         raise RecordError("iceberg.no_key", 'mode = "upsert" needs a description of the record\'s table, which names its key',
                           hint=f"End {_NAME_KEY_HINT}")
     for name in table.key:
@@ -127,7 +128,7 @@ class Upserter(Appender):
 
     def prepare(self, message: Message, later: Later) -> Callable[[], None] | None:
         fields = message.fields
-        if (key := _key_of(message, fields)) != self._key:
+        if (key := _key_of(message, fields, self.session.settings.infer_types)) != self._key:
             self.flush()
             self._key = key
         if self._shows_no_key == bool(key):

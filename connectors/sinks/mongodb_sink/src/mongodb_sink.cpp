@@ -109,8 +109,8 @@ DescribedRows::Row MongodbSink::read_row(const Record& record, const Collection&
   return row;
 }
 
-Document MongodbSink::position_id(const Batch& batch, const Record& record, JsonValue fields, const Collection& collection) {
-  if (settings_.mode == Mode::kUpsert && (record.is_tombstone() || !keyless_.admit(schemas_.read(record), fields, collection.name)))
+Document MongodbSink::position_id(const Batch& batch, const Record& record, const Collection& collection) {
+  if (settings_.mode == Mode::kUpsert && (record.is_tombstone() || !keyless_.admit(schemas_.read(record), collection.name)))
     throw RecordError("mongodb.record", "an upsert needs a record key or the field _id", {.hint = kKeyHint});
   return single("_id", dedup_key(batch, record));
 }
@@ -133,7 +133,7 @@ void MongodbSink::add_record(const Batch& batch, const Record& record, BulkWrite
     id = single("_id", row.fields["_id"]);
     if (!writer.admit(collection, *id)) return;
   } else {
-    id = position_id(batch, record, row.fields, collection);
+    id = position_id(batch, record, collection);
   }
   if (!key_fields_.empty()) {
     const std::span<const TableColumn> columns = row.table != nullptr ? row.table->columns : std::span<const TableColumn>();

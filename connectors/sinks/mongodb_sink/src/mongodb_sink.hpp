@@ -46,7 +46,7 @@ class MongodbSink final : public Sink {
   [[nodiscard]] std::optional<Document> read_key(const Record& record);
   [[nodiscard]] DescribedRows::Row read_row(const Record& record, const Collection& collection);
   // The `_id` of a record without a key or an `_id` of its own.
-  [[nodiscard]] Document position_id(const Batch& batch, const Record& record, JsonValue fields, const Collection& collection);
+  [[nodiscard]] Document position_id(const Batch& batch, const Record& record, const Collection& collection);
 
   const Settings settings_;
   Context& context_;
@@ -59,7 +59,7 @@ class MongodbSink final : public Sink {
   DescribedRows rows_{context_};
   bool after_rejection_ = false;
   std::optional<Client> client_;
-  documents::KeylessRows keyless_{context_, "mongodb.no_key", kKeyHint};
+  documents::KeylessRows keyless_{context_, "mongodb.no_key", kKeyHint, settings_.infer_types};
   documents::RetryOrder order_{context_,
                                retry_store(client_, settings_),
                                {.unordered = "mongodb.retry_order", .record = "mongodb.record", .server = "mongodb.server"}};

@@ -8,6 +8,7 @@
 #include <iterator>
 #include <utility>
 
+#include <sluice/change/row_describer.hpp>
 #include <sluice/outcome.hpp>
 
 #include "columns_file.hpp"
@@ -82,7 +83,8 @@ const Upserter::Scope& Upserter::scope_of(const NameTemplate::Input& input, Json
   scope_.is_staged = !version.empty() && version == open_reload(scope_.directory);
   scope_.key.clear();
   const TableSchema* table = schemas_.read(*input.record);
-  if (table == nullptr) {
+  const bool needs_key = table != nullptr && settings_.infer_types && !is_source_table(*table);
+  if (table == nullptr || (needs_key && std::ranges::none_of(table->columns, &TableColumn::key))) {
     throw RecordError(kNoKey, "mode = \"upsert\" needs a description of the record's table, which names its key", {.hint = kNameKeyHint});
   }
   for (const TableColumn& column : table->columns) {
@@ -109,7 +111,7 @@ void Upserter::show_missing_key(const TableSchema& table) {
   context_.set_condition(
       {.code = kNoKey,
        .subject = scope_.directory,
-       .severity = table.has_database_text || !table.name.empty() ? Severity::kInfo : Severity::kWarning,
+       .severity = is_source_table(table) ? Severity::kInfo : Severity::kWarning,
        .text = fmt::format("the rows for {} have no key, so they are appended although `mode` is \"upsert\"", scope_.directory),
        .hint = fmt::format(R"(To replace rows, {}. Otherwise set mode = "append".)", kNameKeyHint)});
 }

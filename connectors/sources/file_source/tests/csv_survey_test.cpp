@@ -93,6 +93,25 @@ TEST_F(FileSourceCsvSurvey, AColumnThatBecomesTextStillConvertsItsNumbers) {
   expect_problem("file.column_retyped");
 }
 
+TEST_F(FileSourceCsvSurvey, TextThatResemblesANumberOrADateStaysAsWritten) {
+  folder_.write("a.csv", "tags,host,day\n7,7,3/25/2026\n");
+  start_with();
+  EXPECT_EQ(drain().size(), 1U);
+  folder_.append("a.csv", "\"1,2\",192.168.100.200,01/02/2026 or later\n");
+  EXPECT_EQ(read_later(), Lines{R"({"tags":"1,2","host":"192.168.100.200","day":"01/02/2026 or later"})"});
+  restart();
+  folder_.write("b.csv", "tags,host\n1.5,8\n");
+  EXPECT_EQ(drain(), Lines{R"({"tags":"1.5","host":"8"})"});
+}
+
+TEST_F(FileSourceCsvSurvey, TextWithADotFollowsDecimalCommas) {
+  folder_.write("a.csv", "id;preis\n1;1,50\n");
+  start_with();
+  EXPECT_EQ(drain().size(), 1U);
+  folder_.append("a.csv", "2;k.A.\n3;2,50\n");
+  EXPECT_EQ(read_later(), (Lines{R"({"id":2,"preis":"k.A."})", R"({"id":3,"preis":"2.50"})"}));
+}
+
 TEST_F(FileSourceCsvSurvey, AFileWithAnotherDateOrderWaitsForTheSetting) {
   folder_.write("a.csv", "id,day\n1,3/25/2026\n");
   start_with();
