@@ -29,14 +29,19 @@ bool has_converted_cells(const CsvColumns::Column& column) {
   return column.choices.kind == ChosenKind::kNumber || column.choices.kind == ChosenKind::kTime;
 }
 
-// If a column has become text, the destination may keep its earlier type. It would misread 1.234 or 01/02/2026, so they are still
-// converted.
+// A column of numbers or times that has since had text.
+bool is_mixed(const CsvColumns::Column& column) {
+  return has_converted_cells(column) && column.type.kind == TypeKind::kString;
+}
+
+// A mixed column has no described type, like a field of JSON, so the destination keeps its own. It would misread 1.234 or 01/02/2026, so
+// they are still converted.
 void plan_cells(const CsvColumns::Column& column, const ColumnSurvey::Verdict& verdict, PlanColumn& plan) {
   plan.type = verdict.type;
   plan.spelling = verdict.spelling;
-  plan.described.reset();
-  if (verdict.type.kind != TypeKind::kUnknown && (verdict.type.kind != TypeKind::kString || !has_converted_cells(column))) return;
-  plan.described = verdict.type.kind;
+  plan.is_undescribed = false;
+  if (verdict.type.kind != TypeKind::kUnknown && !is_mixed(column)) return;
+  plan.is_undescribed = true;
   plan.type = {.kind = column.choices.kind == ChosenKind::kTime ? TypeKind::kTimestamp : TypeKind::kDecimal};
   plan.spelling.is_iso = false;
 }
@@ -74,15 +79,21 @@ ColumnSurvey::Verdict CsvColumns::conclude(const Column& column, Conventions con
   return verdict;
 }
 
+// Until a number has shown the decimal separator, 1,2 among text may be a list, and 192.168.100.200 an address.
+bool CsvColumns::lacks_separator(const Column& column) const {
+  return is_mixed(column) && column.choices.kind == ChosenKind::kNumber && options_of(column).decimal_separator == DecimalSeparator::kAuto;
+}
+
 void CsvColumns::check_fit(const Column& column, const std::string& name, const ColumnSurvey& merged,
                            const Conventions& conventions) const {
-  if (!has_converted_cells(column)) return;
+  if (!has_converted_cells(column) || lacks_separator(column)) return;
   const std::optional<Problem> problem = merged.find_conflict(column.choices.kind == ChosenKind::kNumber, conventions, options_of(column));
   if (problem) throw Problem(problem->line, fmt::format("in column {:?}, {}", name, problem->text), problem->choices);
 }
 
 void CsvColumns::set_type(Column& column, const std::string& name, const ColumnSurvey::Verdict& verdict) {
-  if (column.is_delivered && verdict.type.kind == TypeKind::kString && column.type.kind != TypeKind::kString)
+  if (column.is_delivered && !has_converted_cells(column) && verdict.type.kind == TypeKind::kString &&
+      column.type.kind != TypeKind::kString)
     retyped_[name] = format_type(column.type);
   column.type = verdict.type;
   if (column.planned == column.survey.findings()) return;
@@ -158,12 +169,6 @@ void CsvColumns::settle(Column& column, const std::string& name, const ColumnSur
   Choices& choices = column.choices;
   // Without `csv.survey`, a later cell makes a column plain text.
   if (!options_.survey && kind == TypeKind::kString) choices.kind = ChosenKind::kText;
-  // Until a number has shown the decimal separator, 1,2 may be a list, and 192.168.100.200 an address.
-  const bool knows_separator = options_of(column).decimal_separator != DecimalSeparator::kAuto;
-  if (kind == TypeKind::kString && choices.kind == ChosenKind::kNumber && !knows_separator) {
-    choices.kind = ChosenKind::kText;
-    stored_plan_.clear();
-  }
   if (!options_.survey || !has_filled_cell(survey) || choices.kind == ChosenKind::kText) return;
   stored_plan_.clear();
   if (choices.kind == ChosenKind::kNone) {
@@ -175,7 +180,7 @@ void CsvColumns::settle(Column& column, const std::string& name, const ColumnSur
                                                   : ChosenKind::kTime;
     column.is_delivered = column.is_delivered || kind != TypeKind::kString;
   }
-  if (choices.kind == ChosenKind::kNumber &&
+  if (choices.kind == ChosenKind::kNumber && !lacks_separator(column) &&
       (survey.has(kPoint) || survey.has(kComma) || survey.has(kEitherPoint) || survey.has(kEitherComma)))
     choices.separator = verdict.spelling.decimal_separator == ',' ? DecimalSeparator::kComma : DecimalSeparator::kPoint;
   if (choices.kind == ChosenKind::kTime && survey.has(kOrdered))
@@ -200,6 +205,7 @@ bool CsvColumns::add_row(View& view, std::span<const CsvCell> cells) {
     set_type(column, view.plan[i].source, verdict);
     settle(column, view.plan[i].source, verdict);
     plan_cells(column, verdict, view.plan[i]);
+    if (lacks_separator(column)) view.plan[i].spelling.decimal_separator = '\0';
     column.is_delivered = column.is_delivered || (loses_spelling(column.type.kind) && !cells[i].text.empty());
     column.awaits_value = loses_spelling(column.type.kind) && !column.is_delivered;
   }

@@ -80,6 +80,7 @@ class CsvColumns {
   [[nodiscard]] Conventions conventions() const;
   [[nodiscard]] CsvOptions options_of(const Column& column) const;
   [[nodiscard]] ColumnSurvey::Verdict conclude(const Column& column, Conventions conventions) const;
+  [[nodiscard]] bool lacks_separator(const Column& column) const;
   void check_fit(const Column& column, const std::string& name, const ColumnSurvey& merged, const Conventions& conventions) const;
   void check_row(const View& view, std::span<const CsvCell> cells);
   void set_type(Column& column, const std::string& name, const ColumnSurvey::Verdict& verdict);

@@ -8,6 +8,7 @@
 #include <sluice/change/table_schema.hpp>
 #include <sluice/outcome.hpp>
 #include <sluice/values/numbers.hpp>
+#include <sluice/values/spelling.hpp>
 #include <sluice/values/widening.hpp>
 
 #include "connectors/lib/sql/key_order.hpp"
@@ -151,6 +152,7 @@ std::optional<Type> TablePlanner::needed_type(const Column& column, const Type* 
     if (value.is_null() || type.kind == present.kind) return std::nullopt;
     // The column stays numeric, so it should hold a quoted number too.
     if (!rules_.native_types || !rules_.inference.finds_times || !values::is_number_kind(present.kind)) return type;
+    if (column.is_key && values::loses_text(value, present.kind)) return type;
   }
   std::optional<Type> wider = declared == nullptr || !is_moment_kind(present.kind) ? type_for_misfit(column, value) : std::nullopt;
   if (!wider && present.kind == TypeKind::kDate && has_character(value.text(), ':')) wider = text_type();
@@ -167,7 +169,9 @@ std::optional<Type> TablePlanner::widened(const Column& column, const Type& need
   // The server's text for stored bytes is not base64, so later records would miss their rows.
   const Type& item = present.kind == TypeKind::kList ? present.children.at(0) : present;
   const bool key_needs_text = column.is_key && item.kind != TypeKind::kBinary;
-  if (!type && (!rules_.native_types || (is_declared && (declared->has_database_text || key_needs_text)))) type = text_type();
+  if (!type && (!rules_.native_types || (is_declared && declared->has_database_text) ||
+                (key_needs_text && (is_declared || rules_.inference.finds_times))))
+    type = text_type();
   return type == present ? std::nullopt : type;
 }
 

@@ -66,7 +66,7 @@ class SameTable(CopyCase):
         self.write("t/b.csv", "id;day;total;new\n2;01.02.2026 10:00;0,25;x\n")
         self.run_job("t.toml", "--strict")
         self.write("t/c.csv", "id;total\n3;n/a\n4;1.234\n")
-        self.assertIn("file.column_retyped", self.run_job("t.toml", "--strict", code=1))
+        self.assertIn("value.replaced", self.run_job("t.toml", "--strict", code=1))
         self.assertEqual(self.sql("SELECT id, day, total::float, _sluice_original_total, new FROM t ORDER BY id").splitlines(),
                          ["1|2026-03-25 00:00:00|1234.5||", "2|2026-02-01 10:00:00|0.25||x", "3|||n/a|", "4||1234||"])
         self.write("t/d.csv", "id,total\n5,1.5\n")

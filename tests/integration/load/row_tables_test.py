@@ -172,13 +172,13 @@ class RowTables:
         self.deploy_sink(mode="upsert", key_columns=["id"], native_types=True, infer_types=True)
         rows = [{"id": 1, "n": 1, "quoted": 1, "day": "2026-03-01", "late": None, "never": None, "xmin": 5},
                 {"id": 2, "n": 2.5, "quoted": "2.5", "day": "2026-03-01T10:30:00Z", "late": 7, "never": None},
-                {"id": 3, "late": 9}, {"id": 3, "late": None}]
+                {"id": 3, "late": 9}, {"id": 3, "late": None}, {"id": "a4"}]
         self.daemon.write("rows-1", "".join(json.dumps(row) + "\n" for row in rows))
         self.deploy_source("rows", "t")
         self.run_job()
         self.assertEqual([name.rstrip("_") for name in self.types("t")], ["id", "n", "quoted", "day", "xmin", "late"])
         self.assertEqual(self.select("id", "t WHERE n = 2.5 AND quoted = 2.5 AND day > '2026-03-01 10:00:00'"), [["2"]])
-        self.assertEqual(self.select("id, late", "t ORDER BY id"), [["1", None], ["2", "7"], ["3", None]])
+        self.assertEqual(self.select("id, late", "t ORDER BY id"), [["1", None], ["2", "7"], ["3", None], ["a4", None]])
 
     def test_a_null_replaces_the_value_in_a_column_that_someone_else_has_added(self):
         self.deploy_sink(mode="upsert", key_columns=["id"], native_types=True, infer_types=True)

@@ -163,9 +163,7 @@ std::string describe_columns(const std::string& table, const std::vector<const P
   TableSchema schema{.name = table};
   for (const PlanColumn* each : columns) {
     const bool is_open = each->spelling.is_free_form && each->type.kind == each->spelling.found;
-    schema.columns.push_back(
-        {.name = *each->name,
-         .type = is_open || each->described ? Type{.kind = each->described.value_or(TypeKind::kUnknown)} : each->type});
+    schema.columns.push_back({.name = *each->name, .type = is_open || each->is_undescribed ? Type() : each->type});
   }
   return format_table_schema(schema);
 }

@@ -41,9 +41,9 @@ struct PlanColumn {
   ValueForm form = ValueForm::kPlain;
   std::string original = {};  // the input column whose text, unless it is null, replaces the value
   // For a column of numbers: a text that may be an identifier is a bad row.
-  bool rejects_padded = false;             // 007
-  bool rejects_codes = false;              // +49 or 12E3
-  std::optional<TypeKind> described = {};  // kString or kUnknown: cells are converted as `type`, but described and delivered as this
+  bool rejects_padded = false;  // 007
+  bool rejects_codes = false;   // +49 or 12E3
+  bool is_undescribed = false;  // its cells are converted as `type` where they fit, and the sink infers its type
 };
 
 struct FileLayout {

@@ -50,7 +50,6 @@ void PlannedRow::set(std::span<const CsvCell> cells) {
     } else {
       ::new (&field.cell) blocks::Cell(values_ != nullptr ? values_->convert(*field.column, cell.text, field.scratch)
                                                           : convert_scalar(*field.column, cell.text, field.scratch));
-      if (field.column->described && field.cell.kind == blocks::CellKind::kBare) field.cell.kind = blocks::CellKind::kQuoted;
     }
     bytes += field.cell.text.size();
   }

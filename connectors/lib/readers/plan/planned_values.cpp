@@ -43,9 +43,10 @@ blocks::Cell planned_number(const PlanColumn& column, std::string_view text, std
   if (column.spelling.found == TypeKind::kBool) return {CellKind::kBare, trim_cell(text).size() == 4 ? "1" : "0"};
   const std::optional<SpeltNumber> number = read_spelt_number(trim_cell(text), separator == ',' ? ',' : '.');
   if (number ? column.rejects_codes && number->may_be_code : column.rejects_padded && is_zero_padded(text)) reject_identifier(column, text);
-  if (!number && !column.described && separator == ',' && text.find('.') != std::string_view::npos)
+  if (!number && !column.is_undescribed && separator == ',' && text.find('.') != std::string_view::npos)
     throw BadRow(fmt::format("column {:?} has decimal commas, but also {:.60}", column.source, text));
-  if (!number || (number->is_grouped && separator == '\0') || (number->may_be_code && column.described)) return {CellKind::kQuoted, text};
+  if (!number || (number->is_grouped && separator == '\0') || (number->may_be_code && column.is_undescribed))
+    return {CellKind::kQuoted, text};
   scratch.clear();
   number->append(column.type.kind == TypeKind::kFloat || column.type.kind == TypeKind::kDouble, scratch);
   // pandas writes the integers of a column with nulls as 1.0.
@@ -71,7 +72,7 @@ blocks::Cell planned_time(const PlanColumn& column, std::string_view text, std::
   const std::string_view trimmed = trim_cell(text);
   std::optional<SpeltTime> time = read_spelt_time(trimmed);
   // Even before a clock that only the destination can read, the destination must not choose the order of the date.
-  const std::string_view rest = time || column.described ? "" : trimmed.substr(std::min(trimmed.find_first_of(" T"), trimmed.size()));
+  const std::string_view rest = time || column.is_undescribed ? "" : trimmed.substr(std::min(trimmed.find_first_of(" T"), trimmed.size()));
   if (!rest.empty()) time = read_spelt_time(trimmed.substr(0, trimmed.size() - rest.size()));
   // A destination that rounds nanoseconds keeps the cell as it was written.
   if (!time || (time->has_nanoseconds() && values::kind_of_time(text, kSpeltSecondDigitsMax) != TypeKind::kString))

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include <sluice/change/row_describer.hpp>
 #include <sluice/change/table_info.hpp>
 #include <sluice/values/notation.hpp>
 #include <sluice/values/spelling.hpp>
@@ -59,7 +60,8 @@ void DescribedRows::plan_described(const std::string& index, const TableSchema& 
   if (infers_) std::erase_if(columns, [](const TableColumn& column) { return column.type.kind == TypeKind::kUnknown; });
   std::vector<TableColumn> mapped = columns;
   for (std::size_t i = 0; infers_ && i < columns.size(); ++i) {
-    if (!columns[i].type.is_guess) continue;
+    // A mapping cannot change, and a file's later rows may have fractions.
+    if (!columns[i].type.is_guess && (columns[i].type.kind != TypeKind::kInt64 || is_source_table(table))) continue;
     mapped[i].type = guessed_integer_type(columns[i].name, row[columns[i].name], typed_.mapping(index));
     columns[i].type = {.kind = TypeKind::kDecimal};
   }

@@ -54,8 +54,11 @@ void InferredFields::learn(Client& client, const Settings& settings, const Table
   std::size_t position = 0;
   for (const JsonValue field : row) {
     const std::string_view name = field.key();
-    if (declared_type(declared, name, position++) != nullptr || fields_.contains(name) || name == "_id") continue;
+    const Type* const given = declared_type(declared, name, position++);
+    // A CSV column of numbers or times loses its declared type at its first text.
+    if ((given != nullptr && is_source_table(*declared)) || fields_.contains(name) || name == "_id") continue;
     const TypeKind kind = inferred_kind(field);
+    if (given != nullptr && !values::is_number_kind(given->kind) && !values::is_time_kind(given->kind)) continue;
     if (kind == TypeKind::kUnknown || fields_.size() + count >= kInferredFieldsMax || name.size() > kInferredNameBytesMax ||
         name.find('\0') != std::string_view::npos || name.starts_with(values::kOriginalPrefix))
       continue;

@@ -13,6 +13,7 @@
 
 #include "connectors/lib/sql/binary_values.hpp"
 #include "connectors/lib/sql/row_origin.hpp"
+#include "connectors/lib/sql/text.hpp"
 #include "json_literal.hpp"
 #include "value.hpp"
 
@@ -83,6 +84,8 @@ void append_value(const Connection& connection, const RowChange& change, const F
     reject_record(fmt::format("the value for column {} is not UTF-8; use a BLOB column for binary data", cell.column->quoted));
   } else if (kind == TypeKind::kJson) {
     append_json_literal(connection, cell.column->quoted, text, sql);
+  } else if (kind == TypeKind::kDate && text.find('T') == sql::kZeroDate.size() && sql::has_character(text, ':')) {
+    connection.append_literal(text.substr(0, sql::kZeroDate.size()), sql);  // the server does not read a zone
   } else if (kind != TypeKind::kTimestamp) {
     connection.append_literal(text, sql);
   } else if (json == JsonKind::kNumber) {

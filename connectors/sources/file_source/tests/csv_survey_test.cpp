@@ -83,14 +83,14 @@ TEST_F(FileSourceCsvSurvey, AFileThatIsOverwrittenBeforeItsFirstBatchIsSurveyedA
   EXPECT_EQ(read_later(), Lines{R"({"b":30,"a":40})"});
 }
 
-TEST_F(FileSourceCsvSurvey, AColumnThatBecomesTextStillConvertsItsNumbers) {
+TEST_F(FileSourceCsvSurvey, AColumnWithLaterTextStillConvertsItsNumbers) {
   folder_.write("a.csv", "id;sum\n1;1.234,5\n");
   start_with();
   EXPECT_EQ(drain(), Lines{R"({"id":1,"sum":1234.5})"});
   folder_.append("a.csv", "2;n/a\n3;1.234\n4;007\n5;+49\n");
   EXPECT_EQ(read_later(),
-            (Lines{R"({"id":2,"sum":"n/a"})", R"({"id":3,"sum":"1234"})", R"({"id":4,"sum":"007"})", R"({"id":5,"sum":"+49"})"}));
-  expect_problem("file.column_retyped");
+            (Lines{R"({"id":2,"sum":"n/a"})", R"({"id":3,"sum":1234})", R"({"id":4,"sum":"007"})", R"({"id":5,"sum":"+49"})"}));
+  EXPECT_EQ(problems(), "");
 }
 
 TEST_F(FileSourceCsvSurvey, TextThatResemblesANumberOrADateStaysAsWritten) {
@@ -101,7 +101,7 @@ TEST_F(FileSourceCsvSurvey, TextThatResemblesANumberOrADateStaysAsWritten) {
   EXPECT_EQ(read_later(), Lines{R"({"tags":"1,2","host":"192.168.100.200","day":"01/02/2026 or later"})"});
   restart();
   folder_.write("b.csv", "tags,host\n1.5,8\n");
-  EXPECT_EQ(drain(), Lines{R"({"tags":"1.5","host":"8"})"});
+  EXPECT_EQ(drain(), Lines{R"({"tags":1.5,"host":8})"});
 }
 
 TEST_F(FileSourceCsvSurvey, TextWithADotFollowsDecimalCommas) {
@@ -109,7 +109,7 @@ TEST_F(FileSourceCsvSurvey, TextWithADotFollowsDecimalCommas) {
   start_with();
   EXPECT_EQ(drain().size(), 1U);
   folder_.append("a.csv", "2;k.A.\n3;2,50\n");
-  EXPECT_EQ(read_later(), (Lines{R"({"id":2,"preis":"k.A."})", R"({"id":3,"preis":"2.50"})"}));
+  EXPECT_EQ(read_later(), (Lines{R"({"id":2,"preis":"k.A."})", R"({"id":3,"preis":2.50})"}));
 }
 
 TEST_F(FileSourceCsvSurvey, AFileWithAnotherDateOrderWaitsForTheSetting) {

@@ -10,6 +10,7 @@
 #include <fmt/ranges.h>
 
 #include <sluice/change/type.hpp>
+#include <sluice/values/storage.hpp>
 
 #include "runtime/app/commands/copy/advice.hpp"
 #include "runtime/app/commands/copy/column_names.hpp"
@@ -107,7 +108,7 @@ class LoadPlanner {
     for (Column& column : columns_) SLUICE_CHECK(choose_type(column));
     SLUICE_TRY(const json::array key, choose_key());
     leave_out_null_fields(key);
-    keep_nanoseconds(key);
+    const json::array originals = keep_nanoseconds(key);
     const char* const mode = options_.replace ? "replace" : options_.append ? "append" : options_.upsert ? "upsert" : "create";
     json::array loaded;
     json::array shown;
@@ -125,6 +126,7 @@ class LoadPlanner {
         loaded.emplace_back(
             json::object{{"name", name}, {"type", column.type}, {"is_new", column.existing == nullptr}, {"retype", column.is_retyped}});
     }
+    loaded.insert(loaded.end(), originals.begin(), originals.end());
     const bool retypes = std::ranges::any_of(columns_, &Column::is_retyped);
     LoadPlan plan{.source = survey_.as_object(),
                   .load = {{"mode", mode}, {"key", key}, {"columns", loaded}, {"retype", retypes}},
@@ -267,12 +269,19 @@ class LoadPlanner {
     }
   }
 
-  // A key cannot have an original, and neither can a load that sets bad rows aside.
-  void keep_nanoseconds(const json::array& key) {
+  // A key cannot have an original. A load that sets bad rows aside cannot add the column for one later, so this returns those columns.
+  json::array keep_nanoseconds(const json::array& key) {
+    json::array originals;
     for (Column& column : columns_) {
       if (column.existing != nullptr || column.is_requested || value_field(*column.surveyed, "has_nanoseconds") != true) continue;
-      if (!options_.bad_rows.empty() || std::ranges::count(key, json::value(column.name)) > 0) column.type = "string";
+      const std::string original = values::original_column(column.name);
+      if (std::ranges::count(key, json::value(column.name)) > 0 || std::ranges::count(columns_, original, &Column::name) > 0) {
+        column.type = "string";
+      } else if (!options_.bad_rows.empty() && value_field(table_, "exists").is_bool()) {
+        originals.emplace_back(json::object{{"name", original}, {"type", "string"}, {"is_new", true}, {"retype", false}});
+      }
     }
+    return originals;
   }
 
   [[nodiscard]] std::string note_on(const Column& column) const {
