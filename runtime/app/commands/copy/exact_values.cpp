@@ -42,7 +42,8 @@ const char* form_of_input(const std::string& input, const json::value& existing,
   if (destination != CopyAddress::Kind::kPostgres) return nullptr;
   const auto has_year = [](const std::string& text) { return text.contains("date") || text.contains("timestamp"); };
   if (has_year(input) && has_year(type) && value_field(existing, "widens") != true) return "era";
-  if (input.contains("decimal(38,18)") && (type == "decimal" || type == "list<decimal>")) return "padded";
+  const bool is_plain_numeric = input.contains("decimal(38,9)") || input.contains("decimal(38,18)");
+  if (is_plain_numeric && (type == "decimal" || type == "list<decimal>")) return "padded";
   if (input.contains("decimal(20,0)") && native.starts_with("pg_lsn")) return "lsn";
   const bool is_other = type.contains("other") && !native.starts_with("money");
   if (input.contains("decimal(22,6)") && (is_other || native.starts_with("interval"))) return "interval";
