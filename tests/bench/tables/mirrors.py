@@ -35,7 +35,7 @@ class JobFile(Side):
 
     def create(self) -> None:
         self.target.create()
-        self.daemon.deploy("orders", job_section("source", "postgres_cdc_source", connection=self.source.uri())
+        self.daemon.deploy("orders", "edition = 3\n" + job_section("source", "postgres_cdc_source", connection=self.source.uri())
                            + job_section("sink", "postgres_sink", connection=self.target.uri()))
 
     def start(self) -> None:
