@@ -471,7 +471,7 @@ bool RowConverter::add_inferred_integer(ColumnId id, std::string_view text) {
   }
   const auto real = is_written_as_integer(text) ? std::nullopt : values::parse_double(text);
   // An integer beyond 64 bits is then rounded, and keeps its original.
-  if (real || (keeps_original(id) && values::split_number(text))) draft().settle(id, TypeKind::kDouble);
+  if (real || (fit_ && values::split_number(text))) draft().settle(id, TypeKind::kDouble);
   return add_fixed(id, real);
 }
 

@@ -107,8 +107,13 @@ class Sink(TrackedMirrorTests, catalogue.SinkCase):
                 return []
             # A search fails while the shard of a new index is starting.
             request("GET", f"{self.server.url}/_cluster/health/{index}?wait_for_active_shards=1&timeout=110s")
-            request("POST", f"{url}/_refresh?ignore_unavailable=true")
-            return [hit["_source"] for hit in json.loads(request("GET", f"{url}/_search?size=100&ignore_unavailable=true"))["hits"]["hits"]]
+            try:
+                request("POST", f"{url}/_refresh?ignore_unavailable=true")
+                return [hit["_source"] for hit in json.loads(request("GET", f"{url}/_search?size=100&ignore_unavailable=true"))["hits"]["hits"]]
+            except RuntimeError as error:
+                if "all shards failed" not in str(error):
+                    raise
+                return documents(table)  # a reload has replaced the index since the wait
 
         index = {"aliases": {f"{self.name}-search": {}}, "mappings": {"properties": {"big": {"type": "text", "analyzer": "simple"}}}}
         request("PUT", f"{self.server.url}/{self.name}-public.items", json.dumps(index))
