@@ -78,7 +78,7 @@ class EveryPair(Case):
         folder, init = self.root / f"{source}-{sink}", ("init", "--source", source, "--sink", sink)
         folder.mkdir()
         bare = folder / "data.toml"
-        bare.write_text(bare_end(source) + bare_end(sink))
+        bare.write_text("edition = 3\n" + bare_end(source) + bare_end(sink))
         done = sluice(*init, "--dir", folder / "files", "--topic", "data/records" if "topics" in declaration(source) else "data/data")
         if done.returncode != 0:
             self.assertIn("accepts only", done.stdout + done.stderr)
