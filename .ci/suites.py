@@ -152,7 +152,9 @@ def resolve(check: str, registered: dict[str, Test]) -> dict[str, Test]:
 def narrow_margins(tests: dict[str, Test], results: Path) -> list[str]:
     """Describes each test in CTest's JUnit file that would time out on a machine TIMEOUT_MARGIN times as slow."""
     times = [(case.attrib["name"], float(case.attrib["time"])) for case in ElementTree.parse(results).iterfind("testcase")]
-    return [f"{name}: {seconds:.0f} of {tests[name].timeout:.0f} s" for name, seconds in times if seconds * TIMEOUT_MARGIN > tests[name].timeout]
+    # The name of a parameterised test can contain an address, which changes when the tests are listed again.
+    return [f"{name}: {seconds:.0f} of {tests[name].timeout:.0f} s" for name, seconds in times
+            if name in tests and seconds * TIMEOUT_MARGIN > tests[name].timeout]
 
 
 def print_margins(tests: dict[str, Test], results: Path) -> None:

@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 add_test(NAME Docs.RoutesMatchOpenApi COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/scripts/lib/route_table.py --check)
 add_test(NAME Docs.SdkReferenceListsEveryHeader COMMAND Python3::Interpreter ${CMAKE_SOURCE_DIR}/scripts/lib/sdk_index.py --check)
-add_test(NAME Docs.Editions COMMAND Python3::Interpreter -m tests.docs.editions_test WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-set_tests_properties(Docs.RoutesMatchOpenApi Docs.SdkReferenceListsEveryHeader Docs.Editions PROPERTIES LABELS "style")
+set_tests_properties(Docs.RoutesMatchOpenApi Docs.SdkReferenceListsEveryHeader PROPERTIES LABELS "style")
 
 # The example of docs/reference/sdk-http.md.
 add_library(docs_orders_source MODULE orders_source.cpp)
@@ -13,4 +12,5 @@ target_link_options(docs_orders_source PRIVATE -Wl,--version-script=${CMAKE_SOUR
 sluice_only_in(test_helpers docs_orders_source)
 
 sluice_python_test(Docs.examples examples_test.py)
+sluice_python_test(Docs.editions editions_test.py)
 sluice_python_test(Docs.installed_manual installed_manual_test.py)

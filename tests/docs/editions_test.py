@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The manual, the templates and the console name the newest edition. It needs no build: python3 -m tests.docs.editions_test"""
+"""The manual, the templates and the console name the newest edition."""
 import re
 import subprocess
 import unittest
 from pathlib import Path
 
 from scripts.lib.settings_tables import default_notes
+from tests.support.command_line import main
 
 ROOT = Path(__file__).resolve().parents[2]
 NEWEST = re.search(r"kNewestEdition = (\d+);", (ROOT / "runtime/config/jobs/declaration.hpp").read_text(encoding="utf-8"))[1]
@@ -61,4 +62,4 @@ class SettingsTables(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    main()

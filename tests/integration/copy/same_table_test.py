@@ -6,7 +6,9 @@ import subprocess
 from contextlib import closing
 
 from tests.integration.copy.copy_case import SHOP, CopyCase
-from tests.support.command_line import PROGRAM, main
+from tests.support.command_line import BUILD, PROGRAM, main
+from tests.support.connector_files import job_section
+from tests.support.daemon import Daemon
 from tests.support.seed import choose_seed
 from tests.support.waiting import wait_for
 
@@ -75,7 +77,8 @@ class SameTable(CopyCase):
 
     def test_a_killed_job_keeps_its_plan(self):
         rng = random.Random(choose_seed())
-        self.write_job("t", 'plugin = "sqlite_sink"\npath = "job.db"')
+        job = "edition = 3\n" + job_section("source", "file_source", paths=[f"{self.root}/t/*"])
+        daemon = self.enterContext(Daemon(BUILD, {"t": job + job_section("sink", "sqlite_sink", path=f"{self.root}/job.db")}))
         # Only the first row shows how to read the others.
         self.write("t/a.csv", "Report\n\nid;day;total\n0;25/03/2026;0,5\n")
         rows = 20_000
@@ -91,13 +94,10 @@ class SameTable(CopyCase):
             with open(self.root / "t/a.csv", "a", encoding="utf-8") as file:
                 file.write(lines)
             goal = kill * rows + rng.randrange(rows)
-            with subprocess.Popen([PROGRAM, "run", "t.toml"], cwd=self.root, env=self.env | {"SLUICE__HTTP__TCP": "false"},
-                                  stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as daemon:
-                try:
-                    wait_for(lambda goal=goal: count() > goal, "more rows", 120, interval=0.01)
-                finally:
-                    daemon.kill()
-        self.run_job("t.toml", "--strict")
+            daemon.spawn()
+            wait_for(lambda goal=goal: count() > goal, "more rows", 120, interval=0.01)
+            daemon.kill()
+        self.assertEqual(daemon.spawn("--until-drained", "--strict").wait(240), 0)
         self.assertEqual(self.query("job.db", "SELECT day, count(DISTINCT id), sum(total) FROM t GROUP BY day ORDER BY day"),
                          [("2026-02-01", 3 * rows, 3000 * rows), ("2026-03-25", 1, 0.5)])
 

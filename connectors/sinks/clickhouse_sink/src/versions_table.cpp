@@ -34,7 +34,7 @@ std::string view_comment_prefix(std::string_view storing_table) {
 }
 
 std::optional<std::string> find_storing_table(Server& server, const Settings& settings, const std::string& name) {
-  const std::string versions = versions_table(name);
+  std::string versions = versions_table(name);
   std::string engine;
   for (const JsonValue row : server.select(fmt::format("SELECT name, engine FROM system.tables WHERE database = {} AND name IN ({}, {})",
                                                        quote_literal(settings.database), quote_literal(name), quote_literal(versions)))) {

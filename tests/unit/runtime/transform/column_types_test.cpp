@@ -104,8 +104,11 @@ std::string known_after(const std::string& steps, const std::string& payload, co
   return shown;
 }
 
-const std::string kCastOfDay = "{`type`:`cast`,`fields`:{`day`:`string`}}";
-const std::string kRowWithDay = "{`id`:1,`day`:`2026-03-01`,`at`:1772355600,`log`:`2026-03-01T09:00:00Z stdout F hi`}";
+std::string cast_of_day() {
+  return "{`type`:`cast`,`fields`:{`day`:`string`}}";
+}
+
+constexpr const char* kRowWithDay = "{`id`:1,`day`:`2026-03-01`,`at`:1772355600,`log`:`2026-03-01T09:00:00Z stdout F hi`}";
 
 TEST(KnownTypes, AParserDescribesItsFields) {
   const std::string line = "192.0.2.1 - - [01/Mar/2026:09:00:00 +0000] `GET / HTTP/1.1` 200 -";
@@ -120,14 +123,14 @@ TEST(KnownTypes, AParserDescribesItsFields) {
 }
 
 TEST(KnownTypes, AMergingParserKeepsTheOtherFields) {
-  EXPECT_EQ(known_after(kCastOfDay + ",{`type`:`parse_container_log`,`field`:`log`,`target`:`.`}", kRowWithDay),
+  EXPECT_EQ(known_after(cast_of_day() + ",{`type`:`parse_container_log`,`field`:`log`,`target`:`.`}", kRowWithDay),
             "struct<day:string,time:timestamptz,stream:string,partial:boolean,message:string>");
-  EXPECT_EQ(known_after(kCastOfDay + ",{`type`:`parse_container_log`,`field`:`log`}", kRowWithDay), "struct<day:string>");
+  EXPECT_EQ(known_after(cast_of_day() + ",{`type`:`parse_container_log`,`field`:`log`}", kRowWithDay), "struct<day:string>");
 }
 
 TEST(KnownTypes, ConversionsDescribeTheirFields) {
-  EXPECT_EQ(known_after(kCastOfDay + ",{`type`:`mask`,`fields`:[`id`]},{`type`:`timestamp`,`field`:`at`,`from`:[`unix`],`target`:`t`},"
-                                     "{`type`:`timestamp`,`field`:`at`,`from`:[`unix`],`to`:`unix_ms`}",
+  EXPECT_EQ(known_after(cast_of_day() + ",{`type`:`mask`,`fields`:[`id`]},{`type`:`timestamp`,`field`:`at`,`from`:[`unix`],`target`:`t`},"
+                                        "{`type`:`timestamp`,`field`:`at`,`from`:[`unix`],`to`:`unix_ms`}",
                         kRowWithDay),
             "struct<day:string,id:string,t:timestamptz,at:int64>");
 }
@@ -135,23 +138,24 @@ TEST(KnownTypes, ConversionsDescribeTheirFields) {
 TEST(KnownTypes, AnUncertainOrOverwrittenFieldIsNotDescribed) {
   EXPECT_EQ(known_after("{`type`:`cast`,`fields`:{`day`:`string`},`when`:{`field`:`id`,`equals`:1}}", kRowWithDay), "none");
   EXPECT_EQ(known_after("{`type`:`mask`,`fields`:[`id`],`pattern`:`7`}", kRowWithDay), "none");
-  EXPECT_EQ(known_after(kCastOfDay + ",{`type`:`add_fields`,`fields`:{`day`:5}}", kRowWithDay), "none");
-  EXPECT_EQ(known_after(kCastOfDay + ',' + jq(".day = 5"), kRowWithDay), "none");
-  EXPECT_EQ(known_after(jq(".") + ',' + kCastOfDay, kRowWithDay), "struct<day:string>");
+  EXPECT_EQ(known_after(cast_of_day() + ",{`type`:`add_fields`,`fields`:{`day`:5}}", kRowWithDay), "none");
+  EXPECT_EQ(known_after(cast_of_day() + ',' + jq(".day = 5"), kRowWithDay), "none");
+  EXPECT_EQ(known_after(jq(".") + ',' + cast_of_day(), kRowWithDay), "struct<day:string>");
 }
 
 TEST(KnownTypes, TheyCompleteADescriptionAndKeepItsKey) {
-  EXPECT_EQ(known_after("{`type`:`mask`,`fields`:[`at`]}," + kCastOfDay, kRowWithDay,
+  EXPECT_EQ(known_after("{`type`:`mask`,`fields`:[`at`]}," + cast_of_day(), kRowWithDay,
                         {.headers = {{"sluice.schema", "key(id) struct<id:int32,at:int64>"}}}),
             "key(id) struct<id:int32,at:string,day:string>");
-  EXPECT_EQ(known_after("{`type`:`add_fields`,`fields`:{`$headers.sluice.schema`:`key(id) struct<id:auto>`}}," + kCastOfDay, kRowWithDay),
-            "key(id) struct<id:auto,day:string>");
+  EXPECT_EQ(
+      known_after("{`type`:`add_fields`,`fields`:{`$headers.sluice.schema`:`key(id) struct<id:auto>`}}," + cast_of_day(), kRowWithDay),
+      "key(id) struct<id:auto,day:string>");
 }
 
 TEST(KnownTypes, TheyHideNoDatabaseColumnsAndDescribeNoChangeEvent) {
-  EXPECT_EQ(known_after(kCastOfDay, kRowWithDay, {.headers = {{"postgres.columns", "{`id`:[23,-1,1]}"}}}), "none");
-  EXPECT_EQ(known_after(kCastOfDay, "{`op`:`c`,`after`:{`id`:1},`day`:1}"), "none");
-  EXPECT_EQ(known_after(kCastOfDay, "TOMBSTONE"), "none");
+  EXPECT_EQ(known_after(cast_of_day(), kRowWithDay, {.headers = {{"postgres.columns", "{`id`:[23,-1,1]}"}}}), "none");
+  EXPECT_EQ(known_after(cast_of_day(), "{`op`:`c`,`after`:{`id`:1},`day`:1}"), "none");
+  EXPECT_EQ(known_after(cast_of_day(), "TOMBSTONE"), "none");
 }
 
 }  // namespace
