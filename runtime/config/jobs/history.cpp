@@ -7,6 +7,7 @@
 #include <boost/json.hpp>
 
 #include "runtime/base/files.hpp"
+#include "runtime/config/jobs/declaration.hpp"
 #include "runtime/config/tree_json.hpp"
 #include "runtime/config/validate.hpp"
 
