@@ -58,15 +58,7 @@ RetryOrder::Note& RetryOrder::loaded_note(const Record& record) {
 }
 
 mirror::UpsertOrder::Event RetryOrder::event_of(const Row& row) {
-  const auto name_of = [](const auto& log) { return fmt::format("{} {} {}", log.cluster_id_high, log.cluster_id_low, log.incarnation); };
-  const Record record = (*batch_)[row.index];
-  const sluice_origin* const origin = record.abi().origin;
-  log_ = origin != nullptr ? name_of(*origin) : name_of(batch_->abi());
-  return {.key = row.key,
-          .log = log_,
-          .partition = batch_->origin_of(record).partition,
-          .offset = origin != nullptr ? origin->offset : record.offset(),
-          .is_retried = origin != nullptr};
+  return positions_.event_of(*batch_, (*batch_)[row.index], row.key);
 }
 
 bool RetryOrder::admit(std::uint32_t index, std::string_view target, std::string_view id, bool merges) {
@@ -78,21 +70,11 @@ bool RetryOrder::admit(std::uint32_t index, std::string_view target, std::string
       throw RecordError(codes_.record, "the retried record would overwrite newer fields of its document",
                         {.hint = "Have the source send the row again, and purge the dead letters."});
     }
-    context_.log(LogLevel::kInfo,
-                 fmt::format("skipped the retried record at offset {}, because {} has a newer document", event_of(row).offset, target));
+    upserts::log_skipped_retry(context_, record, target);
     return false;
   }
   rows_.push_back(std::move(row));
   return true;
-}
-
-void RetryOrder::report_unordered(const std::string& target) const {
-  if (context_.lasting_condition(codes_.unordered, target).is_open()) return;
-  context_.raise_condition({.code = codes_.unordered,
-                            .subject = target,
-                            .text = "a retried dead letter may have replaced a newer document in " + target,
-                            .hint = "Compare the retried rows with the source, or read them again."});
-  context_.sync_conditions();
 }
 
 // The records are written already. After a crash, they are written and noted again, because they were not delivered.
@@ -106,7 +88,7 @@ void RetryOrder::settle(std::uint32_t end, const std::function<bool(std::uint32_
     } else if (!record.is_redriven() && !note.order.has_rejections()) {
       continue;
     } else if (note.order.admit(event_of(row)) == Decision::kUnorderedRetry) {
-      report_unordered(row.key.substr(0, row.target_size));
+      upserts::report_unordered_retry(context_, codes_.unordered, row.key.substr(0, row.target_size));
     }
     note.has_changes = true;
   }

@@ -12,8 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include <sluice/mirror/upsert_order.hpp>
-#include <sluice/sink.hpp>
+#include "connectors/lib/upserts/retries.hpp"
 
 namespace sluice::documents {
 
@@ -65,7 +64,6 @@ class RetryOrder {
   [[nodiscard]] Note& loaded_note(const Record& record);
   // Valid until the next call, and as long as `row`.
   [[nodiscard]] mirror::UpsertOrder::Event event_of(const Row& row);
-  void report_unordered(const std::string& target) const;
   void save(const std::string& key, Note& note) const;
 
   const Context& context_;
@@ -79,7 +77,7 @@ class RetryOrder {
   std::map<Note*, mirror::UpsertOrder> expected_;  // each note as if the admitted retries were written
   std::vector<Row> rows_;
   std::size_t settled_ = 0;  // of rows_
-  std::string log_;
+  upserts::RecordPositions positions_;
 };
 
 }  // namespace sluice::documents

@@ -10,15 +10,12 @@
 #include <sluice/mirror/table_target.hpp>
 
 #include "connectors/lib/sql/text.hpp"
+#include "connectors/lib/sql/upsert_codes.hpp"
 
 namespace sluice::sql {
 namespace {
 
 using OrderKeys = mirror::UpsertOrder::Change;
-
-std::string ordered_log(const auto& abi) {
-  return fmt::format("{} {} {}", abi.cluster_id_high, abi.cluster_id_low, abi.incarnation);
-}
 
 OrderKeys order_keys_of_event(const mirror::RowChange& change) {
   const std::string table = fmt::format("{}\n{}\n{}\n", change.database, change.source_schema, change.source_table);
@@ -101,18 +98,18 @@ OrderKeys order_keys_of_row(const mirror::RowChange& change, const std::string& 
 
 void RetryOrder::begin(OrderStore* store, const Batch& batch, bool is_last_attempt) {
   end();
-  is_open_ = true;
+  batch_ = &batch;
   store_ = store;
   if (store == nullptr) return;
   partition_ = ordered_partition(batch.abi());
   has_note_ = store->has_note(partition_);
   is_last_attempt_ = is_last_attempt;
   tracks_writes_ = has_note_ || is_last_attempt;
-  if (tracks_writes_) log_ = ordered_log(batch.abi());
 }
 
 void RetryOrder::end() {
-  is_open_ = has_note_ = is_last_attempt_ = tracks_writes_ = false;
+  batch_ = nullptr;
+  has_note_ = is_last_attempt_ = tracks_writes_ = false;
   store_ = nullptr;
   locked_.clear();
   last_attempt_.clear();
@@ -127,17 +124,13 @@ mirror::UpsertOrder& RetryOrder::lock(const OrderedPartition& partition) {
 }
 
 RetryOrder::Decision RetryOrder::admit(const Record& record, Change change) {
-  if (const sluice_origin* const origin = record.abi().origin) {
-    // A note in memory would miss rollbacks and the writes of other workers.
-    if (store_ == nullptr) return Decision::kUnorderedRetry;
-    const std::string log = ordered_log(*origin);
-    change.log = log;
-    change.offset = origin->offset;
-    change.is_retried = true;
-    return lock(ordered_partition(*origin)).admit_change(change);
-  }
-  change.log = log_;
-  change.offset = record.offset();
+  // A note in memory would miss rollbacks and the writes of other workers.
+  if (record.is_redriven() && store_ == nullptr) return Decision::kUnorderedRetry;
+  const mirror::UpsertOrder::Event position = positions_.event_of(*batch_, record);
+  change.log = position.log;
+  change.offset = position.offset;
+  change.is_retried = position.is_retried;
+  if (change.is_retried) return lock(ordered_partition(*record.abi().origin)).admit_change(change);
   if (is_last_attempt_) last_attempt_.push_back(change);
   return has_note_ ? lock(partition_).admit_change(change) : Decision::kWrite;
 }
@@ -165,9 +158,7 @@ bool RetryOrder::admit_row(const Record& record, const mirror::RowChange& change
                       {.hint = "Have the source send the current row again, and purge the dead letters."});
   }
   if (decision == Decision::kSkip) {
-    context_.log(LogLevel::kInfo,
-                 fmt::format("skipped the retried record at offset {}, because a later one has replaced its row in table {}",
-                             record.abi().origin->offset, table));
+    upserts::log_skipped_retry(context_, record, table);
     return false;
   }
   if (change.operation != ChangeOperation::kInsert) unordered_.insert(table);
@@ -182,13 +173,7 @@ void RetryOrder::save_notes() {
 
 void RetryOrder::before_commit() {
   save_notes();
-  for (const std::string& table : unordered_) {
-    context_.raise_condition({.code = kRetryOrderCode,
-                              .subject = table,
-                              .text = "a retried dead letter may have replaced a newer row in table " + table,
-                              .hint = "Compare the retried rows with the source, or have the source send them again."});
-  }
-  if (!unordered_.empty()) context_.sync_conditions();
+  for (const std::string& table : unordered_) upserts::report_unordered_retry(context_, kRetryOrderCode, table);
 }
 
 void RetryOrder::store_rejection(OrderStore& store) {

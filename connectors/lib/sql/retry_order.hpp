@@ -7,20 +7,14 @@
 #include <string>
 #include <vector>
 
-#include <sluice/connector/codes.hpp>
 #include <sluice/context.hpp>
 #include <sluice/mirror/row_change.hpp>
 #include <sluice/mirror/upsert_order.hpp>
 
 #include "connectors/lib/sql/order_store.hpp"
+#include "connectors/lib/upserts/retries.hpp"
 
 namespace sluice::sql {
-
-inline constexpr const char* kRetryOrderCode = "sql.retry_order";
-// For SLUICE_CODES.
-inline constexpr Code kRetryOrderCodes[] = {
-    {kRetryOrderCode, CodeKind::kConflict,
-     "A retried dead letter may have replaced a newer row. Check it, then run `sluice connector acknowledge`."}};
 
 // Keeps a retried dead letter from undoing a later record of its partition. It names the keys that a record touches, and UpsertOrder
 // decides.
@@ -37,7 +31,7 @@ class RetryOrder {
   // For a plain row or a tombstone. Returns false if it must be skipped. `key` names the key's fields if `change.match` is empty.
   [[nodiscard]] bool admit_row(const Record& record, const mirror::RowChange& change, std::span<const std::string> key);
   // If false, the record needs neither call. It is always false outside TransactionLoop.
-  [[nodiscard]] bool concerns(const Record& record) const { return tracks_writes_ || (is_open_ && record.is_redriven()); }
+  [[nodiscard]] bool concerns(const Record& record) const { return tracks_writes_ || (batch_ != nullptr && record.is_redriven()); }
 
   // The rest is for TransactionLoop. Without a store, the order of every retry is unknown. `is_last_attempt` means that the transaction
   // has one record, which a fault rejects.
@@ -69,8 +63,8 @@ class RetryOrder {
   // The state of one transaction.
   OrderStore* store_ = nullptr;
   OrderedPartition partition_;
-  std::string log_;
-  bool is_open_ = false;
+  const Batch* batch_ = nullptr;
+  upserts::RecordPositions positions_;
   bool has_note_ = false;
   bool is_last_attempt_ = false;
   bool tracks_writes_ = false;

@@ -73,10 +73,7 @@ void RowPreparer::choose_upsert_key(const Record& record, RowChange& change) {
   if (described != nullptr && described->has_database_text && record.has_key()) described = nullptr;
   if (described == nullptr && tables_.find(change) == nullptr)
     throw ConfigError("/key_columns", "creating a table for upserts needs `key_columns`");
-  if (described == nullptr || !appended_.contains(change.table)) {
-    allow_appending(described, change.table, settings_.infer_types, database_.setup_error, context_);
-    appended_.emplace(change.table);
-  }
+  keyless_.admit(described, change.table);
   change.operation = ChangeOperation::kInsert;
 }
 

@@ -9,6 +9,7 @@
 
 #include <sluice/change/table_schema.hpp>
 
+#include "connectors/lib/sql/keyless_tables.hpp"
 #include "connectors/lib/sql/record_decoder.hpp"
 #include "connectors/lib/sql/stored_names.hpp"
 #include "connectors/lib/sql/table_planner.hpp"
@@ -86,7 +87,7 @@ class RowPreparer {
   RowSource source_;
   std::vector<std::string> key_;  // of the current row; a copy, because adapting the table would invalidate the names
   std::set<std::pair<std::string, std::string>> reloaded_;  // the schemas and tables of this transaction
-  std::set<std::string, std::less<>> appended_;             // the tables that allow_appending has accepted
+  KeylessTables keyless_{context_, database_.setup_error, settings_.infer_types};
 };
 
 }  // namespace sluice::sql

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include <sluice/binding.hpp>
-#include <sluice/change/row_describer.hpp>
+#include <sluice/change/declared_type.hpp>
 
 #include "connectors/lib/sql/load_settings.hpp"
 

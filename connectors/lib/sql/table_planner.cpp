@@ -6,7 +6,6 @@
 #include <set>
 
 #include <sluice/change/table_schema.hpp>
-#include <sluice/outcome.hpp>
 #include <sluice/values/numbers.hpp>
 #include <sluice/values/spelling.hpp>
 #include <sluice/values/widening.hpp>
@@ -48,6 +47,13 @@ bool would_be_converted(TypeKind column, JsonValue value) {
          (!values::split_number(text, values::NumberSyntax::kJson) || has_character(word, 'e'));
 }
 
+// The kind of column for a number whose precision nothing declares.
+TypeKind kind_of_open_number(const values::Number& number, const PlanRules& rules) {
+  if (rules.open_digits == 0 || (number.scale() <= rules.open_scale && number.whole_digits() <= rules.open_digits - rules.open_scale))
+    return TypeKind::kDecimal;
+  return rules.native_types ? TypeKind::kDouble : TypeKind::kString;
+}
+
 }  // namespace
 
 Type TablePlanner::guess(JsonValue value) const {
@@ -55,9 +61,8 @@ Type TablePlanner::guess(JsonValue value) const {
   Type type = values::infer_type(value, rules_.inference);
   type.is_guess = false;  // the column's comment already allows widening
   if (type.kind != TypeKind::kDecimal || rules_.open_digits == 0) return type;
-  const values::Number number = values::split_number(value.text()).value_or(values::Number());
-  if (number.scale() <= rules_.open_scale && number.whole_digits() <= rules_.open_digits - rules_.open_scale) return type;
-  return {.kind = rules_.native_types ? TypeKind::kDouble : TypeKind::kString};
+  const TypeKind kind = kind_of_open_number(values::split_number(value.text()).value_or(values::Number()), rules_);
+  return kind == type.kind ? type : Type{.kind = kind};
 }
 
 PlannedColumn TablePlanner::new_column(const Field& field, bool is_key, const TableSchema* declared,
@@ -134,9 +139,7 @@ std::optional<Type> TablePlanner::type_for_misfit(const Column& column, JsonValu
   if ((!values::is_integer_kind(present) && present != TypeKind::kDecimal) || value.as_int64()) return std::nullopt;
   const auto number = values::split_number(value.text(), values::NumberSyntax::kSql);
   if (!number || check_fit(value.text(), column, /*has_database_text=*/false) == values::Fit::kExact) return std::nullopt;
-  const bool is_held =
-      rules_.open_digits == 0 || (number->scale() <= rules_.open_scale && number->whole_digits() <= rules_.open_digits - rules_.open_scale);
-  return Type{.kind = is_held ? TypeKind::kDecimal : rules_.native_types ? TypeKind::kDouble : TypeKind::kString};
+  return Type{.kind = kind_of_open_number(*number, rules_)};
 }
 
 std::optional<Type> TablePlanner::needed_type(const Column& column, const Type* declared, JsonValue value) const {
@@ -223,16 +226,6 @@ void TablePlanner::drop_untyped_nulls(RowChange& change, const TableSchema* decl
     std::erase_if(*fields, is_untyped);
     if (fields->empty()) fields->push_back(first);
   }
-}
-
-void allow_appending(const TableSchema* declared, std::string_view table, bool is_strict, std::string_view code, const Context& context) {
-  if (declared != nullptr && is_source_table(*declared)) return;
-  const std::string text = "table " + std::string(table) + " has no primary key to upsert by";
-  const std::string hint = R"(Add one, set `key_columns` to the columns of a unique index, or set `mode = "insert"`.)";
-  if (declared == nullptr) throw ConnectorError(std::string(code), text, {.hint = hint});
-  if (is_strict) throw ConfigError("/key_columns", text, hint);
-  context.set_condition(
-      {.code = std::string(code), .subject = std::string(table), .text = text + ", so the rows are appended", .hint = hint});
 }
 
 }  // namespace sluice::sql

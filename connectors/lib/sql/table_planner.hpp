@@ -8,9 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include <sluice/change/row_describer.hpp>
+#include <sluice/change/declared_type.hpp>
 #include <sluice/change_event.hpp>
-#include <sluice/context.hpp>
 
 #include "connectors/lib/sql/target_column.hpp"
 
@@ -62,7 +61,7 @@ struct TablePlan {
 // In each function, `declared` is the row's description, or null.
 class TablePlanner {
  public:
-  explicit TablePlanner(PlanRules rules) : rules_(std::move(rules)), describer_(rules_.inference) {}
+  explicit TablePlanner(PlanRules rules) : rules_(std::move(rules)) {}
 
   // It only adds and widens, so earlier rows still fit. `table` is null if it is missing.
   [[nodiscard]] TablePlan plan(const RowChange& change, const TableSchema* declared, const PlannedTable* table,
@@ -88,11 +87,6 @@ class TablePlanner {
   [[nodiscard]] std::optional<Type> widened(const Column& column, const Type& needed, const TableSchema* declared, bool is_declared) const;
 
   const PlanRules rules_;
-  const RowDescriber describer_;
 };
-
-// For an upsert into a table without a key, of rows that have none either. Returns if the sink may append them, as it does for a source
-// table without a key. The rows of a file get a warning with this code, or an error if `is_strict`. Undescribed rows always get one.
-void allow_appending(const TableSchema* declared, std::string_view table, bool is_strict, std::string_view code, const Context& context);
 
 }  // namespace sluice::sql

@@ -165,7 +165,7 @@ class RowTables:
         self.deploy_sink(mode="upsert", infer_types=True)
         self.assertIn("key_columns", self.run_job(code=1))
         self.deploy_sink(mode="upsert")
-        self.assertIn("so the rows are appended", self.run_job(code=1))
+        self.assertIn("so they are appended", self.run_job(code=1))
         self.assertEqual(self.select("v", "t ORDER BY v"), [["new"], ["old"]])
 
     def test_inferred_columns_follow_later_values(self):

@@ -58,7 +58,7 @@ class Rows(table_test.TableTest):
         self.write("plain", {"id": 1})
         self.assertEqual((self.table("keyed"), self.table("keyless")), ([{"id": 1, "price": 19.99}], [{"id": 1}] * 2))
         self.assertNotIn("parquet", str(list(self.warnings())))
-        self.assertIn('appended although `mode` is "upsert"', self.warnings()["s3.no_key", "keyless/"])
+        self.assertIn("so they are appended", self.warnings()["s3.no_key", "keyless/"])
         self.assertEqual(str(self.daemon.run_json("dlq", "list", "out")).count("s3.no_key"), 2)
         self.send("keyed", {"before": None, "after": {"id": 1}, "source": {"connector": "postgresql"}, "op": "u"}, keyed)
         self.assertEqual(self.wait(lambda: self.daemon.status("out")["state"] == "error" and self.daemon.status("out")["last_error"], "the error")["code"],

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include <sluice/change/row_describer.hpp>
+#include <sluice/change/declared_type.hpp>
 #include <sluice/mirror/column_plan.hpp>
 
 #include "server.hpp"

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include <sluice/change/row_describer.hpp>
+#include <sluice/change/declared_type.hpp>
 #include <sluice/change/table_info.hpp>
 #include <sluice/values/notation.hpp>
 #include <sluice/values/spelling.hpp>

@@ -16,9 +16,9 @@
 #include "bulk_api.hpp"
 #include "connectors/lib/cdc/unsigned_columns.hpp"
 #include "connectors/lib/documents/assigned_topics.hpp"
-#include "connectors/lib/documents/keyless_rows.hpp"
 #include "connectors/lib/documents/renaming_target.hpp"
 #include "connectors/lib/documents/retry_order.hpp"
+#include "connectors/lib/upserts/keyless_rows.hpp"
 #include "described_rows.hpp"
 #include "field_names.hpp"
 #include "index_target.hpp"
@@ -82,7 +82,7 @@ class ElasticsearchSink : public Sink {
   cdc::UnsignedColumns unsigned_;
   StateIndex state_{settings_, context_, cluster_};
   documents::RetryOrder order_;
-  documents::KeylessRows keyless_{context_, "elasticsearch.no_key", kKeyHint, settings_.infer_types};
+  upserts::KeylessRows keyless_{context_, "elasticsearch.no_key", kKeyHint, settings_.infer_types};
   documents::AssignedTopics topics_{context_};
   const bool has_plain_names_ = settings_.mode != Mode::kDataStream && settings_.alias() != settings_.index;
   NameTemplate alias_template_{"/index", settings_.alias()};

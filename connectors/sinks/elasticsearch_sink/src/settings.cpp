@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include <sluice/change/row_describer.hpp>
+#include <sluice/change/declared_type.hpp>
 #include <sluice/mirror/table_target.hpp>
 #include <sluice/name_template.hpp>
 #include <sluice/utf8.hpp>

@@ -168,7 +168,7 @@ class Upserter(Appender):
             return
         source = read_table_schema(message.headers)
         self.session.context.set_condition(
-            "iceberg.no_key", f'the rows for table {self.label} have no key, so they are appended although `mode` is "upsert"', subject=self.label,
+            "iceberg.no_key", f"the rows for table {self.label} have no key, so they are appended and replace none", subject=self.label,
             severity="info" if source and (source.name or source.has_database_text) else "warning",
             hint=f'To replace rows, end {_NAME_KEY_HINT} Otherwise set mode = "append".')
 

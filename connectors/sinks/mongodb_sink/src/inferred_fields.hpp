@@ -5,7 +5,7 @@
 #include <map>
 #include <string>
 
-#include <sluice/change/row_describer.hpp>
+#include <sluice/change/declared_type.hpp>
 #include <sluice/values/storage.hpp>
 
 #include "client.hpp"

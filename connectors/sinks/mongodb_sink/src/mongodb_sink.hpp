@@ -10,8 +10,8 @@
 #include <sluice/plugin.hpp>
 
 #include "collection_target.hpp"
-#include "connectors/lib/documents/keyless_rows.hpp"
 #include "connectors/lib/documents/renaming_target.hpp"
+#include "connectors/lib/upserts/keyless_rows.hpp"
 #include "described_rows.hpp"
 #include "markers.hpp"
 
@@ -59,7 +59,7 @@ class MongodbSink final : public Sink {
   DescribedRows rows_{context_};
   bool after_rejection_ = false;
   std::optional<Client> client_;
-  documents::KeylessRows keyless_{context_, "mongodb.no_key", kKeyHint, settings_.infer_types};
+  upserts::KeylessRows keyless_{context_, "mongodb.no_key", kKeyHint, settings_.infer_types};
   documents::RetryOrder order_{context_,
                                retry_store(client_, settings_),
                                {.unordered = "mongodb.retry_order", .record = "mongodb.record", .server = "mongodb.server"}};

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/upsert_codes.hpp"
 #include "mysql_sink.hpp"
 
 #include <sluice/mirror/codes.hpp>
@@ -17,4 +18,4 @@ constexpr sluice::Code kMysqlSinkCodes[] = {
 };
 
 SLUICE_PLUGIN("mysql_sink", SLUICE_SDK_VERSION, sluice::mysql_sink::MysqlSink);
-SLUICE_CODES(kMysqlSinkCodes, sluice::kMysqlCodes, sluice::sql::kRetryOrderCodes, sluice::kMirrorCodes);
+SLUICE_CODES(kMysqlSinkCodes, sluice::kMysqlCodes, sluice::sql::kUpsertCodes, sluice::kMirrorCodes);

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "connectors/lib/sql/upsert_codes.hpp"
 #include "postgres_sink.hpp"
 
 #include <sluice/mirror/codes.hpp>
@@ -19,4 +20,4 @@ constexpr sluice::Code kPostgresSinkCodes[] = {
 };
 
 SLUICE_PLUGIN("postgres_sink", SLUICE_SDK_VERSION, sluice::postgres::PostgresSink);
-SLUICE_CODES(kPostgresSinkCodes, sluice::kPostgresCodes, sluice::sql::kRetryOrderCodes, sluice::kMirrorCodes);
+SLUICE_CODES(kPostgresSinkCodes, sluice::kPostgresCodes, sluice::sql::kUpsertCodes, sluice::kMirrorCodes);

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include <sluice/mirror/upsert_order.hpp>
-
+#include "connectors/lib/upserts/retries.hpp"
 #include "upserter.hpp"
 
 namespace sluice::s3 {
@@ -32,7 +31,7 @@ class RetryOrder {
   std::string stored_;
   mirror::UpsertOrder order_;
   std::string key_;
-  std::string log_;
+  upserts::RecordPositions positions_;
 };
 
 }  // namespace sluice::s3

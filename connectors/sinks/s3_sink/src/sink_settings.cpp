@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include <sluice/change/row_describer.hpp>
+#include <sluice/change/declared_type.hpp>
 
 #include "connectors/lib/parquet/library.hpp"
 #include "key_template.hpp"

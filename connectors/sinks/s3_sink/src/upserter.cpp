@@ -8,7 +8,6 @@
 #include <iterator>
 #include <utility>
 
-#include <sluice/change/row_describer.hpp>
 #include <sluice/outcome.hpp>
 
 #include "columns_file.hpp"
@@ -45,6 +44,14 @@ std::string json_array_line(const std::vector<std::string>& texts) {
 }
 
 }  // namespace
+
+Upserter::Upserter(const SinkSettings& settings, ObjectStore& store, Context& context, TableDirectory& tables)
+    : settings_(settings),
+      store_(store),
+      context_(context),
+      tables_(tables),
+      keyless_(context, kNoKey, fmt::format(R"(To replace rows, {}. Otherwise set mode = "append".)", kNameKeyHint), settings.infer_types) {
+}
 
 std::string Upserter::staging_directory() const {
   return fmt::format("{}{}/reload/", settings_.state_directory(), key_segment(context_.connector_key()));
@@ -83,8 +90,9 @@ const Upserter::Scope& Upserter::scope_of(const NameTemplate::Input& input, Json
   scope_.is_staged = !version.empty() && version == open_reload(scope_.directory);
   scope_.key.clear();
   const TableSchema* table = schemas_.read(*input.record);
-  const bool needs_key = table != nullptr && settings_.infer_types && !is_source_table(*table);
-  if (table == nullptr || (needs_key && std::ranges::none_of(table->columns, &TableColumn::key))) {
+  if (table != nullptr && std::ranges::any_of(table->columns, &TableColumn::key)) {
+    keyless_.clear(scope_.directory);
+  } else if (table == nullptr || !keyless_.admit(table, scope_.directory)) {
     throw RecordError(kNoKey, "mode = \"upsert\" needs a description of the record's table, which names its key", {.hint = kNameKeyHint});
   }
   for (const TableColumn& column : table->columns) {
@@ -95,25 +103,7 @@ const Upserter::Scope& Upserter::scope_of(const NameTemplate::Input& input, Json
     }
     scope_.key.push_back({.name = column.name, .is_text = !is_number_or_time(column.type.kind)});
   }
-  if (scope_.key.empty()) {
-    show_missing_key(*table);
-  } else if (keyless_directory_ == scope_.directory) {
-    context_.clear_condition(kNoKey, scope_.directory);
-    keyless_directory_.reset();
-  }
   return scope_;
-}
-
-// A job chooses this mode for all tables of a database or tap, so it is only a notice if one of those has no key.
-void Upserter::show_missing_key(const TableSchema& table) {
-  if (keyless_directory_ == scope_.directory) return;
-  keyless_directory_ = scope_.directory;
-  context_.set_condition(
-      {.code = kNoKey,
-       .subject = scope_.directory,
-       .severity = is_source_table(table) ? Severity::kInfo : Severity::kWarning,
-       .text = fmt::format("the rows for {} have no key, so they are appended although `mode` is \"upsert\"", scope_.directory),
-       .hint = fmt::format(R"(To replace rows, {}. Otherwise set mode = "append".)", kNameKeyHint)});
 }
 
 void Upserter::keep_last_rows(const Scope& scope, std::span<const NewFile> files) {

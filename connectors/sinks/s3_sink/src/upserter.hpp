@@ -7,6 +7,7 @@
 
 #include <sluice/change/table_schema.hpp>
 
+#include "connectors/lib/upserts/keyless_rows.hpp"
 #include "row_keys.hpp"
 #include "table_directory.hpp"
 
@@ -41,8 +42,7 @@ class Upserter {
   };
 
   // The arguments must outlive the object.
-  Upserter(const SinkSettings& settings, ObjectStore& store, Context& context, TableDirectory& tables)
-      : settings_(settings), store_(store), context_(context), tables_(tables) {}
+  Upserter(const SinkSettings& settings, ObjectStore& store, Context& context, TableDirectory& tables);
 
   // Valid until the next call. Throws RecordError if `row` exists and lacks a field of its key.
   [[nodiscard]] const Scope& scope_of(const NameTemplate::Input& input, JsonValue row);
@@ -74,7 +74,6 @@ class Upserter {
     std::vector<std::optional<RowKey>> keys{};
   };
 
-  void show_missing_key(const TableSchema& table);
   [[nodiscard]] std::string staging_directory() const;
   [[nodiscard]] std::vector<std::string> staged_files(const std::string& directory);
   [[nodiscard]] std::string reload_version(const Record& record);
@@ -95,12 +94,12 @@ class Upserter {
   TableSchemaReader schemas_;
   cdc::TableInfoReader infos_;
   Scope scope_;
-  std::optional<std::string> keyless_directory_;  // that show_missing_key() has reported
-  std::map<std::string, std::string> reloads_;    // by directory: the version of the table that is being staged, or empty
-  std::vector<RowKey> keys_;                      // of the current upload, sorted
-  std::optional<Scope> ranges_scope_;             // set once all files were read for it
-  std::map<std::string, KeyRange> ranges_;        // by file; a file only loses rows, so its range stays valid
-  std::optional<Upload> rewrite_;                 // an attempt that may still complete
+  upserts::KeylessRows keyless_;
+  std::map<std::string, std::string> reloads_;  // by directory: the version of the table that is being staged, or empty
+  std::vector<RowKey> keys_;                    // of the current upload, sorted
+  std::optional<Scope> ranges_scope_;           // set once all files were read for it
+  std::map<std::string, KeyRange> ranges_;      // by file; a file only loses rows, so its range stays valid
+  std::optional<Upload> rewrite_;               // an attempt that may still complete
 };
 
 }  // namespace sluice::s3

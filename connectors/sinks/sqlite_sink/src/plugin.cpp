@@ -2,6 +2,7 @@
 #include <sluice/compare/arguments.hpp>
 
 #include "connectors/lib/sql/load_target.hpp"
+#include "connectors/lib/sql/upsert_codes.hpp"
 #include "transactions.hpp"
 
 namespace sluice::sqlite {
@@ -79,4 +80,4 @@ constexpr Code kSinkCodes[] = {{"sqlite.rejected", CodeKind::kInvalidInput,
 }  // namespace sluice::sqlite
 
 SLUICE_PLUGIN("sqlite_sink", SLUICE_SDK_VERSION, sluice::sqlite::SqliteSink);
-SLUICE_CODES(sluice::sqlite::kSinkCodes, sluice::sqlite::kCodes, sluice::sql::kRetryOrderCodes, sluice::kMirrorCodes);
+SLUICE_CODES(sluice::sqlite::kSinkCodes, sluice::sqlite::kCodes, sluice::sql::kUpsertCodes, sluice::kMirrorCodes);

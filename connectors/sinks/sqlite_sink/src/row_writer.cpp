@@ -10,6 +10,7 @@
 #include <sluice/values/widening.hpp>
 
 #include "cells.hpp"
+#include "connectors/lib/sql/keyless_tables.hpp"
 #include "connectors/lib/sql/load_settings.hpp"
 #include "connectors/lib/sql/text.hpp"
 #include "connectors/lib/sqlite/types.hpp"
@@ -220,7 +221,7 @@ void RowWriter::prepare() {
   slots_.clear();
   if (rules_.upserts && rules_.key.empty()) {
     const TableSchema* const declared = description_.columns.empty() ? nullptr : &description_;
-    sql::allow_appending(declared, rules_.shown, rules_.infers_types, kError, context_);
+    sql::KeylessTables(context_, kError, rules_.infers_types).admit(declared, rules_.shown);
   }
   std::vector<std::string> fields;
   for (const sql::Field& field : change_.values) {

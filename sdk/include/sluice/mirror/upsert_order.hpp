@@ -32,7 +32,7 @@ class UpsertOrder {
     std::vector<std::string> conflicts{};     // a later write of one of these keys makes the change outdated
     std::vector<std::string> replacements{};  // a later write of one of these keys leaves nothing of the change
     std::string uncertain{};                  // the conflict that may concern another row
-    std::string_view log{};
+    std::string log{};
     std::uint64_t offset = 0;
     bool is_retried = false;
   };

@@ -21,20 +21,4 @@ inline constexpr const char* kInferTypesDescription =
   return table.has_database_text || !table.name.empty();
 }
 
-// Gives each field of a row its declared type, or else the inferred one. One thread at a time.
-class RowDescriber {
- public:
-  explicit RowDescriber(const values::Inference& rule) : rule_(rule) {}
-
-  // kUnknown means that the field creates no column. `declared` comes from TableSchemaReader, and may be null.
-  [[nodiscard]] Type type_of(const TableSchema* declared, std::string_view name, JsonValue value, std::size_t position = 0) const;
-  // The declared columns, followed by the row's other fields. The result is valid until the next call, and as long as `declared`.
-  [[nodiscard]] const TableSchema& describe(const TableSchema* declared, JsonValue row);
-  [[nodiscard]] const values::Inference& rule() const { return rule_; }
-
- private:
-  const values::Inference rule_;
-  TableSchema row_;
-};
-
 }  // namespace sluice
