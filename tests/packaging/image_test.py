@@ -110,7 +110,7 @@ class Image(unittest.TestCase):
         self.assertEqual(json.loads(self.shell(self.runtime, f"python3 -c '{program}'")), list(range(200)))
 
     def test_the_iceberg_sink_and_the_http_client_have_their_libraries(self):
-        shutil.copy(SOURCE / "connectors/sinks/iceberg_sink/config.example.toml", self.connectors)
+        shutil.copy(SOURCE / "connectors/sinks/iceberg_sink/config.example.toml", self.connectors / "shop.toml")
         self.assertIn("0 error(s)", self.shell(self.runtime, "sluice check"))
         self.shell(self.runtime, "pip check; PYTHONPATH=/usr/share/sluice/python:/usr/lib/sluice/plugins "
                                  "python3 -c 'import httpx, pyiceberg_core, sluice_iceberg.lake, sluice_iceberg.mirror, sluice.mirror._library as library; "
