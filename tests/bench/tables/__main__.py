@@ -9,7 +9,7 @@ import os
 import shutil
 import sys
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from statistics import median
@@ -43,6 +43,8 @@ JOBS = {
     "csv-parquet": Job("CSV to Parquet", "DuckDB", 0.6, copies.csv_to_parquet),
     "iceberg": Job("Iceberg, first load", "pyiceberg", 0.5, lake.first_load),
     "lines": Job("Log lines, file to file", "Fluent Bit, synced", 4, files.log_lines, "fluent-bit"),
+    "job-csv": Job("CSV to PostgreSQL, as a job", BASELINE, 1, partial(copies.job_to_postgres, "csv")),
+    "job-lines": Job("JSON lines to PostgreSQL, as a job", BASELINE, 1, partial(copies.job_to_postgres, "lines")),
     **{f"transform-{kind}-{place}": Job(f"{title} to a file, with a transform in the {place}", BASELINE, 1, partial(files.transformed, kind, place))
        for kind, title in (("csv", "CSV"), ("postgres", "PostgreSQL"), ("lines", "JSON lines")) for place in ("source", "sink")}}
 
@@ -66,13 +68,20 @@ def report(job: Job, ours: list[Cost], theirs: list[Cost]) -> None:
     print("|", " | ".join([job.title, rate(ours), cpu(ours), memory, job.peer, *comparison]), "|", flush=True)
 
 
+def run_once(bed: Testbed, job: Job, is_peer: bool) -> Cost:
+    if is_peer and job.peer == BASELINE:
+        with bed.with_baseline():
+            return job.run(bed, False)
+    return job.run(bed, is_peer)
+
+
 def run_job(bed: Testbed, job: Job) -> None:
     alone = bed.options.alone or (job.peer == BASELINE and not bed.options.baseline)
     turns = [False] if alone else [False, True]
     runs: dict[bool, list[Cost]] = {False: [], True: []}
     for _ in range(bed.options.rounds):
         for is_peer in turns:
-            cost = job.run(bed, is_peer)
+            cost = run_once(bed, job, is_peer)
             runs[is_peer].append(cost)
             print(f"{job.title}, {job.peer if is_peer else 'Sluice'}: {cost.seconds:.2f} s, CPU {cpu([cost])}", file=sys.stderr)
         turns.reverse()
@@ -88,7 +97,8 @@ def installation(text: str) -> Path:
 def main() -> None:
     parser = argparse.ArgumentParser("tests.bench.tables", description=__doc__, epilog=f"The jobs are {', '.join(JOBS)}.")
     parser.add_argument("build", type=installation, help="a release build directory or an installed prefix")
-    parser.add_argument("--baseline", type=installation, help="the same for an earlier release, which is the peer of the jobs with a transform")
+    parser.add_argument("--baseline", type=installation, help="the same for an earlier release, which is the peer of the jobs that have no other")
+    parser.add_argument("--against-baseline", action="store_true", help="make the baseline the peer of every job")
     parser.add_argument("--jobs", nargs="+", default=["*"], metavar="JOB", help="names, or patterns such as 'transform-*'")
     parser.add_argument("--rows", type=int, default=1_000_000)
     parser.add_argument("--rounds", type=int, default=3)
@@ -100,6 +110,10 @@ def main() -> None:
     if unknown := [pattern for pattern in options.jobs if not fnmatch.filter(JOBS, pattern)]:
         parser.error(f"no job matches {unknown[0]}; the jobs are {', '.join(JOBS)}")
     jobs = [job for name, job in JOBS.items() if any(fnmatch.fnmatch(name, pattern) for pattern in options.jobs)]
+    if options.against_baseline:
+        if not options.baseline:
+            parser.error("--against-baseline needs --baseline")
+        jobs = [replace(job, peer=BASELINE, aim=1, peer_program="") for job in jobs]
     programs = ["/usr/bin/time", str(PEER_PYTHON), *(job.peer_program for job in jobs if job.peer_program and not options.alone)]
     if missing := [name for name in programs if not shutil.which(name)]:
         parser.error(f"{missing[0]} is not installed; see docs/benchmarks.md")

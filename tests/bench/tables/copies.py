@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The jobs of `sluice copy`. Each function runs Sluice or the peer once, and checks the output."""
+"""The jobs that copy a table or a file once. Each function runs Sluice or the peer once, and checks the output."""
 from pathlib import Path
 
 from tests.bench.jobs import scratch
@@ -8,6 +8,7 @@ from tests.bench.tables.costs import Cost
 from tests.bench.tables.testbed import DUCKDB, PEER_PYTHON, Testbed, file_digest
 from tests.servers.postgres.database import Database
 from tests.support.catalogue import PASSWORD
+from tests.support.connector_files import job_section
 from tests.support.postgres_server import program
 
 ADBC = """import sys, adbc_driver_postgresql.dbapi, pyarrow.parquet
@@ -28,6 +29,17 @@ def csv_to_postgres(bed: Testbed, is_peer: bool) -> Cost:
     with bed.empty_target() as target:
         peer = [program("psql"), "-X", target.uri(), "-c", data.create("orders"), "-c", f"\\copy orders FROM '{bed.csv}' CSV HEADER"]
         cost = bed.run(peer if is_peer else sluice_copy(bed, bed.csv, target.uri()), target=[bed.target])
+        data.require_equal(data.digest(target, "orders"), bed.digests["orders"])
+    return cost
+
+
+def job_to_postgres(kind: str, bed: Testbed, _is_peer: bool) -> Cost:
+    """A job file loads "csv" or "lines" of JSON. The peer is the baseline."""
+    with bed.empty_target() as target, scratch() as directory:
+        job = directory / "orders.toml"
+        job.write_text(bed.edition + job_section("source", "file_source", paths=[str(bed.csv if kind == "csv" else bed.json_lines)])
+                       + job_section("sink", "postgres_sink", connection=target.uri()))
+        cost = bed.run([bed.build / "bin/sluice", "run", job, "--until-drained", "--strict"], target=[bed.target])
         data.require_equal(data.digest(target, "orders"), bed.digests["orders"])
     return cost
 

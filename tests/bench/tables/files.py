@@ -38,11 +38,11 @@ def source_file(bed: Testbed, kind: str, steps: str) -> str:
     return connector_file("in", "file_source", 'topic = "public.orders"', steps, **settings)
 
 
-def transformed(kind: str, place: str, bed: Testbed, is_peer: bool) -> Cost:
+def transformed(kind: str, place: str, bed: Testbed, _is_peer: bool) -> Cost:
     """Renames a field in the "source" or the "sink". The peer is the baseline."""
     field, columns = ("after", "renamed.*") if kind == "postgres" else ("email", "*, renamed AS email")
     steps = {"source": "", "sink": "", place: f'[[transforms]]\ntype = "rename_fields"\nfields = {{ {field} = "renamed" }}'}
-    with Daemon(bed.as_build(bed.options.baseline) if is_peer else bed.build) as daemon:
+    with Daemon(bed.build) as daemon:
         output = daemon.root / "output.json"
         daemon.deploy("in", source_file(bed, kind, steps["source"]))
         daemon.deploy("out", connector_file("out", "file_sink", 'topic = "public.orders"', steps["sink"], path=str(output), format="raw"))

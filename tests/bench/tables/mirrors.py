@@ -31,11 +31,11 @@ class JobFile(Side):
 
     def __init__(self, source: Database, bed: Testbed, daemon: Daemon) -> None:
         super().__init__(source, bed.target)
-        self.daemon = daemon
+        self.daemon, self.edition = daemon, bed.edition
 
     def create(self) -> None:
         self.target.create()
-        self.daemon.deploy("orders", "edition = 3\n" + job_section("source", "postgres_cdc_source", connection=self.source.uri())
+        self.daemon.deploy("orders", self.edition + job_section("source", "postgres_cdc_source", connection=self.source.uri())
                            + job_section("sink", "postgres_sink", connection=self.target.uri()))
 
     def start(self) -> None:

@@ -33,6 +33,7 @@ class Testbed(contextlib.ExitStack):
         self.rows: int = options.rows
         self.directory = self.enter_context(scratch())
         self.build = self.as_build(options.build)
+        self.edition = "edition = 3\n"  # the first line of a job file
         self.digests: dict[str, object] = {}
 
     def as_build(self, path: Path) -> Path:
@@ -43,6 +44,14 @@ class Testbed(contextlib.ExitStack):
         (build / "bin").symlink_to(path / "bin")
         (build / "plugins").symlink_to(path / "lib/sluice/plugins")
         return build
+
+    @contextlib.contextmanager
+    def with_baseline(self) -> Iterator[None]:
+        """The jobs run the earlier release, with its default edition."""
+        current = self.build, self.edition
+        self.build, self.edition = self.as_build(self.options.baseline), ""
+        yield
+        self.build, self.edition = current
 
     @cached_property
     def source(self) -> Postgres:

@@ -14,7 +14,7 @@ programs=(sluice sluice-plugin-host random_source null_sink file_sink file_sourc
 if [[ -z ${SLUICE_PREVIOUS_BUILD:-} && (${2:-} == --optimised || -d $target-optimised) ]]; then
   target+=-optimised
   preset=release
-  programs+=(postgres_cdc_source)
+  programs+=(postgres_cdc_source postgres_sink mysql_cdc_source s3_sink sluice_mirror)
 fi
 
 if [[ -z ${SLUICE_PREVIOUS_BUILD:-} && ! -d $target ]]; then
@@ -28,8 +28,9 @@ if [[ -z ${SLUICE_PREVIOUS_BUILD:-} && ! -d $target ]]; then
   cmake --preset "$preset" -DSLUICE_ALL_CONNECTORS=OFF -DCMAKE_UNITY_BUILD_BATCH_SIZE=32 >&2
   cmake --build --preset "$preset" --target "${programs[@]}" >&2
   mkdir kept
-  mv "build/$preset"/{bin,plugins} kept
-  if [[ -d "build/$preset"/share ]]; then cp --recursive --dereference "build/$preset"/share kept; fi # has links to the sources
+  for folder in bin lib/sluice plugins share; do # some have links to the sources
+    if [[ -d build/$preset/$folder ]]; then (cd "build/$preset" && cp --recursive --dereference --parents "$folder" "$staging/kept"); fi
+  done
   mv -T kept "$target"
 fi
 echo "$target"
