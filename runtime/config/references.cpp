@@ -19,9 +19,13 @@ namespace {
 
 constexpr std::uint64_t kReferencedFileBytesMax = 64 * 1024;
 constexpr std::size_t kShownReferenceBytesMax = 200;
+constexpr std::string_view kDefaultSeparator = ":-";
 
-std::expected<std::string, std::string> referenced_variable(std::string_view name, const Environment& environment) {
+std::expected<std::string, std::string> referenced_variable(std::string_view name, std::optional<std::string_view> fallback,
+                                                            const Environment& environment) {
+  if (fallback && fallback->contains("${")) return std::unexpected("a default cannot contain another reference");
   const auto found = environment.find(std::string(name));
+  if (fallback && (found == environment.end() || found->second.empty())) return std::string(*fallback);
   if (found == environment.end()) return std::unexpected(fmt::format("environment variable {} is not set", name));
   if (!is_utf8(found->second)) return std::unexpected(fmt::format("environment variable {} is not UTF-8", name));
   return found->second;
@@ -104,8 +108,14 @@ class ReferenceText {
       return std::nullopt;
     }
     if (end == std::string_view::npos) return std::unexpected(fmt::format("`${{{}:` has no closing brace", scheme));
-    const std::string_view name = rest_.substr(colon + 1, end - colon - 1);
-    const std::string shown = clean_text(rest_.substr(0, end + 1), kShownReferenceBytesMax);
+    std::string_view name = rest_.substr(colon + 1, end - colon - 1);
+    std::optional<std::string_view> fallback;
+    if (const std::size_t at = name.find(kDefaultSeparator); scheme == "env" && at != std::string_view::npos) {
+      fallback = name.substr(at + kDefaultSeparator.size());
+      name = name.substr(0, at);
+    }
+    // The default may be a secret.
+    const std::string shown = clean_text(fmt::format("${{{}:{}}}", scheme, name), kShownReferenceBytesMax);
     rest_.remove_prefix(end + 1);
     if (name.empty()) return std::unexpected(fmt::format("`{}` has an empty name", shown));
     if (scheme != "env" && scheme != "file" && scheme != "properties") {
@@ -118,8 +128,8 @@ class ReferenceText {
       if (const Denial denial = (scheme == "env" ? check_variable : check_path)(*allowed_, std::string(target)))
         return std::unexpected(fmt::format("`{}` cannot be used: {}", shown, *denial));
     }
-    auto value =
-        scheme == "env" ? referenced_variable(name, environment_) : (scheme == "file" ? referenced_file : referenced_property)(name);
+    auto value = scheme == "env" ? referenced_variable(name, fallback, environment_)
+                                 : (scheme == "file" ? referenced_file : referenced_property)(name);
     if (!value) return std::unexpected(fmt::format("`{}` cannot be resolved: {}", shown, value.error()));
     return *std::move(value);
   }
@@ -133,8 +143,8 @@ class ReferenceText {
 }  // namespace
 
 bool is_one_reference(std::string_view text) {
-  return (text.starts_with("${env:") || text.starts_with("${file:") || text.starts_with("${properties:")) &&
-         text.find('}') == text.size() - 1;
+  const bool is_variable = text.starts_with("${env:") && !text.contains(kDefaultSeparator);  // a default is a literal value
+  return (is_variable || text.starts_with("${file:") || text.starts_with("${properties:")) && text.find('}') == text.size() - 1;
 }
 
 void resolve_references(Tree& tree, const Environment& environment, std::vector<Finding>& findings, const AllowList* allowed) {

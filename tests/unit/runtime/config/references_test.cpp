@@ -12,7 +12,7 @@ namespace {
 using testing::HasSubstr;
 using testing::SizeIs;
 
-const Environment kVariables{{"NAME", "value"}, {"TRICK", "${env:NAME}"}, {"BAD", "\xFF"}};
+const Environment kVariables{{"NAME", "value"}, {"EMPTY", ""}, {"TRICK", "${env:NAME}"}, {"BAD", "\xFF"}};
 
 std::string resolved(const std::string& text) {
   Tree tree(text, Origin{});
@@ -35,6 +35,14 @@ TEST(References, BringInVariablesOnce) {
   EXPECT_EQ(resolved("a${env:NAME}b${env:NAME}c"), "avaluebvaluec");
   EXPECT_EQ(resolved("${env:TRICK}"), "${env:NAME}");
   EXPECT_EQ(resolved("$${env:NAME} $5 ${topic} $"), "${env:NAME} $5 ${topic} $");
+}
+
+TEST(References, UseTheDefaultOfAnUnsetOrEmptyVariable) {
+  EXPECT_EQ(resolved("${env:NAME:-other}"), "value");
+  EXPECT_EQ(resolved("${env:UNSET:-http://a:-1}/${env:EMPTY:-b}${env:UNSET:-}"), "http://a:-1/b");
+  EXPECT_THAT(refused("${env:UNSET:-${env:NAME}}"), HasSubstr("a default cannot contain another reference"));
+  EXPECT_THAT(refused("${env::-s3cret}"), HasSubstr("`${env:}` has an empty name"));
+  EXPECT_FALSE(is_one_reference("${env:NAME:-s3cret}"));
 }
 
 TEST(References, BringInFilesWithoutTheirLastLineBreak) {
