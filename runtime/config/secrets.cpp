@@ -56,8 +56,9 @@ void add_secret_parts(std::string_view text, std::vector<std::string>& out) {
 }
 
 // A connection string is declared secret because it may hold a password. Most do not.
-bool is_postgres_address_only(const std::string& text) {
+bool is_address_only(const std::string& text) {
   static const RE2 kAddress(R"(postgres(ql)?://([\w.-]+@)?[\w.-]*(:\d+)?(/[\w.-]*)?(\?((host|port|user|sslmode)=[\w./-]+&?)+)?)"
+                            R"(|mongodb(\+srv)?://[\w.,:-]+(/[\w.-]*)?(\?((replicaSet|directConnection|tls)=[\w.-]+&?)+)?)"
                             R"(|((host|port|dbname|user|sslmode)=[\w./-]+ *)+)");
   return RE2::FullMatch(text, kAddress);
 }
@@ -89,7 +90,7 @@ void collect_secrets(const Tree& tree, const Schema& schema, const std::string& 
     std::ranges::copy_if(tree.inserted, std::back_inserter(found), [&](const std::string& part) { return !part.empty() && part != text; });
   if (found.empty()) return;
   out.values.insert(out.values.end(), found.begin(), found.end());
-  if (!tree.is_external && !tree.origin.file.empty() && !is_postgres_address_only(text)) out.literals.push_back({tree.origin, path});
+  if (!tree.is_external && !tree.origin.file.empty() && !is_address_only(text)) out.literals.push_back({tree.origin, path});
 }
 
 void warn_of_literals(const std::string& file, const std::vector<LiteralSecret>& literals, std::vector<Finding>& findings) {

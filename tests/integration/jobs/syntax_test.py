@@ -80,6 +80,11 @@ class Syntax(unittest.TestCase):
         self.assertIn("world-readable", said)
         self.assertEqual(tomllib.loads("#" + said.split("# From")[1])["key"], "orders_source")
 
+    def test_a_mongodb_url_is_a_secret_only_with_a_login(self):
+        for login in "", "ann:hunter22@":
+            said = self.check(f'[source]\nplugin = "mongodb_source"\nurl = "mongodb://{login}localhost:1,localhost:2/?replicaSet=rs"\ndatabase = "shop"\n' + FILE)
+            self.assertEqual("world-readable" in said, bool(login))
+
     def test_a_file_without_an_edition_has_edition_2(self):
         job = CAPTURE + POSTGRES
         self.assertEqual(self.expand(job), self.expand("edition = 2\n" + job))
