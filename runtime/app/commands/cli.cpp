@@ -15,6 +15,7 @@
 #include "runtime/app/module.hpp"
 #include "runtime/app/version.hpp"
 #include "runtime/base/printable.hpp"
+#include "runtime/config/jobs/stand_alone.hpp"
 #include "runtime/config/suggest.hpp"
 
 namespace sluice::app {
@@ -107,6 +108,11 @@ void add_json_option(CLI::App& command, CommandLine& line) {
   command.add_flag("--json", line.json, has_own_format ? "Print errors as JSON" : "Print the result and errors as JSON");
 }
 
+CLI::Option* add_config_option(CLI::App& command, std::filesystem::path& file, const std::string& help) {
+  command.preparse_callback([&file](std::size_t) { file = config::default_config_file(); });
+  return command.add_option("--config", file, help)->capture_default_str();
+}
+
 CLI::App* add_command(CLI::App& parent, CommandLine& line, const std::string& name, const std::string& help,
                       std::function<Result<ExitCode>(const Console&)> run) {
   CLI::App* command = parent.add_subcommand(name, help);
@@ -122,8 +128,7 @@ CLI::App* add_remote_command(CLI::App& parent, CommandLine& line, const std::str
   CLI::Option* server =
       command->add_option("--server", line.server.server, "Daemon address: http[s]://HOST:PORT or unix:/PATH [env: SLUICE_SERVER]");
   const CLI::Option* config_file =
-      command->add_option("--config", line.server.config, "Config file that gives the daemon's address when --server is not set")
-          ->capture_default_str()
+      add_config_option(*command, line.server.config, "Config file that gives the daemon's address when --server is not set")
           ->excludes(server);
   command->add_option("--ca-file", line.server.ca_file, "PEM certificates to trust instead of the system's [env: SLUICE_CA_FILE]");
   command->add_option("--api-key-file", line.server.api_key_file, "File with the API key [env: SLUICE_API_KEY_FILE or SLUICE_API_KEY]");

@@ -12,13 +12,9 @@
 #include "runtime/config/toml/toml_reader.hpp"
 
 namespace sluice::config {
+namespace {
 
-bool accepts_any_port(const DaemonConfig& daemon) {
-  return runs_one_job_file(daemon) && !daemon.settings.contains("http.address");
-}
-
-std::string suggest_job_files(const std::filesystem::path& missing) {
-  const std::filesystem::path directory = missing.parent_path();
+std::set<std::string> job_files_in(const std::filesystem::path& directory) {
   std::set<std::string> names;
   std::error_code error;
   for (std::filesystem::directory_iterator entry(directory / ".", error), end; !error && entry != end; entry.increment(error)) {
@@ -28,6 +24,28 @@ std::string suggest_job_files(const std::filesystem::path& missing) {
     const auto document = parse_toml(files::read(entry->path()).value_or(""), name);
     if (document && is_job_file(*document)) names.insert((directory / name).string());
   }
+  return names;
+}
+
+}  // namespace
+
+bool accepts_any_port(const DaemonConfig& daemon) {
+  return runs_one_job_file(daemon) && !daemon.settings.contains("http.address");
+}
+
+std::filesystem::path default_config_file() {
+  constexpr const char* kDaemonFile = "sluice.toml";
+  std::error_code ignored;
+  // Below a sluice.toml, the file may be in its connectors_dir. Run by itself, that job would deliver everything again.
+  for (const std::filesystem::path directory : {".", ".."}) {
+    if (std::filesystem::exists(std::filesystem::symlink_status(directory / kDaemonFile, ignored))) return kDaemonFile;
+  }
+  const std::set<std::string> names = job_files_in("");
+  return names.size() == 1 ? *names.begin() : kDaemonFile;
+}
+
+std::string suggest_job_files(const std::filesystem::path& missing) {
+  const std::set<std::string> names = job_files_in(missing.parent_path());
   return names.empty() ? "" : fmt::format("; name a job file with --config: {}", fmt::join(names, ", "));
 }
 

@@ -103,6 +103,27 @@ class SideBySide(unittest.TestCase):
         for command in [*commands, "mirror verify orders_source orders_sink", "run", "check"]:
             self.assertIn("name a job file with --config: items.toml, orders.toml", job.cli(*command.split(), code=5))
 
+    def test_commands_find_the_only_job_file_of_their_directory(self):
+        job = self.job_file("orders", JOB + '[sinks.eu_copy]\nplugin = "null_sink"\n')
+        job.option, keys = [], ["orders_source", "orders_eu_copy", "orders_sink"]
+        job.write("pyproject.toml", '[project]\nname = "other"\n')
+        self.assertIn("3 valid connector(s)", job.cli("check"))
+        self.assertIn("cannot be read", job.cli("check", "--config", "sluice.toml", code=5))
+        job.start()
+        wait_for(lambda: job.serving(keys), "all ends")
+        for command in "status", "reload", "backup saved":
+            job.cli(*command.split())
+        self.assertEqual([why["key"] for why in job.run_json("why", "orders")["connectors"]], keys)
+        self.assertEqual(job.cli("why", "orders").count(" is running"), 3)
+        self.assertIn("pipeline.connector_not_found", job.cli("why", "orders_eu", code=1))
+
+    def test_a_job_below_a_daemons_file_is_not_run_by_itself(self):
+        job = Job(self.root, "sluice.toml", "data")
+        job.write("sluice.toml", "")
+        job.write("connectors.d/orders.toml", JOB)
+        job.option, job.cwd = [], self.root / "connectors.d"
+        self.assertIn("name a job file with --config: orders.toml", job.cli("run", code=5))
+
 
 if __name__ == "__main__":
     main()

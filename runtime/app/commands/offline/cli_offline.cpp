@@ -93,7 +93,7 @@ void add_init_command(CLI::App& app, CommandLine& line) {
 }
 
 void add_config_argument(CLI::App& command, std::filesystem::path& config) {
-  CLI::Option* option = command.add_option("--config", config, kConfigHelp)->capture_default_str();
+  CLI::Option* option = add_config_option(command, config);
   command.add_option("FILE", config, "A job file, instead of --config")->excludes(option);
 }
 
@@ -144,7 +144,7 @@ void add_transform_commands(CLI::App& app, CommandLine& line) {
   CLI::App* test = add_command(app, line, "test", "Run test cases against a connector's transforms, without a daemon",
                                [&options, &files](const Console& console) { return test_transforms(console, options.config, files); });
   test->add_option("FILE", files, "TOML files with `connector` and [[cases]]")->required();
-  for (CLI::App* command : {show, test}) command->add_option("--config", options.config, kConfigHelp)->capture_default_str();
+  for (CLI::App* command : {show, test}) add_config_option(*command, options.config);
 }
 
 void add_backup_commands(CLI::App& app, CommandLine& line) {
@@ -160,7 +160,7 @@ void add_backup_commands(CLI::App& app, CommandLine& line) {
                                   [&options](const Console& console) { return restore_backup(console, options); });
   CLI::Option* from = restore->add_option("DIR", options.directory, "A backup, or a copy of a data directory");
   restore->add_flag("--in-place", options.in_place, "data_dir already holds an older copy: only renew its dedup keys")->excludes(from);
-  for (CLI::App* command : {create, restore}) command->add_option("--config", options.config, kConfigHelp)->capture_default_str();
+  for (CLI::App* command : {create, restore}) add_config_option(*command, options.config);
 }
 
 void add_plugin_places(CLI::App& command, PluginPlaces& places) {

@@ -208,7 +208,7 @@ void add_connector_commands(CLI::App& app, CommandLine& line) {
   };
   add_for_key(group, "status", "Show a connector's state, offsets and counters",
               [&](const Console& c) { return connector_status(c, line.server, key); });
-  add_for_key(group, "why", "Explain why a connector is not making progress, and what to do",
+  add_for_key(group, "why", "Explain why a connector or job is not making progress, and what to do",
               [&](const Console& c) { return connector_why(c, line.server, key); });
   add_for_key(app, "why", "Alias for `connector why`", [&](const Console& c) { return connector_why(c, line.server, key); });
   for (const char* action : {"pause", "resume", "restart"}) {
