@@ -24,7 +24,8 @@ MirrorOptions decode_options(JsonValue options) {
           .rename_tables = flag("rename_tables"),
           .exclusive_targets = flag("exclusive_targets"),
           .applies_late_retries = flag("applies_late_retries"),
-          .native_types = flag("native_types")};
+          .native_types = flag("native_types"),
+          .keep_existing_rows = flag("keep_existing_rows")};
 }
 
 // Makes a sluice_assignment, sluice_batch or sluice_origin that points into `partition`.

@@ -3,6 +3,7 @@
 
 Each group of cells is a class, and has a CTest entry. Usage: BUILD [GROUP...] [-k CELL], with sdk/python in PYTHONPATH.
 """
+import json
 import os
 import unittest
 
@@ -10,10 +11,12 @@ from tests.servers.matrix import destinations as to
 from tests.servers.matrix import origins as of
 from tests.servers.matrix.ends import PARQUET_LIBRARIES, TABLE
 from tests.support.command_line import BUILD, SOURCE, main
+from tests.support.connector_files import job_section
 from tests.support.daemon import Daemon
 from tests.support.waiting import wait_for
 
 PATIENCE = float(os.environ.get("SLUICE_TEST_TIMEOUT", 240))
+EDITION_3 = "edition = 3\n"
 TABLE_SOURCES = (of.Csv, of.Parquet, of.Singer, of.PostgresChanges, of.MysqlChanges)
 POLLING = (of.PostgresPolling, of.KeylessPolling)  # for the sinks that upsert
 
@@ -47,9 +50,9 @@ def new_rows(first, count):
 class Cell(unittest.TestCase):
     maxDiff = None
 
-    def create_job(self):
+    def create_job(self, head="", sink_settings=""):
         name = self.origin.name if self.origin.routes else TABLE  # a job names its slot, or else its only topic
-        self.daemon.deploy(name, self.origin.section("source") + self.destination.section("sink"))
+        self.daemon.deploy(name, head + self.ends + sink_settings)
         self.keys = {kind: f"{name}_{kind}" for kind in ("source", "sink")}
 
     def stored(self):
@@ -80,9 +83,32 @@ class Cell(unittest.TestCase):
         if not isinstance(self.destination, to.Null):
             self.assertEqual(self.stored(), sorted((row["id"], row["text"]) for row in expected), self.daemon.log_tail())
 
-    def check(self, origin, destination):
+    def prepare(self, origin, destination):
         self.daemon = self.enterContext(Daemon(BUILD))
         self.origin, self.destination = origin(self.daemon, self.addCleanup), destination(self.daemon, self.addCleanup)
+        self.ends = self.origin.section("source") + self.destination.section("sink")
+
+    def check_foreign_rows(self, destination):
+        """A file fills the table that a mirror then wants."""
+        self.prepare(of.PostgresChanges, destination)
+        foreign, own = new_rows(50, 1), new_rows(1, 2)
+        self.daemon.write("foreign.jsonl", json.dumps(foreign[0]) + "\n")
+        source = job_section("source", "file_source", paths=[str(self.daemon.root / "foreign.jsonl")])
+        self.daemon.deploy(TABLE, EDITION_3 + source + self.ends[self.ends.index("[sink]"):])
+        self.daemon.cli("run", "--until-drained", "--strict")
+        (self.daemon.root / f"connectors.d/{TABLE}.toml").unlink()
+        self.create_job(EDITION_3)
+        for row in own:  # one in the snapshot, and one as a change
+            self.origin.add([row])
+            self.assertIn("has rows that this sink has not written", self.daemon.cli("run", "--until-drained", code=1))
+            self.assertEqual(self.stored(), [(50, foreign[0]["text"])])
+        self.create_job(EDITION_3, "keep_existing_rows = false\n")
+        self.run_and_compare(new_rows(3, 1), new_rows(1, 3))
+        self.create_job(EDITION_3)
+        self.run_and_compare(new_rows(4, 1), new_rows(1, 4))
+
+    def check(self, origin, destination):
+        self.prepare(origin, destination)
         self.create_job()
         first, second = new_rows(1, 5), new_rows(6, 2)
         self.run_and_compare(first, first)
@@ -105,7 +131,10 @@ def group_class(name, cells):
     def test_of(origin, destination):
         return lambda self: self.check(origin, destination)
 
-    return type(name, (Cell,), {f"test_{origin.__name__}_to_{destination.__name__}": test_of(origin, destination) for origin, destination in cells})
+    tests = {f"test_{origin.__name__}_to_{destination.__name__}": test_of(origin, destination) for origin, destination in cells}
+    if hasattr(mirror := dict(cells).get(of.PostgresChanges), "adapter"):
+        tests["test_a_mirror_keeps_foreign_rows_until_it_may_replace_them"] = lambda self: self.check_foreign_rows(mirror)
+    return type(name, (Cell,), tests)
 
 
 globals().update({name: group_class(name, cells) for name, cells in GROUPS.items()})

@@ -54,7 +54,8 @@ Mirror::Mirror(const Dialect& dialect, const SinkSettings& settings, const Conte
                      const auto mark = tracking_.mark_of(table);
                      return mark ? std::optional(tracking_.marks.condition_of(*mark)) : std::nullopt;
                    },
-               .reloads_lost_values = false},
+               .reloads_lost_values = false,
+               .keep_existing_rows = settings.keep_existing_rows},
               context) {
   engine_.on_commit([this](const TrackedTable& table) {
     if (table.publication.starts_with('[') && !shared_publications_.contains(table.origin + table.publication)) unshared_.push_back(table);

@@ -21,8 +21,6 @@ std::string MirrorTarget::untracked_owner(const TargetName& target, const cdc::T
       return fmt::format("{} from database {}", source, writer.database);
     }
   }
-  if (sink_settings_.keep_existing_rows && is_new && !inspect(target).identity.empty() && !is_empty(target))
-    return "other data: it has rows that this sink has not written";
   return "";
 }
 

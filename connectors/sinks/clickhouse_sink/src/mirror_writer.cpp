@@ -87,7 +87,8 @@ MirrorWriter::MirrorWriter(const Settings& settings, const Context& context, std
                .create_tables = settings.create_tables,
                .follow_migrations = settings.follow_migrations,
                .rename_tables = settings.follow_migrations,
-               .native_types = settings.native_types},
+               .native_types = settings.native_types,
+               .keep_existing_rows = settings.keep_existing_rows},
               context) {
   target_.prepare();
 }

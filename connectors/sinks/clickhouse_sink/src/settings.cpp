@@ -6,6 +6,8 @@
 #include <sluice/change/declared_type.hpp>
 #include <sluice/mirror/table_target.hpp>
 
+#include "connectors/lib/cdc/existing_rows.hpp"
+
 namespace sluice::clickhouse_sink {
 
 void Settings::bind(Binding<Settings>& b) {
@@ -30,6 +32,7 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("apply_truncates", &Settings::apply_truncates, true,
              "In `cdc` mode, let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");
   b.optional("create_tables", &Settings::create_tables, false, "Create missing tables and columns, and widen columns.");
+  b.optional("keep_existing_rows", &Settings::keep_existing_rows, false, cdc::kKeepExistingRowsDescription);
   b.optional("follow_migrations", &Settings::follow_migrations, false,
              "In `cdc` mode, rename and drop columns, and rename tables, as the source does.");
   b.optional("native_types", &Settings::native_types, false,

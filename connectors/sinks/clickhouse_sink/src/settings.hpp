@@ -47,6 +47,7 @@ struct Settings : BulkSettings, GapSettings {
   std::map<std::string, std::string> settings{};
   bool apply_truncates = true;
   bool create_tables = false;
+  bool keep_existing_rows = false;
   bool follow_migrations = false;
   bool native_types = false;
   bool infer_types = false;

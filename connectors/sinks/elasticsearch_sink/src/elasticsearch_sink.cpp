@@ -59,7 +59,8 @@ void ElasticsearchSink::open() {
                                       .follow_migrations = settings_.follow_migrations,
                                       .rename_tables = settings_.follow_migrations,
                                       .exclusive_targets = true,
-                                      .native_types = settings_.native_types};
+                                      .native_types = settings_.native_types,
+                                      .keep_existing_rows = settings_.keep_existing_rows};
   target_.emplace(index_target_.emplace(settings_, context_), stored_field_name, "elasticsearch.rejected");
   mirror_.emplace(*target_, options, context_);
 }

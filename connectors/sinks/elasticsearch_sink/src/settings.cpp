@@ -8,6 +8,8 @@
 #include <sluice/name_template.hpp>
 #include <sluice/utf8.hpp>
 
+#include "connectors/lib/cdc/existing_rows.hpp"
+
 namespace sluice::elasticsearch_sink {
 
 void Settings::bind(Binding<Settings>& b) {
@@ -34,6 +36,7 @@ void Settings::bind(Binding<Settings>& b) {
              "With `native_types`, map a new field for MySQL's `BIGINT UNSIGNED` as `unsigned_long` instead of `double`.");
   b.optional("pipeline", &Settings::pipeline, "", {.min = 0, .max = 255}, "Ingest pipeline, in `insert` and `data_stream` mode.");
   b.optional("apply_truncates", &Settings::apply_truncates, false, "In `cdc` mode, truncate events and snapshots remove documents.");
+  b.optional("keep_existing_rows", &Settings::keep_existing_rows, false, cdc::kKeepExistingRowsDescription);
   b.optional("follow_migrations", &Settings::follow_migrations, false,
              "In `cdc` mode, rename and drop fields, and rename or replace indexes, when the source changes a table.");
   b.optional("checkpoint_index", &Settings::checkpoint_index, "sluice_checkpoints", {.min = 1, .max = 255},

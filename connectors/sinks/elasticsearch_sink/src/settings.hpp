@@ -55,6 +55,7 @@ struct Settings : BulkSettings, GapSettings {
   bool unsigned_integers = false;
   std::string pipeline{};
   bool apply_truncates = false;
+  bool keep_existing_rows = false;
   bool follow_migrations = false;
   std::string checkpoint_index{};
   Secret api_key{};

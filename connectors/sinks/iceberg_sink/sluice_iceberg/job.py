@@ -21,6 +21,11 @@ plugin_config.table = "{plain_name}"
 
 [[defaults]]
 edition = 3
+when = { mode = "cdc" }
+plugin_config.keep_existing_rows = true
+
+[[defaults]]
+edition = 3
 plugin_config = { narrow_numbers = true, infer_types = true }
 
 [accepts.objects]

@@ -207,7 +207,8 @@ class MirrorWriter:
         self._target.tables.inspect_known()
         self._mirror = engine.Mirror(self._target, context, engine.MirrorOptions(
             record_error="iceberg.event", create_tables=settings.create_tables, follow_migrations=settings.create_tables,
-            rename_tables=settings.follow_migrations, exclusive_targets=True, native_types=settings.native_types))
+            rename_tables=settings.follow_migrations, exclusive_targets=True, native_types=settings.native_types,
+            keep_existing_rows=settings.keep_existing_rows))
         self.lock = self._mirror.lock
         self._watcher = Watcher(self._target.tables.targets, self.lock)
 

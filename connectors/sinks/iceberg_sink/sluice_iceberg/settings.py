@@ -81,6 +81,8 @@ class Settings(sluice.Settings):
     mode: Literal["append", "upsert", "cdc"] = setting("Append each record as a row, replace the row with its key, or apply it as a change event.", default="append")
     create_tables: bool = setting("Create tables and alter their columns.", default=True)
     ignore_unknown_fields: bool = setting("In `append` mode, keep the columns of an existing table as they are, and drop fields that have no column.", default=False)
+    keep_existing_rows: bool = setting("In a mirror, refuse a table whose target has rows that this sink has not written. "
+                                       "Otherwise its first snapshot replaces them.", default=False)
     follow_migrations: bool = setting("In `cdc` mode, rename a table when the source renames it. Otherwise the old copy stays beside a new one.", default=False)
     native_types: bool = setting("In new tables, never store a source's number or time column as text. An extra column keeps values that do not fit.",
                                  default=False)

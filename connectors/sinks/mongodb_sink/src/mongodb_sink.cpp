@@ -29,7 +29,8 @@ void MongodbSink::open() {
                                       .follow_migrations = settings_.follow_migrations,
                                       .rename_tables = settings_.follow_migrations,
                                       .merges_untracked = settings_.collection_template().is_constant(),
-                                      .native_types = settings_.native_types};
+                                      .native_types = settings_.native_types,
+                                      .keep_existing_rows = settings_.keep_existing_rows};
   mirror_.emplace(target_, options, context_);
 }
 

@@ -8,6 +8,7 @@
 #include <sluice/utf8.hpp>
 
 #include "client.hpp"
+#include "connectors/lib/cdc/existing_rows.hpp"
 
 namespace sluice::mongodb_sink {
 
@@ -57,6 +58,7 @@ void Settings::bind(Binding<Settings>& b) {
              "With `native_types`, a key that is a UUID, a decimal, a date or binary data has that type in the `_id` of a new collection.");
   b.optional("infer_types", &Settings::infer_types, false, kInferTypesDescription);
   b.optional("apply_truncates", &Settings::apply_truncates, true, "In `cdc` mode, truncate events and snapshots remove documents.");
+  b.optional("keep_existing_rows", &Settings::keep_existing_rows, false, cdc::kKeepExistingRowsDescription);
   b.optional("follow_migrations", &Settings::follow_migrations, false,
              "In `cdc` mode, rename and drop fields, and rename collections, when the source does.");
   b.optional("checkpoint_collection", &Settings::checkpoint_collection, "sluice_checkpoints", {.min = 1, .max = 120},

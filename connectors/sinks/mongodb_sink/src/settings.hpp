@@ -70,6 +70,7 @@ struct Settings : GapSettings {
   bool native_ids = false;
   bool infer_types = false;
   bool apply_truncates = true;
+  bool keep_existing_rows = false;
   bool follow_migrations = false;
   std::string checkpoint_collection;
   BsonSettings bson;

@@ -3,6 +3,8 @@
 
 #include <sluice/name_template.hpp>
 
+#include "connectors/lib/cdc/existing_rows.hpp"
+
 namespace sluice::mysql_sink {
 
 void Settings::bind(Binding<Settings>& b) {
@@ -24,8 +26,7 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional<bool>("ignore_unknown_fields", &Settings::ignore_unknown_fields, false, "Drop fields that have no column.");
   b.optional<bool>("apply_truncates", &Settings::apply_truncates, true,
                    "Let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");
-  b.optional<bool>("keep_existing_rows", &Settings::keep_existing_rows, false,
-                   "In a mirror, refuse a table whose target has rows that this sink has not written.");
+  b.optional<bool>("keep_existing_rows", &Settings::keep_existing_rows, false, cdc::kKeepExistingRowsDescription);
   b.optional<std::string>("offsets_table", &Settings::offsets_table, "sluice_offsets", {.min = 1, .max = 64},
                           "Table that stores the sink's offsets. Created if missing.");
   bind_transport(b);

@@ -3,6 +3,8 @@
 
 #include <sluice/name_template.hpp>
 
+#include "connectors/lib/cdc/existing_rows.hpp"
+
 namespace sluice::postgres {
 
 void SinkConfig::bind(Binding<SinkConfig>& b) {
@@ -30,8 +32,7 @@ void SinkConfig::bind(Binding<SinkConfig>& b) {
   b.optional<bool>("ignore_unknown_fields", &SinkConfig::ignore_unknown_fields, false, "Drop fields that have no column.");
   b.optional<bool>("apply_truncates", &SinkConfig::apply_truncates, true,
                    "Let truncate events and snapshots remove rows. Turn it off to merge several source tables into one.");
-  b.optional<bool>("keep_existing_rows", &SinkConfig::keep_existing_rows, false,
-                   "In a mirror, refuse a table whose target has rows that this sink has not written.");
+  b.optional<bool>("keep_existing_rows", &SinkConfig::keep_existing_rows, false, cdc::kKeepExistingRowsDescription);
   b.optional<std::string>("offsets_table", &SinkConfig::offsets_table, "sluice_offsets",
                           "Table on the search path that stores the sink's offsets. Created if missing.");
 }

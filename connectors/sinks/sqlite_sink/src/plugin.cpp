@@ -33,7 +33,8 @@ class SqliteSink final : public Sink {
                     mirror::MirrorOptions{.create_tables = config_.create_tables,
                                           .follow_migrations = config_.follow_migrations,
                                           .rename_tables = config_.follow_migrations,
-                                          .native_types = true},
+                                          .native_types = true,
+                                          .keep_existing_rows = config_.keep_existing_rows},
                     context_);
   }
 

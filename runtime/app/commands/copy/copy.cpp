@@ -86,8 +86,11 @@ Result<ExitCode> save_copy_job(const Console& console, const CopyJob& job) {
     variables.emplace_back(variable);
     text += fmt::format("A secret is not saved. Set {} first.\n", variable);
   }
-  if (job.destination.is_database())
+  if (job.can_keep_rows() && !job.options.replace) {
+    text += "The saved job refuses an existing table that has rows.\n";
+  } else if (job.destination.is_database()) {
     text += fmt::format("The saved job {} the rows of existing tables.\n", job.can_append() ? "adds to" : "replaces");
+  }
   console.print_result(boost::json::object{{"files", files}, {"variables", variables}}, text);
   return ExitCode::kOk;
 }

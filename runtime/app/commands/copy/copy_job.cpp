@@ -271,8 +271,13 @@ std::shared_ptr<plugin::PluginCatalog> CopyJob::make_catalog(const fs::path& cop
   return make_plugin_catalog(daemon, copy_dir);
 }
 
+bool CopyJob::can_keep_rows() const {
+  if (can_append() || !destination.is_database()) return false;
+  return !destination.is_declared() || sink.has_setting("keep_existing_rows");
+}
+
 std::string CopyJob::run_prefix() const {
-  // The SDK's mirror engine treats this prefix as the SQL sinks treat `keep_existing_rows`.
+  // The SDK's mirror engine treats this prefix as `keep_existing_rows`, which a user's sink may lack.
   const bool has_engine = destination.is_declared() || destination.kind == AddressKind::kSqlite;
   if (source.is_database() && has_engine && !options.replace) return "copy_keep_rows_";
   const std::string name = fmt::format("{}.{}", schema.empty() ? "public" : schema, table);
@@ -300,8 +305,7 @@ JobRequest CopyJob::request_for_run(const CopyAttempt& attempt) const {
     if (!options.follow) end->connector["restart"] = json::object{{"enabled", false}};
   }
   // The source can gain a table after the command has checked the destination.
-  if (source.is_database() && destination.is_sql() && destination.kind != AddressKind::kSqlite && !attempt.replaces)
-    out.sink.plugin_config["keep_existing_rows"] = true;
+  if (can_keep_rows()) out.sink.plugin_config["keep_existing_rows"] = !attempt.replaces;
   if (attempt.appends && !source.is_database() && !sink.declaration.url.key_field.empty())
     out.sink.connector["transforms"].emplace_array().emplace_back(key_field_guard(sink.declaration.url.key_field));
   if (value_field(attempt.move, "with_schema") == true) out.source.plugin_config["full_schema"] = true;
@@ -346,6 +350,7 @@ Result<CopyJob> make_copy_job(const CopyOptions& options, const config::Environm
   // The other copies choose their columns' types themselves, and need no edition's defaults.
   if (job.destination.is_declared() || !options.save.empty() || (job.options.follow && !options.with_schema))
     job.request.edition = config::kNewestEdition;
+  if (job.can_keep_rows() && options.replace) job.request.sink.plugin_config["keep_existing_rows"] = false;
   apply_export(job);
   // Decoding skips empty lines.
   if (reads_json_lines(job)) job.request.sink.connector["input_format"] = "json";

@@ -38,6 +38,8 @@ struct CopyJob {
   [[nodiscard]] bool can_replace() const {
     return !destination.is_declared() || (source.is_database() ? sink.is_mirror() : sink.has_load_target());
   }
+  // Whether the sink is a mirror with the setting `keep_existing_rows`.
+  [[nodiscard]] bool can_keep_rows() const;
   // Whether the destination stores a row twice if a resumed copy sends it again.
   [[nodiscard]] bool repeats_rows() const;
   // `copy_dir` is where it places the plugins that it loads.

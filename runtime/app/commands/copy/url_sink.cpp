@@ -123,6 +123,11 @@ bool UrlSink::is_mirror() const {
   return changes != declaration.accepts.end() && std::ranges::count(changes->second.wants, std::string_view(config::kMirrorOffer)) > 0;
 }
 
+bool UrlSink::has_setting(std::string_view key) const {
+  const json::value schema = url_sink_schema(*this);
+  return value_field(value_field(schema, "properties"), key).is_object();
+}
+
 bool UrlSink::is_secret(std::string_view key) const {
   const json::value schema = url_sink_schema(*this);
   const json::value* rules = &schema;

@@ -18,6 +18,7 @@ struct UrlSink {
 
   [[nodiscard]] bool is_mirror() const;
   [[nodiscard]] bool has_load_target() const { return descriptor.action("load_target") != nullptr; }
+  [[nodiscard]] bool has_setting(std::string_view key) const;
   // Whether the schema marks the setting, or a table that contains it, as secret. `key` is dotted.
   [[nodiscard]] bool is_secret(std::string_view key) const;
   // Whether the URL's host goes into this setting.

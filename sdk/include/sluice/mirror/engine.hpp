@@ -27,6 +27,7 @@ struct EngineOptions {
   // If set, the sink shows its own conditions for tables that need a snapshot. Returns the one for this table, if it is still open.
   std::function<std::optional<Condition>(const TrackedTable&)> own_condition = {};
   bool reloads_lost_values = true;  // with `own_condition`: a snapshot alone frees a table that kValuesLost holds
+  bool keep_existing_rows = false;  // refuse a new table whose target has rows that the sink has not written
 };
 
 // Applies change events to a Target, and does no I/O of its own. It drops repeats, joins split events, follows migrations and reloads,

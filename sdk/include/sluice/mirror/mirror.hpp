@@ -23,6 +23,7 @@ struct MirrorOptions {
   bool merges_untracked = false;      // tables of Debezium's events may share a target, and only their truncate events are refused
   bool applies_late_retries = false;  // apply a retried dead letter, with a warning, although its row may have changed since
   bool native_types = false;          // sets Table::native_types for new tables
+  bool keep_existing_rows = false;    // refuse a new table whose target has rows that the sink has not written
 };
 
 // Thread-safe. The workers of one connector take turns. After start_maintenance, only the Mirror may use the target.

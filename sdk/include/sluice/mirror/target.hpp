@@ -167,6 +167,10 @@ class Target {
                                                     std::optional<std::string_view> /*database*/, bool /*is_new*/) {
     return "";
   }
+  // Whether a target without an owner has rows that the sink has not written for this source table.
+  [[nodiscard]] virtual bool has_foreign_rows(const TargetName& target, const cdc::TableInfo& /*info*/) {
+    return !inspect(target).identity.empty() && !is_empty(target);
+  }
 };
 
 // The name of a target's staging table, in the target's schema.

@@ -105,6 +105,8 @@ struct TrackedTable {
 
   std::map<std::string, ComputedColumn> computed = {};  // by name, because a migration may drop a column and add it again
 
+  bool has_foreign_rows = false;  // with `refused`: the target has no owner, but rows that a snapshot would erase
+
   // Sets `incomplete`. The same reason counts as a new loss, because the operator may have just acknowledged the earlier one.
   void note_loss(std::string_view reason);
   [[nodiscard]] bool needs_another_reload() const { return incomplete == kLostInFailover || incomplete == kMissedBulkChange; }

@@ -38,6 +38,7 @@ class MirrorOptions:
     exclusive_targets: bool = False  # refuse two source tables for one target, even if `apply_truncates` is off
     applies_late_retries: bool = False  # apply a retried dead letter, with a warning, although its row may have changed since
     native_types: bool = False  # sets Table.native_types for new tables
+    keep_existing_rows: bool = False  # refuse a new table whose target has rows that the sink has not written
 
 
 def _partition(partition: Partition, **more: int) -> dict[str, object]:

@@ -32,6 +32,17 @@ Condition MirrorStatus::condition_of(const std::string& key, const Shown& shown,
     condition.hint = fmt::format(
         "{} Its changes wait and are retried. To discard them and copy the table again, run {}.",
         table.hint.empty() ? fmt::format("Change table {} so that it accepts them.", table.target.label()) : table.hint, command);
+  } else if (table.has_foreign_rows && !options_.keep_existing_rows) {
+    condition.code = "mirror.incomplete";
+    condition.text = fmt::format("table {} needs a snapshot: {}", table.source, table.incomplete);
+    condition.hint = fmt::format("Run {}.", command);
+  } else if (table.has_foreign_rows) {
+    condition.code = "mirror.same_target";
+    condition.text = fmt::format("table {} is not mirrored: {}", table.source, table.incomplete);
+    condition.hint = fmt::format(
+        "Check that the source and the target are not swapped. To replace those rows, set the sink's `keep_existing_rows = false`, or pass "
+        "--replace to `sluice copy`. To keep them, rename that table at the target, and run {}.",
+        command);
   } else if (table.refused) {
     condition.code = "mirror.same_target";
     condition.text = fmt::format("table {} is not mirrored: {}", table.source, table.incomplete);

@@ -63,6 +63,10 @@ bool has_same_database(const TrackedTable& table, const cdc::TableInfo& info) {
   return table.origin == info.origin || (server.starts_with('[') && table.publication.find(server) != std::string::npos);
 }
 
+bool mirrors_same_table(const TrackedTable& owner, const cdc::TableInfo& info) {
+  return (owner.id == info.id && owner.origin == info.origin) || (owner.source == info.label() && has_same_database(owner, info));
+}
+
 }  // namespace
 
 MirrorTransaction::MirrorTransaction(const Parts& parts, Remedies& remedies)
@@ -283,11 +287,35 @@ std::string MirrorTransaction::other_owner(const TrackedTable& table, const Targ
   for (const TableStore::Writer& writer : tables_.writers_of(target)) {
     const TrackedTable& owner = *writer.table;
     // A sink that got a new key has left its rows behind.
-    const bool same_table = is_same(owner) || (owner.source == info.label() && has_same_database(owner, info));
-    if ((replaces || writer.replaces) && !same_table && !succeeds(owner)) return describe(owner);
+    if ((replaces || writer.replaces) && !mirrors_same_table(owner, info) && !succeeds(owner)) return describe(owner);
   }
   const auto database = event.change != nullptr ? std::optional(event.change->database) : std::nullopt;
   return replaces ? target_.untracked_owner(target, info, database, table.id.empty()) : "";
+}
+
+// Whether the first snapshot of a table would erase rows that no mirror of that table has written.
+bool MirrorTransaction::erases_foreign_rows(const TargetName& target, const Event& event) {
+  const cdc::TableInfo& info = event.source.info;
+  if (!mirror_.replaces(info) || (info.version == 0 && !event.truncates()) || !target_.has_foreign_rows(target, info)) return false;
+  // The job may have got a new name.
+  for (const TableStore::Writer& writer : tables_.writers_of(target)) {
+    if (writer.replaces && mirrors_same_table(*writer.table, info)) return false;
+  }
+  // An operator, or an attempt that did not commit, may have renamed the table's earlier target.
+  return std::ranges::none_of(tables_.current(info.id), [&](const auto& entry) {
+    const TrackedTable& old = entry.second;
+    return old.id == info.id && old.origin == info.origin && !old.refused && !old.retired && target_.inspect(old.target).identity.empty() &&
+           target_.inspect(target).identity == old.identity;
+  });
+}
+
+// A table that was refused for its target's rows has missed events, so only a new snapshot can start it.
+bool MirrorTransaction::stays_refused(const TargetName& target, const Event& event) {
+  if (event.marker == MarkerKind::kBegin || event.truncates()) return false;
+  const std::string key = separate_key(target, event.source.info);
+  if (!tables_.is_locked(key) && !tables_.list(event.source.info.id).contains(key)) return false;
+  const TrackedTable& refusal = tables_.lock(key);
+  return refusal.has_foreign_rows && !refusal.retired;
 }
 
 // The topics of a table's old and new name have no order. Retires the old name if the sink has begun with the new one.
@@ -324,13 +352,16 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
   }
   const bool vacant = table.id.empty() || table.retired;
   if ((vacant || !same) && info.phase == cdc::Phase::kPending && mirror_.replaces(info)) return false;
+  if (table.id.empty() && stays_refused(target, event)) return false;
   if (table.id.empty() && info.version != 0 && mirror_.replaces(info) && retire_if_renamed(table, target, event)) return false;
   const std::string owner = other_owner(table, target, event);
   const auto is_freed = [&] {
     if (!table.held.empty()) return false;
     return parts_.options.frees_dropped_targets ? target_.inspect(target).identity.empty() : begins && tables_.release_dropped(target);
   };
-  if (!owner.empty() && !is_freed()) {
+  const bool has_foreign_rows =
+      owner.empty() && table.id.empty() && parts_.options.keep_existing_rows && erases_foreign_rows(target, event);
+  if (has_foreign_rows || (!owner.empty() && !is_freed())) {
     TrackedTable& refusal = tables_.lock(separate_key(target, info));
     const std::int64_t applied_version = std::max(refusal.version, same ? table.version : 0);
     refusal = {.target = target,
@@ -342,7 +373,9 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
                .topic = std::string(event.topic),
                .version = applied_version,
                .refused = true,
-               .incomplete = fmt::format("its target {} already mirrors {}", target.label(), owner)};
+               .incomplete = fmt::format("its target {} {}", target.label(),
+                                         has_foreign_rows ? "has rows that this sink has not written" : "already mirrors " + owner),
+               .has_foreign_rows = has_foreign_rows};
     return false;
   }
   if (!vacant && !begins && mirror_.replaces(info) && (!same || info.version > table.version)) {

@@ -99,6 +99,8 @@ class MirrorTransaction {
   void route_marker(const Event& event);
   void note_failover(const cdc::TableInfo& info, std::string_view topic);
   [[nodiscard]] std::string other_owner(const TrackedTable& table, const TargetName& target, const Event& event);
+  [[nodiscard]] bool erases_foreign_rows(const TargetName& target, const Event& event);
+  [[nodiscard]] bool stays_refused(const TargetName& target, const Event& event);
   [[nodiscard]] bool retire_if_renamed(TrackedTable& table, const TargetName& target, const Event& event);
   [[nodiscard]] bool claim(TrackedTable& table, const TargetName& target, const Event& event);
   void dispatch(const std::string& key, TrackedTable& table, const TrackedTable* previous, const Event& event);

@@ -19,6 +19,7 @@ class TableStore {
 
   // Locks the row until the transaction ends. An unknown key gives a table without an id. The reference stays valid.
   [[nodiscard]] TrackedTable& lock(const std::string& key);
+  [[nodiscard]] bool is_locked(const std::string& key) const { return locked_.contains(key); }
   // Every stored row, without locks and without this transaction's changes.
   // A source table's `id` narrows the result.
   [[nodiscard]] TrackedTables list(const std::string& id = "");

@@ -33,6 +33,7 @@ constexpr auto kTrackedTexts = std::to_array<std::pair<std::string_view, std::st
 constexpr auto kTrackedFlags = std::to_array<std::pair<std::string_view, bool TrackedTable::*>>({
     {"retired", &TrackedTable::retired},
     {"refused", &TrackedTable::refused},
+    {"has_foreign_rows", &TrackedTable::has_foreign_rows},
     {"merges", &TrackedTable::merges},
     {"reloading", &TrackedTable::reloading},
     {"loading", &TrackedTable::loading},

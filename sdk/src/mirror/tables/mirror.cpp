@@ -16,6 +16,9 @@
 namespace sluice::mirror {
 namespace {
 
+// `sluice copy` starts its sink's key with this, unless it may replace existing rows. A user's sink may lack a setting for that.
+constexpr std::string_view kRowKeepingKeyPrefix = "copy_keep_rows_";
+
 // The workers of one connector, which share its stored state.
 struct Workers {
   std::mutex mutex;
@@ -52,7 +55,8 @@ class Mirror::Impl {
                  .holds_renamed_tables = !work_.options.create_tables,
                  .frees_dropped_targets = true,
                  .whole_transactions = work_.atomicity == Atomicity::kTransaction,
-                 .own_condition = [this](const TrackedTable& table) { return work_.marks.find_incomplete(copy_of(table)); }},
+                 .own_condition = [this](const TrackedTable& table) { return work_.marks.find_incomplete(copy_of(table)); },
+                 .keep_existing_rows = work_.options.keep_existing_rows || context.connector_key().starts_with(kRowKeepingKeyPrefix)},
                 context) {}
   ~Impl() {
     thread_ = {};

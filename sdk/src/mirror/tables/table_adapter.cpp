@@ -12,9 +12,6 @@
 namespace sluice::mirror {
 namespace {
 
-// `sluice copy` starts its sink's key with this, unless it may replace existing rows.
-constexpr std::string_view kRowKeepingKeyPrefix = "copy_keep_rows_";
-
 std::string columns_checksum(std::vector<TrackedColumn> columns) {
   for (TrackedColumn& column : columns) {
     column.not_null = false;
@@ -122,19 +119,17 @@ void TableAdapter::note_abandoned(const TrackedTable& table) {
   work_.layouts.save(table.target.table, layout);
 }
 
-std::string TableAdapter::untracked_owner(const TargetName& target, const cdc::TableInfo& info,
-                                          std::optional<std::string_view> /*database*/, bool is_new) {
-  if (!is_new || !work_.context.connector_key().starts_with(kRowKeepingKeyPrefix)) return "";
+bool TableAdapter::has_foreign_rows(const TargetName& target, const cdc::TableInfo& info) {
   // The layout is stored before the first row, so it identifies the rows of a transaction that a crash has interrupted.
   const Layout& layout = work_.layouts.get(target.table);
-  if (layout.source == info.label() || layout.source_id == info.origin + '/' + info.id) return "";
+  if (layout.source == info.label() || layout.source_id == info.origin + '/' + info.id) return false;
   try {
-    if (!work_.inspect(target.table) || is_empty(target)) return "";
+    return work_.inspect(target.table) && !is_empty(target);
   } catch (const OutcomeError& error) {
     if (!is_table_fault(error)) throw;
-    return fmt::format("other data: {}", error.what());
+    work_.context.log(LogLevel::kWarn, fmt::format("{} cannot be read, so it counts as having rows: {}", target.label(), error.what()));
+    return true;
   }
-  return "other data: it has rows that this sink has not written";
 }
 
 // The engine does this for tables whose snapshots replace the rows.

@@ -33,8 +33,7 @@ class TableAdapter final : public Target {
   void note_ignored_truncate(const TrackedTable& table, std::uint64_t offset) override { ignore_truncate(copy_of(table), offset); }
   void note_missed_change(const TrackedTable& table) override { work_.marks.add(Marks::incomplete(copy_of(table), table.incomplete)); }
   void note_abandoned(const TrackedTable& table) override;
-  [[nodiscard]] std::string untracked_owner(const TargetName& target, const cdc::TableInfo& info, std::optional<std::string_view> database,
-                                            bool is_new) override;
+  [[nodiscard]] bool has_foreign_rows(const TargetName& target, const cdc::TableInfo& info) override;
 
   [[nodiscard]] std::string follow(const SchemaChange& change) override;
   [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target, std::vector<std::string> names) override;
