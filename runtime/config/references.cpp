@@ -23,7 +23,7 @@ constexpr std::string_view kDefaultSeparator = ":-";
 
 std::expected<std::string, std::string> referenced_variable(std::string_view name, std::optional<std::string_view> fallback,
                                                             const Environment& environment) {
-  if (fallback && fallback->contains("${")) return std::unexpected("a default cannot contain another reference");
+  if (fallback && fallback->contains('{')) return std::unexpected("a default cannot contain braces");
   const auto found = environment.find(std::string(name));
   if (fallback && (found == environment.end() || found->second.empty())) return std::string(*fallback);
   if (found == environment.end()) return std::unexpected(fmt::format("environment variable {} is not set", name));

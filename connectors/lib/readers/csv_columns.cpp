@@ -97,6 +97,12 @@ void CsvColumns::set_type(Column& column, const std::string& name, const ColumnS
     retyped_[name] = format_type(column.type);
   column.type = verdict.type;
   if (column.planned == column.survey.findings()) return;
+  // A table reads 1.234 with a decimal point even if it arrives as text.
+  if (lacks_separator(column) && column.survey.has(ColumnSurvey::kEitherPoint) &&
+      (verdict.tie || verdict.spelling.decimal_separator == ',')) {
+    ambiguous_[name] =
+        "has text, and numbers such as 1.234 that are delivered with a decimal point but may mean 1234; set `csv.decimal_separator`";
+  }
   column.planned = column.survey.findings();
   ++version_;
   stored_plan_.clear();
@@ -172,7 +178,7 @@ void CsvColumns::settle(Column& column, const std::string& name, const ColumnSur
   if (!options_.survey || !has_filled_cell(survey) || choices.kind == ChosenKind::kText) return;
   stored_plan_.clear();
   if (choices.kind == ChosenKind::kNone) {
-    if (verdict.tie && !survey.has(kText)) ambiguous_[name] = verdict.tie->with_advice();
+    if (verdict.tie && !survey.has(kText)) ambiguous_[name] = "is delivered as text, because " + verdict.tie->with_advice();
     if (!verdict.guess.empty() && verdict.forced_by.empty()) guesses_.push_back(fmt::format("CSV column {:?}: {}", name, verdict.guess));
     choices.kind = kind == TypeKind::kBool        ? ChosenKind::kBoolean
                    : values::is_number_kind(kind) ? ChosenKind::kNumber
@@ -226,7 +232,7 @@ void CsvColumns::report(const Context& context, std::string_view prefix) {
   for (const auto& [name, advice] : std::exchange(ambiguous_, {})) {
     context.raise_condition({.code = fmt::format("{}.column_ambiguous", prefix),
                              .subject = name,
-                             .text = fmt::format("CSV column {:?} is delivered as text, because {}", name, advice),
+                             .text = fmt::format("CSV column {:?} {}", name, advice),
                              .hint = "Change the setting and load the files again, or run `sluice connector acknowledge`."});
   }
 }

@@ -123,7 +123,7 @@ class Destination:
         self.await_rows(process, "orders", [])
         self.await_rows(process, "renamed", ROWS)
         self.stop(process, 1)
-        self.assertIn("other data", log.read_text())
+        self.assertIn("has rows that this sink has not written", log.read_text())
         self.assertEqual(self.rows("taken"), ROWS)
 
 

@@ -38,6 +38,9 @@ class InitializedJob(MirrorJob):
             for name, value in settings.items():
                 files[key], count = re.subn(rf"(?m)^{name} = .*$", f"{name} = {json.dumps(value)}", files[key])
                 assert count == 1, f"{key}.toml sets {name} {count} times"
+        # A trigger that the user cannot turn off may fill a table before its snapshot.
+        if self.sink.get("keep_existing_rows") is False:
+            files[self.sink_key] = files[self.sink_key].replace("[plugin_config]\n", "[plugin_config]\nkeep_existing_rows = false\n")
         return files
 
 
@@ -49,6 +52,7 @@ class DumpedSchema(MirrorCase):
         server.sql(job.target.name, server.run("pg_dump", "--schema-only", "--no-owner", job.source.name))
         if ordinary_user:
             job.target(f"GRANT ALL ON SCHEMA public, billing TO {user}; GRANT ALL ON ALL TABLES IN SCHEMA public, billing TO {user}")
+            job.sink["keep_existing_rows"] = False
         job.sink["connection"] = job.target.uri(user)
         return job.start(), user
 

@@ -6,7 +6,7 @@ constexpr sluice::Code kFileSourceCodes[] = {
     {"file.bad_gzip", sluice::CodeKind::kInvalidInput,
      "A gzip or zstd file is incomplete or corrupt. Check it with `gzip -t` or `zstd -t`."},
     {"file.column_ambiguous", sluice::CodeKind::kInvalidInput,
-     "A CSV column is delivered as text, because its dates or numbers have several readings. Set `csv.date_order` or "
+     "A CSV column's dates or numbers have several readings. Set `csv.date_order` or "
      "`csv.decimal_separator`, and load the files again."},
     {"file.column_retyped", sluice::CodeKind::kConflict,
      "A new CSV row has text in a typed column. Check that column at the destination, then run `sluice connector acknowledge`."},

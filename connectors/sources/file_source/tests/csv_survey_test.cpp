@@ -104,6 +104,18 @@ TEST_F(FileSourceCsvSurvey, TextThatResemblesANumberOrADateStaysAsWritten) {
   EXPECT_EQ(drain(), Lines{R"({"tags":1.5,"host":8})"});
 }
 
+TEST_F(FileSourceCsvSurvey, TextBeforeTheFirstDecimalMakesAGroupedNumberAmbiguous) {
+  folder_.write("a.csv", "id;sum\n1;5\n");
+  start_with();
+  EXPECT_EQ(drain().size(), 1U);
+  folder_.append("a.csv", "2;k.A.\n3;2,50\n");
+  EXPECT_EQ(read_later().size(), 2U);
+  EXPECT_EQ(problems(), "");
+  folder_.append("a.csv", "4;1.234\n");
+  EXPECT_EQ(read_later().size(), 1U);
+  expect_problem("file.column_ambiguous");
+}
+
 TEST_F(FileSourceCsvSurvey, TextWithADotFollowsDecimalCommas) {
   folder_.write("a.csv", "id;preis\n1;1,50\n");
   start_with();

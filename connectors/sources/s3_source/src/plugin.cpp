@@ -6,7 +6,7 @@
 
 constexpr sluice::Code kS3SourceCodes[] = {
     {"s3.column_ambiguous", sluice::CodeKind::kInvalidInput,
-     "A CSV column is delivered as text, because its dates or numbers have several readings. Set `csv.date_order` or "
+     "A CSV column's dates or numbers have several readings. Set `csv.date_order` or "
      "`csv.decimal_separator`, and load the objects again."},
     {"s3.column_retyped", sluice::CodeKind::kConflict,
      "A new CSV row has text in a typed column. Check that column at the destination, then run `sluice connector acknowledge`."},

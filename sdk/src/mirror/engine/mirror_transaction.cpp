@@ -22,6 +22,10 @@ std::string separate_key(const TargetName& target, const cdc::TableInfo& info) {
   return fmt::format("{} from {}/{}/{}", target.label(), info.connector, info.origin, info.id);
 }
 
+std::string foreign_rows_text(const TargetName& target) {
+  return fmt::format("its target {} has rows that this sink has not written", target.label());
+}
+
 void set_held(TrackedTable& table, const Outcome& error) {
   table.held = error.text;
   table.hint = error.hint;
@@ -243,6 +247,7 @@ void MirrorTransaction::route_marker(const Event& event) {
     target_.note_marker(info, event.marker, event.source.columns);
   for (const auto& [key, listed] : tables_.current(info.id)) {
     if (!owned(listed) || listed.retired || listed.topic != event.topic || (retrying_ && key != run_.key)) continue;
+    if (listed.has_foreign_rows && event.marker == MarkerKind::kMerge) mirror_.release(tables_.lock(key));  // the next row checks again
     if (listed.refused && event.marker != MarkerKind::kGone) continue;
     if (TrackedTable& table = tables_.lock(key); owned(table)) dispatch(key, table, nullptr, event);
   }
@@ -299,7 +304,7 @@ bool MirrorTransaction::erases_foreign_rows(const TargetName& target, const Even
   if (!mirror_.replaces(info) || (info.version == 0 && !event.truncates()) || !target_.has_foreign_rows(target, info)) return false;
   // The job may have got a new name.
   for (const TableStore::Writer& writer : tables_.writers_of(target)) {
-    if (writer.replaces && mirrors_same_table(*writer.table, info)) return false;
+    if (writer.replaces && !writer.table->is_unchecked && mirrors_same_table(*writer.table, info)) return false;
   }
   // An operator, or an attempt that did not commit, may have renamed the table's earlier target.
   return std::ranges::none_of(tables_.current(info.id), [&](const auto& entry) {
@@ -311,7 +316,7 @@ bool MirrorTransaction::erases_foreign_rows(const TargetName& target, const Even
 
 // A table that was refused for its target's rows has missed events, so only a new snapshot can start it.
 bool MirrorTransaction::stays_refused(const TargetName& target, const Event& event) {
-  if (event.marker == MarkerKind::kBegin || event.truncates()) return false;
+  if (event.marker == MarkerKind::kBegin) return false;
   const std::string key = separate_key(target, event.source.info);
   if (!tables_.is_locked(key) && !tables_.list(event.source.info.id).contains(key)) return false;
   const TrackedTable& refusal = tables_.lock(key);
@@ -359,23 +364,26 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
     if (!table.held.empty()) return false;
     return parts_.options.frees_dropped_targets ? target_.inspect(target).identity.empty() : begins && tables_.release_dropped(target);
   };
-  const bool has_foreign_rows =
-      owner.empty() && table.id.empty() && parts_.options.keep_existing_rows && erases_foreign_rows(target, event);
+  const bool needs_check = owner.empty() && table.id.empty() && parts_.options.keep_existing_rows;
+  // If the check fails, the next attempt holds the table, and dispatch repeats the check.
+  if (needs_check) start_run({.key = key_of(target, info), .start = number_});
+  const bool defers_check = needs_check && remedies_.holds.contains(number_);
+  const bool has_foreign_rows = needs_check && !defers_check && erases_foreign_rows(target, event);
   if (has_foreign_rows || (!owner.empty() && !is_freed())) {
     TrackedTable& refusal = tables_.lock(separate_key(target, info));
     const std::int64_t applied_version = std::max(refusal.version, same ? table.version : 0);
-    refusal = {.target = target,
-               .job = std::string(parts_.job),
-               .connector = info.connector,
-               .origin = info.origin,
-               .id = info.id,
-               .source = info.label(),
-               .topic = std::string(event.topic),
-               .version = applied_version,
-               .refused = true,
-               .incomplete = fmt::format("its target {} {}", target.label(),
-                                         has_foreign_rows ? "has rows that this sink has not written" : "already mirrors " + owner),
-               .has_foreign_rows = has_foreign_rows};
+    refusal = {
+        .target = target,
+        .job = std::string(parts_.job),
+        .connector = info.connector,
+        .origin = info.origin,
+        .id = info.id,
+        .source = info.label(),
+        .topic = std::string(event.topic),
+        .version = applied_version,
+        .refused = true,
+        .incomplete = has_foreign_rows ? foreign_rows_text(target) : fmt::format("its target {} already mirrors {}", target.label(), owner),
+        .has_foreign_rows = has_foreign_rows};
     return false;
   }
   if (!vacant && !begins && mirror_.replaces(info) && (!same || info.version > table.version)) {
@@ -392,7 +400,8 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
   table.topic = event.topic;
   table.generation = header_or_empty(event.record, cdc::kGenerationHeader);
   table.version = std::max(same ? table.version : 0, info.version);
-  table.retired = table.refused = table.merges = false;
+  table.retired = table.refused = table.merges = table.has_foreign_rows = false;
+  table.is_unchecked = table.is_unchecked || defers_check;
   return true;
 }
 
@@ -427,6 +436,11 @@ void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, co
   if (!table.held.empty() && !retrying_) return hold(key, table, event);
   if (!retrying_) table.queued_bytes = 0;
   if (event.error) throw OutcomeError(*event.error);
+  if (table.is_unchecked && parts_.options.keep_existing_rows && erases_foreign_rows(table.target, event)) {
+    throw RecordError("mirror.same_target", foreign_rows_text(table.target),
+                      {.hint = "Rename that table at the target, or set the sink's `keep_existing_rows = false` to replace its rows."});
+  }
+  table.is_unchecked = false;
   const bool reads = begins || (event.change != nullptr && event.change->is_snapshot_row);
   result_.activity[key] = {.event_time_us = event.record.origin_timestamp_us(),
                            .fills = reads && !info.marks_ends && info.phase == cdc::Phase::kSnapshot};

@@ -34,6 +34,7 @@ constexpr auto kTrackedFlags = std::to_array<std::pair<std::string_view, bool Tr
     {"retired", &TrackedTable::retired},
     {"refused", &TrackedTable::refused},
     {"has_foreign_rows", &TrackedTable::has_foreign_rows},
+    {"is_unchecked", &TrackedTable::is_unchecked},
     {"merges", &TrackedTable::merges},
     {"reloading", &TrackedTable::reloading},
     {"loading", &TrackedTable::loading},

@@ -120,6 +120,7 @@ void TableAdapter::note_abandoned(const TrackedTable& table) {
 }
 
 bool TableAdapter::has_foreign_rows(const TargetName& target, const cdc::TableInfo& info) {
+  if (work_.state.get(kAdoptedEntries + info.label())) return false;
   // The layout is stored before the first row, so it identifies the rows of a transaction that a crash has interrupted.
   const Layout& layout = work_.layouts.get(target.table);
   if (layout.source == info.label() || layout.source_id == info.origin + '/' + info.id) return false;

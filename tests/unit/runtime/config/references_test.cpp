@@ -40,7 +40,8 @@ TEST(References, BringInVariablesOnce) {
 TEST(References, UseTheDefaultOfAnUnsetOrEmptyVariable) {
   EXPECT_EQ(resolved("${env:NAME:-other}"), "value");
   EXPECT_EQ(resolved("${env:UNSET:-http://a:-1}/${env:EMPTY:-b}${env:UNSET:-}"), "http://a:-1/b");
-  EXPECT_THAT(refused("${env:UNSET:-${env:NAME}}"), HasSubstr("a default cannot contain another reference"));
+  EXPECT_THAT(refused("${env:UNSET:-${env:NAME}}"), HasSubstr("a default cannot contain braces"));
+  EXPECT_THAT(refused("${env:NAME:-{topic}}"), HasSubstr("a default cannot contain braces"));
   EXPECT_THAT(refused("${env::-s3cret}"), HasSubstr("`${env:}` has an empty name"));
   EXPECT_FALSE(is_one_reference("${env:NAME:-s3cret}"));
 }
