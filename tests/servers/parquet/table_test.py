@@ -134,7 +134,9 @@ class Layout(TableTest):
                                   DELETE FROM orders WHERE id = 2; UPDATE orders SET id = 4 WHERE id = 3""")
         server.sql("postgres", "ALTER TABLE orders ADD note text; INSERT INTO orders VALUES (5, 50, 'last')")
         self.wait(lambda: self.query("SELECT count(*) FROM lake WHERE after.id = 5") == [(1,)], "the last row")
-        self.assertCountEqual(self.db.sql(query.replace("lake/", f"{self.root}/lake/")).fetchall(), [(1, 11, None), (4, 30, None), (5, 50, "last")])
+        # The migration can start another snapshot, whose truncate event is uploaded before its rows.
+        query, current = query.replace("lake/", f"{self.root}/lake/"), [(1, 11, None), (4, 30, None), (5, 50, "last")]
+        self.wait(lambda: sorted(self.db.sql(query).fetchall()) == current, "the current rows")
 
 
 class Snapshots(TableTest):
