@@ -14,7 +14,7 @@ REFUSAL = "has rows that this sink has not written"
 class ForeignRows(unittest.TestCase):
     def setUp(self):
         self.server, self.daemon = self.enterContext(Postgres()), self.enterContext(Daemon(BUILD))
-        self.server.sql("postgres", "CREATE USER app; CREATE DATABASE shop; CREATE DATABASE copy OWNER app")
+        self.server.sql("postgres", "CREATE USER app PASSWORD 'only-a-test'; CREATE DATABASE shop; CREATE DATABASE copy OWNER app")
         self.server.sql("shop", "CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE u (LIKE t INCLUDING ALL); INSERT INTO t VALUES (1)")
         self.target("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (7); ALTER TABLE t OWNER TO app")
 
@@ -23,7 +23,7 @@ class ForeignRows(unittest.TestCase):
 
     def deploy(self, edition=3, **settings):
         self.daemon.deploy("shop", f"edition = {edition}\n" + job_section("source", "postgres_cdc_source", connection=self.server.uri("shop"))
-                           + job_section("sink", "postgres_sink", connection=self.server.uri("copy"), username="app", **settings))
+                           + job_section("sink", "postgres_sink", connection=self.server.uri("copy"), username="app", password="only-a-test", **settings))
 
     def problems(self):
         return " ".join(found["text"] for found in self.daemon.status("shop_sink")["conditions"] if found["severity"] != "info")

@@ -91,6 +91,7 @@ class Cell(unittest.TestCase):
     def check_foreign_rows(self, destination):
         """A file fills the table that a mirror then wants."""
         self.prepare(of.PostgresChanges, destination)
+        self.ends = self.ends.replace("{topic}", "{plain_name}")
         foreign, own = new_rows(50, 1), new_rows(1, 2)
         self.daemon.write("foreign.jsonl", json.dumps(foreign[0]) + "\n")
         source = job_section("source", "file_source", paths=[str(self.daemon.root / "foreign.jsonl")])
@@ -102,6 +103,8 @@ class Cell(unittest.TestCase):
             self.origin.add([row])
             self.assertIn("has rows that this sink has not written", self.daemon.cli("run", "--until-drained", code=1))
             self.assertEqual(self.stored(), [(50, foreign[0]["text"])])
+        if destination is to.Clickhouse:  # the engine of a file's table cannot hold changes
+            self.destination.client.query(f"DROP TABLE {self.destination.name}.{TABLE}")
         self.create_job(EDITION_3, "keep_existing_rows = false\n")
         self.run_and_compare(new_rows(3, 1), new_rows(1, 3))
         self.create_job(EDITION_3)
