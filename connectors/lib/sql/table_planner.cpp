@@ -130,7 +130,10 @@ TablePlan TablePlanner::plan_table(const RowChange& change, const TableSchema* d
 }
 
 std::optional<Type> TablePlanner::type_for_misfit(const Column& column, JsonValue value) const {
-  const TypeKind present = column.chosen.value_or(Type()).kind;
+  const TypeKind present = column.chosen ? column.chosen->kind : TypeKind::kUnknown;
+  const bool is_widest = present == TypeKind::kTimestampTz ||
+                         (present == TypeKind::kDecimal && column.storage.kind == present && column.storage.precision == 0);
+  if (is_widest) return std::nullopt;
   if (is_moment_kind(present)) {
     if (!rules_.inference.finds_times || value.kind() != JsonKind::kString) return std::nullopt;
     Type type = values::infer_type(value, rules_.inference);
