@@ -37,10 +37,11 @@ bool append_binary_numeric(std::string_view text, std::string& out) {
   if (!number || number->written_exponent || std::ssize(text) > kDigitsMax) return false;
   std::int64_t power = number->whole_digits() - 1;
   // The shifts round down, also below zero.
-  append_big_endian((power >> 2) - (number->exponent >> 2) + 1, 2, out);
-  append_big_endian(power >> 2, 2, out);
-  append_big_endian(number->negative && number->count > 0 ? 0x4000 : 0, 2, out);
-  append_big_endian(number->written_scale, 2, out);
+  std::uint64_t header = 0;
+  for (const std::int64_t part : std::array<std::int64_t, 4>{(power >> 2) - (number->exponent >> 2) + 1, power >> 2,
+                                                             number->negative && number->count > 0 ? 0x4000 : 0, number->written_scale})
+    header = (header << 16U) | static_cast<std::uint16_t>(part);
+  append_big_endian(static_cast<std::int64_t>(header), 8, out);
   int group = 0;
   for (const char digit : number->digits) {
     if (digit == '.') continue;
@@ -73,7 +74,9 @@ bool append_binary_moment(std::uint32_t type, std::string_view text, std::string
     const bool has_seconds = text.size() - text.find_last_of("Zz+-") > 6;
     if (has_seconds || std::abs(*moment->offset) > (type == oid::kTimestampTz ? kOffsetSecondsMax : 0)) return false;
   }
-  const auto us = static_cast<std::int64_t>(moment->nanoseconds / 1000);
+  // A division of 128 bits is slow, and only a time outside the years 1678 to 2261 needs it.
+  const auto narrow = static_cast<std::int64_t>(moment->nanoseconds);
+  const auto us = narrow == moment->nanoseconds ? narrow / 1000 : static_cast<std::int64_t>(moment->nanoseconds / 1000);
   append_big_endian(us - (blocks::kEpochDaysSince1970 * blocks::kDayMicroseconds), 8, out);
   return values::Int128{us} * 1000 == moment->nanoseconds;
 }

@@ -128,6 +128,7 @@ void TargetTable::load() {
         col_description(attrelid, attnum), atttypid, atttypmod
       FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = $1 AND attnum > 0)",
                                {table.text(0, 0)});
+  by_name_.clear();
   columns_.clear();
   loose_columns_.clear();
   ++generation_;
@@ -147,6 +148,7 @@ void TargetTable::load() {
                                  .is_key = std::ranges::count(primary_key_, rows.view(i, 0)) > 0,
                                  .chosen = chosen};
   }
+  for (const auto& [name, each] : columns_) by_name_.emplace(name, &each);
   for (auto& [name, each] : columns_) {
     set_limits(each);
     if (each.chosen && config_.fits_values()) each.storage = storage_for(*each.chosen);
@@ -163,8 +165,8 @@ bool TargetTable::is_native(const TableColumn& wanted) const {
 }
 
 const Column* TargetTable::column(std::string_view name) const {
-  const auto found = columns_.find(name);
-  return found == columns_.end() ? nullptr : &found->second;
+  const auto found = by_name_.find(name);
+  return found == by_name_.end() ? nullptr : found->second;
 }
 
 const Column* TargetTable::column_in_any_case(std::string_view name) const {

@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "connectors/lib/postgres/row_format.hpp"
@@ -107,6 +108,7 @@ class TargetTable final : public sql::PlannedTable {
   bool supports_copy_ = false;
   bool refuses_on_conflict_ = false;
   std::map<std::string, Column, std::less<>> columns_;
+  std::unordered_map<std::string_view, const Column*> by_name_;  // the planner looks up each field of each row
   std::vector<std::string> primary_key_;
   std::string comments_;  // statements that follow the next DDL
   std::uint64_t generation_ = 0;
