@@ -133,8 +133,8 @@ class Layout(TableTest):
         server.sql("postgres", """TRUNCATE orders; INSERT INTO orders VALUES (1, 10), (2, 20), (3, 30); UPDATE orders SET total = 11 WHERE id = 1;
                                   DELETE FROM orders WHERE id = 2; UPDATE orders SET id = 4 WHERE id = 3""")
         server.sql("postgres", "ALTER TABLE orders ADD note text; INSERT INTO orders VALUES (5, 50, 'last')")
-        self.wait(lambda: self.query("SELECT count(*) FROM lake WHERE after.id = 5") == [(1,)], "the last row")
-        # The migration can start another snapshot, whose truncate event is uploaded before its rows.
+        # The migration can start another snapshot. It repeats the rows, and its truncate event is uploaded before them.
+        self.wait(lambda: self.query("SELECT op FROM lake WHERE after.id = 5"), "the last row")
         query, current = query.replace("lake/", f"{self.root}/lake/"), [(1, 11, None), (4, 30, None), (5, 50, "last")]
         self.wait(lambda: sorted(self.db.sql(query).fetchall()) == current, "the current rows")
 
