@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "runtime/api/http/errc.hpp"
 #include "runtime/app/commands/online/connector_health.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/online.hpp"
