@@ -18,7 +18,8 @@ std::string PageReader::subquery() const {
 }
 
 void PageReader::set_format(std::variant<cdc::RowJson, ConnectRow> format, std::vector<std::size_t> cursor_fields) {
-  cdc::Destination destination{.route = {.output = static_cast<std::uint32_t>(index_)}};
+  cdc::Destination destination{.topic = settings_.topic_of(table_)};
+  if (destination.topic.empty()) destination.route.output = static_cast<std::uint32_t>(index_);
   if (const auto* const json = std::get_if<cdc::RowJson>(&format))
     destination.headers = {{cdc::kColumnsHeader, json->header(settings_.full_schema)}};
   destination_ = std::make_shared<cdc::Destination>(std::move(destination));

@@ -18,6 +18,7 @@ constexpr auto enum_names(PayloadFormat /*tag*/) {
 struct PollingSettings {
   std::string table;
   std::vector<std::string> tables{};
+  bool topic_per_table = false;
   std::string query;
   std::vector<std::string> cursor_columns;
   bool read_all = false;
@@ -36,8 +37,10 @@ struct PollingSettings {
     using namespace std::chrono_literals;
     using Names = std::vector<std::string>;
     b.template optional<std::string>("table", &C::table, "", table_description);
-    b.template optional<Names>("tables", &C::tables, {},
-                               "Several tables to read instead of `table`. Each goes to the `[[streams]]` entry at the same position.");
+    b.template optional<Names>("tables", &C::tables, {}, "Several tables to read instead of `table`.");
+    b.template optional<bool>(
+        "topic_per_table", &C::topic_per_table, false,
+        "Send each of `tables` to a topic of its name. Otherwise each needs the `[[streams]]` entry at the same position.");
     b.template optional<std::string>("query", &C::query, "",
                                      "A SELECT to read instead of `table`. The connector adds the cursor condition, order and limit.");
     b.template optional<Names>("cursor_columns", &C::cursor_columns, {},
@@ -61,6 +64,8 @@ struct PollingSettings {
                               "Hold new rows back until older transactions have ended, so that late commits are not skipped.");
   }
   void validate_polling() const;
+  // The routed topic for an entry of `tables`. Empty if the table goes to its `[[streams]]` entry.
+  [[nodiscard]] std::string topic_of(std::string entry) const;
   // One name for each table. A query has the empty name.
   [[nodiscard]] std::vector<std::string> relations() const { return tables.empty() ? std::vector{table} : tables; }
 };
