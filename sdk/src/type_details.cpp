@@ -11,6 +11,9 @@ std::string TypeDetails::encode() const {
   std::string out = R"({"labels":[)";
   for (const std::string& label : labels) append_json_string(label, out += &label == labels.data() ? "" : ",");
   out += ']';
+  if (!extension.empty()) append_json_string(extension, out += R"(,"extension":)");
+  if (!collation.empty()) append_json_string(collation, out += R"(,"collation":)");
+  if (is_loose) out += R"(,"loose":true)";
   if (name.empty()) return out + '}';
   append_json_string(schema, out += R"(,"schema":)");
   append_json_string(name, out += R"(,"name":)");
@@ -22,6 +25,9 @@ TypeDetails TypeDetails::decode(JsonValue object) {
   TypeDetails details{.schema = std::string(object["schema"].text()), .name = std::string(object["name"].text())};
   for (const JsonValue label : object["labels"]) details.labels.emplace_back(label.text());
   details.is_unsigned = object["unsigned"].as_bool().value_or(false);
+  details.extension = object["extension"].text();
+  details.collation = object["collation"].text();
+  details.is_loose = object["loose"].as_bool().value_or(false);
   if (const auto scale = object["scale"].as_int64())
     details.money_scale = static_cast<int>(std::clamp<std::int64_t>(*scale, 0, kMoneyScaleMax));
   return details;

@@ -33,7 +33,7 @@ void describe_user_type(Connection& catalog, cdc::ColumnEntry& column) {
           arrays + (typtype <> 'd')::int
         FROM base JOIN pg_type USING (oid) WHERE oid >= $2 AND (typtype = 'd' OR typoutput = 'array_out'::regproc))
       SELECT CASE WHEN oid >= $2 THEN 0 WHEN in_array THEN typarray ELSE oid END, modifier, in_array AND typdelim = ',',
-        typtype = 'e' AND arrays < 2, oid
+        typtype = 'e' AND arrays < 2, oid, typname = 'citext'
       FROM base JOIN pg_type USING (oid))",
                                     {type, std::to_string(kFirstUnstableOid)});
   for (int i = 0; i < levels.size(); ++i) {
@@ -41,9 +41,29 @@ void describe_user_type(Connection& catalog, cdc::ColumnEntry& column) {
       column.base = oid::Modified{.type = base, .modifier = std::stoi(levels.text(i, 1))};
     column.is_text_array = column.is_text_array || levels.flag(i, 2);
     if (levels.flag(i, 3)) column.details = describe_enum(catalog, levels.text(i, 4));
+    if (levels.flag(i, 5)) column.details.is_loose = true;
   }
-  const Rows name = catalog.query("SELECT format('%s.%I', typnamespace::regnamespace, typname) FROM pg_type WHERE oid = $1", {type});
+  const Rows name = catalog.query(R"(
+      SELECT format('%s.%I', typnamespace::regnamespace, typname),
+        (SELECT min(extname::text) FROM pg_depend JOIN pg_extension e ON e.oid = refobjid
+         WHERE classid = 'pg_type'::regclass AND objid IN (t.oid, typelem) AND deptype = 'e')
+      FROM pg_type t WHERE oid = $1)",
+                                  {type});
   column.type_name = name.empty() ? "text" : name.view(0, 0);
+  if (!name.empty()) column.details.extension = name.text(0, 1);
+}
+
+// Omits the collation that a built-in type has by itself, such as "C" for `name`.
+void describe_collation(Connection& catalog, const SourceColumn& column, cdc::TypeDetails& details) {
+  constexpr Oid kDefaultCollation = 100;
+  if (column.collation == 0 || column.collation == kDefaultCollation) return;
+  const Rows rows = catalog.query(R"(
+      SELECT format('%s.%I', collnamespace::regnamespace, collname), to_jsonb(c) ->> 'collisdeterministic' = 'false'
+      FROM pg_collation c, pg_type t WHERE c.oid = $1 AND t.oid = $2 AND typcollation <> 0 AND (t.oid >= $3 OR typcollation <> c.oid))",
+                                  {std::to_string(column.collation), std::to_string(column.type), std::to_string(kFirstUnstableOid)});
+  if (rows.empty()) return;
+  details.collation = rows.text(0, 0);
+  details.is_loose = details.is_loose || rows.flag(0, 1);
 }
 
 std::vector<cdc::ColumnEntry> column_entries(const std::vector<SourceColumn>& columns, Connection& catalog) {
@@ -55,6 +75,7 @@ std::vector<cdc::ColumnEntry> column_entries(const std::vector<SourceColumn>& co
                        .key_position = column.key_position,
                        .not_null = column.not_null});
     if (column.type >= kFirstUnstableOid) describe_user_type(catalog, entries.back());
+    describe_collation(catalog, column, entries.back().details);
     if (const Oid base = entries.back().base.value_or(entries.back().type).type;
         base == oid::kMoney || oid::element_of(base) == oid::kMoney)
       entries.back().details.money_scale = static_cast<int>(catalog.query("SELECT scale(0::money::numeric)").number(0, 0));
@@ -141,11 +162,14 @@ void mark_key(std::vector<SourceColumn>& columns, const std::vector<std::string>
   }
 }
 
-void mark_not_null(std::vector<SourceColumn>& columns, Connection& catalog, Oid table) {
-  const Rows rows =
-      catalog.query("SELECT attname FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND attnotnull", {std::to_string(table)});
+void read_attributes(std::vector<SourceColumn>& columns, Connection& catalog, Oid table) {
+  const Rows rows = catalog.query("SELECT attname, attnotnull, attcollation FROM pg_attribute WHERE attrelid = $1 AND attnum > 0",
+                                  {std::to_string(table)});
   for (int i = 0; i < rows.size(); ++i) {
-    if (const auto found = std::ranges::find(columns, rows.view(i, 0), &SourceColumn::name); found != columns.end()) found->not_null = true;
+    const auto found = std::ranges::find(columns, rows.view(i, 0), &SourceColumn::name);
+    if (found == columns.end()) continue;
+    found->not_null = rows.flag(i, 1);
+    found->collation = static_cast<Oid>(rows.number(i, 2));
   }
 }
 

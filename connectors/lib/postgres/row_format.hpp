@@ -29,6 +29,7 @@ struct SourceColumn {
   bool key = false;
   int key_position = 0;  // as in cdc::ColumnEntry
   bool not_null = false;
+  Oid collation = 0;
 };
 
 // Encodes the rows of one table or query as JSON objects, without loss.
@@ -51,8 +52,8 @@ class RowFormat : public cdc::RowJson {
 [[nodiscard]] std::vector<std::string> key_columns(Connection& catalog, Oid table);
 // Marks exactly the named columns as the key, or none if one of them is absent.
 void mark_key(std::vector<SourceColumn>& columns, const std::vector<std::string>& names);
-// Marks the columns that are NOT NULL in the table now.
-void mark_not_null(std::vector<SourceColumn>& columns, Connection& catalog, Oid table);
+// Sets NOT NULL and the collations as the table has them now.
+void read_attributes(std::vector<SourceColumn>& columns, Connection& catalog, Oid table);
 // Points `tuple` at the first row of `result`.
 void read_tuple(const Rows& result, Tuple& tuple);
 

@@ -80,7 +80,7 @@ class NewJob(unittest.TestCase):
         self.check_layout("3-connected")
 
     def pick_tables(self):
-        page.see("The default is public.*")
+        page.see("The default is *.*")
         page.click("List tables")
         page.see("of 4 selected")
         page.click("None")

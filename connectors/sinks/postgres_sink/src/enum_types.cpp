@@ -61,6 +61,19 @@ void EnumTypes::create_schema(const std::string& name) {
   refresh_catalog();
 }
 
+void EnumTypes::create_extension(const std::string& name, const std::string& schema) {
+  try {
+    create_schema(schema);
+    second().query(fmt::format("CREATE EXTENSION IF NOT EXISTS {} SCHEMA {}", quote(name), checked_name(schema)));
+  } catch (const SqlError& error) {
+    // A hosted server can forbid any extension. Other errors may pass, so they must not decide a column's type.
+    const std::string& state = error.sqlstate();
+    if (!state.starts_with("42") && !state.starts_with("22") && state != "0A000" && state != "P0001") throw;
+    context_.log(LogLevel::kInfo, fmt::format("cannot install extension {}: {}", name, error.what()));
+  }
+  refresh_catalog();
+}
+
 void EnumTypes::create(const cdc::TypeDetails& type) {
   create_schema(type.schema);
   if (sql_.query("SELECT FROM pg_namespace WHERE nspname = $1 AND has_schema_privilege(oid, 'CREATE')", {type.schema}).empty()) return;

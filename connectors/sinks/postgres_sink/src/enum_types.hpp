@@ -21,6 +21,8 @@ class EnumTypes {
   void follow(const sql::SchemaChange& change);
   // Commits the schema if it is missing. The second connection could not put an enum in one that the transaction has created.
   void create_schema(const std::string& name);
+  // Commits the extension, unless the server refuses it.
+  void create_extension(const std::string& name, const std::string& schema);
 
  private:
   Connection& second();

@@ -17,6 +17,7 @@
 #include "connectors/lib/postgres/table_case.hpp"
 #include "cures.hpp"
 #include "enum_types.hpp"
+#include "kept_types.hpp"
 #include "schema_follower.hpp"
 #include "sink_session.hpp"
 #include "suspended_objects.hpp"
@@ -261,7 +262,11 @@ std::string MirrorTables::follow(const sql::SchemaChange& change) {
   before_write(change.target);
   before_ddl();
   if (change.refills && !config_.fire_triggers) suspender_.adopt(qualified(change.target));
-  if (config_.fits_values()) EnumTypes(sql_, config_, context_).follow(change);
+  if (config_.fits_values()) {
+    EnumTypes types(sql_, config_, context_);
+    if (config_.keep_types) install_extensions(sql_, types, table(change.target), change);
+    types.follow(change);
+  }
   const bool had_key = !table(change.target).primary_key().empty();
   const bool is_new = query("SELECT to_regclass($1)", {qualified(change.target)}).is_null(0, 0);
   std::string lost = SchemaFollower(sql_, config_, change).run();
@@ -269,6 +274,11 @@ std::string MirrorTables::follow(const sql::SchemaChange& change) {
   writer_.forget();
   has_new_key_ = change.refills && !had_key && !table(change.target).primary_key().empty() && is_empty(change.target);
   return lost;
+}
+
+void MirrorTables::review_types(const TargetName& target, std::vector<mirror::LostType>& lost) {
+  writer_.finish();
+  remove_kept_types(sql_, config_, qualified(target), lost);
 }
 
 void MirrorTables::rename(const TargetName& from, const TargetName& to) {

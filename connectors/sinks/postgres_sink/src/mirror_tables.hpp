@@ -43,6 +43,7 @@ class MirrorTables final : public sql::MirrorTarget {
   [[nodiscard]] bool is_origin(const cdc::TableInfo& info) const { return info.origin == origin_; }
   void check_is_not_source(const TargetName& target, const cdc::TableInfo& info) override;
 
+  void review_types(const TargetName& target, std::vector<mirror::LostType>& lost) override;
   [[nodiscard]] std::vector<std::string> missing_generated(const TargetName& target, std::vector<std::string> names) override;
   [[nodiscard]] std::string expression_version(const TargetName& target, const std::string& column) override;
   [[nodiscard]] std::string follow(const sql::SchemaChange& change) override;

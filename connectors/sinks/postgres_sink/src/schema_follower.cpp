@@ -13,6 +13,7 @@
 #include "connectors/lib/sql/key_order.hpp"
 #include "dependent_views.hpp"
 #include "enum_types.hpp"
+#include "kept_types.hpp"
 #include "statement.hpp"
 #include "type_fit.hpp"
 
@@ -97,6 +98,11 @@ const std::string& SchemaFollower::type_of(const Tracked& column) {
   if (type == "text" && config_.fits_values())
     type = values::address_bits(column.closest_type()) != 0 ? "inet" : find_enum(sql_, column).value_or(type);
   return type;
+}
+
+std::string SchemaFollower::definition_of(const Tracked& column) {
+  const std::string& type = type_of(column);
+  return config_.keep_types ? type + collate_clause(sql_, column, type) : type;
 }
 
 bool SchemaFollower::rounds(const Tracked& column, const Attribute& target) {
@@ -197,7 +203,7 @@ void SchemaFollower::create() {
   }
   std::string columns;
   for (const Tracked& column : change_.after) {
-    append_item(columns, checked_name(column.target_name()) + ' ' + type_of(column));
+    append_item(columns, checked_name(column.target_name()) + ' ' + definition_of(column));
   }
   if (const std::string key = key_list(change_.after); !key.empty()) append_item(columns, fmt::format("PRIMARY KEY ({})", key));
   // Workers that race to create a schema would get a unique violation.
@@ -316,10 +322,10 @@ void SchemaFollower::add_column(const Step& step) {
   std::vector<cdc::ColumnValue> none;
   std::vector<cdc::ColumnValue>& values = change_.initial_values != nullptr ? *change_.initial_values : none;
   const auto initial = std::ranges::find(values, column.name, &cdc::ColumnValue::column);
-  if (initial == values.end()) return alter(fmt::format("ADD {} {}", name, type));
+  if (initial == values.end()) return alter(fmt::format("ADD {} {}", name, definition_of(column)));
   const Rows output = sql_.query("SELECT typoutput::text FROM pg_type WHERE oid = to_regtype($1)", {type});
   const Column added{.name = column.name, .quoted = name, .kind = kind_of(output.view(0, 0)), .base_type = type};
-  alter(fmt::format("ADD {} {} DEFAULT {}", name, type, value_literal(initial->value, added, config_)));
+  alter(fmt::format("ADD {} {} DEFAULT {}", name, definition_of(column), value_literal(initial->value, added, config_)));
   alter(fmt::format("ALTER {} DROP DEFAULT", name));
   values.erase(initial);
 }

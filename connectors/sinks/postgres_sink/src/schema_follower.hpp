@@ -39,6 +39,8 @@ class SchemaFollower {
   [[nodiscard]] std::string_view column_name(std::string_view source_name) const;
   void choose_names();
   [[nodiscard]] const std::string& type_of(const Tracked& column);
+  // The type and the collation of a new column.
+  [[nodiscard]] std::string definition_of(const Tracked& column);
   [[nodiscard]] bool rounds(const Tracked& column, const Attribute& target);
   // Whether the source has changed a MySQL type for which the target has the usual, narrower one.
   [[nodiscard]] bool outgrows_usual_type(const Step& step) const;

@@ -27,6 +27,8 @@ void SinkConfig::bind(Binding<SinkConfig>& b) {
   bind_description(b);
   b.optional<bool>("drop_columns", &SinkConfig::drop_columns, true,
                    "With `create_tables` in `cdc` mode, drop a column that the source has dropped.");
+  b.optional("keep_types", &SinkConfig::keep_types, false,
+             "In a mirror, give a new column the source's collation, and install its type's extension if PostgreSQL trusts it.");
   b.optional("replace_nul", &SinkConfig::replace_nul, false, "Store U+2400 for each NUL character in text and jsonb values.");
   b.optional("fire_triggers", &SinkConfig::fire_triggers, false, "In `cdc` mode, let the target's triggers and foreign keys act.");
   b.optional<bool>("ignore_unknown_fields", &SinkConfig::ignore_unknown_fields, false, "Drop fields that have no column.");

@@ -14,6 +14,7 @@ struct SinkConfig : ConnectionConfig, sql::SinkSettings {
   std::string schema;
   bool fire_triggers = false;
   bool replace_nul = false;
+  bool keep_types = false;
 
   static void bind(Binding<SinkConfig>& b);
   void validate() const;

@@ -81,7 +81,10 @@ void CaptureStatus::show_lags(const Observation& observation, const std::map<Oid
 
 void CaptureStatus::show(const View& view) {
   Conditions conditions;
-  for (const auto& [subject, problem] : view.observation.notes) cdc::add_condition(conditions, subject, problem, Severity::kInfo);
+  for (const auto& [subject, problem] : view.observation.notes) {
+    cdc::add_condition(conditions, subject, problem, Severity::kInfo);
+    if (logged_notes_.insert(problem.text).second) context_.log(LogLevel::kInfo, problem.text);
+  }
   for (const auto& [subject, problem] : view.observation.warnings) cdc::add_condition(conditions, subject, problem, Severity::kWarning);
   if (config_.is_debezium()) {
     std::vector<debezium::TableId> names;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "connectors/lib/cdc/status_board.hpp"
@@ -37,6 +38,7 @@ class CaptureStatus {
   const CdcConfig& config_;
   const Context& context_;
   cdc::StatusBoard board_;
+  std::set<std::string> logged_notes_;
 };
 
 }  // namespace sluice::postgres

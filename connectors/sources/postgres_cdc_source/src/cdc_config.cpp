@@ -31,6 +31,10 @@ void CdcConfig::bind(Binding<CdcConfig>& b) {
   b.optional<std::vector<std::string>>("exclude_tables", &CdcConfig::exclude_tables, {}, "Tables or patterns that are not captured.");
   b.optional<std::vector<std::string>>("exclude_columns", &CdcConfig::exclude_columns, {},
                                        "Columns that are left out of every event, such as `public.users.password` or `*.*.secret_*`.");
+  b.optional("skip_foreign_schemas", &CdcConfig::skip_foreign_schemas, false,
+             "Let `*.*` skip `sink_schemas`, the schemas of extensions, and those in which the user can capture no table.");
+  b.optional<std::vector<std::string>>("sink_schemas", &CdcConfig::sink_schemas, {},
+                                       "Schemas that the job's sinks write, possibly in this database. A job file derives it.");
   b.optional("publication", &CdcConfig::publication, "", "Publication name. Defaults to `sluice_` plus the connector key.");
   b.optional("slot", &CdcConfig::slot, "", "Replication slot name, with the same default. Changing it starts over with a new snapshot.");
   b.optional("failover_slot", &CdcConfig::failover_slot, false, "Let standbys synchronize the slot, on PostgreSQL 17 and later.");

@@ -13,6 +13,8 @@ namespace sluice::postgres {
 struct CdcConfig : ConnectionConfig, cdc::CaptureSettings, cdc::QuerySettings {
   std::string publication;
   std::string slot;
+  bool skip_foreign_schemas = false;
+  std::vector<std::string> sink_schemas;
   bool failover_slot = false;
   bool trim_padding = false;
   std::int64_t snapshot_readers = 0;

@@ -20,6 +20,7 @@ constexpr sluice::Code kPostgresCdcSourceCodes[] = {
      "A published table needs a primary key or REPLICA IDENTITY FULL for updates and deletes."},
     {"postgres.skipped_changes", sluice::CodeKind::kInvalidInput,
      "A short-lived row of a table without a key may have no events. Give the table a key."},
+    {"postgres.skipped_schema", sluice::CodeKind::kRetry, "The pattern `*.*` skips a schema. To capture it, also name it in `tables`."},
     {"postgres.slot_lost", sluice::CodeKind::kGiveUp,
      "The replication slot no longer has all changes after the stored position. Set `slot` to a new name to take a new snapshot."},
     {"postgres.slot_taken", sluice::CodeKind::kGiveUp,

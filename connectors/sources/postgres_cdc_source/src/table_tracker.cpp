@@ -417,7 +417,7 @@ RowMapping TableTracker::resolve(const StreamedRelation& relation, Transaction t
     mapping.kept.push_back(i);
   }
   if (!ids && relation.full_identity) mark_key(columns, key_columns(sql_, oid));
-  if (config_.full_schema && !config_.is_debezium()) mark_not_null(columns, sql_, oid);
+  if (config_.full_schema && !config_.is_debezium()) read_attributes(columns, sql_, oid);
   if (ids) mapping.enums = enum_columns(oid, kept_ids);
   keep_excluded(oid, newly_excluded);
   if (mapping.withheld) reread(oid, "its excluded columns changed");

@@ -85,7 +85,7 @@ void PageReader::describe() {
   if (!fields.empty()) check_cursor_type(columns[fields.front()]);
   if (config_.row_format == sql::PayloadFormat::kConnect) return set_format(connect_format(name, shape), std::move(fields));
   mark_key(columns, key);
-  if (config_.full_schema && oid != 0) mark_not_null(columns, *sql_, oid);
+  if (config_.full_schema && oid != 0) read_attributes(columns, *sql_, oid);
   set_format(RowFormat(columns, *sql_), std::move(fields));
 }
 

@@ -15,7 +15,10 @@ struct TypeDetails {
   std::string name = {};
   std::vector<std::string> labels = {};  // of an enum or set, in their order; empty if they are unknown
   int money_scale = 2;
-  bool is_unsigned = false;  // a numeric(20,0) that stands for an unsigned 64-bit integer
+  bool is_unsigned = false;    // a numeric(20,0) that stands for an unsigned 64-bit integer
+  std::string extension = {};  // the PostgreSQL extension that defines the type; empty for a user's domain over it
+  std::string collation = {};  // of a PostgreSQL column, as a qualified SQL name; empty for the database's default
+  bool is_loose = false;       // different texts can be equal, as in citext or with a nondeterministic collation
 
   [[nodiscard]] bool empty() const { return *this == TypeDetails(); }
   [[nodiscard]] std::string encode() const;

@@ -23,12 +23,15 @@ struct SinkSettings {
   bool create_tables = true;
   bool follow_migrations = true;
   RetryKeys connect;
+  bool keep_existing_rows = false;
 
   template <std::derived_from<SinkSettings> C>
   static void bind_mirror(Binding<C>& b) {
     b.template optional<bool>("create_tables", &C::create_tables, true, "Create tables, add columns and change their types.");
     b.template optional<bool>("follow_migrations", &C::follow_migrations, true,
                               "Also rename tables, rename and drop columns, and replace a table that cannot be altered.");
+    b.template optional<bool>("keep_existing_rows", &C::keep_existing_rows, false,
+                              "Refuse a table whose target has rows that this sink has not written. On by default in edition 3.");
     bind_connect<C>(b, &C::connect);
   }
 };
@@ -54,6 +57,7 @@ class MirrorSink final : public Sink {
     MirrorOptions options;
     options.create_tables = config_.create_tables;
     options.follow_migrations = options.rename_tables = config_.follow_migrations;
+    options.keep_existing_rows = config_.keep_existing_rows;
     mirror_ = std::make_unique<Mirror>(*target_, std::move(options), context_);
   }
   void assign(std::span<const Assignment> parts, std::span<std::uint64_t> /*resume_next*/) override {

@@ -43,6 +43,12 @@ struct TargetState {
   friend bool operator==(const TargetState&, const TargetState&) = default;
 };
 
+// A column whose target lacks its PostgreSQL type or collation.
+struct LostType {
+  const TrackedColumn* column = nullptr;
+  bool is_curable = false;  // the operator could create that type or collation at the target
+};
+
 // A change of the source table's definition, or a target table that must be compared with it again.
 struct SchemaChange {
   const TargetName& target;
@@ -170,6 +176,10 @@ class Target {
   // Whether a target without an owner has rows that the sink has not written for this source table.
   [[nodiscard]] virtual bool has_foreign_rows(const TargetName& target, const cdc::TableInfo& /*info*/) {
     return !inspect(target).identity.empty() && !is_empty(target);
+  }
+  // Runs after follow, for the columns with a user-defined type or a collation. Removes those that the target has kept.
+  virtual void review_types(const TargetName& /*target*/, std::vector<LostType>& lost) {
+    std::erase_if(lost, [](const LostType& each) { return !each.column->details.labels.empty(); });
   }
 };
 

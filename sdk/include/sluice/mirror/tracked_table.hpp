@@ -107,6 +107,7 @@ struct TrackedTable {
 
   bool has_foreign_rows = false;  // with `refused`: the target has no owner, but rows that a snapshot would erase
   bool is_unchecked = false;      // it was held before the sink could look for such rows
+  bool began_with_rows = false;   // it began without a snapshot, in a target that had such rows
 
   // Sets `incomplete`. The same reason counts as a new loss, because the operator may have just acknowledged the earlier one.
   void note_loss(std::string_view reason);

@@ -50,6 +50,7 @@ class Engine::Impl {
   ChangeDecoder decoder{options.record_error, context};
   UntrackedEvents untracked;
   MirrorStatus status{context, options};
+  LossLog losses{context};
   std::string job;
   std::map<std::string, std::uint64_t> open_since_ns;  // by topic: when it last grew an unfinished source transaction
   std::function<void(const TrackedTable&)> observer;
@@ -61,8 +62,8 @@ std::optional<Outcome> Engine::Impl::attempt(Backend backend, Remedies& remedies
   while (true) {
     backend.store.begin();
     backend.target.start_attempt();
-    MirrorTransaction transaction({.target = backend.target, .store = backend.store, .options = options, .decoder = decoder, .job = job},
-                                  remedies);
+    MirrorTransaction transaction(
+        {.target = backend.target, .store = backend.store, .options = options, .decoder = decoder, .losses = losses, .job = job}, remedies);
     try {
       result = work(transaction);
       for (const auto& [key, table] : result.tables) show(key, table, result.activity[key]);

@@ -79,7 +79,7 @@ MirrorTransaction::MirrorTransaction(const Parts& parts, Remedies& remedies)
       remedies_(remedies),
       tables_(parts.store),
       queues_(parts.store),
-      mirror_(target_, parts.options, tables_, queues_, remedies.care == Care::kFast) {}
+      mirror_(target_, parts.options, tables_, queues_, parts.losses, remedies.care == Care::kFast) {}
 
 const EventSource* MirrorTransaction::source_of(const Record& record) {
   const std::string_view table = header_or_empty(record, cdc::kTableHeader);
@@ -299,9 +299,8 @@ std::string MirrorTransaction::other_owner(const TrackedTable& table, const Targ
 }
 
 // Whether the first snapshot of a table would erase rows that no mirror of that table has written.
-bool MirrorTransaction::erases_foreign_rows(const TargetName& target, const Event& event) {
-  const cdc::TableInfo& info = event.source.info;
-  if (!mirror_.replaces(info) || (info.version == 0 && !event.truncates()) || !target_.has_foreign_rows(target, info)) return false;
+bool MirrorTransaction::finds_foreign_rows(const TargetName& target, const cdc::TableInfo& info) {
+  if (!mirror_.replaces(info) || !target_.has_foreign_rows(target, info)) return false;
   // The job may have got a new name.
   for (const TableStore::Writer& writer : tables_.writers_of(target)) {
     if (writer.replaces && !writer.table->is_unchecked && mirrors_same_table(*writer.table, info)) return false;
@@ -312,6 +311,25 @@ bool MirrorTransaction::erases_foreign_rows(const TargetName& target, const Even
     return old.id == info.id && old.origin == info.origin && !old.refused && !old.retired && target_.inspect(old.target).identity.empty() &&
            target_.inspect(target).identity == old.identity;
   });
+}
+
+// A source without snapshots may continue rows that another program has loaded. The table is held once an event would erase them.
+void MirrorTransaction::guard_foreign_rows(TrackedTable& table, const Event& event) {
+  if (!parts_.options.keep_existing_rows) {
+    table.is_unchecked = false;
+    table.began_with_rows = table.began_with_rows && !event.truncates();
+    return;
+  }
+  const cdc::TableInfo& info = event.source.info;
+  const auto has_rows = [&] { return !target_.inspect(table.target).identity.empty() && !target_.is_empty(table.target); };
+  const bool is_found = table.is_unchecked && finds_foreign_rows(table.target, info);
+  const bool empties = table.began_with_rows && event.truncates() && mirror_.replaces(info);
+  if ((is_found && event.may_erase_rows()) || (empties && has_rows())) {
+    throw RecordError("mirror.same_target", foreign_rows_text(table.target),
+                      {.hint = "Rename that table at the target, or set the sink's `keep_existing_rows = false` to replace its rows."});
+  }
+  table.is_unchecked = false;
+  table.began_with_rows = is_found || (table.began_with_rows && !empties);
 }
 
 // A table that was refused for its target's rows has missed events, so only a new snapshot can start it.
@@ -364,11 +382,15 @@ bool MirrorTransaction::claim(TrackedTable& table, const TargetName& target, con
     if (!table.held.empty()) return false;
     return parts_.options.frees_dropped_targets ? target_.inspect(target).identity.empty() : begins && tables_.release_dropped(target);
   };
-  const bool needs_check = owner.empty() && table.id.empty() && parts_.options.keep_existing_rows;
+  const bool is_new = owner.empty() && table.id.empty();
+  const bool needs_check = is_new && parts_.options.keep_existing_rows;
+  // Only the first attempt reads the target for a warning, so that an unreadable table is not held.
+  if (is_new && !needs_check && event.truncates() && remedies_.care == Care::kFast && finds_foreign_rows(target, info))
+    parts_.losses.note_replaced_rows(target);
   // If the check fails, the next attempt holds the table, and dispatch repeats the check.
   if (needs_check) start_run({.key = key_of(target, info), .start = number_});
-  const bool defers_check = needs_check && remedies_.holds.contains(number_);
-  const bool has_foreign_rows = needs_check && !defers_check && erases_foreign_rows(target, event);
+  const bool defers_check = needs_check && (!event.may_erase_rows() || remedies_.holds.contains(number_));
+  const bool has_foreign_rows = needs_check && !defers_check && finds_foreign_rows(target, info);
   if (has_foreign_rows || (!owner.empty() && !is_freed())) {
     TrackedTable& refusal = tables_.lock(separate_key(target, info));
     const std::int64_t applied_version = std::max(refusal.version, same ? table.version : 0);
@@ -436,11 +458,7 @@ void MirrorTransaction::dispatch(const std::string& key, TrackedTable& table, co
   if (!table.held.empty() && !retrying_) return hold(key, table, event);
   if (!retrying_) table.queued_bytes = 0;
   if (event.error) throw OutcomeError(*event.error);
-  if (table.is_unchecked && parts_.options.keep_existing_rows && erases_foreign_rows(table.target, event)) {
-    throw RecordError("mirror.same_target", foreign_rows_text(table.target),
-                      {.hint = "Rename that table at the target, or set the sink's `keep_existing_rows = false` to replace its rows."});
-  }
-  table.is_unchecked = false;
+  if (table.is_unchecked || table.began_with_rows) guard_foreign_rows(table, event);
   const bool reads = begins || (event.change != nullptr && event.change->is_snapshot_row);
   result_.activity[key] = {.event_time_us = event.record.origin_timestamp_us(),
                            .fills = reads && !info.marks_ends && info.phase == cdc::Phase::kSnapshot};

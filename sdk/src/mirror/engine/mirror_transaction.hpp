@@ -34,6 +34,7 @@ class MirrorTransaction {
     Store& store;
     const EngineOptions& options;
     ChangeDecoder& decoder;
+    LossLog& losses;
     std::string_view job;
   };
   struct Result {
@@ -89,6 +90,7 @@ class MirrorTransaction {
     std::optional<Outcome> error = {};  // the payload cannot be decoded
 
     [[nodiscard]] bool truncates() const { return change != nullptr && change->operation == ChangeOperation::kTruncate; }
+    [[nodiscard]] bool may_erase_rows() const { return source.info.version != 0 || truncates(); }
   };
 
   [[nodiscard]] const EventSource* source_of(const Record& record);
@@ -99,7 +101,8 @@ class MirrorTransaction {
   void route_marker(const Event& event);
   void note_failover(const cdc::TableInfo& info, std::string_view topic);
   [[nodiscard]] std::string other_owner(const TrackedTable& table, const TargetName& target, const Event& event);
-  [[nodiscard]] bool erases_foreign_rows(const TargetName& target, const Event& event);
+  [[nodiscard]] bool finds_foreign_rows(const TargetName& target, const cdc::TableInfo& info);
+  void guard_foreign_rows(TrackedTable& table, const Event& event);
   [[nodiscard]] bool stays_refused(const TargetName& target, const Event& event);
   [[nodiscard]] bool retire_if_renamed(TrackedTable& table, const TargetName& target, const Event& event);
   [[nodiscard]] bool claim(TrackedTable& table, const TargetName& target, const Event& event);

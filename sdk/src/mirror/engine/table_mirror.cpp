@@ -2,6 +2,7 @@
 #include "table_mirror.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -32,9 +33,14 @@ void carry_labels(const std::vector<TrackedColumn>& before, TrackedColumn& colum
   if (old == before.end()) return;
   if (!old->details.labels.empty() && !column.details.labels.empty()) return cdc::keep_labels(old->details.labels, column.details.labels);
   if (old->type != column.type) return;
-  column.details = old->details;
+  const cdc::TypeDetails current = std::exchange(column.details, old->details);
   column.details.labels.clear();
+  column.details.extension = column.details.collation = {};
+  column.details.is_loose = false;
   if (!column.details.empty()) column.base_modifier = old->base_modifier;
+  column.details.extension = current.extension;
+  column.details.collation = current.collation;
+  column.details.is_loose = current.is_loose;
 }
 
 void address_to_target(const TrackedTable& table, RowChange& change) {
@@ -352,6 +358,7 @@ void TableMirror::follow_columns(TrackedTable& table, const EventSource& source,
                                            .keeps_rows = refill == Refill::kMerge});
   table.may_defer_key = refills && target_.can_defer_keys();
   target_.check_is_not_source(table.target, source.info);
+  losses_.note_types(target_, table.target, after);
   if (!lost.empty() && !refills) table.note_loss(lost);
   if (replaced && !refills && !table.identity.empty() && target_.is_empty(table.target)) {
     table.note_loss("the target table was dropped");

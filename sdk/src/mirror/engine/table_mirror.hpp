@@ -7,6 +7,7 @@
 #include <sluice/mirror/engine.hpp>
 
 #include "bulk_plan.hpp"
+#include "loss_log.hpp"
 #include "record_queues.hpp"
 #include "table_store.hpp"
 
@@ -35,8 +36,8 @@ struct OfferedBlock {
 // Applies events to target tables within one transaction, and keeps their TrackedTable in step.
 class TableMirror {
  public:
-  TableMirror(Target& target, const EngineOptions& options, TableStore& tables, RecordQueues& queues, bool optimistic)
-      : target_(target), options_(options), tables_(tables), queues_(queues), optimistic_(optimistic) {}
+  TableMirror(Target& target, const EngineOptions& options, TableStore& tables, RecordQueues& queues, LossLog& losses, bool optimistic)
+      : target_(target), options_(options), tables_(tables), queues_(queues), losses_(losses), optimistic_(optimistic) {}
 
   // Whether a snapshot replaces the target's rows. If not, no event may be skipped in favour of one.
   [[nodiscard]] bool replaces(const cdc::TableInfo& info) const { return options_.apply_truncates && info.markers; }
@@ -73,6 +74,7 @@ class TableMirror {
   const EngineOptions& options_;
   TableStore& tables_;
   RecordQueues& queues_;
+  LossLog& losses_;
   const bool optimistic_;
   BulkPlanner bulk_planner_{tables_};
   std::map<const TrackedTable*, const EventSource*> followed_;

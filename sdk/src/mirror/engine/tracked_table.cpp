@@ -35,6 +35,7 @@ constexpr auto kTrackedFlags = std::to_array<std::pair<std::string_view, bool Tr
     {"refused", &TrackedTable::refused},
     {"has_foreign_rows", &TrackedTable::has_foreign_rows},
     {"is_unchecked", &TrackedTable::is_unchecked},
+    {"began_with_rows", &TrackedTable::began_with_rows},
     {"merges", &TrackedTable::merges},
     {"reloading", &TrackedTable::reloading},
     {"loading", &TrackedTable::loading},

@@ -163,6 +163,8 @@ Observation Catalog::describe(const CdcState& state) {
   for (const auto& [oid, table] : listing.tables) seen.existing.insert(oid);
   seen.warnings = std::move(selected.unmatched);
   seen.excluded = selected.excluded;
+  for (const auto& [schema, skipped] : selected.skipped)
+    (skipped.is_expected && !tables.empty() ? seen.notes : seen.warnings)[quote(schema) + ".*"] = skipped.reason;
   warn_of_renamed_exclusions(listing, selected, seen);
   warn_of_uncaptured_tables(describer, seen);
   if (!config_.snapshot_only) find_unwanted(describer, selected, seen);

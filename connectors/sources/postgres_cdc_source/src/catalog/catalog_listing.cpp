@@ -29,7 +29,9 @@ constexpr std::string_view kListTables = R"(
       (SELECT string_agg(quote_ident(attname), ', ' ORDER BY attname) FROM pg_attribute
        WHERE attrelid = c.oid AND attnum = ANY ((k.indkey::int2[])[0:k.indnkeyatts - 1])),
       k.indkey, (SELECT min(oid::bigint) FROM pg_constraint WHERE conrelid = c.oid AND contype = 'p'), k.indisreplident, {row_filter},
-      EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND objsubid = 0 AND deptype = 'e')
+      EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND objsubid = 0 AND deptype = 'e'),
+      n.oid IN (SELECT objid FROM pg_depend WHERE classid = 'pg_namespace'::regclass AND deptype = 'e'),
+      has_any_column_privilege(c.oid, 'SELECT')
     FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
       LEFT JOIN pg_publication_rel r ON prrelid = c.oid AND prpubid = $1
       LEFT JOIN LATERAL (SELECT * FROM pg_index WHERE indrelid = c.oid AND indimmediate AND (indisprimary OR indisreplident)
@@ -99,7 +101,9 @@ CatalogListing::CatalogListing(Connection& sql, const std::string& publication_n
                    .key_text = rows.text(i, 23),
                    .key_constraint = rows.text(i, 24),
                    .key_is_identity_index = rows.flag(i, 25),
-                   .in_extension = rows.flag(i, 27)};
+                   .in_extension = rows.flag(i, 27),
+                   .in_extension_schema = rows.flag(i, 28),
+                   .readable = rows.flag(i, 29)};
   }
   for (int i = 0; i < rows.size(); ++i) {
     for (const std::int64_t oid : split_numbers(rows.view(i, 14))) {
@@ -160,7 +164,8 @@ std::map<Oid, std::vector<ListedColumn>> CatalogListing::columns(Connection& sql
                                                           .column = {.name = rows.text(i, 2),
                                                                      .type = static_cast<Oid>(rows.number(i, 3)),
                                                                      .modifier = std::stoi(rows.text(i, 4)),
-                                                                     .not_null = rows.flag(i, 11)},
+                                                                     .not_null = rows.flag(i, 11),
+                                                                     .collation = static_cast<Oid>(rows.number(i, 9))},
                                                           .dropped = rows.flag(i, 5),
                                                           .generated = rows.view(i, 6).empty() ? '\0' : rows.view(i, 6).front(),
                                                           .has_default_for_old_rows = rows.flag(i, 7),

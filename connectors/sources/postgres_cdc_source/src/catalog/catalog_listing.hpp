@@ -62,6 +62,8 @@ struct ListedTable {
   std::string key_constraint;
   bool key_is_identity_index = false;
   bool in_extension = false;  // CREATE EXTENSION makes and fills it
+  bool in_extension_schema = false;
+  bool readable = false;  // in at least one column
 };
 
 // Reads PostgreSQL's catalog in the caller's transaction. It locks no table, so a migration never blocks it.

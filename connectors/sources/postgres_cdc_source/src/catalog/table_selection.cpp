@@ -11,6 +11,7 @@ namespace sluice::postgres {
 namespace {
 
 constexpr std::string_view kOnlyKeyword = "only ";
+constexpr std::string_view kEveryTable = "*.*";
 
 // A mirror's own bookkeeping must not be mirrored further.
 bool is_sink_table(const TableName& table) {
@@ -79,7 +80,26 @@ TableSelection::Result TableSelection::select(Connection& sql, const CatalogList
   }
   apply_filter(listing, result);
   exclude(listing, state, result);
+  if (config_.skip_foreign_schemas && std::ranges::count(config_.tables, kEveryTable) > 0) skip_foreign_schemas(listing, state, result);
   return result;
+}
+
+// A table that another entry of `tables` selects is never skipped.
+void TableSelection::skip_foreign_schemas(const CatalogListing& listing, const CdcState& state, Result& result) const {
+  std::map<std::string, std::vector<const ListedTable*>> schemas;
+  for (const auto& [oid, naming_entry] : result.tables) {
+    const ListedTable& table = listing.tables.at(oid);
+    const auto asks = [&](const std::string& entry) {
+      return entry != kEveryTable && matches_table(*cdc::NamePattern::parse(entry), table.name);
+    };
+    if (naming_entry.empty() && std::ranges::none_of(config_.tables, asks)) schemas[table.name.schema].push_back(&table);
+  }
+  for (const auto& [schema, tables] : schemas) {
+    const std::optional<SkippedSchema> skipped = review_schema(config_, listing, state, tables);
+    if (!skipped) continue;
+    for (const ListedTable* const table : tables) result.tables.erase(table->name.oid);
+    result.skipped.emplace(schema, *skipped);
+  }
 }
 
 void TableSelection::apply_filter(const CatalogListing& listing, Result& result) const {

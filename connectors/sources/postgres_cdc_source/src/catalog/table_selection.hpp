@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "catalog/catalog_listing.hpp"
+#include "catalog/foreign_schemas.hpp"
 #include "cdc_state.hpp"
 #include "connectors/lib/cdc/name_pattern.hpp"
 #include "connectors/lib/debezium/name_filter.hpp"
@@ -16,10 +17,11 @@ namespace sluice::postgres {
 class TableSelection {
  public:
   struct Result {
-    std::map<Oid, std::string> tables;         // each with the entry of `tables` that names it, if any
-    std::map<std::string, Problem> unmatched;  // by entry
-    Exclusions excluded;                       // for the state to keep
-    std::vector<Oid> renamed;                  // would be selected, had they not been excluded under an earlier name
+    std::map<Oid, std::string> tables;             // each with the entry of `tables` that names it, if any
+    std::map<std::string, Problem> unmatched;      // by entry
+    Exclusions excluded;                           // for the state to keep
+    std::vector<Oid> renamed;                      // would be selected, had they not been excluded under an earlier name
+    std::map<std::string, SkippedSchema> skipped;  // by schema
   };
 
   explicit TableSelection(const CdcConfig& config);
@@ -39,6 +41,7 @@ class TableSelection {
   [[nodiscard]] bool passes_filter(const TableName& name) const { return filter_.selects_table(name.schema, name.name); }
   // Whether a pattern that matches the table selects it, and not its partitions or its root.
   [[nodiscard]] bool is_unit(const CatalogListing& listing, const ListedTable& table) const;
+  void skip_foreign_schemas(const CatalogListing& listing, const CdcState& state, Result& result) const;
   void apply_filter(const CatalogListing& listing, Result& result) const;
   void exclude(const CatalogListing& listing, const CdcState& state, Result& result) const;
   void select_entry(Connection& sql, const CatalogListing& listing, const CdcState& state, const std::string& entry, Result& result) const;

@@ -76,6 +76,7 @@ ReadOnlyView::Listing ReadOnlyView::describe() {
                               .rows_estimate = table->rows_estimate,
                               .problem = table->blocked ? table->blocked : table->unreadable});
   }
+  for (const auto& [subject, problem] : seen.notes) cdc::add_condition(listing.conditions, subject, problem, Severity::kInfo);
   for (const auto& [entry, problem] : seen.warnings) {
     if (problem.code != "postgres.no_table" || cdc::NamePattern::parse(entry)->has_wildcard()) {
       cdc::add_condition(listing.conditions, entry, problem, Severity::kWarning);
