@@ -9,6 +9,7 @@
 #include <boost/json.hpp>
 
 #include "runtime/base/printable.hpp"
+#include "runtime/config/jobs/database_rules.hpp"
 #include "runtime/config/plugin_config.hpp"
 #include "runtime/config/toml/toml_reader.hpp"
 #include "runtime/config/tree_json.hpp"
@@ -199,6 +200,7 @@ Result<JobDeclaration> read_job_declaration(const PluginConnector& connector, st
   JobDeclaration declaration = reader.read(root.get_object(), connector.type == ConnectorType::kSink, variant);
   if (!reader.mistake().empty()) return invalid(reader.mistake());
   if (connector.type == ConnectorType::kSink && declaration.accepts.empty()) accept_by_default(connector, declaration);
+  add_row_guard(connector, declaration);
   return declaration;
 }
 

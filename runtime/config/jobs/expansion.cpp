@@ -8,6 +8,7 @@
 #include <boost/json.hpp>
 
 #include "runtime/config/cluster_rules.hpp"
+#include "runtime/config/jobs/database_rules.hpp"
 #include "runtime/config/jobs/planner.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/schemas.hpp"
@@ -156,6 +157,7 @@ std::optional<ExpandedJob> expand_job(const JobFile& job, const DaemonConfig& da
   for (std::size_t i = 0; i < plan->sinks.size(); ++i) {
     Tree& sink = out.connectors[i + 1];
     add_derived(sink, plan->sinks[i].file);
+    if (job.edition < 3 && replaces_rows_by_default(spec.sinks[i], plan->sinks[i])) out.replacing_sinks.insert(spec.sinks[i].key);
     for (const auto& setting : plan->sinks[i].rewritten_settings) {
       Tree& written = *sink.find("plugin_config")->find(setting.key());
       written = json_to_tree(setting.value(), written);

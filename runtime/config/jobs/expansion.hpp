@@ -4,6 +4,7 @@
 
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 
 #include <boost/json/object.hpp>
@@ -18,6 +19,8 @@ struct ExpandedJob {
   boost::json::object fixed_settings{};   // see PlannedJob
   boost::json::object source_settings{};  // the plugin settings that the user wrote
   bool holds_server_objects = false;      // the source creates something at its server, such as a replication slot
+
+  std::set<std::string> replacing_sinks{};  // the keys of the mirrors that erase their target's rows because of the edition
 };
 
 [[nodiscard]] std::set<WantedPlugin> plugins_of(const JobFile& job, const DaemonConfig& daemon);

@@ -95,6 +95,18 @@ void review_sink_names(const JobFile& job, const json::object& before, const jso
   }
 }
 
+// A sink that has run has replaced the rows already.
+void warn_of_replacing_sinks(const JobFile& job, const ExpandedJob& expanded, const json::object& started, std::vector<Finding>& findings) {
+  for (const JobFile::End& end : job.ends) {
+    if (started.contains(end.name) || !expanded.replacing_sinks.contains(job.key_of(end))) continue;
+    findings.push_back({.severity = Severity::kWarning,
+                        .origin = end.table.origin,
+                        .message = fmt::format("in edition {}, this mirror erases any rows that its target tables already have; set "
+                                               "`keep_existing_rows = true` to refuse such tables, or `false` to confirm",
+                                               job.edition)});
+  }
+}
+
 }  // namespace
 
 JobHistory::JobHistory(const DaemonConfig& daemon) : data_dir_(daemon.data_dir), runs_alone_(runs_one_job_file(daemon)) {
@@ -125,6 +137,7 @@ JobHistory::Review JobHistory::review(const JobFile& job, const ExpandedJob& exp
         fmt::format("{} names no edition, so it has the defaults of edition {}; write `edition = {}` in the first line of a new job file",
                     recorded_text(now, "file"), job.edition, kNewestEdition);
   }
+  warn_of_replacing_sinks(job, expanded, known == records_.end() ? json::object() : object_at(known->second.values, "plugins"), findings);
   review_other_names(job, now, names, review, findings);
   if (known == records_.end()) return review;
   const json::object& before = known->second.values;

@@ -9,6 +9,7 @@
 #include <boost/algorithm/string/replace.hpp>
 #include <boost/json.hpp>
 
+#include "runtime/config/jobs/database_rules.hpp"
 #include "runtime/config/tree_json.hpp"
 
 namespace sluice::config {
@@ -280,6 +281,7 @@ Result<PlannedJob> plan_connectors(const JobSpec& job) {
     one_topic_offer = name;
     table_name = offer.table_name;
   }
+  plan_database_source(job, plan);
   for (const std::string& setting : source.declaration.unique_names)
     plan.fixed_settings[setting] = source.settings.contains(setting) ? source.settings.at(setting) : json::value(job.unique_name);
   for (std::size_t i = 0; i < terms.size(); ++i) {

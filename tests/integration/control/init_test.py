@@ -156,6 +156,12 @@ class Init(unittest.TestCase):
         self.assertIn("accepts only change events", self.init("file", str(BUILD / "templates/mirror_template/mirror_template.so"), code=1))
         self.assertEqual(list(self.root.iterdir()), [])
 
+    def test_a_job_file_selects_all_schemas_and_guards_a_users_mirror(self):
+        self.init("postgres_cdc", str(BUILD / "templates/mirror_template/mirror_template.so"), "--job", "shop", "--dir", "own")
+        expansion = self.sluice("check", "own/shop.toml", "--expand")
+        self.assertIn('tables = ["*.*"]', expansion)
+        self.assertIn("keep_existing_rows = ", expansion)  # its value is masked
+
     def test_a_users_plugin_declares_its_modes_and_unique_names(self):
         plugin = self.python_sink('unique_names = ["session"]\nstart.process.call_timeout = "9m"\n'
                                   'accepts.bytes = {}\naccepts.rows.plugin_config.mode = "merge"')

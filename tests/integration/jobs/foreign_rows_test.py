@@ -21,8 +21,9 @@ class ForeignRows(unittest.TestCase):
     def target(self, script):
         return self.server.sql("copy", script).split()
 
-    def deploy(self, edition=3, **settings):
-        self.daemon.deploy("shop", f"edition = {edition}\n" + job_section("source", "postgres_cdc_source", connection=self.server.uri("shop"))
+    def deploy(self, edition=3, snapshot=True, **settings):
+        self.daemon.deploy("shop", f"edition = {edition}\n"
+                           + job_section("source", "postgres_cdc_source", connection=self.server.uri("shop"), snapshot=snapshot)
                            + job_section("sink", "postgres_sink", connection=self.server.uri("copy"), username="app", password="only-a-test", **settings))
 
     def problems(self):
@@ -39,10 +40,32 @@ class ForeignRows(unittest.TestCase):
     def wait_for_rows(self, *rows):
         wait_for(lambda: not self.problems() and self.target("TABLE t ORDER BY id") == list(map(str, rows)), "a healthy copy")
 
-    def test_edition_2_replaces_the_rows(self):
+    def test_edition_2_warns_before_it_replaces_the_rows(self):
+        warning = "erases any rows that its target tables already have"
+        for settings in {"edition": 3}, {"edition": 2, "keep_existing_rows": False}:
+            self.deploy(**settings)
+            self.assertNotIn(warning, self.daemon.cli("check"))
         self.deploy(edition=2)
-        self.daemon.cli("run", "--until-drained", "--strict")
+        for command in "check", "doctor":
+            self.assertIn(warning, self.daemon.output(command))
+        output = self.daemon.cli("run", "--until-drained", "--strict")
+        self.assertRegex(output, f"(?s){warning}.*replacing the rows of public.t ")
+        self.assertNotIn("replacing the rows of public.u", output)
         self.assertEqual(self.target("TABLE t"), ["1"])
+        self.assertNotIn(warning, self.daemon.cli("check"))
+
+    def test_a_table_that_began_without_a_snapshot_is_guarded_later(self):
+        self.deploy(snapshot=False)
+        self.daemon.start().wait_for_log("streaming from slot")
+        self.insert(2)
+        self.wait_for_rows(2, 7)
+        self.daemon.cli("connector", "snapshot", "shop_source", "*")
+        self.wait_for_problem(REFUSAL)
+        self.insert(3)
+        self.assertIn("7", self.target("TABLE t"))
+        self.deploy(snapshot=False, keep_existing_rows=False)
+        self.daemon.cli("reload")
+        self.wait_for_rows(1, 2, 3)
 
     def test_an_emptied_target_waits_for_a_snapshot(self):
         self.deploy()

@@ -104,6 +104,11 @@ std::string job_end_section(const JobConnector& connector, const json::object& d
   const config::JobMember& member = connector.member;
   json::object settings = config::object_at(member.declaration.start, "plugin_config");
   for (const auto& setting : config::object_at(derived, "plugin_config")) settings.stable_erase(setting.key());
+  // A unique name can turn a default off, as `publication` does for `tables`. The file then spells that default out.
+  const json::object defaults = config::default_settings(member.declaration, request.edition, /*is_in_job=*/true, settings);
+  for (const auto& setting : config::object_at(defaults, "plugin_config")) {
+    if (!member.declaration.unique_names.empty() && settings.contains(setting.key())) settings[setting.key()] = setting.value();
+  }
   for (const std::string& name : member.declaration.unique_names) settings[name] = request.unique_name;
   json::object implied =
       config::object_at(config::default_settings(member.declaration, request.edition, /*is_in_job=*/true, settings), "plugin_config");

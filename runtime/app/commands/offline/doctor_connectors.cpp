@@ -105,6 +105,7 @@ void check_connectors(Findings& out, const config::DaemonConfig& daemon, const s
     out.push_back(
         {"connector " + rejected.key, Verdict::kFailed, rejected.message, "Run `sluice check` to list all configuration errors."});
   }
+  for (const config::Finding& warning : set.warnings) out.push_back({"connectors", Verdict::kWarning, config::to_string(warning)});
   if (!running && set.rejected.empty()) {
     for (const TopicMismatch& mismatch : find_mismatches_offline(daemon, ends.read(daemon, set.connectors)))
       out.push_back(
