@@ -58,6 +58,9 @@ std::span<const ErrorInfo> outcome_codes() {
       {"pipeline.had_splits", kInvalidInput,
        "The source has stored positions per split but now runs without splits, so it would resume from an outdated position. Restore its "
        "previous configuration or use a new connector key."},
+      {"pipeline.message_too_large", kGiveUp,
+       "A queue's message was rejected and does not fit into a dead letter, so the source left it unacknowledged and stopped. Take it from "
+       "the broker, or set failure.record = \"skip\" to discard it."},
       {"pipeline.more_conditions", kGiveUp,
        "The connector has more lasting conditions than can be stored, so the further ones are only counted. Fix the causes of those shown, "
        "then run `sluice connector acknowledge`."},
@@ -70,6 +73,9 @@ std::span<const ErrorInfo> outcome_codes() {
       {"pipeline.older_plugin", kConflict,
        "The connector failed over to a node with an older plugin version, because no other was available. Upgrade that node's plugin, or "
        "move the connector back. To keep the older version, install it on all nodes or pin it with `plugin_version`."},
+      {"pipeline.origin_changed", kInvalidInput,
+       "The settings that identify the source's server have changed, so its stored position could skip records. Run `sluice state reset "
+       "KEY` to start over, or `sluice state keep KEY` if the same data has only moved."},
       {"pipeline.one_worker_only", kInvalidInput, "This connector supports only one worker. Remove `workers` from its file."},
       {"pipeline.plugin_versions_differ", kConflict,
        "The nodes have different versions of the connector's plugin. Install the same version on all of them and run `sluice reload`."},

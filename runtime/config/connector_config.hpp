@@ -133,6 +133,23 @@ struct VerifyConfig {
   friend bool operator==(const VerifyConfig&, const VerifyConfig&) = default;
 };
 
+// One of the settings that identify a source's server, as digests that do not depend on credentials.
+struct OriginDigest {
+  std::vector<std::string> hosts{};
+  std::string resource{};
+  friend bool operator==(const OriginDigest&, const OriginDigest&) = default;
+};
+using SourceOrigin = std::map<std::string, OriginDigest>;  // by setting
+
+// What the plugin's job declaration means for a connector's settings and edition.
+struct Safeguards {
+  SourceOrigin origin{};
+  bool stops_at_new_origin = false;  // otherwise the source warns
+  bool stops_at_truncation = false;  // of a source's dead letter
+  bool has_local_setting = false;    // which makes the connector node-local
+  friend bool operator==(const Safeguards&, const Safeguards&) = default;
+};
+
 inline constexpr std::string_view kEveryNode = "*";
 
 struct ConnectorConfig {
@@ -166,6 +183,7 @@ struct ConnectorConfig {
   bool parallel = false;
   std::string plugin_version{};  // the pin; empty = any version
   ResolvedPlugin resolved_plugin{};
+  Safeguards safeguards{};
   std::vector<ReferencedFile> referenced_files{};
   LoadedForms loaded{};
   friend bool operator==(const ConnectorConfig&, const ConnectorConfig&) = default;

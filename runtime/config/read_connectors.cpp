@@ -19,6 +19,7 @@
 #include "runtime/config/jobs/declaration.hpp"
 #include "runtime/config/jobs/job_file.hpp"
 #include "runtime/config/jobs/job_readings.hpp"
+#include "runtime/config/jobs/safeguards.hpp"
 #include "runtime/config/json_schema.hpp"
 #include "runtime/config/judges.hpp"
 #include "runtime/config/keys/backend_schema.hpp"
@@ -200,7 +201,9 @@ class ConnectorReader {
     resolve(tree, reading_.findings);
     collect_secrets(tree, connector_schema(), "", secrets_);
     validate(tree, connector_schema(), "", reading_.findings);
-    check_pinned_node(daemon_, tree, plugin && plugin->node_local, keys, reading_.findings);
+    const Safeguards safeguards = plugin ? safeguards_of(daemon_, *plugin, tree, plugin_config_.json, reading_.findings) : Safeguards();
+    const bool node_local = plugin && (plugin->node_local || safeguards.has_local_setting);
+    check_pinned_node(daemon_, tree, node_local, keys, reading_.findings);
     check_written(tree, reading_.findings);
     if (daemon_.defaults != nullptr) apply_defaults(tree, *daemon_.defaults);
     if (daemon_.kafka) check_on_kafka(*daemon_.kafka, tree, reading_.findings);
@@ -212,7 +215,8 @@ class ConnectorReader {
     finish(read_chain());
     if (reading_.config) describe(*reading_.config, secret_files);
     if (!reading_.config || !plugin) return;
-    reading_.config->node_local = plugin->node_local;
+    reading_.config->safeguards = safeguards;
+    reading_.config->node_local = node_local;
     reading_.config->parallel = plugin->parallel;
     reading_.config->resolved_plugin = plugin->resolved;
   }

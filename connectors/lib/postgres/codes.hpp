@@ -13,7 +13,7 @@ inline constexpr Code kPostgresCodes[] = {
      "A PostgreSQL setting, privilege, table or column is missing. The connector continues once it is fixed."},
     {"postgres.sql", CodeKind::kRetry, "PostgreSQL rejected a statement. The message includes the SQLSTATE."},
     {"postgres.state", CodeKind::kGiveUp,
-     "The stored state belongs to another plugin, table or cursor. Restore the settings, or give the connector a new key."},
+     "The stored state belongs to another plugin, table or cursor. Restore the settings, or run `sluice state reset KEY`."},
 };
 
 }  // namespace sluice

@@ -201,6 +201,11 @@ void add_connector_routes(Router& router, Api& api) {
               .pattern = "/api/v1/connectors/{key}/state",
               .handler = answer_with([&api](const Request& r) { return import_state(api, r); }),
               .body_bytes_max = kBodyBytesMaxRecords});
+  const auto choose = [&api](pipeline::StateChoice choice) {
+    return action(api, [&api, choice](const std::string& key) { return api.supervisor.choose_state(key, choice); });
+  };
+  router.add({.method = "POST", .pattern = "/api/v1/connectors/{key}/state/keep", .handler = choose(pipeline::StateChoice::kKeep)});
+  router.add({.method = "POST", .pattern = "/api/v1/connectors/{key}/state/reset", .handler = choose(pipeline::StateChoice::kReset)});
   router.add({.method = "POST", .pattern = "/api/v1/connectors/{key}/seek", .handler = answer_with([&api](const Request& r) {
                                                                               return seek_connector(api, r);
                                                                             })});

@@ -7,11 +7,11 @@
 #include <vector>
 
 #include <fmt/format.h>
-#include <sluice/abi/secret_state.h>
 
 #include "runtime/base/logging.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/pipeline/health/secret_store.hpp"
+#include "runtime/pipeline/source/state_choice.hpp"
 #include "runtime/pipeline/topic_set.hpp"
 
 namespace sluice::app {
@@ -71,23 +71,6 @@ Result<void> add_dead_letters_of_sinks(const store::Store& store, const pipeline
   return {};
 }
 
-// postgres_cdc_source reuses a slot only with a state or a claim in its secret state. Releases before 0.5 stored no claim.
-Result<void> keep_slot_claims(const store::Store& store, const pipeline::DesiredState& desired, const FreshStartPlan& plan) {
-  for (const pipeline::DesiredConnector& connector : desired.connectors) {
-    if (!connector.config.plugin.contains("postgres_cdc_source")) continue;
-    for (const auto& [partition, key] : plan.source_positions) {
-      if (key != connector.config.key) continue;
-      SLUICE_TRY(const auto state, store.states.source_state(partition, key));
-      pipeline::SecretStore secrets(store, key);
-      SLUICE_TRY(const bool has_claim, secrets.exists());
-      if (!state || state->bytes.empty() || has_claim) continue;
-      const auto stored = secrets.serve({.operation = SLUICE_SECRET_REPLACE, .name = "slot_claim", .value = "claim of a discarded state"});
-      if (!stored) return fail(Errc::kInternal, stored.error());
-    }
-  }
-  return {};
-}
-
 }  // namespace
 
 Result<void> discard_job_data(const store::Store& store, const pipeline::DesiredState& desired) {
@@ -96,7 +79,9 @@ Result<void> discard_job_data(const store::Store& store, const pipeline::Desired
   SLUICE_TRY(const auto topics, store.topics.list_topics());
   SLUICE_TRY(FreshStartPlan plan, plan_fresh_start(store, topics, desired));
   SLUICE_CHECK(add_dead_letters_of_sinks(store, desired, plan));
-  SLUICE_CHECK(keep_slot_claims(store, desired, plan));
+  for (const pipeline::DesiredConnector& connector : desired.connectors) {
+    if (connector.config.enabled) SLUICE_CHECK(pipeline::keep_slot_claim(store, connector.config));
+  }
   // Positions go first, so that a crash cannot leave a position whose records are gone.
   for (const auto& [partition, key] : plan.source_positions) SLUICE_CHECK(store.connectors.forget_connector(partition, key));
   const logging::Logger log;

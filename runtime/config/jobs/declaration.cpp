@@ -38,6 +38,7 @@ class DeclarationReader {
     out.unique_names = texts(root, "unique_names");
     out.directory = text(root, "directory");
     if (out.directory.contains('/') || out.directory.starts_with('.')) note("`directory` must be a plain name");
+    out.node_local_with = texts(root, "node_local_with");
     json::object test = table(root, "test");
     out.test = {.settings = table(test, "plugin_config"), .creates = text(test, "creates"), .only_with = text(test, "only_with")};
     if (!test.empty()) note(fmt::format("[test] has no key `{}`", std::string_view(test.begin()->key())));
@@ -63,6 +64,8 @@ class DeclarationReader {
     if (root.contains("produces")) out.produces = kind_named(text(root, "produces"));
     out.topics = text(root, "topics");
     out.key_setting = text(root, "key_setting");
+    if (root.contains("origin")) out.origin = texts(root, "origin");
+    out.acknowledges = take(root, "acknowledges", json::kind::bool_) == true;
     json::object tables = table(root, "tables");
     out.tables = {.all = text(tables, "all"), .quote = text(tables, "quote")};
     if (!tables.empty()) note(fmt::format("[tables] has no key `{}`", std::string_view(tables.begin()->key())));
@@ -199,6 +202,12 @@ Result<JobDeclaration> read_job_declaration(const PluginConnector& connector, st
   DeclarationReader reader;
   JobDeclaration declaration = reader.read(root.get_object(), connector.type == ConnectorType::kSink, variant);
   if (!reader.mistake().empty()) return invalid(reader.mistake());
+  if (declaration.origin) {
+    const json::object settings = setting_schemas(connector);
+    for (const std::string& path : *declaration.origin) {
+      if (!settings.contains(path.substr(0, path.find('.')))) return invalid(fmt::format("`origin` names the unknown setting `{}`", path));
+    }
+  }
   if (connector.type == ConnectorType::kSink && declaration.accepts.empty()) accept_by_default(connector, declaration);
   add_row_guard(connector, declaration);
   return declaration;

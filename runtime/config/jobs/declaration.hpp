@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -88,6 +89,9 @@ struct JobDeclaration {
   std::map<RecordKind, JobAcceptance> accepts{};
   JobConnectionTest test{};
   JobTables tables{};
+  std::optional<std::vector<std::string>> origin{};  // the settings that identify a source's server
+  bool acknowledges = false;                         // the source's server drops a message once the log has it
+  std::vector<std::string> node_local_with{};        // settings that name local files
   std::vector<JobDefaults> defaults{};
   JobUrl url{};
   std::vector<std::string> variants{};

@@ -33,6 +33,18 @@ std::size_t stored_bytes(const RecordView& record) {
                   entry::kEntryAlignment);
 }
 
+bool is_truncated_letter(const Record& letter) {
+  const auto decoded = decode_dead_letter(letter.view());
+  return decoded && !decoded->cuts.empty();
+}
+
+plugin::Outcome truncation_refusal(const plugin::Outcome& why) {
+  return refused(
+      plugin::OutcomeClass::kFatal, "pipeline.message_too_large",
+      fmt::format("a rejected message does not fit into a dead letter, so it was not acknowledged: {}", why.text),
+      "Take the message from the broker and restart the source. To discard it, set failure.record = \"skip\" until it has passed.");
+}
+
 }  // namespace
 
 void SourceBatch::add_output(const client::TopicName& topic, std::span<const client::PartitionRef> partitions,
@@ -233,6 +245,11 @@ plugin::AppendAnswer SourceBatch::refuse(const RecordView& record, std::uint32_t
   reason.source.cluster_id = options_.cluster_id;
   reason.source.topic = outputs_[output].topic;
   polled_.dead_letters.push_back(encode_dead_letter(record, reason));
+  if (options_.stops_at_truncation && is_truncated_letter(polled_.dead_letters.back())) {
+    polled_.dead_letters.pop_back();
+    if (!polled_.stop) polled_.stop = truncation_refusal(why);
+    return plugin::AppendAnswer::kFull;
+  }
   const RecordView stored = polled_.dead_letters.back().view();
   dead_letter_bytes_ += stored_bytes(stored);
   return plugin::AppendAnswer::kOk;

@@ -52,6 +52,7 @@ class SourceBatch final : public plugin::RecordSink {
     std::function<bool()> accepts_blocks{};  // whether the log does
     // Creates a topic that the plugin names only with its first record, because the transforms may send all of them elsewhere.
     bool defers_topics = false;
+    bool stops_at_truncation = false;  // of a dead letter, because the broker would then drop the only whole copy
   };
 
   explicit SourceBatch(Options options) : options_(std::move(options)), last_id_(SeededRandom(options_.seed).next_u128()) {}

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/pipeline/source/position_origin.hpp"
 #include "runtime/pipeline/source/source_worker.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 
@@ -56,7 +57,9 @@ std::optional<Ending> SourceWorker::prepare_outputs() {
       if (const auto dead_letters = prepare_dead_letters(); !dead_letters) return to_outcome(dead_letters.error());
     }
     if (const auto loaded = load_conditions(); !loaded) return to_outcome(loaded.error());
-    return begin_outputs();
+    if (auto failure = begin_outputs()) return failure;
+    const auto lock = context_.roster->lock_origin();
+    return check_origin(*context_.store, config());
   });
 }
 
@@ -81,7 +84,8 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
                                                          .open_topic = open_topic,
                                                          .find_copy = find_copy,
                                                          .accepts_blocks = [this] { return context_.store->writer.accepts_row_blocks(); },
-                                                         .defers_topics = transformer_ && transformer_->routes()});
+                                                         .defers_topics = transformer_ && transformer_->routes(),
+                                                         .stops_at_truncation = config().safeguards.stops_at_truncation});
   if (transformer_) {
     const std::uint32_t usual_max = context_.store->writer.has_transactions() ? records_max_ : config().batching.records_max;
     transforms_ = std::make_unique<SourceTransforms>(*transformer_, *batch_, std::min(usual_max, records_max_), records_max_);

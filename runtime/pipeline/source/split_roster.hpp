@@ -49,10 +49,14 @@ class SplitRoster {
   void report_no_room() { no_room_ = true; }
   [[nodiscard]] bool take_no_room() { return no_room_.exchange(false); }
 
+  // Instances check and store the source's origin in turn, because concurrent writers would fence each other.
+  [[nodiscard]] std::unique_lock<std::mutex> lock_origin() { return std::unique_lock(origin_mutex_); }
+
  private:
   [[nodiscard]] std::optional<std::uint32_t> reader_of(const std::string& split) const;
   void keep_counts(const partition::ForgottenSplits& counts);
 
+  std::mutex origin_mutex_;
   mutable std::mutex mutex_;
   std::vector<SplitNames> shares_;
   const Instant made_at_;

@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "runtime/pipeline/source/position_origin.hpp"
 #include "runtime/pipeline/supervisor/audit.hpp"
 
 namespace sluice::pipeline {
@@ -70,7 +71,7 @@ Result<void> import_states(const store::Store& store, const config::ConnectorCon
   begun = true;
   for (const auto& [split, state] : states)
     SLUICE_CHECK(import_state(store, partitions, {partition::source_name(config.key, split), placement}, state));
-  return {};
+  return adopt_origin(store, config);
 }
 
 }  // namespace sluice::pipeline

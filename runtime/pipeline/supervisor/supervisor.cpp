@@ -428,6 +428,12 @@ Result<void> Supervisor::import_states(const std::string& key, const ImportedSta
   });
 }
 
+Result<void> Supervisor::choose_state(const std::string& key, StateChoice choice) {
+  return impl_->move(key, [&](const Crew& crew, bool& begun) {
+    return pipeline::choose_state(*impl_->options.store, crew.config(), crew.placement(), choice, begun);
+  });
+}
+
 // Whoever serves the connector is fenced with it, also if it ends half-way, and begins again. A session that is just beginning would stay
 // fenced.
 Result<void> Supervisor::Impl::move(const std::string& key, const Move& to) {

@@ -15,6 +15,7 @@
 #include "runtime/config/connector_config.hpp"
 #include "runtime/config/loader.hpp"
 #include "runtime/pipeline/sink/seek.hpp"
+#include "runtime/pipeline/source/state_choice.hpp"
 #include "runtime/pipeline/source/state_import.hpp"
 #include "runtime/pipeline/status.hpp"
 #include "runtime/pipeline/supervisor/desired_state.hpp"
@@ -150,6 +151,8 @@ class Supervisor {
   [[nodiscard]] Result<SourceStates> source_states(const std::string& key) const;
   // Lets a source go on from these, and restarts it; a paused one stays paused. Errors: those of import_states and restart.
   [[nodiscard]] Result<void> import_states(const std::string& key, const ImportedStates& states);
+  // Keeps or resets a source's position, and restarts it in the same way.
+  [[nodiscard]] Result<void> choose_state(const std::string& key, StateChoice choice);
   // Feeds dead letters of this connector to it again; returns how many were taken. Empty selection = all.
   [[nodiscard]] Result<std::uint64_t> retry_dead_letters(const std::string& key, std::optional<Offset> only);
 

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 sluice_python_test(JobFiles.syntax syntax_test.py)
 sluice_python_test(JobFiles.edits edits_test.py)
+sluice_python_test(JobFiles.origin origin_test.py)
+sluice_python_test(JobFiles.large_message large_message_test.py)
 sluice_python_test(JobFiles.ends ends_test.py)
 sluice_python_test(JobFiles.side_by_side side_by_side_test.py)
 sluice_python_test(JobFiles.same_name same_name_test.py)

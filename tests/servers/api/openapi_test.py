@@ -65,6 +65,8 @@ SCRIPT = [
     ("runConnectorAction", {"key": "mirror", "name": "query"}, {"a": 1}),
     ("recordEqualTables", {}, {"source": "numbers", "tables": [{"name": "t", "age_ms": 5}]}),
     ("exportState", {"key": "numbers"}, None),
+    ("keepState", {"key": "mirror"}, {}),
+    ("resetState", {"key": "again"}, {}),
     ("importState", {"key": "numbers"}, {"state": {"state_version": 1, "bytes": "{}"}}),
     ("seekConnector", {}, {"to": "earliest"}),
     *((name, {}, {}) for name in ("pauseConnector", "resumeConnector", "flushConnector", "restartConnector")),
@@ -127,6 +129,7 @@ class OpenApi(ClusterTest):
         node = self.nodes[0]
         node.deploy("retired", connector("retired", "null_sink", "s/t"))
         node.deploy("mirror", ledger("mirror", "source"))
+        node.deploy("again", connector("again", "random_source", "s/again", config="count = 1"))
         self.start_daemon()
         eventually(lambda: node.delivered("retired") and node.get("connectors/numbers/state")["state"], "stored positions")
         (node.root / "connectors.d/retired.toml").unlink()

@@ -15,6 +15,7 @@ from tests.support.command_line import BUILD, main
 from tests.support.connector_files import connector, connector_file
 from tests.support.daemon import UNAVAILABLE
 from tests.support.imported_holes import import_holes
+from tests.support.item_api import ItemApi, item_job, item_names, item_source
 from tests.support.kafka_broker import PASSWORD, USER, Broker
 from tests.support.kafka_listener import LISTENER
 from tests.support.kafka_worker import Worker
@@ -89,6 +90,29 @@ class Backend(unittest.TestCase):
             for name in ("echo", "query"):
                 self.assertEqual(worker.post(f"connectors/mirror/actions/{name}"), {"key": "mirror", "state": "", "arguments": {}})
         self.assertEqual(a.post("connectors/cdc/actions/position")["snapshots"], 2)
+
+    def test_origin_of_a_position(self):
+        apis, out = [self.enterContext(ItemApi(name, count)) for count, name in enumerate("abc", 1)], self.root / "out"
+        worker = self.worker({"items": item_job(item_source(apis[0].url), out)})
+        wait(lambda: item_names(out) == "a1", "the first item")
+        for api, command, names in (apis[1], "reset", "a1 b1 b2"), (apis[2], "keep", "a1 b1 b2 c3"):
+            worker.deploy("items", item_job(item_source(api.url), out))
+            worker.cli("reload")
+            wait(lambda: worker.api("connectors/items_source").get("state") == "error", "the refusal")
+            worker.cli("state", command, "items")
+            wait(lambda names=names: item_names(out) == names, names)
+
+    def test_local_directory_has_one_worker(self):
+        topics = 'topic = "t"\npartitions = 2'
+        files = {key: connector_file(key, "s3_sink", topics, f"edition = {edition}", directory=f"../{key}") for key, edition in (("old", 2), ("new", 3))}
+        workers = [self.worker(files, node) for node in "ab"]
+
+        def directories(key):
+            return sum((worker.root / key).exists() for worker in workers)
+
+        wait(lambda: directories("old") == 2 and len(workers[0].api("connectors/new").get("partitions", [])) == 2, "both sinks")
+        self.assertEqual(directories("new"), 1)
+        self.assertIn("is a local path", workers[0].log())
 
     def test_lasting_conditions_of_all_workers(self):
         topics = 'topic = "changes"\npartitions = 2'

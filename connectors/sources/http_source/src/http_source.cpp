@@ -24,15 +24,9 @@ HttpSource::HttpSource(Config config, Context& context)
 
 void HttpSource::open(std::optional<std::string_view> state) {
   context_.set_finished(false);
-  position_.query = query_digest(settings_);
-  if (state) {
-    Position stored = Position::decode(*state, settings_.url);
-    if (stored.query == position_.query) {
-      position_ = std::move(stored);
-    } else {
-      context_.log(LogLevel::kWarn, "url, body, paging or cursor has changed; reading from the first page");
-    }
-  }
+  position_ = first_position(settings_);
+  if (state && !resume_position(settings_, Position::decode(*state, settings_.url), position_))
+    context_.log(LogLevel::kWarn, "url, body, paging or cursor has changed; reading from the first page");
   (void)request_at(settings_, position_);
   // Other settings may have changed, so the first response is always parsed.
   position_.etag.clear();
@@ -187,7 +181,7 @@ void HttpSource::poll(const PollRequest& request, SourceWriter& writer) {
   }
   if (position_.emitted == page_.size()) advance();
   if (position_ == before && !writer.expects_result()) return;
-  writer.checkpoint(position_.encode(settings_.url));
+  writer.checkpoint(state_at(settings_, position_));
   in_flight_.push_back(position_);
 }
 

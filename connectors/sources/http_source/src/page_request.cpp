@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <charconv>
 #include <optional>
+#include <utility>
 
 #include <sluice/json_document.hpp>
 #include <sluice/paging/link.hpp>
@@ -80,15 +81,48 @@ std::string number_after(const PagingSettings& paging, const Position& position,
   return total == next - first && !paging.tail ? "" : std::to_string(next);
 }
 
-}  // namespace
-
-std::uint64_t query_digest(const Settings& settings) {
+std::uint64_t query_digest(const Settings& settings, const std::string& url) {
   std::uint64_t digest = 0;
-  for (const std::string& text : {settings.url, settings.cursor.field, settings.cursor.parameter}) digest = extend_digest(digest, text);
+  for (const std::string& text : {url, settings.cursor.field, settings.cursor.parameter}) digest = extend_digest(digest, text);
   if (!settings.body.empty()) digest = extend_digest(digest, settings.body);
   if (stores_parameter_value(settings))
     digest = extend_digest(digest + static_cast<std::uint64_t>(settings.paging.type), settings.paging.parameter);
   return digest;
+}
+
+// Returns the stored page as it is requested from the present URL, or nothing. A link holds the old address, and a page number depends on
+// a page size in the URL.
+std::optional<std::string> page_at_new_url(const Settings& settings, const Position& stored) {
+  if (stored.page.empty() || (stores_parameter_value(settings) && settings.paging.type != Paging::kPage)) return stored.page;
+  const std::string parameter = stored.page.substr(stored.page.find_last_of("?&") + 1);
+  if (settings.paging.type != Paging::kToken || !parameter.starts_with(url_encode(settings.paging.parameter) + '=')) return std::nullopt;
+  const std::string url = request_at(settings, {.cursor = stored.cursor}).url;
+  return url + (url.find('?') == std::string::npos ? '?' : '&') + parameter;
+}
+
+}  // namespace
+
+Position first_position(const Settings& settings) {
+  return {.query = query_digest(settings, settings.url)};
+}
+
+std::string state_at(const Settings& settings, Position position) {
+  if (!settings.new_url_starts_over) position.query_without_url = query_digest(settings, "");
+  return position.encode(settings.url);
+}
+
+bool resume_position(const Settings& settings, Position stored, Position& position) {
+  if (stored.query != position.query) {
+    if (settings.new_url_starts_over || stored.query_without_url != query_digest(settings, "")) return false;
+    position.cursor = stored.cursor;
+    const std::optional<std::string> page = page_at_new_url(settings, stored);
+    if (!page) return false;
+    stored.page = *page;
+  }
+  stored.query = position.query;
+  stored.query_without_url = 0;
+  position = std::move(stored);
+  return true;
 }
 
 PageRequest request_at(const Settings& settings, const Position& position) {

@@ -18,8 +18,10 @@ struct PageRequest {
   [[nodiscard]] std::uint64_t digest() const { return extend_digest(extend_digest(0, url), body); }
 };
 
-// The value for Position::query.
-[[nodiscard]] std::uint64_t query_digest(const Settings& settings);
+[[nodiscard]] Position first_position(const Settings& settings);
+[[nodiscard]] std::string state_at(const Settings& settings, Position position);
+// Moves `position` from first_position() to `stored`. Returns false if changed settings allow at most the cursor to be kept.
+[[nodiscard]] bool resume_position(const Settings& settings, Position stored, Position& position);
 // Throws ConnectorError if the position's URL leads to another server.
 [[nodiscard]] PageRequest request_at(const Settings& settings, const Position& position);
 // The value for Position::page after `page`, which was read at `position`. Empty after the last page.

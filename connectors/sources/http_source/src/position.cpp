@@ -30,7 +30,7 @@ std::uint64_t mix(std::uint64_t value) {
 
 [[noreturn]] void throw_corrupt(const std::string& reason) {
   throw FatalError("http.corrupt_state", "the stored position is corrupt: " + reason,
-                   {.hint = "change the connector's key to read from the first page again"});
+                   {.hint = "run `sluice state reset KEY` to read from the first page again"});
 }
 
 // The userinfo, long query values, and path segments that look generated. States refer to them by index, so the rules must not change.
@@ -105,6 +105,7 @@ std::string Position::encode(std::string_view url) const {
   }
   for (const auto& [name, member] : kNumberMembers)
     out.append("\"").append(name).append("\":").append(std::to_string(this->*member)) += ',';
+  if (query_without_url != 0) out.append("\"query_without_url\":").append(std::to_string(query_without_url)) += ',';
   out.back() = '}';
   return out;
 }
@@ -127,11 +128,13 @@ Position Position::decode(std::string_view state, std::string_view url) {
     if (root[name].kind() != JsonKind::kString) throw_corrupt(std::string(name) + " is not a string");
     position.*member = root[name].text();
   }
-  for (const auto& [name, member] : kNumberMembers) {
+  const auto read_number = [&](const char* name, std::uint64_t& number) {
     const std::string_view digits = root[name].text();
-    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), position.*member);
+    const auto [end, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
     if (error != std::errc() || end != digits.data() + digits.size()) throw_corrupt(std::string(name) + " is not an integer");
-  }
+  };
+  for (const auto& [name, member] : kNumberMembers) read_number(name, position.*member);
+  if (root["query_without_url"].exists()) read_number("query_without_url", position.query_without_url);
   return position;
 }
 

@@ -19,6 +19,8 @@ struct Position {
   std::string etag{};         // set only if the whole page has been emitted
   std::uint64_t emitted = 0;  // records at the start of the page
   std::uint64_t digest = 0;   // of those records, to detect that the page has changed
+  // Set only in a stored position that outlives an edit of the URL.
+  std::uint64_t query_without_url = 0;
 
   // `url` is the configured URL. The state holds placeholders for those of its parts that may be credentials.
   [[nodiscard]] std::string encode(std::string_view url = {}) const;

@@ -73,6 +73,8 @@ void Settings::bind(Binding<Settings>& b) {
   b.optional("key_field", &Settings::key_field, "", kName, "Path of the key in each record. A record without it gets no key.");
   b.optional<Size>("max_response_size", &Settings::max_response_size, 16 * kMiB, {kKiB, 256 * kMiB},
                    "Maximum response body after decompression.");
+  b.optional("new_url_starts_over", &Settings::new_url_starts_over, true,
+             "Discard the position after any edit of `url`, even of a key in it.");
   b.section("paging", &Settings::paging, "Pagination.");
   b.section("cursor", &Settings::cursor, "Incremental polling.");
   bind_request_limit(b);

@@ -67,6 +67,7 @@ struct Settings : HttpApiSettings {
   std::string key_field{};
   PagingSettings paging{};
   CursorSettings cursor{};
+  bool new_url_starts_over = true;
 
   static void bind(Binding<Settings>& b);
   void validate() const;  // NOLINT(bugprone-derived-method-shadowing-base-method): it calls the base's

@@ -15,7 +15,7 @@ constexpr sluice::Code kMysqlSourceCodes[] = {
     {"mysql.open_transaction", sluice::CodeKind::kRetry,
      "New rows wait for an older statement or transaction, which could still commit a lower cursor value."},
     {"mysql.polling_state", sluice::CodeKind::kGiveUp,
-     "The stored state belongs to another plugin, table or cursor. Restore the settings, or give the connector a new key."},
+     "The stored state belongs to another plugin, table or cursor. Restore the settings, or run `sluice state reset KEY`."},
 };
 
 SLUICE_PLUGIN("mysql_source", SLUICE_SDK_VERSION, sluice::mysql_source::PollingSource);

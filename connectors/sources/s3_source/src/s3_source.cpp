@@ -55,7 +55,7 @@ void S3Source::open(std::optional<std::string_view> state) {
   try {
     csv_columns_ = readers::CsvColumns(reader_options_.csv, state_.csv_columns, state_.csv_plan);
   } catch (const std::runtime_error& error) {
-    throw FatalError("s3.corrupt_state", error.what(), {.hint = "reset the connector's state to read all objects again"});
+    throw FatalError("s3.corrupt_state", error.what(), {.hint = "run `sluice state reset KEY` to read all objects again"});
   }
   const std::string location = fmt::format("s3://{}/{}", settings_.bucket, settings_.prefix);
   const bool moved = state_.location != location;

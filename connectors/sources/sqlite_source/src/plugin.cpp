@@ -120,7 +120,7 @@ class SqliteSource final : public Source {
     while (rows_ < emitted && !row_.empty()) advance();
     if (acknowledged_.empty() || position() == acknowledged_) return;
     throw FatalError(kError, fmt::format("the first {} rows have changed since they were read from {}", emitted, config_.path),
-                     {.hint = "Reset the connector's state to read all rows again."});
+                     {.hint = "Run `sluice state reset KEY` to read all rows again."});
   }
 
   void advance() {

@@ -13,6 +13,7 @@
 #include "runtime/app/commands/online/online_definitions.hpp"
 #include "runtime/app/commands/online/online_reload.hpp"
 #include "runtime/app/commands/online/online_tables.hpp"
+#include "runtime/app/commands/online/state_commands.hpp"
 #include "runtime/app/commands/status/status.hpp"
 #include "runtime/app/commands/top/activity.hpp"
 #include "runtime/app/commands/top/top.hpp"
@@ -242,6 +243,10 @@ void add_connector_commands(CLI::App& app, CommandLine& line) {
   command->add_flag("-f,--follow", logs.follow, "Keep printing new lines");
   CLI::App& state = add_group(app, "state", "Show or replace the stored positions of sources");
   add_for_key(state, "show", "Show a source's stored state", [&](const Console& c) { return state_show(c, line.server, key); });
+  add_for_key(state, "keep", "Continue from the stored position after a source's address has changed",
+              [&](const Console& c) { return state_choose(c, line.server, key, pipeline::StateChoice::kKeep); });
+  add_for_key(state, "reset", "Discard a source's position, so that it starts over",
+              [&](const Console& c) { return state_choose(c, line.server, key, pipeline::StateChoice::kReset); });
   auto& file = line.make<std::string>();
   file = "-";
   command = add_remote_command(state, line, "import", "Replace a source's stored state and resume from it",

@@ -179,7 +179,7 @@ Result<config::ConnectorConfig> PluginUpgrades::with_current_plugin(const config
   const config::PluginConnector& found = offered->front();
   config::ConnectorConfig next = connector;
   next.resolved_plugin = found.resolved;
-  next.node_local = found.node_local;
+  next.node_local = found.node_local || connector.safeguards.has_local_setting;
   next.parallel = found.parallel;
   std::string why = rejections({definitions::Upgrade{&connector, &next}}).front();
   if (why.empty() && next.resolved_plugin != connector.resolved_plugin) {

@@ -12,6 +12,7 @@ from typing import Any
 from .. import __version__
 from ..codes import Code, CodeKind
 from ..connector import Connector, Sink, Source
+from ..queues import QueueSource
 from .imports import PluginFinder
 
 ConnectorClass = type[Connector[Any]]
@@ -28,6 +29,14 @@ def id_of(connector: ConnectorClass) -> str:
 
 def kind_of(connector: ConnectorClass) -> str:
     return "sink" if issubclass(connector, Sink) else "source"
+
+
+def _job_declaration(connector: ConnectorClass) -> str:
+    """A QueueSource acknowledges even if it replaces the inherited declaration, unless its broker cannot repeat a message."""
+    text = connector.job_declaration
+    if issubclass(connector, QueueSource) and not connector.drains and not re.search(r"^\s*acknowledges\s*=", text, re.MULTILINE):
+        return f"acknowledges = true\n{text}"
+    return text
 
 
 def _describe_codes(codes: object) -> list[dict[str, str]]:
@@ -95,8 +104,8 @@ class Plugin:
         if not all(_ID.fullmatch(each.name) for each in connector.detached_actions):
             raise BadPlugin(f"{connector.__name__} has an action whose name is not [a-z][a-z0-9_]*")
         schema = {"$schema": "http://json-schema.org/draft-07/schema#"} | connector.settings_class().schema()
-        if connector.job_declaration:
-            schema["x-sluice-job"] = connector.job_declaration
+        if declaration := _job_declaration(connector):
+            schema["x-sluice-job"] = declaration
         return {"id": id_of(connector), "kind": kind_of(connector), "summary": (connector.__doc__ or "").strip().partition("\n")[0][:256],
                 "version": self.version, "drains": issubclass(connector, Source) and getattr(connector, "drains", False) is True,
                 "actions": actions, "batches_in_flight_max": in_flight, "state_version": state_version,

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "runtime/config/jobs/safeguards.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include <fmt/format.h>
+#include <boost/json.hpp>
+
+#include "core/base/checksum.hpp"
+#include "runtime/config/jobs/declaration.hpp"
+#include "runtime/config/jobs/server_identity.hpp"
+#include "runtime/config/tree_json.hpp"
+
+namespace sluice::config {
+namespace json = boost::json;
+namespace {
+
+constexpr std::int64_t kSafeguardsEdition = 3;
+
+// A string may hold a JSON object, as a tap's `config` does.
+json::object as_settings_table(const json::value& value) {
+  boost::system::error_code ignored;
+  const json::value table = value.is_string() ? json::parse(value.get_string(), ignored) : value;
+  return table.is_object() ? table.get_object() : json::object();
+}
+
+// Returns the value at a dotted path, or its default, or an empty string.
+json::value effective_setting(const json::object& settings, const json::object& schemas, std::string_view path) {
+  const std::string_view name = path.substr(0, path.find('.'));
+  json::object schema = object_at(schemas, name);
+  const json::value& value = settings.contains(name) ? settings.at(name) : schema["default"];
+  if (name != path) return effective_setting(as_settings_table(value), object_at(schema, "properties"), path.substr(name.size() + 1));
+  return value.is_null() ? json::value("") : value;
+}
+
+OriginDigest origin_digest(std::string_view path, const json::value& value) {
+  constexpr std::array kHostSettings{"host", "hosts", "address", "addresses", "brokers", "server", "servers"};
+  const bool is_host_list = std::ranges::any_of(kHostSettings, [&](const char* name) { return path.substr(path.rfind('.') + 1) == name; });
+  const auto digest = [](const std::string& text) { return fmt::format("{:016x}", xxh3_64(as_bytes(text))); };
+  OriginDigest out;
+  std::set<std::string> resources;
+  for (const json::value& item : value.is_array() ? value.get_array() : json::array(1, value)) {
+    const ServerIdentity identity =
+        server_identity(item.is_string() ? std::string(item.get_string()) : json::serialize(item), is_host_list);
+    for (const std::string& host : identity.hosts) out.hosts.push_back(digest(host));
+    resources.insert(identity.resource);
+  }
+  out.resource = digest(fmt::format("{}", fmt::join(resources, "\n")));
+  return out;
+}
+
+SourceOrigin declared_origin(const PluginConnector& source, const JobDeclaration& declaration, const json::object& settings) {
+  const json::object schemas = setting_schemas(source);
+  std::vector<std::string> fallback;
+  if (schemas.contains("url") || settings.contains("url")) fallback.emplace_back("url");
+  SourceOrigin origin;
+  for (const std::string& path : declaration.origin.value_or(fallback))
+    origin[path] = origin_digest(path, effective_setting(settings, schemas, path));
+  return origin;
+}
+
+}  // namespace
+
+Safeguards safeguards_of(const DaemonConfig& daemon, const PluginConnector& plugin, const Tree& connector, std::string_view settings_json,
+                         std::vector<Finding>& findings) {
+  const json::object settings = as_settings_table(json::value(settings_json));
+  const JobDeclaration declaration = declaration_for_settings(plugin, settings).value_or(JobDeclaration());
+  const Tree* const written = connector.find("edition");
+  const std::int64_t* const edition = written != nullptr ? written->get<std::int64_t>() : nullptr;
+  const bool enforces = edition != nullptr && *edition >= kSafeguardsEdition;
+
+  Safeguards out;
+  if (plugin.type == ConnectorType::kSource) out.origin = declared_origin(plugin, declaration, settings);
+  out.stops_at_new_origin = enforces && !out.origin.empty();
+  out.stops_at_truncation = enforces && declaration.acknowledges;
+  const bool may_move = connector.find("node") == nullptr && (daemon.kafka || (daemon.cluster && daemon.cluster->members.size() > 1));
+  for (const std::string& path : declaration.node_local_with) {
+    if (effective_setting(settings, {}, path) == "") continue;
+    out.has_local_setting = enforces;
+    if (enforces || !may_move) continue;
+    findings.push_back({.severity = Severity::kWarning,
+                        .origin = connector.origin,
+                        .message = fmt::format("`{}` is a local path, but any node may run this connector, which scatters its files; set "
+                                               "node = \"NAME\" unless all nodes share that path",
+                                               path)});
+  }
+  return out;
+}
+
+}  // namespace sluice::config
