@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 """The errors that a connector raises, and how any other exception becomes one of them."""
+import contextlib
 import json
 import re
 import sys
 import traceback
+from collections.abc import Iterator
 from pathlib import Path
 from typing import ClassVar
 
@@ -12,6 +14,7 @@ _FRAMES_SHOWN = 8
 RETRY_AFTER_LIMIT = 86_400.0  # seconds
 LIBRARY_ERROR = "plugin.library_error"
 CHECK_RESULT = "_sluice_check_result"  # the attribute that check_connectivity sets on an exception that it has retried
+TRACEBACK = "_sluice_traceback"  # the attribute that back_end_error sets
 _LIBRARY_PATH = re.compile(r"/lib(64)?/python3|/site-packages/")
 _NEUTRAL_BASES = (object, BaseException, Exception, RuntimeError, EOFError)
 _LANGUAGE_MODULES = ("builtins", "re", "struct")
@@ -77,13 +80,35 @@ class _Cancelled(SluiceError):
     outcome_class = "cancelled"
 
 
+@contextlib.contextmanager
+def stop_at_record_error(remedy: str) -> Iterator[None]:
+    """Wraps a source's `fetch`, whose retries would all meet the same bad item. An HTTP status concerns the whole request, and is retried."""
+    try:
+        yield
+    except RecordError as error:
+        if error.http_status:
+            raise
+        raise FatalError(error.code, f"fetch raised a RecordError, which also blocks all later items: {error.text}", hint=remedy) from error
+
+
+def _message(error: BaseException) -> str:
+    return f"{type(error).__name__}: {error}" if str(error) else repr(error)
+
+
 def describe(error: BaseException) -> str:
     """Returns the exception and its traceback on one line. The innermost frames come first, so truncation keeps them."""
     frames = [frame for frame in traceback.extract_tb(error.__traceback__) if not frame.filename.startswith((_SDK, "<frozen"))]
     own = [frame for frame in frames if not _LIBRARY_PATH.search(frame.filename)]
     shown = [frame for frame in frames if frame is frames[-1] or frame in own][::-1][:_FRAMES_SHOWN]
     places = "; ".join(f"{Path(frame.filename).name}:{frame.lineno} in {frame.name}: {frame.line}" for frame in shown)
-    return (f"{type(error).__name__}: {error}" if str(error) else repr(error)) + (f". Traceback, innermost first: {places}" if places else "")
+    return _message(error) + (f". Traceback, innermost first: {places}" if places else "")
+
+
+def back_end_error(code: str, cause: BaseException) -> ConnectorError:
+    """Returns the error for an exception that is no bug, such as a wrong password. Operators see its message, and the log gets its traceback."""
+    error = ConnectorError(code, _message(cause))
+    vars(error)[TRACEBACK] = describe(cause)
+    return error
 
 
 def _is_io_error(error: BaseException) -> bool:
@@ -127,11 +152,11 @@ def classify(error: BaseException, call: str) -> SluiceError:
             return next((member for member in members if member.outcome_class != "transient"), members[0])
     if not _is_io_error(error):
         if _is_library_error(error):
-            return ConnectorError(LIBRARY_ERROR, describe(error))
+            return back_end_error(LIBRARY_ERROR, error)
         is_decimal = call in ("write", "flush") and isinstance(error, TypeError) and "Decimal" in str(error)
         hint = "record.plain_json() returns floats instead of Decimals" if is_decimal else "`sluice connector logs` shows the whole traceback"
         return FatalError("plugin.exception", f"uncaught exception in {call}: {describe(error)}", hint=hint)
     if refusal := http_errors.response_error(error):
         return refusal
     failure = http_errors.transport_error(error)
-    return ConnectorError("python.io", failure.text if failure else describe(error), hint=failure.hint if failure else "")
+    return ConnectorError("python.io", failure.text, hint=failure.hint) if failure else back_end_error("python.io", error)

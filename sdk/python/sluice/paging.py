@@ -49,6 +49,7 @@ class PagedSource(Source[S]):
     def fetch(self, cursor: Any) -> Page | Iterable[Record]:
         """Makes one request for the records after `cursor`, oldest first, and changes nothing in the back end. None means the beginning.
 
+        Return a record for every item, because only records move the cursor. Give a bad one a `problem`, and an unwanted one `skip=True`.
         With `newest_first`, it requests the records before `self.page_request.before`, newest first, and may ignore `cursor`.
         """
 

@@ -10,7 +10,7 @@ from typing import Any, ClassVar, NamedTuple
 
 from .connector import S, Source
 from .context import Context
-from .errors import ConfigError, ConnectorError, FatalError
+from .errors import ConfigError, ConnectorError, FatalError, stop_at_record_error
 from .records import Record
 from .results import SourceWriter
 from .retries import RetryPolicy, check_connectivity
@@ -114,7 +114,7 @@ class QueueSource(Source[S]):
         self.__fetch_count = max(self.__fetch_count, 2 * len(self.__held))
 
     def __fetch(self, count: int, wait: float) -> None:
-        with self.__deferring_errors():
+        with self.__deferring_errors(), stop_at_record_error('yield Record(..., problem="why") with its receipt to reject the message'):
             for item in self.fetch(count, wait):
                 match item:
                     case (Record() as record, receipt):

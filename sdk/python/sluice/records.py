@@ -51,15 +51,20 @@ class Record:
     connector's first stream. `cursor` is for PagedSource: the position at which to resume after this record. So is `children`, which
     maps each kind of child resource to the id or path that `fetch_children` needs, as in {"comments": 17}.
 
+    A `problem` rejects the item: it becomes a dead letter with that reason. With `skip`, a PagedSource moves its cursor past the item
+    without a record or a dead letter, and still reads its children.
+
     If a part cannot be encoded, as with NaN, `error` says why, and the record becomes a dead letter that shows the part as text.
     """
 
-    __slots__ = ("children", "cursor", "error", "event_time_us", "format", "headers", "key", "payload", "topic")
+    __slots__ = ("children", "cursor", "error", "event_time_us", "format", "headers", "key", "payload", "skip", "topic")
 
     def __init__(self, value: object, *, key: object = None, cursor: Any = None, headers: Sequence[tuple[str, bytes | str]] = (),
-                 event_time_us: int = 0, topic: str = "", format: Format | None = None, children: Mapping[str, Any] | None = None) -> None:
+                 event_time_us: int = 0, topic: str = "", format: Format | None = None, children: Mapping[str, Any] | None = None,
+                 problem: str | None = None, skip: bool = False) -> None:
         self.payload: bytes | None
-        self.error: RecordError | None = None
+        self.error = RecordError("record.rejected", str(problem)) if problem else None
+        self.skip = skip
         try:
             if type(value) is dict:
                 self.payload, natural = to_json(value), _JSON

@@ -29,6 +29,8 @@ class SourceWriter:
 
     def append(self, record: Record) -> bool:
         """Returns False if the poll is full. Then end the poll, and emit the record in the next one."""
+        if record.skip:
+            raise FatalError("plugin.contract", "only a PagedSource can skip a record", hint="do not emit the record, or drop it with a transform")
         size = len(record.payload or b"") + len(record.key or b"")
         if record.headers:
             size += sum(_HEADER_OVERHEAD + len(name.encode()) + len(value) for name, value in record.headers)

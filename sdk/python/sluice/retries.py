@@ -7,12 +7,13 @@ from datetime import timedelta
 from typing import TypeVar
 
 from .context import Context
-from .errors import CHECK_RESULT, LIBRARY_ERROR, RETRY_AFTER_LIMIT, ConfigError, ConnectorError, SluiceError, classify, describe
+from .errors import CHECK_RESULT, LIBRARY_ERROR, RETRY_AFTER_LIMIT, ConfigError, ConnectorError, SluiceError, back_end_error, classify, describe
 from .settings import Settings, setting
 
 T = TypeVar("T")
 
 _TRANSIENT_STATUSES = (0, 408, 425, 429, 500, 502, 503, 504)  # 0: not an HTTP error
+_BUGS = (AssertionError, AttributeError, LookupError, NameError, TypeError)  # whereas a library may raise ValueError for a wrong password
 _MILLISECOND = timedelta(milliseconds=1)
 
 
@@ -69,7 +70,7 @@ def _run_probe(probe: Callable[[], T]) -> T:
     except Exception as raised:
         error = classify(raised, "the connectivity check")
         if error.code == "plugin.exception" and not isinstance(raised, SluiceError):
-            error = ConnectorError(LIBRARY_ERROR, describe(raised))
+            error = ConnectorError(LIBRARY_ERROR, describe(raised)) if isinstance(raised, _BUGS) else back_end_error(LIBRARY_ERROR, raised)
         elif error.scope == "record":
             error = ConnectorError(error.code, error.text, hint=error.hint, http_status=error.http_status, retry_after=error.retry_after)
         if error is raised:

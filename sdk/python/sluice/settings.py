@@ -6,7 +6,7 @@ import re
 import types
 import typing
 from collections.abc import Callable, Mapping
-from datetime import timedelta
+from datetime import UTC, date, datetime, time, timedelta
 from pathlib import Path
 from typing import Any, Literal, Self, dataclass_transform
 
@@ -16,6 +16,7 @@ _DURATION = re.compile(r"^(0|([0-9]+(ms|s|m|h|d))+)$")
 _SIZE = re.compile(r"^(0|[0-9]+(B|KB|MB|GB|TB|KiB|MiB|GiB|TiB))$")
 _MILLISECONDS = {"d": 86_400_000, "h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1}
 _BYTES = {"TiB": 1 << 40, "GiB": 1 << 30, "MiB": 1 << 20, "KiB": 1 << 10, "B": 1, "KB": 10**3, "MB": 10**6, "GB": 10**9, "TB": 10**12}
+_TIME_EXAMPLES = {datetime: 'a date and time, such as "2026-03-01T12:30:00Z"', date: 'a date, such as "2026-03-01"', time: 'a time of day, such as "12:30:00"'}
 
 
 class Secret:
@@ -43,7 +44,7 @@ class Size(int):
 
 def setting(description: str, *, default: Any = dataclasses.MISSING, default_factory: Callable[[], Any] | None = None, min: Any = None,
             max: Any = None) -> Any:
-    """Declares a key with a description. Without a default it is required. `min` and `max` limit a number, duration or size."""
+    """Declares a key with a description. Without a default it is required. `min` and `max` limit a number, duration, size, date or time."""
     if isinstance(default, list | dict):
         default, default_factory = dataclasses.MISSING, default.copy
     metadata = {"description": description, "min": min, "max": max}
@@ -112,7 +113,12 @@ def _is_section(kind: Any) -> bool:
 
 
 def _default(field: "dataclasses.Field[Any]") -> Any:
-    return field.default if field.default_factory is dataclasses.MISSING else field.default_factory()
+    return _with_zone(field.default if field.default_factory is dataclasses.MISSING else field.default_factory())
+
+
+def _with_zone(value: Any) -> Any:
+    """A datetime without an offset is in UTC, so that it means the same on every node."""
+    return value.replace(tzinfo=UTC) if isinstance(value, datetime) and value.tzinfo is None else value
 
 
 def _written(kind: Any, value: Any) -> Any:
@@ -120,6 +126,8 @@ def _written(kind: Any, value: Any) -> Any:
     if kind is timedelta or kind is Size:
         amount, units = (value // timedelta(milliseconds=1), _MILLISECONDS) if kind is timedelta else (value, _BYTES)
         return next(f"{amount // scale}{unit}" for unit, scale in units.items() if amount % scale == 0) if amount else "0"
+    if isinstance(value, date | time):
+        return value.isoformat()
     if isinstance(value, list):
         return [_written(typing.get_args(kind)[0], item) for item in value]
     return str(value) if isinstance(value, Path) else value
@@ -134,6 +142,9 @@ _SCHEMAS: dict[Any, dict[str, Any]] = {
     Path: {"type": "string", "format": "sluice-path", "minLength": 1},
     timedelta: {"type": "string", "format": "sluice-duration", "pattern": _DURATION.pattern},
     Size: {"type": "string", "format": "sluice-size", "pattern": _SIZE.pattern},
+    datetime: {"type": "string", "format": "sluice-datetime"},
+    date: {"type": "string", "format": "sluice-date"},
+    time: {"type": "string", "format": "sluice-time"},
 }
 
 
@@ -169,7 +180,7 @@ def _read_field(field: "dataclasses.Field[Any]", kind: Any, raw: Any, default: A
     if _is_section(kind) and isinstance(raw, dict):
         return kind.parse(raw, default)
     value = _read(kind, raw)
-    low, high = field.metadata.get("min"), field.metadata.get("max")
+    low, high = _with_zone(field.metadata.get("min")), _with_zone(field.metadata.get("max"))
     if low is not None and value < low:
         raise ValueError(f"must be at least {_written(kind, low)}")
     if high is not None and value > high:
@@ -187,6 +198,16 @@ def _read_entry(section: Any, name: str, raw: Any) -> Any:
         raise
 
 
+def _read_time(kind: Any, text: str) -> Any:
+    try:
+        value = kind.fromisoformat(text)
+    except ValueError:
+        raise ValueError(f"must be {_TIME_EXAMPLES[kind]}") from None
+    if kind is time and value.tzinfo is not None:
+        raise ValueError("must be a time of day without an offset")
+    return _with_zone(value)
+
+
 def _read(kind: Any, raw: Any) -> Any:
     schema, arguments = _type_schema(kind), typing.get_args(kind)
     expected = {"boolean": (bool,), "integer": (int,), "number": (int, float), "string": (str,), "array": (list,), "object": (dict,)}[schema["type"]]
@@ -201,6 +222,8 @@ def _read(kind: Any, raw: Any) -> Any:
             raise ValueError('must be a duration, such as "30s"' if kind is timedelta else 'must be a size, such as "64MiB"')
         amount = sum(int(number) * (_MILLISECONDS | _BYTES)[unit] for number, unit in re.findall(r"([0-9]+)([a-zA-Z]+)", raw))
         return timedelta(milliseconds=amount) if kind is timedelta else Size(amount)
+    if kind in _TIME_EXAMPLES:
+        return _read_time(kind, raw)
     if isinstance(raw, list):
         return [_read(arguments[0], item) for item in raw]
     if isinstance(raw, dict) and _is_section(arguments[1]):

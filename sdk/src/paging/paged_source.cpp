@@ -19,6 +19,12 @@ Duration lookback_of(const PagingOptions& options) {
   return options.cursor_lookback.value_or(std::chrono::minutes(options.newest_first ? 1 : 0));
 }
 
+// Whether every retry would meet the same bad item. An HTTP status or invalid JSON may instead be a temporary fault of the whole response.
+bool blames_an_item(const Outcome& error) {
+  return error.outcome_class == OutcomeClass::kPermanent && error.scope == OutcomeScope::kRecord && error.http_status == 0 &&
+         error.code != "record.invalid_json";
+}
+
 }  // namespace
 
 // Holds one page of items and one page of children, and emits them over as many polls as the daemon's limits require.
@@ -113,6 +119,10 @@ class PagedSource::Reader {
     } catch (const std::exception& error) {
       const auto* const outcome = dynamic_cast<const OutcomeError*>(&error);
       replay_.end_attempt(outcome != nullptr && detail::is_throttled(*outcome));
+      if (outcome != nullptr && blames_an_item(outcome->outcome())) {
+        throw FatalError(outcome->outcome().code, "fetch threw a RecordError, which fails its whole page: " + outcome->outcome().text,
+                         {.hint = "make fetch return the item with Item::problem to reject it, or with Item::skip to pass over it"});
+      }
       throw;
     }
     replay_.end_attempt(/*was_throttled=*/false);
@@ -139,6 +149,7 @@ class PagedSource::Reader {
   // Returns false if the poll is full.
   bool emit(Level& level, std::size_t index, SourceWriter& writer) {
     const Item& item = level.page[index];
+    if (item.skip) return true;
     if (!item.problem.empty()) {
       if (index >= level.reported) report_unreadable(item);
       level.reported = std::max(level.reported, index + 1);

@@ -31,8 +31,10 @@ class Connections(unittest.TestCase):
         files = {kind: python_connector(kind, kind, "lines", port=proxy.port) for kind, proxy in proxies.items()}
         daemon = self.enterContext(python_daemon(files)).start()
         for key in proxies:
-            texts = ("plugin.library_error", "DriverError: the server is down", "lines.py:", "after 3 attempts")
+            texts = ("plugin.library_error", "DriverError: the server is down", "after 3 attempts")
             wait_for(lambda: all(text in json.dumps(daemon.status(key)) for text in texts), f"the failed check of the {key}", 120)
+            self.assertNotIn("lines.py:", daemon.output("why", key))
+            wait_for(lambda: "lines.py:" in daemon.output("connector", "logs", key), f"the traceback in the log of the {key}")
         transfer_after(FaultProxy.restore)
         transfer_after(FaultProxy.hang_up)
         transfer_after(lambda proxy: proxy.drop_next("request", after=1))

@@ -345,5 +345,25 @@ class Retries(unittest.TestCase):
         self.assertEqual(self.attempts(sluice.FatalError("a", "corrupt"))[0], 1)
 
 
+class TimeSettings(unittest.TestCase):
+    class Keys(sluice.Settings):
+        start: datetime.datetime = sluice.setting("Start.", default=datetime.datetime(2026, 1, 1), min=datetime.datetime(2020, 1, 1))
+        day: datetime.date | None = None
+        at: datetime.time | None = None
+
+    def test_a_datetime_without_an_offset_is_in_utc(self):
+        for config in {}, *({"start": text} for text in ("2026-01-01", "2026-01-01 00:00:00", "2026-01-01T00:00:00Z", "2026-01-01T02:00:00+02:00")):
+            self.assertEqual(self.Keys.parse(config).start, datetime.datetime(2026, 1, 1, tzinfo=datetime.UTC))
+        self.assertEqual(self.Keys.schema()["properties"]["start"]["default"], "2026-01-01T00:00:00+00:00")
+
+    def test_dates_and_times_of_day(self):
+        keys = self.Keys.parse({"day": "2026-03-01", "at": "12:30"})
+        self.assertEqual((keys.day, keys.at), (datetime.date(2026, 3, 1), datetime.time(12, 30)))
+
+    def test_an_invalid_value_names_its_key(self):
+        for key, value in ("start", "yesterday"), ("start", "2019-12-31"), ("start", 5), ("day", "2026-02-30"), ("at", "25:00"), ("at", "12:30Z"):
+            self.assertRaisesRegex(sluice.ConfigError, f"`{key}` must be", self.Keys.parse, {key: value})
+
+
 if __name__ == "__main__":
     main()

@@ -57,6 +57,9 @@ struct Item {
   std::string topic = {};  // as SourceRecord::topic
   // PagedSource::fetch_children reads these after this item is emitted, and before the next one is.
   std::vector<Children> children = {};
+  // The item is unwanted: the cursor moves past it without a record or a warning. Its children are still read. Do not leave such items
+  // out of the page, because a page without items does not move the cursor.
+  bool skip = false;
 };
 
 struct Page {

@@ -41,7 +41,7 @@ class PagedSource : public Source {
   // Runs the connectivity check; see check_connectivity.
   virtual void connect() = 0;
   // Makes one request and changes nothing in the back end. The daemon retries after any error of outcome.hpp except FatalError and
-  // ConfigError.
+  // ConfigError. A RecordError stops the source too, unless it has an HTTP status or is about invalid JSON; use Item::problem instead.
   [[nodiscard]] virtual Page fetch(const PageRequest& request) = 0;
   // Returns one page of an item's Item::children. An error with the HTTP status 404 or 410 means that the parent was deleted, and the
   // source continues without these children. A child needs no cursor, and cannot have children.

@@ -14,7 +14,7 @@ from typing import Any
 
 from ..blocks import BlockBatch, BlockResult, BlockRows
 from ..connector import Sink, Source
-from ..errors import LIBRARY_ERROR, CancelledError, FatalError, SluiceError, classify
+from ..errors import LIBRARY_ERROR, TRACEBACK, CancelledError, FatalError, SluiceError, classify
 from ..exact_json import from_json, to_json
 from ..queues import QueueSource
 from ..results import SourceWriter, WriteResult
@@ -55,6 +55,7 @@ class Server:
         self._limits = (0, 0)
         self._can_reject = self._can_take_blocks = False
         self._results = b""
+        self._logged_traceback = ""
         self._interruptible = False
 
     def run(self) -> None:
@@ -105,6 +106,9 @@ class Server:
                 error = FatalError("plugin.exception", error.text, hint="a source with `drains` must catch it, reconnect and raise ConnectorError")
             if error.code == "plugin.exception":
                 logging.error("uncaught exception in %s", call, exc_info=raised)
+            elif (traceback := vars(error).get(TRACEBACK)) and traceback != self._logged_traceback:
+                self._logged_traceback = traceback
+                logging.info("%s failed: %s", call, traceback)
             return error
         return None
 

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 
 from ..context import Context
 from ..cursors import as_stored
-from ..errors import classify
+from ..errors import classify, stop_at_record_error
 from ..results import SourceWriter
 from .children import Pending
 from .listing import Listing, Loaded, is_throttled
@@ -29,7 +29,7 @@ class Level(NamedTuple):
         """Emits until the page ends, the poll is full, or a record has children. They are stored with it, as work that is still to do."""
         assert self.page is not None
         records, index, children = self.page.records, self.emitted, None
-        while not children and index < len(records) and writer.append(records[index]):
+        while not children and index < len(records) and (records[index].skip or writer.append(records[index])):
             children = records[index].children
             index += 1
         pending = Pending([[kind, as_stored(parent)] for kind, parent in children.items()]) if children else Pending()
@@ -95,7 +95,8 @@ class Reader:
         """Returns False if the request failed after earlier pages of this poll. They are stored first, and the next poll raises the error."""
         listing, position = self._level.listing, self._level.position
         try:
-            page = listing.load(position)
+            with stop_at_record_error('return Record(..., problem="why") for the item to reject it, or Record(..., skip=True) to pass over it'):
+                page = listing.load(position)
         except Exception as error:
             self._failure = error if has_progress() else None
             failure = classify(error, "poll")

@@ -1,11 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Runs the mock API until it is interrupted, and prints its URL."""
+"""Runs the mock API until it is interrupted, and prints its URL and the events that it stores."""
 import argparse
 import contextlib
 import threading
 import typing
 
+from ..exact_json import to_json
 from . import MockApi, OauthServer, Paging
+
+
+class _PrintingApi(MockApi):
+    def on_event(self, data: object) -> None:
+        print("stored", to_json(data).decode(), flush=True)
 
 
 def main() -> None:
@@ -19,8 +25,8 @@ def main() -> None:
     parser.add_argument("--comments", type=int, default=0, metavar="N", help="give each of them this many comments")
     arguments = parser.parse_args()
     try:
-        api = MockApi(arguments.port, paging=arguments.paging, newest_first=arguments.newest_first, requests_per_second=arguments.requests_per_second,
-                      oauth=OauthServer(lifetime=arguments.oauth2) if arguments.oauth2 else None)
+        api = _PrintingApi(arguments.port, paging=arguments.paging, newest_first=arguments.newest_first, requests_per_second=arguments.requests_per_second,
+                           oauth=OauthServer(lifetime=arguments.oauth2) if arguments.oauth2 else None)
     except (ValueError, OSError, OverflowError) as error:
         parser.error(str(error))
     for number in range(arguments.items):
