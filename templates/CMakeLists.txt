@@ -10,4 +10,4 @@ set_property(GLOBAL APPEND PROPERTY SLUICE_UNIT_TESTS sink_template_test source_
 file(MAKE_DIRECTORY ${CMAKE_BINARY_DIR}/share/sluice)
 file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${CMAKE_BINARY_DIR}/share/sluice/templates SYMBOLIC)
 install(DIRECTORY mirror_template sink_template source_template DESTINATION share/sluice/templates COMPONENT sdk
-  PATTERN build EXCLUDE PATTERN __pycache__ EXCLUDE PATTERN .venv EXCLUDE PATTERN example/data EXCLUDE)
+  PATTERN build EXCLUDE PATTERN __pycache__ EXCLUDE PATTERN .venv EXCLUDE PATTERN sluice-data EXCLUDE)

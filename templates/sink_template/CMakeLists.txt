@@ -9,6 +9,5 @@ add_compile_options(-Wall -Wextra)
 sluice_add_connector(sink_template)
 
 if(PROJECT_IS_TOP_LEVEL)
-  sluice_add_readme_target(sink_template)
   sluice_package_connector(sink_template CONTACT "Nobody yet <nobody@localhost>")
 endif()

@@ -9,6 +9,5 @@ add_compile_options(-Wall -Wextra)
 sluice_add_connector(source_template)
 
 if(PROJECT_IS_TOP_LEVEL)
-  sluice_add_readme_target(source_template)
   sluice_package_connector(source_template CONTACT "Nobody yet <nobody@localhost>")
 endif()

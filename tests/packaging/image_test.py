@@ -17,24 +17,6 @@ SOURCE = Path(__file__).resolve().parents[2]
 USER = 10001
 SOURCE_BUILD_SECONDS = 3 * 3600
 LINES = "".join(json.dumps({"id": number}, separators=(",", ":")) + "\n" for number in range(200))
-BACK_END = """
-#include "back_end.hpp"
-
-#include <fstream>
-
-namespace acme_file_connector {
-
-struct FileBackEnd final : BackEnd {
-  void push(const sluice::Batch&, std::span<const sluice::Record> records) override {
-    std::ofstream file("/srv/out.txt", std::ios::app);
-    for (const sluice::Record& record : records) file << record.payload_or_empty() << '\\n';
-  }
-};
-
-std::unique_ptr<BackEnd> make_back_end(const Settings&, sluice::Context&) { return std::make_unique<FileBackEnd>(); }
-
-}
-"""
 
 
 class Image(unittest.TestCase):
@@ -137,22 +119,24 @@ class Image(unittest.TestCase):
 
         run("chmod", "-R", "a+rX", project / "example")
         self.volumes |= {project / "example": "/mnt:ro"}
-        shutil.copytree(project / "example/connectors.d", self.connectors, dirs_exist_ok=True)
+        (self.connectors / "demo.toml").write_text(example_job(project))
         start_api = "mkfifo /srv/api; PYTHONPATH=/usr/share/sluice/python python3 /mnt/acme_items_api.py >/srv/api 2>&1 & exec 3</srv/api; read line <&3"
         output = self.run_job(container, project.name, start_api)
         self.assertEqual([output.count(item) for item in ("tea", "cup", "pot")], [1, 1, 1], output)
 
     def test_a_cpp_project_runs_in_an_image_without_a_compiler(self):
         project = self.scaffold("sink", "acme_file")
-        (project / "src/back_end.cpp").write_text(BACK_END)
         container = self.build_recipe(project)
         self.shell(container, "! command -v c++")
 
-        self.add_connector("read", "file_source", 'paths = ["/srv/in.txt"]')
-        (self.connectors / "write.toml").write_text(
-            (project / "example/connectors.d/acme_file.toml").read_text().replace('"example"', '"s"').replace('"records"', '"t"'))
-        self.run_job(container, project.name)
-        self.assertEqual((self.data / "out.txt").read_text(), LINES)
+        (self.connectors / "demo.toml").write_text(example_job(project).replace("events.txt", "/srv/in.txt"))
+        start_api = "PYTHONPATH=/usr/share/sluice/python python3 -m sluice.mock_api --port 8091 >/srv/out.txt 2>&1 &"
+        self.run_job(container, project.name, f"{start_api}\nuntil test -s /srv/out.txt; do sleep 0.1; done")
+        self.assertEqual(re.findall(r'"id":(\d+)', (self.data / "out.txt").read_text()), [str(number) for number in range(200)])
+
+
+def example_job(project):
+    return (project / "example/demo.toml").read_text().partition("[daemon]")[0]
 
 
 def packages_of(build):

@@ -1,20 +1,66 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "sink_template.hpp"
+#include <cstdint>
+#include <span>
+#include <string>
+
+#include <sluice/delivery/chunked_sink.hpp>
+#include <sluice/http/api.hpp>
+#include <sluice/plugin.hpp>
 
 namespace sink_template_connector {
 
-SinkTemplate::SinkTemplate(Config config, sluice::Context& context)
-    : ChunkedSink(context, {.max_records = config.max_records, .max_bytes = config.max_bytes}),
-      settings_(std::move(config)),
-      back_end_(make_back_end(settings_, context)) {}
+struct Settings : sluice::HttpApiSettings {
+  std::uint32_t max_records = 0;
 
-void SinkTemplate::open() {
-  const sluice::RetryPolicy policy = settings_.connect.policy();
-  sluice::check_connectivity(context(), policy, [this] { back_end_->connect(); });
-}
+  static void bind(sluice::Binding<Settings>& b) {
+    bind_api(b);  // url, logins, TLS, timeouts and the retry policy `connect`
+    b.optional("max_records", &Settings::max_records, 100, {1, 10'000}, "Maximum records per request.");
+  }
+};
 
-void SinkTemplate::push(const sluice::Batch& batch, std::span<const sluice::Record> records) {
-  back_end_->push(batch, records);
-}
+// Each call makes one attempt. The daemon retries, and makes a new object to reconnect.
+class SinkTemplate final : public sluice::ChunkedSink {
+ public:
+  using Config = Settings;
+  static constexpr sluice::Descriptor kDescriptor{.id = "sink_template", .summary = "Posts records to a JSON API"};
+
+  SinkTemplate(const Settings& settings, sluice::Context& context)
+      : ChunkedSink(context, {.max_records = settings.max_records}), api_(settings, context) {}
+
+  // TODO(connector-author): make one cheap request that needs the credentials.
+  void open() override {
+    const sluice::RetryPolicy policy = api_.settings().connect.policy();
+    sluice::check_connectivity(context(), policy, [this] { api_.post("/events", "[]"); });
+  }
+
+  // TODO(connector-author): store all the records or none, and return when they are durable.
+  // Throw sluice::RecordError for a bad record, and sluice::ConnectorError for an outage. `post` chooses by the HTTP status.
+  void push(const sluice::Batch& batch, std::span<const sluice::Record> records) override {
+    std::string events;
+    for (const sluice::Record& record : records) {
+      if (!events.empty()) events += ',';
+      // The id is the same in every attempt, so the API can ignore a repeat.
+      events += R"({"id":")" + sluice::dedup_uuid(batch, record) + R"(","data":)" + json_of(record) + '}';
+    }
+    api_.post("/events", '[' + events + ']');
+  }
+
+ private:
+  std::string json_of(const sluice::Record& record) {
+    if (record.is_tombstone()) throw sluice::RecordError("record.tombstone", "the record has no payload");
+    std::string json;
+    if (record.format() == sluice::Format::kText) {
+      sluice::append_json_string(record.payload_or_empty(), json);
+    } else {
+      document_.parse(record.payload_or_empty()).append_json(json);  // throws RecordError unless it is JSON
+    }
+    return json;
+  }
+
+  sluice::HttpApi api_;
+  sluice::JsonDocument document_;
+};
 
 }  // namespace sink_template_connector
+
+SLUICE_PLUGIN("sink_template", SLUICE_PROJECT_VERSION, sink_template_connector::SinkTemplate);

@@ -32,7 +32,12 @@ class SourceTemplate(sluice.PagedSource[SourceTemplateSettings]):
     def fetch(self, cursor: int | None) -> list[sluice.Record]:
         # TODO(connector-author): ask your API for the items after `cursor`, oldest first.
         page = self.get(after=cursor or 0, limit=self.settings.page_size)
-        return [sluice.Record(item, key=item["id"], cursor=item["id"]) for item in sluice.require_array(page, "items")]
+        return [self.record(item) for item in sluice.require_array(page, "items")]
+
+    def record(self, item: dict[str, Any]) -> sluice.Record:
+        # TODO(connector-author): say which items are bad or unwanted. They stay in the page, so that the cursor passes them.
+        problem = None if "name" in item else "it has no name"
+        return sluice.Record(item, key=item["id"], cursor=item["id"], problem=problem, skip=bool(item.get("draft")))
 
     def get(self, **query: object) -> Any:
         request = urllib.request.Request(f"{self.settings.url}/items?{urllib.parse.urlencode(query)}")

@@ -1,16 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 set(suite_test_timeout 1800)
 
-# What an author sees: an installation, `sluice new`, and an HTTP back end filled in. `.ci/run` goes the whole way to a running daemon with
-# scaffold_test.py, once per compiler.
-sluice_python_test(Scaffold.AnHttpBackEndIsFewLines filling_test.py)
-
+# `.ci/run` also follows the printed commands of `sluice new` with scaffold_test.py, once per compiler.
 sluice_python_test(Scaffold.RetriesUntilTheBackEndStarts connect_test.py)
-
-# A test compiles this file inside a scaffolded source. The target gives the linter its flags.
-add_library(http_source_back_end OBJECT EXCLUDE_FROM_ALL http_source_back_end.cpp)
-target_include_directories(http_source_back_end PRIVATE ${CMAKE_SOURCE_DIR}/templates/source_template/src)
-target_link_libraries(http_source_back_end PRIVATE sluice::sdk)
 
 set(with_python_sdk WRAPPER PYTHONPATH=${CMAKE_SOURCE_DIR}:${CMAKE_SOURCE_DIR}/sdk/python PYTHONDONTWRITEBYTECODE=1)
 sluice_python_test(Scaffold.HttpConnectorsBehaveAlike web_api_test.py ${with_python_sdk})
@@ -23,9 +15,9 @@ add_library(sqlite_mirror_example OBJECT EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/sd
 target_link_libraries(sqlite_mirror_example PRIVATE sluice::sdk_mirror SQLite::SQLite3)
 
 add_executable(field_reports_test field_reports_test.cpp)
-target_link_libraries(field_reports_test PRIVATE source_template_objects sluice::sdk_testing GTest::gmock GTest::gtest_main)
+target_link_libraries(field_reports_test PRIVATE sluice::sdk_testing GTest::gmock GTest::gtest_main)
 gtest_discover_tests(field_reports_test DISCOVERY_MODE PRE_TEST DISCOVERY_TIMEOUT 60 PROPERTIES TIMEOUT 180 LABELS integration)
 
-sluice_python_test(Scaffold.SurvivesTheFirstEdits editing_test.py)
+sluice_python_test(Scaffold.TestsTheAuthorsCode editing_test.py)
 sluice_python_test(Scaffold.HeaderExamplesCompile header_examples_test.py)
-sluice_python_test(Scaffold.InstallsAsAProject install_test.py)
+sluice_python_test(Scaffold.InstallsAsAProject install_test.py ${with_python_sdk})

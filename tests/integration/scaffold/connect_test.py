@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A sink and a source from `sluice new`, started before their back end, retry by [plugin_config.connect] and then run.
+"""A sink and a source from `sluice new`, started before their back end, retry by their setting `connect` and then run.
 
 Usage: connect_test.py BUILD
 """
@@ -15,18 +15,17 @@ from tests.support.command_line import BUILD, main
 from tests.support.demo import DemoDaemon
 from tests.support.waiting import wait_for
 
-HERE = Path(__file__).resolve().parent
-BACK_ENDS = {"sink": HERE / "http_filling/src/back_end.cpp", "source": HERE / "http_source_back_end.cpp"}
-ROWS = ["one", "two", "three"]
+KINDS = ("sink", "source")
+ROWS = [{"id": number, "name": "tea"} for number in (1, 2, 3)]
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
-        self.respond(json.dumps(ROWS).encode())
+        self.respond(json.dumps({"items": ROWS}).encode())
 
     def do_POST(self):
-        lines = self.rfile.read(int(self.headers["Content-Length"])).splitlines()
-        self.server.received += [json.loads(line)["payload"] for line in lines]
+        events = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        self.server.received += [event["data"] for event in events]
         self.respond(b"")
 
     def respond(self, body):
@@ -46,11 +45,9 @@ class Connect(unittest.TestCase):
         prefix, compilers = scaffold_test.installed([BUILD], scratch)
         world = scaffold_test.World(f"{scratch}/world", prefix, compilers[0])
         cls.folder = Path(world.folder)
-        for kind, back_end in BACK_ENDS.items():
-            name = f"late_{kind}"
-            configure, build, _, _ = world.scaffold(kind, name)
-            (cls.folder / name / "src/back_end.cpp").write_text(back_end.read_text().replace(f"{kind}_template", name))
-            world.run(f"{configure} -DBUILD_TESTING=OFF -DCMAKE_UNITY_BUILD=ON")
+        for kind in KINDS:
+            configure, build, *_ = world.scaffold(kind, f"late_{kind}")
+            world.run(f"{configure} -DBUILD_TESTING=OFF")
             world.run(build)
 
     def setUp(self):
@@ -68,18 +65,17 @@ isolation = "{isolation}"
 stream = "demo"
 topic = "rows"
 [plugin_config]
-connection_string = "http://127.0.0.1:{self.server.server_port}"
-{'target = "rows"' if kind == "sink" else ""}
+url = "http://127.0.0.1:{self.server.server_port}"
 [plugin_config.connect]
 max_attempts = {max_attempts}
 base_delay = "{delay}"
 max_delay = "{delay}"
-""" for kind in BACK_ENDS})
+""" for kind in KINDS})
         self.addCleanup(self.daemon.remove)
         self.daemon.start()
 
     def wait_for_why(self, accepts, what):
-        for key in BACK_ENDS:
+        for key in KINDS:
             wait_for(lambda key=key: accepts(self.daemon.run_json("connector", "why", key)), f"{what} of the {key}", 60)
 
     def start_back_end_and_expect_the_rows(self):

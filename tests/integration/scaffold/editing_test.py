@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An author's first edits of a generated source: a C library of the same name, other settings, and a written fetch.
+"""A generated C++ project is small, runs its example job, and fails its tests when the author breaks its code.
 
 Usage: editing_test.py BUILD
 """
@@ -12,38 +12,41 @@ from tests.integration.scaffold import scaffold_test
 from tests.support.command_line import BUILD, main
 
 NAME = "sqlite3"
+LINES_MAX = 90
 
 
 class Editing(unittest.TestCase):
-    def edit(self, name, pattern, replacement):
-        path = self.project / name
-        text, count = re.subn(pattern, replacement, path.read_text())
-        self.assertGreater(count, 0, f"{name} lacks {pattern}")
-        path.write_text(text)
+    @classmethod
+    def setUpClass(cls):
+        cls.scratch = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="sluice-editing-"))
+        cls.prefix, cls.compilers = scaffold_test.installed([BUILD], cls.scratch)
 
-    def test_only_the_placeholder_test_fails_and_says_so(self):
-        scratch = self.enterContext(tempfile.TemporaryDirectory(prefix="sluice-editing-"))
-        prefix, compilers = scaffold_test.installed([BUILD], scratch)
-        world = scaffold_test.World(f"{scratch}/world", prefix, compilers[0])
-        configure, build, test, _ = world.scaffold("source", NAME)
-        self.project = Path(world.folder) / NAME
-        for name in ("src/settings.hpp", "src/settings.cpp", "tests/valid_config.hpp", f"tests/{NAME}_test.cpp"):
-            self.edit(name, "connection_string", "database")
-        for name in ("src/settings.hpp", "src/settings.cpp"):
-            self.edit(name, r".*auth_token.*\n", "")
-        self.edit("src/back_end.cpp", r'(?m)^#include "back_end.hpp"', r"\g<0>\ntypedef struct sqlite3 sqlite3;")
-        self.edit("src/back_end.cpp", r"(?s)throw sluice::FatalError.*?\}\);", "const sqlite3* database = nullptr;\nreturn {.caught_up = !database};")
-        world.run(f"{configure} -DCMAKE_UNITY_BUILD=ON")
-        world.run(f"{build} --target readme")
-        readme = (self.project / "README.md").read_text()
-        self.assertIn("| `database` |", readme)
-        self.assertNotIn("| `auth_token` |", readme)
-        output = world.run(test, expected=8)
-        self.assertIn(" 1 tests failed", output)
-        self.assertIn("delete tests/todo_test.cpp", output)
-        self.assertNotIn("GetParam", output)
-        for page in re.findall(r"`(reference/\S+\.md)`", readme):
-            self.assertTrue((Path(prefix) / "share/doc/sluice/manual" / page).is_file(), page)
+    def check(self, kind, last_item, right, wrong):
+        world = scaffold_test.World(f"{self.scratch}/{kind}", self.prefix, self.compilers[0])
+        configure, build, test, stand_in, run = world.scaffold(kind, NAME)
+        project = Path(world.folder) / NAME
+        (source,) = (project / "src").iterdir()
+        self.assertLessEqual(len(source.read_text().splitlines()), LINES_MAX)
+        for page in re.findall(r"`(\w+/\S+\.md)`", (project / "README.md").read_text()):
+            self.assertTrue(Path(self.prefix, "share/doc/sluice/manual", page).is_file(), page)
+
+        code = "typedef struct sqlite3 sqlite3;\n" + source.read_text()  # a C library may have the project's name
+        source.write_text(code)
+        world.run(configure)
+        self.assertNotIn("warning", world.run(build))
+        self.assertNotIn("GetParam", world.run(test))
+        world.check_example(stand_in, run, NAME, last_item)
+
+        self.assertIn(right, code)
+        source.write_text(code.replace(right, wrong))
+        world.run(build)
+        world.run(f"{test} --stop-on-failure", expected=8)
+
+    def test_a_push_that_loses_a_record_fails(self):
+        self.check("sink", "pot", "record : records)", "record : records.first(1))")
+
+    def test_a_fetch_that_loses_an_item_fails(self):
+        self.check("source", "item 3", "request.after->value()", "request.after->value() + 1")
 
 
 if __name__ == "__main__":

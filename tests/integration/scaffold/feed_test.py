@@ -30,7 +30,7 @@ class Feed(unittest.TestCase):
         scratch = cls.enterClassContext(tempfile.TemporaryDirectory(prefix="sluice-feed-"))
         prefix, compilers = scaffold_test.installed([BUILD], scratch)
         world = scaffold_test.World(f"{scratch}/world", prefix, compilers[0])
-        configure, build, _, _ = world.scaffold("source", "feed_source")
+        configure, build, *_ = world.scaffold("source", "feed_source")
         project = Path(world.folder) / "feed_source"
         shutil.rmtree(project / "src")
         (project / "src").mkdir()

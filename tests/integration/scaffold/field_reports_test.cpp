@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-// Paging bugs that users reported against other products, replayed on the source template over HTTP. Each test names its report.
+// Paging bugs that users reported against other products, replayed on a PagedSource over HTTP. Each test names its report.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <algorithm>
 #include <chrono>
 #include <map>
-#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -15,12 +14,10 @@
 
 #include <sluice/http/url.hpp>
 #include <sluice/paging/json_response.hpp>
+#include <sluice/paging/source.hpp>
 #include <sluice/testing/loopback_server.hpp>
 #include <sluice/testing/source_driver.hpp>
 
-#include "source_template.hpp"
-
-namespace source_template_connector {
 namespace {
 
 using sluice::Cursor;
@@ -31,10 +28,18 @@ using ::testing::IsEmpty;
 using Keys = std::vector<std::string>;
 
 // Requests "/?after=…&token=…". A row with "n" has a numeric cursor, one with "time" a timestamp, one with "uuid" an opaque one.
-class JsonApi final : public BackEnd {
+class ApiSource final : public sluice::PagedSource {
  public:
-  JsonApi(std::string url, const sluice::Context& context) : url_(std::move(url)), client_({}, context.stop()) {}
+  struct Config {
+    std::string url;
+    static void bind(sluice::Binding<Config>& b) { b.required("url", &Config::url, "URL of the API."); }
+  };
+  static constexpr sluice::Descriptor kDescriptor{.id = "api", .summary = "Reads a scripted API"};
 
+  ApiSource(Config config, sluice::Context& context)
+      : PagedSource(context, {.page_size = 3}), url_(std::move(config.url)), client_({}, context.stop()) {}
+
+  void connect() override {}
   sluice::Page fetch(const sluice::PageRequest& request) override {
     std::string url = url_;
     if (const auto& after = request.after) {
@@ -60,12 +65,6 @@ class JsonApi final : public BackEnd {
   std::string url_;
   sluice::HttpClient client_;
   sluice::JsonDocument document_;
-};
-
-struct ApiSource final : SourceTemplate {
-  ApiSource(const Settings& settings, sluice::Context& context) : SourceTemplate(settings, context) {
-    use(std::make_unique<JsonApi>(std::string(settings.connection_string.reveal()), context));
-  }
 };
 
 // "a" has no cursor, "a@5" the timestamp 5, "#5" the number 5, and "~a" is opaque.
@@ -94,7 +93,7 @@ class FieldReports : public ::testing::Test {
   void restart() {
     const std::optional<std::string> state = source_ ? (*source_)->stored_state() : std::nullopt;
     source_.emplace().host().use_manual_clock();
-    ASSERT_FALSE((*source_)->open(R"({"page_size": 3, "connection_string": ")" + server_.url() + "\"}", state));
+    ASSERT_FALSE((*source_)->open(R"({"url": ")" + server_.url() + "\"}", state));
   }
   // The keys that arrive within one poll interval.
   Keys read(int polls = 12, std::uint32_t max_records = 100) {
@@ -300,4 +299,3 @@ TEST_F(FieldReports, TheLastPageGrowsAcrossRestarts) {
 }
 
 }  // namespace
-}  // namespace source_template_connector

@@ -6,6 +6,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from sluice.mock_api import MockApi
+
 from tests.support import installation
 from tests.support.command_line import BUILD, main
 from tests.support.daemon import Daemon
@@ -24,6 +26,7 @@ class Install(unittest.TestCase):
         self.prefix = self.home / "prefix"
         compiler = installation.install(BUILD, self.prefix)
         self.variables = os.environ | PIP_VARIABLES | {"PIP_FIND_LINKS": self.home.as_uri()} | ({"CXX": compiler} if compiler else {})
+        self.variables.pop("PYTHONPATH", None)  # the installation must use its own SDK
 
     def sluice(self, *words, code=0, program="bin/sluice", **variables):
         done = subprocess.run([self.prefix / program, *words], cwd=self.home, env=self.variables | variables, capture_output=True, text=True, check=False)
@@ -39,9 +42,10 @@ class Install(unittest.TestCase):
         self.assertIn(f"Installed shop 0.1.0 as {self.prefix}/lib/sluice/plugins/shop\n", self.sluice("plugin", "install", "shop"))
         self.assertEqual(set(project.rglob("*")), files)
         self.assertIn("x-sluice-job", self.sluice("plugin", "inspect", "shop", "--json"))
-        daemon.deploy("shop", (project / "example/connectors.d/shop.toml").read_text())
+        job = (project / "example/demo.toml").read_text().partition("[daemon]")[0]
+        daemon.deploy("orders", job.replace("http://127.0.0.1:8091", self.enterContext(MockApi()).url))
         daemon.command("reload")
-        wait_for(lambda: daemon.serving(["shop"]), "the first version")
+        wait_for(lambda: daemon.serving(["orders_sink"]), "the first version")
 
         edit(project / "CMakeLists.txt", "0.1.0", "0.2.0")
         (project / "src/a.cpp").write_text("#error unfinished\n")
@@ -50,7 +54,7 @@ class Install(unittest.TestCase):
         (project / "src/a.cpp").unlink()
         self.sluice("plugin", "install", "shop")
         self.assertIn("0.1.0 -> 0.2.0", daemon.command("reload"))
-        wait_for(lambda: daemon.serving(["shop"]), "the second version")
+        wait_for(lambda: daemon.serving(["orders_sink"]), "the second version")
 
     def test_a_post_runs_the_working_copy_of_an_installed_project_with_its_dependency(self):
         self.sluice("new", "source", "shop", "--lang", "python")

@@ -5,9 +5,7 @@ Usage: mirror_test.py BUILD
 """
 import re
 import tempfile
-import tomllib
 import unittest
-from pathlib import Path
 
 from tests.docs import tutorial
 from tests.integration.scaffold import scaffold_test
@@ -20,12 +18,11 @@ class Mirror(unittest.TestCase):
         prefix, compilers = scaffold_test.installed([BUILD], scratch)
         world = scaffold_test.World(f"{scratch}/world", prefix, compilers[-1])
         self.assertIn("only C++", world.run(f"{world.program} new sink copy --mirror --lang python", expected=1))
-        configure, build, test, init = re.findall(r"(?m)^  (\S.*)$", world.run(f"{world.program} new sink copy --mirror"))
+        configure, build, test, run = re.findall(r"(?m)^  (\S.*)$", world.run(f"{world.program} new sink copy --mirror"))
         world.run(configure)
         self.assertNotIn("warning", world.run(build))
         self.assertEqual(scaffold_test.tests_passed(world.run(f"{test} --parallel 2")), 2)
-        world.run(init)
-        self.assertTrue(tomllib.loads(Path(world.folder, "copy/job/connectors.d/copy_sink.toml").read_text())["request_snapshots"])
+        self.assertIn("request_snapshots = true", world.run(run.replace(" run ", " check --expand ")))
 
     def test_the_post_prints_what_it_shows(self):
         ran, skipped = tutorial.play(str(SOURCE / "docs/tutorials/mirror-sink.md"), str(BUILD), screenshots=False)

@@ -7,8 +7,8 @@ Usage: scaffold_test.py BUILD            installs BUILD to an empty prefix first
 Works in an empty folder with an empty HOME and an environment of its own. An SDK with sanitizers goes with one compiler, any other with clang
 19 and gcc 12.
 """
+import contextlib
 import glob
-import json
 import os
 import re
 import signal
@@ -16,14 +16,16 @@ import subprocess
 import sys
 import tempfile
 import time
+from pathlib import Path
 
 from tests.support import installation
+from tests.support.ports import reserve_port
 from tests.support.waiting import happens_within
 
 TESTS_MIN = 8
 COMMAND_TIMEOUT_S = 600
 START_TIMEOUT_S = 60
-CONNECTORS = [("sink", "demo", "Demo", "BackEnd::push"), ("source", "demo_src", "DemoSrc", "BackEnd::fetch")]
+CONNECTORS = [("sink", "demo", "Demo", "pot"), ("source", "demo_src", "DemoSrc", "item 3")]
 
 
 class Failed(Exception):
@@ -56,7 +58,7 @@ class World:
         """The printed commands."""
         out = self.run(f"{self.program} new {kind} {name}")
         commands = re.findall(r"^  (\S.*)$", out, re.MULTILINE)
-        check(len(commands) == 4, f"four commands expected, printed was:\n{out}")
+        check(len(commands) == 5, f"five commands expected, printed was:\n{out}")
         refused = self.run(f"{self.program} new {kind} {name}", expected=1)
         check("already exists" in refused, f"an existing folder must be refused, printed was:\n{refused}")
         return commands
@@ -70,36 +72,24 @@ class World:
                 found = re.search(r".*(_template|Template).*", open(path, encoding="utf-8").read())
                 check(not found, f"{shown} still names the template: {found and found.group(0)}")
         check(os.path.isfile(os.path.join(self.folder, name, "src", f"{name}.cpp")), f"src/{name}.cpp is missing")
-        check(f"class {type_name} " in open(os.path.join(self.folder, name, "src", f"{name}.hpp"), encoding="utf-8").read(), "no class")
+        check(f"class {type_name} " in open(os.path.join(self.folder, name, "src", f"{name}.cpp"), encoding="utf-8").read(), "no class")
 
-    def check_daemon(self, command, name, todo):
-        """The daemon loads the plugin, and the connector fails at the missing call, by its name."""
-        log_path = os.path.join(self.folder, f"{name}.log")
-        with open(log_path, "w", encoding="utf-8") as log:
-            daemon = subprocess.Popen(["bash", "-c", "exec " + command], cwd=self.folder, env=self.environment, stdin=subprocess.DEVNULL,
-                                      stdout=log, stderr=subprocess.STDOUT)
-        try:
-            port_file, status = os.path.join(self.folder, name, "example/data/http.port"), ""
+    def check_example(self, stand_in, run, name, last_item):
+        """The example job moves its items, which the daemon or the stand-in API prints."""
+        port, job, log = str(reserve_port()), Path(self.folder, name, "example/demo.toml"), Path(self.folder, f"{name}.log")
+        job.write_text(job.read_text().replace(":8091", f":{port}"))
+        with log.open("a") as output, contextlib.ExitStack() as stack:
+            def start(command):
+                process = stack.enter_context(subprocess.Popen(["bash", "-c", "exec " + command], cwd=self.folder, env=self.environment,
+                                                               stdin=subprocess.DEVNULL, stdout=output, stderr=output))
+                stack.callback(process.kill)
+                return process
 
-            def names_the_missing_call():
-                nonlocal status
-                if os.path.isfile(port_file):
-                    port = open(port_file, encoding="utf-8").read().strip()
-                    asked = subprocess.run([self.program, "connector", "status", name, "--json", "--server", f"http://127.0.0.1:{port}"],
-                                           env=self.environment, capture_output=True, timeout=60, text=True)
-                    status = asked.stdout
-                return f"{todo} is not written yet" in status
-
-            ended = happens_within(lambda: daemon.poll() is not None or names_the_missing_call(), START_TIMEOUT_S, interval=0.2)
-            check(ended and daemon.poll() is None,
-                  f"{name} does not say that {todo} is missing; status: {status}\ndaemon:\n{open(log_path, encoding='utf-8').read()}")
-            check(json.loads(status)["state"] == "error", f"{name} must be in state error: {status}")
+            start(stand_in.removesuffix("&").replace("--port 8091", f"--port {port}"))
+            daemon = start(run)
+            check(happens_within(lambda: f'"{last_item}' in log.read_text(), START_TIMEOUT_S), f"{last_item} did not arrive:\n{log.read_text()}")
             daemon.send_signal(signal.SIGTERM)
-            check(daemon.wait(60) == 0, f"the daemon left with {daemon.returncode}:\n{open(log_path, encoding='utf-8').read()}")
-        finally:
-            if daemon.poll() is None:
-                daemon.kill()
-                daemon.wait()
+            check(daemon.wait(60) == 0, f"the daemon left with {daemon.returncode}:\n{log.read_text()}")
 
 
 def tests_passed(output):
@@ -107,10 +97,10 @@ def tests_passed(output):
 
 
 def follow(root, prefix, compiler, connector):
-    kind, name, type_name, todo = connector
+    kind, name, type_name, last_item = connector
     started = time.monotonic()
     world = World(root, prefix, compiler)
-    configure, build, test, run = world.scaffold(kind, name)
+    configure, build, test, stand_in, run = world.scaffold(kind, name)
     world.check_names(name, type_name)
     world.run(configure)
     world.run(build)
@@ -119,8 +109,8 @@ def follow(root, prefix, compiler, connector):
     check(count >= TESTS_MIN, f"{count} tests, at least {TESTS_MIN} are expected")
     inspected = world.run(f"{world.program} plugin inspect {name}/build/{name}.so")
     check(f"{kind} {name} 0.1.0" in inspected, f"`plugin inspect` does not tell of it:\n{inspected}")
-    world.check_daemon(run, name, todo)
-    print(f"scaffold: {kind} {name} with {compiler}: {count} tests, loaded, fails at {todo}; {(time.monotonic() - started) / 60:.1f} min",
+    world.check_example(stand_in, run, name, last_item)
+    print(f"scaffold: {kind} {name} with {compiler}: {count} tests, the example runs; {(time.monotonic() - started) / 60:.1f} min",
           flush=True)
 
 

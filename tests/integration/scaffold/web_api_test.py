@@ -4,7 +4,6 @@
 Usage: web_api_test.py BUILD
 """
 import json
-import re
 import tempfile
 import unittest
 from datetime import UTC, datetime
@@ -12,7 +11,7 @@ from pathlib import Path
 
 from sluice.mock_api import FAULTS, TOKEN, MockApi, Response
 
-from tests.integration.scaffold import filling_test, scaffold_test
+from tests.integration.scaffold import scaffold_test
 from tests.support.command_line import BUILD, main
 from tests.support.connector_files import toml
 from tests.support.daemon import Daemon
@@ -31,14 +30,10 @@ def setUpModule():
     scratch = unittest.enterModuleContext(tempfile.TemporaryDirectory(prefix="sluice-web-api-"))
     prefix, compilers = scaffold_test.installed([BUILD], scratch)
     world = scaffold_test.World(f"{scratch}/world", prefix, compilers[0])
-    for kind, name in (("source", "acme_items"), ("sink", filling_test.NAME)):
-        configure, build, _, _ = world.scaffold(kind, name)
+    for kind, name in (("source", "acme_items"), ("sink", "acme_events")):
+        configure, build, *_ = world.scaffold(kind, name)
         project = Path(world.folder) / name
-        if kind == "source":
-            (project / "src/back_end.cpp").write_text(re.search(r"```cpp\n(.*?)```", (project / "README.md").read_text(), re.DOTALL)[1])
-        else:
-            filling_test.fill(project)
-        world.run(f"{configure} -DBUILD_TESTING=OFF -DCMAKE_UNITY_BUILD=ON")
+        world.run(f"{configure} -DBUILD_TESTING=OFF")
         world.run(build)
         world.run(f"{world.program} new {kind} python_{kind} --lang python")
         PLUGINS["cpp", kind] = str(project / f"build/{name}.so")
@@ -53,7 +48,8 @@ class WithApis(unittest.TestCase):
 
     def deploy(self, cases, prepare=lambda api, case: None):
         self.apis, self.cases, files = {}, {}, {}
-        for implementation in ("cpp", "python", "http"):
+        # http_sink is checked first: once it is reopened, it shows the response to its probe, which has no reason.
+        for implementation in ("http", "cpp", "python"):
             for case in cases:
                 key = f"{implementation}_{case}"
                 self.apis[key], self.cases[key] = self.enterContext(MockApi()), case
@@ -111,14 +107,14 @@ class Sources(WithApis):
 
     @staticmethod
     def settings(url):
-        return {"cpp": {"connection_string": url, "auth_token": TOKEN, "page_size": 3, "poll_interval": "200ms"},
+        return {"cpp": {"url": url, "token": TOKEN, "page_size": 3, "poll_interval": "200ms"},
                 "python": {"url": url, "token": TOKEN, "page_size": 3, "poll_interval": "200ms"},
                 "http": {"url": f"{url}/items?limit=3", "token": TOKEN, "records_field": "items", "key_field": "id", "poll_interval": "200ms",
                          "cursor": {"field": "id", "parameter": "after"}}}
 
     def add_items(self, key, count=10):
         for _ in range(count):
-            self.apis[key].add()
+            self.apis[key].add(name="tea")
 
     def records(self, key):
         return [json.loads(line) for line in self.daemon.run("consume", f"s/{key}")[1].splitlines()]
@@ -148,8 +144,9 @@ class Sources(WithApis):
             pages = {key: len(api.history) + 20 for key, api in self.apis.items()}
 
             def feed_and_count(pages=pages):
-                for key in self.apis:
-                    self.add_items(key, 30)
+                for key, api in self.apis.items():
+                    read = int(api.history[-1][0].query.get("after", 0)) if api.history else 0
+                    self.add_items(key, read + 100 - len(api.items))
                 return all(len(api.history) >= pages[key] for key, api in self.apis.items())
             wait_for(feed_and_count, "20 pages")
             self.daemon.kill()
@@ -157,13 +154,12 @@ class Sources(WithApis):
         for key in self.apis:
             self.expect_every_item_once(key)
 
-    def test_the_cpp_example_skips_an_item_without_an_id(self):
-        self.deploy(["skips"])
-        wait_for(lambda: self.daemon.serving(["cpp_skips"]), "the source")
-        self.apis["cpp_skips"].failures.append(Response(body={"items": [{"id": None}]}))
-        wait_for(lambda: "skipped an item: its id is not an integer" in self.daemon.output("why", "cpp_skips"), "the warning")
-        self.add_items("cpp_skips")
-        self.expect_every_item_once("cpp_skips")
+    def test_the_templates_pass_pages_of_drafts_and_report_a_bad_item(self):
+        self.deploy(["skips"], lambda api, _: [api.add(**fields) for fields in [{"draft": True}] * 8 + [{}, {"name": "tea"}]])
+        for key in "cpp_skips", "python_skips":
+            wait_for(lambda key=key: [record["key"] for record in self.records(key)] == ["10"], f"the last item of {key}", interval=0.2)
+        self.assertIn("skipped the item at 9: it has no name", self.daemon.output("why", "cpp_skips"))
+        wait_for(lambda: "it has no name" in self.daemon.output("dlq", "list", "python_skips"), "the dead letter")
 
 
 class Sinks(WithApis):
@@ -174,7 +170,7 @@ class Sinks(WithApis):
 
     @staticmethod
     def settings(url):
-        return {"cpp": {"connection_string": url, "auth_token": TOKEN, "target": "events"},
+        return {"cpp": {"url": url, "token": TOKEN},
                 "python": {"url": url, "token": TOKEN},
                 "http": {"url": f"{url}/events", "token": TOKEN, "format": "json_array"}}
 

@@ -43,18 +43,18 @@ class PythonScaffold(unittest.TestCase):
         """Returns readers of the stand-in API's output and the daemon's."""
         created = json.loads(self.run_command(self.sluice, "new", kind, name, "--lang", "python", "--dir", self.home, "--json"))
         for file in (self.home / name).rglob("*"):
-            self.assertNotRegex(file.name + (file.read_text() if file.is_file() else ""), r"(?i)(source|sink)_?template", file)
+            self.assertNotRegex(file.name + (file.read_text() if file.is_file() else ""), r"(?i)(source|sink)_?template|sluice\.toml|connectors\.d|\[plugin_config", file)
         *steps, api, daemon = created["commands"]
         outputs = [self.run_command("sh", "-c", step) for step in steps]
         self.assertRegex(outputs[-1], r"= 1\d passed in")
-        self.assertIn("0 error(s)", self.run_command(self.sluice, "check", "--config", f"{name}/example/sluice.toml"))
+        self.assertIn("0 error(s)", self.run_command(self.sluice, "check", f"{name}/example/demo.toml"))
         return self.start(api, "api.log"), self.start(daemon, "daemon.log")
 
     def test_source_passes_its_tests_and_reads_the_api(self):
         _, daemon = self.run_project("source", "acme_2_x")
         wait_for(lambda: "pot" in daemon(), "the last item", 120)
         self.assertEqual([daemon().count(item) for item in ("tea", "cup", "pot")], [1, 1, 1], daemon())
-        self.assertLess(len((self.home / "acme_2_x/acme_2_x.py").read_text().splitlines()), 45)
+        self.assertLess(len((self.home / "acme_2_x/acme_2_x.py").read_text().splitlines()), 50)
 
     def test_sink_passes_its_tests_and_posts_to_the_api(self):
         api, _ = self.run_project("sink", "acme_events")

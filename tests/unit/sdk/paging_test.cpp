@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The templates' tests and tests/integration/scaffold/field_reports_test.cpp cover the paging itself.
+// paged_reading_test.cpp and tests/integration/scaffold/field_reports_test.cpp cover the paging itself.
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -44,25 +44,26 @@ std::vector<std::string> cpp_project_commands(const Console& console, const fs::
           fmt::format("cmake --build {}", build), fmt::format("ctest --test-dir {} --no-tests=error --output-on-failure", build)};
 }
 
-std::vector<std::string> python_project_commands(const fs::path& folder, const std::string& name, const fs::path& prefix) {
+std::vector<std::string> python_project_commands(const fs::path& folder, const fs::path& prefix) {
   const fs::path environment = folder / ".venv";
   return {fmt::format("python3 -m venv {}", quoted(environment.string())),
           fmt::format("{} install {} pytest", quoted((environment / "bin" / "pip").string()),
                       quoted((prefix / "share" / "sluice" / "python").string())),
-          fmt::format("{} {}", quoted((environment / "bin" / "pytest").string()), quoted(folder.string())),
-          fmt::format("{} {} &", quoted((environment / "bin" / "python").string()),
-                      quoted((folder / "example" / (name + "_api.py")).string()))};
+          fmt::format("{} {}", quoted((environment / "bin" / "pytest").string()), quoted(folder.string()))};
 }
 
-std::string first_job_arguments(const NewConnector& wanted, const fs::path& folder) {
-  if (!wanted.mirror) return "run --config " + quoted((folder / "example" / "sluice.toml").string());
-  return fmt::format("init --source postgres_cdc --sink {} --plugin-path {} --dir {}", wanted.name, quoted((folder / "build").string()),
-                     quoted((folder / "job").string()));
+// Starts the API that the example job talks to.
+std::string stand_in_command(const NewConnector& wanted, const fs::path& folder, const fs::path& prefix) {
+  if (wanted.lang == "python") {
+    return fmt::format("{} {} &", quoted((folder / ".venv" / "bin" / "python").string()),
+                       quoted((folder / "example" / (wanted.name + "_api.py")).string()));
+  }
+  return fmt::format("env PYTHONPATH={} python3 -m sluice.mock_api --port 8091{} &",
+                     quoted((prefix / "share" / "sluice" / "python").string()), wanted.kind == "source" ? " --items 3" : "");
 }
 
 std::string file_to_edit(const NewConnector& wanted) {
-  if (wanted.lang == "python") return wanted.name + ".py";
-  return fmt::format("src/{}.cpp", wanted.mirror ? wanted.name : "back_end");
+  return wanted.lang == "python" ? wanted.name + ".py" : fmt::format("src/{}.cpp", wanted.name);
 }
 
 }  // namespace
@@ -82,10 +83,10 @@ Result<ExitCode> new_connector(const Console& console, const NewConnector& wante
   const fs::path from = prefix / "share" / "sluice" / "templates" / (wanted.mirror ? "mirror_template" : wanted.kind + "_template");
   SLUICE_TRY(const fs::path folder, write_scaffold({.from = from, .name = wanted.name, .into = wanted.dir, .python = python}));
   const fs::path shown = folder.lexically_normal();
-  std::vector<std::string> commands =
-      python ? python_project_commands(shown, wanted.name, prefix) : cpp_project_commands(console, shown, prefix);
-  commands.push_back(
-      fmt::format("{} {}", is_system_prefix(prefix) ? "sluice" : quoted(program.string()), first_job_arguments(wanted, shown)));
+  std::vector<std::string> commands = python ? python_project_commands(shown, prefix) : cpp_project_commands(console, shown, prefix);
+  if (!wanted.mirror) commands.push_back(stand_in_command(wanted, shown, prefix));
+  commands.push_back(fmt::format("{} run {}", is_system_prefix(prefix) ? "sluice" : quoted(program.string()),
+                                 quoted((shown / "example" / "demo.toml").string())));
   if (console.json()) {
     json::object out;
     out["folder"] = shown.string();

@@ -15,5 +15,5 @@ def api(monkeypatch):
 
 @pytest.fixture
 def config(api):
-    """The connector's [plugin_config]."""
+    """The connector's settings."""
     return {"url": api.url, "token": TOKEN}
