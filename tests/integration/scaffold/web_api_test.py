@@ -48,8 +48,7 @@ class WithApis(unittest.TestCase):
 
     def deploy(self, cases, prepare=lambda api, case: None):
         self.apis, self.cases, files = {}, {}, {}
-        # http_sink is checked first: once it is reopened, it shows the response to its probe, which has no reason.
-        for implementation in ("http", "cpp", "python"):
+        for implementation in ("cpp", "python", "http"):
             for case in cases:
                 key = f"{implementation}_{case}"
                 self.apis[key], self.cases[key] = self.enterContext(MockApi()), case
@@ -172,7 +171,8 @@ class Sinks(WithApis):
     def settings(url):
         return {"cpp": {"url": url, "token": TOKEN},
                 "python": {"url": url, "token": TOKEN},
-                "http": {"url": f"{url}/events", "token": TOKEN, "format": "json_array"}}
+                # A reopened sink shows the response to its probe, and a response to HEAD has no reason.
+                "http": {"url": f"{url}/events", "token": TOKEN, "format": "json_array", "probe": "GET"}}
 
     def send(self, key, *others):
         sent = self.sent.setdefault(key, [])
