@@ -77,7 +77,7 @@ def with_seen(position: Any, records: Sequence[Record]) -> Any:
 
 
 def corrupt_state() -> FatalError:
-    return FatalError("paging.corrupt_state", "the stored state is not a cursor", hint="import a valid state, or give the connector a new key")
+    return FatalError("paging.corrupt_state", "the stored state is not a cursor", hint="import a valid state, or run `sluice state reset`")
 
 
 def checked_cursors(records: list[Record]) -> list[Any]:
@@ -141,7 +141,7 @@ class Mark(NamedTuple):
             raise corrupt_state()
         if "pass" in state:
             raise FatalError("paging.corrupt_state", "the stored state is inside a newest-first pass, but the source now reads oldest first",
-                             hint="import a valid state, or give the connector a new key")
+                             hint="import a valid state, or run `sluice state reset`")
         return Mark(state["cursor"], state.get("ties") or (), Overlap(*overlap) if overlap else None, state.get("token"), tuple(state.get("seen", ())),
                     bool(state.get("cursor_is_token")), versions=state.get("versions", ()))
 
@@ -182,7 +182,7 @@ class Mark(NamedTuple):
             return [record for record, cursor in zip(records, cursors) if self.cursor < cursor or self._is_new_tie(record, cursor)]
         except TypeError:
             raise FatalError("paging.cursor_kind", f"the cursors of a page cannot be compared with each other, or with the stored {self.cursor!r}",
-                             hint="use one kind of cursor; after changing it, give the connector a new key") from None
+                             hint="use one kind of cursor; after changing it, run `sluice state reset`") from None
 
     def new_overlapping_records(self, records: list[Record], may_precede: bool = False) -> list[Record] | None:
         """Like `new_records`, for the response to a request after `overlap.cursor`. None means that the response does not show which are new."""

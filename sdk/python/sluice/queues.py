@@ -62,7 +62,7 @@ class QueueSource(Source[S]):
 
     def open(self, state: Any) -> None:
         if state is not None:
-            raise FatalError("queue.state", "the stored state belongs to another plugin", hint="give the connector a new key")
+            raise FatalError("queue.state", "the stored state belongs to another plugin", hint="run `sluice state reset`")
         self.__connect()
 
     def poll(self, writer: SourceWriter) -> None:

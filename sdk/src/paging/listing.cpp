@@ -71,7 +71,7 @@ void check_cursor_order(const std::vector<Item>& items, const std::optional<Curs
     const std::optional<Cursor>& before = previous != nullptr ? previous->cursor : stored;
     if (before && before->kind() != cursor.kind()) {
       throw FatalError("paging.cursor_kind", "the cursors " + before->to_string() + " and " + cursor.to_string() + " differ in kind",
-                       {.hint = "use one kind of cursor; after changing it, import a matching state or give the connector a new key"});
+                       {.hint = "use one kind of cursor; after changing it, import a matching state or run `sluice state reset`"});
     }
     if (previous != nullptr && before) {
       const bool is_shared = claims_unique_cursor(item) && cursor == *before && fingerprint(item) != fingerprint(*previous);

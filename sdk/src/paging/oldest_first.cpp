@@ -98,7 +98,7 @@ class OldestFirstListing final : public Listing {
       throw FatalError(kOrderCode,
                        "the page that ends at " + last->to_string() + " follows the page that begins at " + previous_first_->to_string() +
                            ", so older items were skipped",
-                       {.hint = "make fetch ask for ascending order, then give the connector a new key to read everything again"});
+                       {.hint = "make fetch ask for ascending order, then run `sluice state reset` to read everything again"});
     }
     previous_first_ = items.front().cursor;
   }

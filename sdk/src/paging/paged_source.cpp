@@ -53,7 +53,7 @@ class PagedSource::Reader {
       throw FatalError("paging.corrupt_state",
                        position ? "the stored state is inside a newest-first pass, but the source now reads oldest first"
                                 : "the stored state is neither a cursor nor a page token",
-                       {.hint = "import a valid state, or change the connector's key to read everything again"});
+                       {.hint = "import a valid state, or run `sluice state reset` to read everything again"});
     }
     // A window that lacks some emitted items would repeat them once the look-back is turned on again.
     if (lookback_of(options_) <= Duration(0)) position->window = {};

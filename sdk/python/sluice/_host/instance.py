@@ -20,7 +20,7 @@ def read_state(state: bytes | None) -> Any:
         return None if state is None else from_json(state)
     except ValueError as error:
         raise FatalError("source.corrupt_state", f"the stored state is not JSON: {error}",
-                         hint="import a valid state, or give the connector a new key to read everything again") from None
+                         hint="import a valid state, or run `sluice state reset` to read everything again") from None
 
 
 def open_connector(connector_class: type[C], config: Mapping[str, Any], context: Context, state: bytes | None = None) -> C:

@@ -29,7 +29,7 @@ def _check_descending(records: Sequence[Record], stored: Any) -> None:
                 raise ConnectorError("paging.order", f"the back end returned the cursor {later} after {earlier}", hint=_ORDER_HINT)
     except TypeError:
         raise FatalError("paging.cursor_kind", f"the cursors of a page cannot be compared with each other, or with the stored {stored!r}",
-                         hint="use one kind of cursor; after changing it, give the connector a new key") from None
+                         hint="use one kind of cursor; after changing it, run `sluice state reset`") from None
 
 
 def _with_cursor(record: Record, cursor: Any) -> Record:

@@ -138,7 +138,7 @@ class OldestFirst(Listing):
         if self._previous_first is not None and value_of(last) < value_of(self._previous_first) and not is_opaque(last) and self._pages_descend(last):
             # A retry would hide that the cursor has passed the older pages.
             raise FatalError("paging.order", f"the page that ends at {last} follows the page that begins at {self._previous_first}, so older items were skipped",
-                             hint="ask for ascending order or set `newest_first = True`, then give the connector a new key to read everything again")
+                             hint="ask for ascending order or set `newest_first = True`, then run `sluice state reset` to read everything again")
         if mark.following and mark.overlap and first == mark.cursor and not self._unique_cursors() and not mark.overlap.ends_with(listed[0]):
             raise ConnectorError("paging.order", f"several records have the cursor {first}, so resuming there could skip some", hint=UNIQUE_HINT)
         self._previous_first = first
