@@ -41,6 +41,9 @@ inline constexpr std::string_view kHoldSplit = "~retention-hold";
 [[nodiscard]] inline std::string hold_name(std::string_view group) {
   return source_name(group, kHoldSplit);
 }
+// A reservation is a source `<group>/~retention-wait` without a state. Until the group has a position, retention treats it as a consumer
+// that has committed nothing. Unlike a hold, it yields to hard_bytes. Releases that do not know reservations store and ignore them.
+inline constexpr std::string_view kReservationSplit = "~retention-wait";
 inline constexpr std::size_t kWriterVersionMax = 64;
 inline constexpr std::size_t kSourceStateBytesMax = 1U << 20;
 inline constexpr std::size_t kConsumersMax = 1024;

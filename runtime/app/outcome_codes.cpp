@@ -50,8 +50,8 @@ std::span<const ErrorInfo> outcome_codes() {
       {"pipeline.records_rejected", kInvalidInput,
        "A source dead-letters or skips more of its records than `dead_letter.max_ratio`. It keeps running."},
       {"pipeline.dead_letter_ratio", kGiveUp,
-       "The connector stopped because its dead-letter rate exceeded `failure.dead_letter.max_ratio`. Fix the cause of the last error, then "
-       "run `sluice connector restart` and `sluice dlq retry`."},
+       "The connector stopped because its dead-letter rate exceeded `failure.dead_letter.max_ratio`. In edition 3 it restarts by itself. "
+       "Fix the cause of the last error, then run `sluice connector restart` if it is still stopped, and `sluice dlq retry`."},
       {"pipeline.field_never_found", kInvalidInput,
        "No record since the connector started had a field that a transform names. Correct the path, or set warn_missing = false on the "
        "step. The first record with the field clears the condition."},

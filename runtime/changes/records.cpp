@@ -42,6 +42,10 @@ bool describes_table(const RecordView& record) {
   return record.headers.find(cdc::kTableHeader).has_value();
 }
 
+bool describes_row_key(const RecordView& record) {
+  return as_text(record.headers.find(cdc::kTableSchemaHeader).value_or(Bytes())).contains("key(\"");
+}
+
 bool has_position(const RecordView& record) {
   if (!record.payload || !is_captured(record)) return false;
   const Event event = read_event(as_text(*record.payload)).value_or(Event());

@@ -21,6 +21,8 @@ namespace sluice::changes {
 [[nodiscard]] bool is_captured(const RecordView& record);
 // The record comes from a change source that writes Sluice's own envelope.
 [[nodiscard]] bool describes_table(const RecordView& record);
+// The description of the record's table has a key.
+[[nodiscard]] bool describes_row_key(const RecordView& record);
 // A mirror drops a second record with the same source position as a duplicate.
 [[nodiscard]] bool has_position(const RecordView& record);
 

@@ -100,6 +100,7 @@ FailureConfig bind_failure(const Reader& reader) {
   if (const auto name = reader.maybe<std::string>({"failure", "dead_letter", "kafka_topic"}))
     out.dead_letter_copies = from_kafka_name(*name);
   out.connect_name = reader.maybe<std::string>({"failure", "dead_letter", "connect_name"}).value_or("");
+  out.restarts_after_ratio = reader.count<std::int64_t>({"edition"}) >= 3;
   out.gaps_acknowledged_before = parse_rfc3339(reader.text({"failure", "acknowledge_gaps_before"})).value_or(TimestampUs());
   return out;
 }

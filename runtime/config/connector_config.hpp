@@ -54,6 +54,7 @@ struct FailureConfig {
   TimestampUs gaps_acknowledged_before{};
   std::optional<client::TopicName> dead_letter_copies{};  // sinks: dead_letter.kafka_topic
   std::string connect_name{};                             // empty: the copies get no headers
+  bool restarts_after_ratio = false;                      // the restart policy covers a sink that dead_letter_ratio_max has stopped
   friend bool operator==(const FailureConfig&, const FailureConfig&) = default;
 };
 

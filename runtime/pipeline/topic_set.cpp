@@ -43,6 +43,22 @@ bool KnownSink::reads(const client::TopicName& topic) const {
   return std::ranges::any_of(streams, [&](const client::TopicName& pattern) { return topic_matches(pattern, topic); });
 }
 
+KnownSink to_known_sink(const config::ConnectorConfig& sink) {
+  KnownSink known{.key = sink.key, .enabled = sink.enabled};
+  for (const config::StreamConfig& stream : sink.streams) known.streams.push_back(stream.name);
+  return known;
+}
+
+Result<client::TopicInfo> find_or_create_topic(store::TopicAdmin& topics, const client::TopicName& name,
+                                               const client::TopicOptions& options) {
+  // A catalog that cannot be written must not stop connectors whose topics exist.
+  auto existing = topics.describe_topic(name);
+  if (existing || !existing.error().is(client::Errc::kTopicNotFound)) return existing;
+  auto made = topics.create_topic(name, options);
+  if (made || !made.error().is(client::Errc::kTopicExists)) return made;
+  return topics.describe_topic(name);
+}
+
 config::TopicOwner owner_of(const store::TopicAdmin& topics) {
   return topics.has_retention_holds() ? config::TopicOwner::kEmbeddedLog : config::TopicOwner::kKafka;
 }

@@ -19,6 +19,10 @@ struct KnownSink {
   [[nodiscard]] bool reads(const client::TopicName& topic) const;
 };
 
+[[nodiscard]] KnownSink to_known_sink(const config::ConnectorConfig& sink);
+
+[[nodiscard]] Result<client::TopicInfo> find_or_create_topic(store::TopicAdmin& topics, const client::TopicName& name,
+                                                             const client::TopicOptions& options);
 [[nodiscard]] config::TopicOwner owner_of(const store::TopicAdmin& topics);
 // Returns a warning for each existing topic that lacks options of `config`. `previous` is the connector's former [[streams]].
 [[nodiscard]] std::vector<std::string> drifted_topics(store::TopicAdmin& topics, const config::ConnectorConfig& config,

@@ -294,12 +294,7 @@ plugin::InstanceOptions Worker::instance_options() {
 }
 
 Result<client::TopicInfo> Worker::ensure_topic(const client::TopicName& name, const client::TopicOptions& options) {
-  // A catalog that cannot be written must not stop connectors whose topics exist.
-  auto existing = context_.store->topics.describe_topic(name);
-  if (existing || !existing.error().is(client::Errc::kTopicNotFound)) return existing;
-  auto made = context_.store->topics.create_topic(name, options);
-  if (made || !made.error().is(client::Errc::kTopicExists)) return made;
-  return context_.store->topics.describe_topic(name);
+  return find_or_create_topic(context_.store->topics, name, options);
 }
 
 Result<client::TopicInfo> Worker::ensure_stream(const config::StreamConfig& stream) {

@@ -84,6 +84,11 @@ void PartitionHost::on_retention_confirmed(bool confirmed) {
 Retained PartitionHost::retained(TimestampUs now) const {
   Offset unread = state_.next_offset();
   for (const auto& [group, position] : state_.consumers()) unread = std::min(unread, position.committed_next);
+  for (const auto& [name, source] : state_.sources()) {
+    const bool is_reservation = !source.state && partition::split_of(name) == partition::kReservationSplit;
+    if (is_reservation && !state_.consumers().contains(std::string(partition::key_of(name))))
+      unread = std::min(unread, state_.floor_offset());
+  }
   std::optional<Offset> held;
   for (const auto& [group, offset] : held_offsets(state_)) held = std::min(held.value_or(offset), offset);
   auto whole = group_.log().sealed_segments();

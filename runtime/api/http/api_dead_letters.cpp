@@ -13,6 +13,8 @@
 #include "runtime/api/http/record_json.hpp"
 #include "runtime/base/time_format.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter_edits.hpp"
+#include "runtime/pipeline/dead_letters/retry_progress.hpp"
+#include "runtime/pipeline/dead_letters/source_retry.hpp"
 
 namespace sluice::http {
 
@@ -48,15 +50,20 @@ json::object coordinates_json(const pipeline::DeadLetterReason& reason) {
   return out;
 }
 
-Result<RetryProgress> retry_progress(Api& api, const std::string& connector, client::PartitionRef partition) {
-  SLUICE_TRY(auto replaced, pipeline::replaced_dead_letters(api.store, partition));
-  SLUICE_TRY(const auto position, api.store.offsets.position(partition, connector));
-  return RetryProgress{std::move(replaced), position ? position->committed_next : Offset(0)};
+Result<pipeline::RetryProgress> retry_progress(Api& api, const std::string& connector) {
+  SLUICE_TRY(const auto topic, api.store.topics.describe_topic(pipeline::dead_letter_topic(connector)));
+  return pipeline::read_retry_progress(api.store, connector, topic);
 }
 
 }  // namespace
 
-json::object dead_letter_json(const client::LogRecord& stored, const RetryProgress& progress, bool whole) {
+json::object source_retry_json(const pipeline::SourceRetryReport& report) {
+  json::array problems;
+  for (const auto& problem : report.problems) problems.push_back(json::object{{"offset", problem.offset.value()}, {"text", problem.text}});
+  return {{"taken", report.taken}, {"left", report.left}, {"problems", std::move(problems)}};
+}
+
+json::object dead_letter_json(const client::LogRecord& stored, const pipeline::RetryProgress& progress, bool whole) {
   json::object out;
   out["offset"] = stored.offset.value();
   out["timestamp"] = format_rfc3339(stored.timestamp);
@@ -68,7 +75,7 @@ json::object dead_letter_json(const client::LogRecord& stored, const RetryProgre
   const bool replaced = progress.replaced.contains(stored.offset);
   out["replaces"] = letter->reason.replaces ? json::value(letter->reason.replaces->value()) : json::value();
   out["replaced"] = replaced;
-  out["retried"] = !replaced && letter->cuts.empty() && stored.offset < progress.retried_below;
+  out["retried"] = !replaced && letter->cuts.empty() && progress.retried.contains(stored.offset);
   out["reason"] = reason_json(letter->reason);
   out["source"] = coordinates_json(letter->reason);
   json::array cuts;
@@ -116,7 +123,8 @@ Result<Response> list_dead_letters(Api& api, const Request& request) {
     const client::ReadRequest wanted{
         .from = from, .records_max = static_cast<std::uint32_t>(std::max<std::uint64_t>(limit.value_or(kDeadLettersDefault), 1))};
     SLUICE_TRY(const auto result, api.store.reader.read(partition->ref, wanted));
-    SLUICE_TRY(const auto progress, retry_progress(api, connector, partition->ref));
+    SLUICE_TRY(const auto progress, retry_progress(api, connector));
+    SLUICE_TRY(out["waiting"], pipeline::count_waiting_dead_letters(api.store, *partition, progress));
     for (const client::LogRecord& record : result.records) rows.push_back(dead_letter_json(record, progress, false));
     out["next_offset"] = result.next.value();
     out["high_watermark"] = result.high_watermark.value();
@@ -141,7 +149,7 @@ Result<FoundLetter> find_dead_letter(Api& api, const std::string& connector, Off
 
 Result<Response> dead_letter_response(Api& api, const std::string& connector, Offset offset, unsigned status) {
   SLUICE_TRY(const auto found, find_dead_letter(api, connector, offset));
-  SLUICE_TRY(const auto progress, retry_progress(api, connector, found.partition.ref));
+  SLUICE_TRY(const auto progress, retry_progress(api, connector));
   return json_response(dead_letter_json(found.read.records.front(), progress, true), status);
 }
 
@@ -160,8 +168,8 @@ Result<Response> edit_dead_letter(Api& api, const Request& request) {
   const auto letter = pipeline::decode_dead_letter(found.read.records.front().record);
   if (!letter) return fail(pipeline::Errc::kNotRedrivable, letter.error().message());
   // The copy would have the dedup key of a delivered record, and a deduplicating destination would drop it.
-  SLUICE_TRY(const auto progress, retry_progress(api, connector, found.partition.ref));
-  if (Offset(*offset) < progress.retried_below) {
+  SLUICE_TRY(const auto progress, retry_progress(api, connector));
+  if (progress.retried.contains(Offset(*offset))) {
     return fail(pipeline::Errc::kNotRedrivable,
                 fmt::format("the dead letter at offset {} was already retried; if it failed again, edit the newer dead letter", *offset));
   }
@@ -189,10 +197,16 @@ Result<Response> purge_dead_letters(Api& api, const Request& request) {
 
 Result<Response> retry_dead_letters(Api& api, const Request& request) {
   SLUICE_CHECK(check_started(api));
-  SLUICE_TRY(const auto body, body_object(request, {"offset"}));
+  SLUICE_TRY(const auto body, body_object(request, {"offset", "force"}));
   SLUICE_TRY(const auto offset, number_field(body, "offset", 0, kOffsetMax));
-  SLUICE_TRY(const auto taken,
-             api.supervisor.retry_dead_letters(request.parameters.at("key"), offset ? std::optional(Offset(*offset)) : std::nullopt));
+  SLUICE_TRY(const auto force, bool_field(body, "force"));
+  const std::string& key = request.parameters.at("key");
+  const auto only = offset ? std::optional(Offset(*offset)) : std::nullopt;
+  if (const auto status = api.supervisor.status(key); status && status->type == config::ConnectorType::kSource) {
+    SLUICE_TRY(const auto report, api.supervisor.retry_source(key, {only, force.value_or(false), request.stop}));
+    return json_response(source_retry_json(report));
+  }
+  SLUICE_TRY(const auto taken, api.supervisor.retry_dead_letters(key, only));
   json::object out;
   out["taken"] = taken;
   return json_response(out);

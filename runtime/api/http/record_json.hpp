@@ -3,7 +3,6 @@
 #pragma once
 
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -12,6 +11,11 @@
 #include "core/base/result.hpp"
 #include "core/client/types.hpp"
 #include "core/entry/record.hpp"
+
+namespace sluice::pipeline {
+struct RetryProgress;
+struct SourceRetryReport;
+}  // namespace sluice::pipeline
 
 namespace sluice::http {
 
@@ -26,12 +30,9 @@ void put_bytes(boost::json::object& into, std::string_view name, const std::opti
 // Without what is the log's to give: as record_from_json() takes it again.
 [[nodiscard]] std::string record_to_json(const RecordView& record);
 
-struct RetryProgress {
-  std::set<Offset> replaced{};
-  Offset retried_below{};
-};
 // One row of a list of dead letters. `whole` adds the record.
-[[nodiscard]] boost::json::object dead_letter_json(const client::LogRecord& stored, const RetryProgress& progress, bool whole);
+[[nodiscard]] boost::json::object dead_letter_json(const client::LogRecord& stored, const pipeline::RetryProgress& progress, bool whole);
+[[nodiscard]] boost::json::object source_retry_json(const pipeline::SourceRetryReport& report);
 
 struct ProducedRecord {
   Record record;

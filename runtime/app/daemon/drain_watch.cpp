@@ -213,11 +213,13 @@ void DrainWatch::run_without_end() {
 }
 
 void DrainWatch::conclude(const Progress& progress) {
-  const std::uint64_t skipped = count_skipped_records(store_, *desired());
+  const auto state = desired();
+  const std::uint64_t skipped = count_skipped_records(store_, *state);
   const EndedJob job{.statuses = progress.statuses,
                      .counts = progress.counts,
                      .skipped = skipped - std::min(skipped, skipped_before_.value_or(0)),
-                     .is_strict = options_.strict};
+                     .is_strict = options_.strict,
+                     .connectors = state->connectors};
   end(options_.observer != nullptr ? options_.observer->conclude(job) : log_job_summary(store_, job));
 }
 

@@ -10,7 +10,8 @@
 
 #include "runtime/app/commands/table.hpp"
 #include "runtime/base/logging.hpp"
-#include "runtime/pipeline/dead_letters/dead_letter_edits.hpp"
+#include "runtime/pipeline/dead_letters/dead_letter.hpp"
+#include "runtime/pipeline/dead_letters/retry_progress.hpp"
 #include "runtime/pipeline/health/health.hpp"
 #include "runtime/pipeline/supervisor/audit.hpp"
 #include "runtime/pipeline/topic_set.hpp"
@@ -56,26 +57,26 @@ Result<WaitingDeadLetters> find_waiting_dead_letters(const store::Store& store, 
   if (!topic && topic.error().is(client::Errc::kTopicNotFound)) return waiting;
   if (!topic) return fail(topic.error());
   const client::PartitionInfo& partition = topic->partitions.front();
-  SLUICE_TRY(const auto replaced, pipeline::replaced_dead_letters(store, partition.ref));
-  SLUICE_TRY(const auto retried, store.offsets.position(partition.ref, key));
-  Offset next = std::max(partition.first_offset, retried ? retried->committed_next : Offset(0));
+  SLUICE_TRY(const auto progress, pipeline::read_retry_progress(store, key, *topic));
+  const pipeline::RetriedOffsets settled = progress.settled();
+  Offset next = settled.next_missing(partition.first_offset);
   while (next < partition.next_offset && waiting.count < kSummaryDeadLettersRead) {
     SLUICE_TRY(const auto read, store.reader.read(partition.ref, {.from = next}));
     for (const client::LogRecord& letter : read.records) {
-      if (replaced.contains(letter.offset)) continue;
+      if (settled.contains(letter.offset)) continue;
       ++waiting.count;
       count_cause(letter.record, waiting.causes);
     }
     if (read.next <= next) break;
-    next = read.next;
+    next = settled.next_missing(read.next);
   }
-  if (next < partition.next_offset) waiting.count += partition.records_between(next, partition.next_offset);
+  if (next < partition.next_offset) waiting.count = std::max(waiting.count, settled.count_missing(partition));
   std::ranges::sort(waiting.causes, std::greater{}, &DeadLetterCause::count);
   return waiting;
 }
 
 // Returns whether the connector may have waiting dead letters.
-bool log_dead_letter_causes(const store::Store& store, const std::string& key) {
+bool log_dead_letter_causes(const store::Store& store, const std::string& key, bool is_source) {
   const logging::Logger log(key);
   const auto waiting = find_waiting_dead_letters(store, key);
   if (!waiting) {
@@ -90,9 +91,9 @@ bool log_dead_letter_causes(const store::Store& store, const std::string& key) {
   }
   if (others > 0) log.warn("{} more dead letter(s)", others);
   log.warn(
-      "`sluice dlq list {}` lists the dead letters. After a fix, retry them with a running daemon. If the origin can repeat "
+      "`sluice dlq list {0}` lists the dead letters. After a fix, run `sluice dlq retry {0}` {1}. If the origin can repeat "
       "its records, --fresh instead discards the job's topics and loads everything again.",
-      key);
+      key, is_source ? "and then the job" : "with a running daemon");
   return true;
 }
 
@@ -106,6 +107,46 @@ bool log_job_warnings(const pipeline::ConnectorStatus& status, bool is_strict) {
     if (++count <= kSummaryLinesMax) logging::Logger(status.key).warn("{}: {}", condition.code, with_hint(condition.text, condition.hint));
   }
   return count > 0;
+}
+
+// Returns the topics beside the source's first one that have records and no reader. Those like Debezium's `__debezium-heartbeat` need none.
+Result<std::vector<std::string>> find_unread_routes(const store::Store& store, const config::ConnectorConfig& source,
+                                                    const std::vector<pipeline::KnownSink>& sinks) {
+  std::vector<std::string> unread;
+  SLUICE_TRY(const auto names, pipeline::source_topics(store, source));
+  for (const client::TopicName& name : names | std::views::drop(1)) {
+    const auto reads = [&](const pipeline::KnownSink& sink) { return sink.reads(name); };
+    if (name.topic.starts_with("__debezium") || std::ranges::any_of(sinks, reads)) continue;
+    SLUICE_TRY(const auto topic, store.topics.describe_topic(name));
+    std::uint64_t records = 0;
+    for (const client::PartitionInfo& partition : topic.partitions)
+      records += partition.records_between(partition.first_offset, partition.next_offset);
+    if (records > 0) unread.push_back(fmt::format("{} ({} record(s))", client::to_string(name), records));
+  }
+  return unread;
+}
+
+// Returns whether a source may have routed records to a topic that no sink reads. A job without sinks is meant to fill topics.
+bool log_unread_routes(const store::Store& store, std::span<const pipeline::DesiredConnector> connectors) {
+  std::vector<pipeline::KnownSink> sinks;
+  for (const pipeline::DesiredConnector& connector : connectors) {
+    if (connector.config.type == config::ConnectorType::kSink) sinks.push_back(pipeline::to_known_sink(connector.config));
+  }
+  bool has_unread = false;
+  for (const pipeline::DesiredConnector& connector : connectors) {
+    if (sinks.empty() || !connector.config.enabled || connector.config.type != config::ConnectorType::kSource) continue;
+    const auto unread = find_unread_routes(store, connector.config, sinks);
+    if (unread && unread->empty()) continue;
+    has_unread = true;
+    const logging::Logger log(connector.config.key);
+    if (unread) {
+      log.warn("no sink reads {} routed topic(s), such as {}. Add them to a sink's `streams`, or correct the route and run with --fresh.",
+               unread->size(), unread->front());
+    } else {
+      log.warn("cannot check the routed topics: {}", unread.error().to_string());
+    }
+  }
+  return has_unread;
 }
 
 // Returns whether the connector fails the job.
@@ -175,7 +216,7 @@ bool log_job_summary(const store::Store& store, const EndedJob& job) {
   bool has_errors = false;
   for (const pipeline::ConnectorStatus& status : job.statuses) {
     if (status.enabled && status.type) {
-      has_dead_letters = log_dead_letter_causes(store, status.key) || has_dead_letters;
+      has_dead_letters = log_dead_letter_causes(store, status.key, status.type == config::ConnectorType::kSource) || has_dead_letters;
       has_warnings = log_job_warnings(status, job.is_strict) || has_warnings;
     }
     has_errors = log_job_errors(status) || has_errors;
@@ -185,11 +226,13 @@ bool log_job_summary(const store::Store& store, const EndedJob& job) {
     log.error("incomplete: {}", job.counts);
     return false;
   }
+  const bool has_unread_routes = log_unread_routes(store, job.connectors);
   log.info("drained: {}", job.counts);
   std::vector<std::string_view> faults;
   if (has_dead_letters) faults.emplace_back("dead letters");
   if (job.skipped > 0) faults.emplace_back("skipped records");
   if (has_warnings) faults.emplace_back("warnings");
+  if (has_unread_routes) faults.emplace_back("records that no sink reads");
   if (!job.is_strict || faults.empty()) return true;
   log.error("--strict fails the job, because it has {}", fmt::join(faults, " and "));
   return false;

@@ -19,6 +19,7 @@ struct EndedJob {
   std::string_view counts;
   std::uint64_t skipped = 0;  // by this run
   bool is_strict = false;
+  std::span<const pipeline::DesiredConnector> connectors{};
 };
 
 // Whether the connector has failed and will not restart.

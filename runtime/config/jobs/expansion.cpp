@@ -147,6 +147,10 @@ std::optional<ExpandedJob> expand_job(const JobFile& job, const DaemonConfig& da
   if (has_errors(findings)) return std::nullopt;
 
   spec.topic = topic_of_job(job, spec.source.declaration);
+  // Retention does not wait in a routed topic that no sink reads.
+  const bool reads_every_route =
+      std::any_of(out.connectors.begin() + 1, out.connectors.end(), [](const Tree& sink) { return sink.find("streams") == nullptr; });
+  spec.frees_events = job.edition >= 3 && reads_every_route && job.topic.find("cleanup") == nullptr;
   const auto plan = plan_connectors(spec);
   if (!plan) {
     findings.push_back(error_at(job.origin, plan.error().message()));

@@ -213,7 +213,7 @@ json::object starting_file(const JobMember& member, json::object stream, const s
 
 json::object starting_source_file(const JobSpec& job) {
   json::object stream{{"stream", job.topic.stream}, {"topic", job.topic.topic}};
-  if (job.source.declaration.produces == RecordKind::kChanges && job.limits_retention) {
+  if (job.limits_retention && (job.frees_events || job.source.declaration.produces == RecordKind::kChanges)) {
     stream["retention"] = json::object{{"age", "1d"}, {"bytes", "64MiB"}};
     stream["segment_bytes"] = "16MiB";
   }

@@ -27,6 +27,7 @@ struct JobSpec {
   std::string unique_name{};     // for what the job creates at a server, such as a replication slot
   bool limits_retention = true;  // of change events that every sink has committed
   bool owns_stream = false;      // no other job writes to it
+  bool frees_events = false;     // `limits_retention` covers every kind of record
 };
 
 struct PlannedSink {

@@ -200,8 +200,10 @@ Schema failure_schema() {
            .description = "The dead-letter topic, `dlq.<key>`.",
            .members = {{.name = "max_ratio",
                         .kind = Kind::kNumber,
-                        .description = "Stop a sink when more than this fraction of its last 1000 records was dead-lettered, after the "
-                                       "first 100. A source warns and keeps running.",
+                        .description =
+                            "Stop a sink when more than this fraction of its last 1000 records was dead-lettered, after the "
+                            "first 100. From edition 3 on, `[restart]` then applies, except in a one-off job. A source warns and "
+                            "keeps running.",
                         .default_toml = "0.5",
                         .number_minimum = 0,
                         .number_maximum = 1},

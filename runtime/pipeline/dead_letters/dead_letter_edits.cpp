@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "runtime/pipeline/dead_letters/source_retry.hpp"
 #include "runtime/pipeline/supervisor/supervisor.hpp"
 
 namespace sluice::pipeline {
@@ -27,7 +28,8 @@ Result<std::set<Offset>> replaced_dead_letters(const store::Store& store, client
 
 Result<Offset> replace_dead_letter(const store::Store& store, const client::PartitionInfo& partition, Offset offset,
                                    const DeadLetter& original, const RecordView& record) {
-  if (!original.reason.from_sink) return fail(Errc::kNotRedrivable, "only the dead letters of a sink can be edited");
+  if (const std::string_view why = original.reason.from_sink ? "" : why_not_retriable(original); !why.empty())
+    return fail(Errc::kNotRedrivable, fmt::format("the dead letter at offset {} cannot be edited: {}", offset, why));
   if (!original.cuts.empty())
     return fail(Errc::kNotRedrivable, fmt::format("the dead letter at offset {} was truncated and cannot be edited", offset));
   DeadLetterReason reason = original.reason;

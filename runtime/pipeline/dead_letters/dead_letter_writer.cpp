@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "runtime/pipeline/dead_letters/dead_letter_writer.hpp"
 
+#include <tuple>
 #include <utility>
+
+#include "runtime/base/logging.hpp"
 
 namespace sluice::pipeline {
 
@@ -43,6 +46,17 @@ void DeadLetterWriter::append(client::AppendBatch letters, client::Completion<cl
   if (auto set = letters.set_state({.connector = owner_.source, .sequence = ++sequence_}, epoch_); !set)
     return done(fail(std::move(set).error()));
   store_->writer.append_async(partition_, std::move(letters), std::move(done));
+}
+
+void DeadLetterWriter::log_cause(const std::string& code, const std::string& text, std::chrono::nanoseconds now) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (!logged_codes_.admit(code, now)) return;
+    std::ignore = logged_codes_.expired(now);
+  }
+  logging::Logger(owner_.source)
+      .warn("records became dead letters: {} ({}) [pipeline.dead_lettered] `sluice dlq list {}` lists them all.", text, code,
+            owner_.source);
 }
 
 void DeadLetterWriter::on_begun(client::PartitionRef partition, const Result<client::BegunSource>& begun) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -8,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "runtime/base/repeat_filter.hpp"
 #include "runtime/config/connector_config.hpp"
 #include "runtime/store/store.hpp"
 
@@ -28,6 +30,8 @@ class DeadLetterWriter : public std::enable_shared_from_this<DeadLetterWriter> {
   [[nodiscard]] Result<void> begin(client::PartitionRef partition);
   // Answered as by Client::append. kFenced: the connector runs elsewhere by now, and nothing that this one does counts any more.
   void append(client::AppendBatch letters, client::Completion<client::AppendResult> done);
+  // Logs why a record became a dead letter, at most once a minute for each code.
+  void log_cause(const std::string& code, const std::string& text, std::chrono::nanoseconds now);
 
  private:
   struct Letters {
@@ -46,6 +50,7 @@ class DeadLetterWriter : public std::enable_shared_from_this<DeadLetterWriter> {
   Epoch epoch_{};                 // 0: no tenure has begun
   std::uint64_t sequence_ = 0;    // of the newest batch
   std::vector<Letters> waiting_;  // for the tenure that is beginning
+  logging::RepeatFilter logged_codes_{std::chrono::minutes(1)};
 };
 
 }  // namespace sluice::pipeline

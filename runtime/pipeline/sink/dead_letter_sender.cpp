@@ -52,9 +52,8 @@ void DeadLetterSender::on_reply(std::size_t count, const Result<client::AppendRe
   sending_ = false;
   if (!result) return session_.store_failed(retry_, result.error());
   retry_.succeeded();
-  session_.log().warn("{} records of partition {} of {} became dead letters, offsets {} to {} of {}", count, assignment_.partition,
-                      client::to_string(assignment_.topic), result->base_offset, result->next_offset - 1,
-                      client::to_string(dead_letter_topic(session_.config().key)));
+  const plugin::Outcome& cause = lane_.doomed().front().outcome;
+  session_.context().dead_letters->log_cause(cause.code, cause.text, session_.now());
   // A sink that reads its own copies would multiply a record that always fails.
   const auto& copies = session_.config().failure.dead_letter_copies;
   if (!copies || *copies == assignment_.topic) return lane_.buried(count);

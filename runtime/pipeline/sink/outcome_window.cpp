@@ -13,7 +13,7 @@ plugin::Outcome ratio_exceeded(std::uint64_t dead, std::uint64_t total, const pl
   plugin::Outcome outcome;
   outcome.outcome_class = plugin::OutcomeClass::kPermanent;
   outcome.scope = plugin::Scope::kConnector;
-  outcome.code = "pipeline.dead_letter_ratio";
+  outcome.code = kDeadLetterRatioCode;
   outcome.text =
       fmt::format("{} of the last {} records became dead letters, more than [failure] dead_letter.max_ratio allows; the last one: {}", dead,
                   total, last.text);
@@ -52,7 +52,7 @@ void OutcomeWindow::delivered(std::uint64_t records) {
 std::optional<plugin::Outcome> OutcomeWindow::dead_lettered(const plugin::Outcome& why) {
   const std::lock_guard lock(mutex_);
   push(true, 1);
-  if (total_ < kOutcomesMin || static_cast<double>(dead_) <= ratio_max_ * static_cast<double>(total_)) return std::nullopt;
+  if (total_ < total_min_ || static_cast<double>(dead_) <= ratio_max_ * static_cast<double>(total_)) return std::nullopt;
   stop_ = ratio_exceeded(dead_, total_, why);
   stopped_ = true;
   return stop_;
@@ -62,6 +62,15 @@ std::optional<plugin::Outcome> OutcomeWindow::stop() const {
   if (!stopped_) return std::nullopt;
   const std::lock_guard lock(mutex_);
   return stop_;
+}
+
+void OutcomeWindow::reopen() {
+  const std::lock_guard lock(mutex_);
+  if (!stopped_.exchange(false)) return;
+  stop_.reset();
+  runs_.clear();
+  total_ = dead_ = 0;
+  total_min_ = kOutcomesMax;
 }
 
 }  // namespace sluice::pipeline

@@ -11,6 +11,8 @@
 
 namespace sluice::pipeline {
 
+inline constexpr const char* kDeadLetterRatioCode = "pipeline.dead_letter_ratio";
+
 // Judges a sink by its last kOutcomesMax records, once there are kOutcomesMin: more dead letters than `ratio_max` of them means that the
 // fault is not in the records. All instances of a connector have one together: the limit is the connector's, and whoever passes it stops
 // them all. Thread-safe.
@@ -24,8 +26,10 @@ class OutcomeWindow {
   void delivered(std::uint64_t records);
   // `why` a record became one. Answers why the connector is to stop, if that was one too many.
   [[nodiscard]] std::optional<plugin::Outcome> dead_lettered(const plugin::Outcome& why);
-  // The newest such answer, for the instances that did not get it. It stays: who begins anew has a new window.
+  // The newest such answer, for the instances that did not get it. It stays until reopen().
   [[nodiscard]] std::optional<plugin::Outcome> stop() const;
+  // Empties a window that has stopped the connector. It stops it again only when it is full, so a burst takes few restarts.
+  void reopen();
 
  private:
   struct Run {
@@ -39,6 +43,7 @@ class OutcomeWindow {
   std::deque<Run> runs_;  // oldest first; records sum to total_
   std::uint64_t total_ = 0;
   std::uint64_t dead_ = 0;
+  std::uint64_t total_min_ = kOutcomesMin;
   std::optional<plugin::Outcome> stop_;
   std::atomic<bool> stopped_{false};  // stop_ has a value: asked before every write
 };

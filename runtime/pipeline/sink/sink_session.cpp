@@ -2,10 +2,18 @@
 #include "runtime/pipeline/sink/sink_session.hpp"
 
 #include "runtime/pipeline/failure.hpp"
+#include "runtime/pipeline/sink/outcome_window.hpp"
 
 namespace sluice::pipeline {
 
 void SinkSession::fail(plugin::Outcome outcome, bool restartable) {
+  if (outcome.code == kDeadLetterRatioCode && restarts_after_ratio()) {
+    restartable = true;
+    outcome.hint =
+        "The sink restarts by itself after a delay. Fix the cause, then run `sluice dlq retry`. If such records are normal, drop them with "
+        "a "
+        "transform or set failure.dead_letter.max_ratio = 1.";
+  }
   if (!ending_) ending_ = worker_.failed(std::move(outcome), restartable);
 }
 

@@ -42,6 +42,10 @@ class SinkSession {
 
   // Ends the session. Only the first failure is kept.
   void fail(plugin::Outcome outcome, bool restartable);
+  // Whether the sink restarts by itself after too many dead letters.
+  [[nodiscard]] bool restarts_after_ratio() const {
+    return config().failure.restarts_after_ratio && config().restart.enabled && !context().is_one_off;
+  }
   // Ends the session if its instance is due to be replaced.
   void reopen_if_due(Instant now);
   [[nodiscard]] const std::optional<Ending>& ending() const { return ending_; }

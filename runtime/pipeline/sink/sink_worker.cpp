@@ -24,6 +24,7 @@ constexpr std::chrono::milliseconds kManyPartitionsReadWaitMax{30'000};
 }  // namespace
 
 Ending SinkWorker::work(const std::shared_ptr<plugin::LoadedPlugin>& plugin) {
+  if (session_.restarts_after_ratio()) context_.outcomes->reopen();
   std::optional<Ending> ending = start(plugin);
   if (!ending) ending = serve();
   if (instance_) wind_down();
@@ -259,10 +260,6 @@ void SinkWorker::wind_down() {
       completes = false;
     }
   }
-  // Dead letters that made the connector stop are still to be kept: their offsets move with them.
-  if (!stopping()) {
-    for (const auto& partition : partitions_) partition->dead_letters.send(now());
-  }
   const auto flying = [&] { return completes && !instance_->cancelled() && writer_->in_flight(); };
   const auto settled = [&] {
     return !flying() && std::ranges::all_of(partitions_, [](const auto& partition) { return partition->settled(); });
@@ -270,6 +267,10 @@ void SinkWorker::wind_down() {
   for (;;) {
     inbox_->run(Instant{0});
     writer_->take_completions(now());
+    // Dead letters that made the connector stop are still to be kept: their offsets move with them.
+    if (!stopping()) {
+      for (const auto& partition : partitions_) partition->dead_letters.send(now());
+    }
     for (const auto& partition : partitions_) partition->commit_at_once(now());
     if (settled() || now() >= end) break;
     wait(end);

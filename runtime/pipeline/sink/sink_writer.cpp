@@ -194,7 +194,7 @@ void SinkWriter::apply_result(SinkPartition& partition, const LaneVerdict& verdi
   });
   if (verdict.connector_failure) connector_failed(retry_, *verdict.connector_failure, now);
   if (verdict.stop) {
-    // Broken plugins and bad configuration stay as they are, and so does a sink whose records all fail: somebody has to look.
+    // Broken plugins and bad configuration stay as they are: somebody has to look.
     session_.fail(*verdict.stop, /*restartable=*/false);
   }
 }

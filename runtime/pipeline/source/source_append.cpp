@@ -93,7 +93,8 @@ Result<void> SourceWorker::append_dead_letters(const std::vector<Record>& letter
   for (const Record& letter : letters) SLUICE_CHECK(batch.add(letter.view()));
   context_.dead_letters->append(std::move(batch), counted());
   SLUICE_CHECK(await_appends());
-  log_.warn("{} records became dead letters", letters.size());
+  if (const auto first = decode_dead_letter(letters.front().view()))
+    context_.dead_letters->log_cause(first->reason.code, first->reason.text, now());
   return {};
 }
 

@@ -7,6 +7,7 @@
 
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/pipeline/source/position_origin.hpp"
+#include "runtime/pipeline/source/sink_reservations.hpp"
 #include "runtime/pipeline/source/source_worker.hpp"
 #include "runtime/plugin/loaded_plugin.hpp"
 
@@ -73,6 +74,7 @@ std::optional<plugin::Outcome> SourceWorker::begin_outputs() {
     layouts_.watch(topic);
     if (copies_) copies_->opened(topic);
     if (backlog_) SLUICE_CHECK(backlog_->watch(topic));
+    if (!backlog_ && context_.known_sinks) SLUICE_CHECK(reserve_for_sinks(*context_.store, topic, context_.known_sinks()));
     return topic;
   };
   batch_ =

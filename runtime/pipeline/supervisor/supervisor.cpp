@@ -17,6 +17,7 @@
 #include "runtime/base/time_format.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter_writer.hpp"
+#include "runtime/pipeline/dead_letters/source_retry.hpp"
 #include "runtime/pipeline/failure.hpp"
 #include "runtime/pipeline/health/condition_store.hpp"
 #include "runtime/pipeline/sink/sink_lag.hpp"
@@ -271,9 +272,7 @@ std::vector<KnownSink> Supervisor::Impl::known_sinks() const {
   const std::lock_guard lock(mutex);
   std::erase_if(sinks, [this](const KnownSink& sink) { return defined.contains(sink.key); });
   for (const auto& [key, connector] : defined) {
-    if (connector.config.type != config::ConnectorType::kSink) continue;
-    KnownSink& sink = sinks.emplace_back(KnownSink{.key = key, .enabled = connector.config.enabled});
-    for (const config::StreamConfig& stream : connector.config.streams) sink.streams.push_back(stream.name);
+    if (connector.config.type == config::ConnectorType::kSink) sinks.push_back(to_known_sink(connector.config));
   }
   return sinks;
 }
@@ -512,11 +511,22 @@ Result<SourceStates> Supervisor::source_states(const std::string& key) const {
 
 Result<std::uint64_t> Supervisor::retry_dead_letters(const std::string& key, std::optional<Offset> only) {
   SLUICE_TRY(const auto crew, impl_->find(key));
-  if (crew.config().type != config::ConnectorType::kSink) {
-    return fail(Errc::kNotRedrivable, fmt::format("{} is a source; only the dead letters of a sink can be retried", key));
-  }
   if (crew.abandoned()) return fail(Errc::kAbandoned, fmt::format("a plugin call of {} never returned", key));
   return crew.first().redrive(only);
+}
+
+Result<SourceRetryReport> Supervisor::retry_source(const std::string& key, const SourceRetryRequest& request) {
+  DesiredConnector source;
+  SLUICE_TRY(source.config, impl_->config_of(key));
+  RetryReaders readers{.sinks = impl_->known_sinks()};
+  {
+    const std::lock_guard lock(impl_->mutex);
+    for (const auto& [name, connector] : impl_->defined) {
+      if (name == key) source.placement = connector.placement;
+      if (connector.config.type == config::ConnectorType::kSink) readers.local.push_back(connector.config);
+    }
+  }
+  return retry_source_dead_letters(*impl_->options.store, source, readers, request);
 }
 
 StopReport Supervisor::stop() {

@@ -29,6 +29,9 @@ class PluginCatalog;
 
 namespace sluice::pipeline {
 
+struct SourceRetryReport;
+struct SourceRetryRequest;
+
 class ConditionStore;
 
 class CrashJournal;
@@ -153,8 +156,10 @@ class Supervisor {
   [[nodiscard]] Result<void> import_states(const std::string& key, const ImportedStates& states);
   // Keeps or resets a source's position, and restarts it in the same way.
   [[nodiscard]] Result<void> choose_state(const std::string& key, StateChoice choice);
-  // Feeds dead letters of this connector to it again; returns how many were taken. Empty selection = all.
+  // Feeds dead letters of this sink to it again; returns how many were taken. Empty selection = all.
   [[nodiscard]] Result<std::uint64_t> retry_dead_letters(const std::string& key, std::optional<Offset> only);
+  // Retries the dead letters of this source on the caller's thread, whether the source runs or not.
+  [[nodiscard]] Result<SourceRetryReport> retry_source(const std::string& key, const SourceRetryRequest& request);
 
   // Describes the connector by its loaded library, or else by its plugin file. Works while the connector is stopped or disabled.
   [[nodiscard]] Result<plugin::ConnectorDescriptor> descriptor(const std::string& key) const;

@@ -81,9 +81,11 @@ class Ends(unittest.TestCase):
 
     def test_a_routed_topic_may_be_empty_but_not_misspelt(self):
         daemon = self.job(source("shop/all", ROUTER))
-        for topic, code in ("eu.ordres", 1), ("orders", 1), ("eu.refunds", 0):
+        for topic, is_misspelt in ("eu.ordres", True), ("orders", True), ("eu.refunds", False):
             daemon.deploy_all(sink(f"shop/{topic}"))
-            self.assertEqual('topic = "eu.orders"' in daemon.cli(*STRICT, code=code), code == 1)
+            self.assertEqual('topic = "eu.orders"' in daemon.cli(*STRICT, code=1), is_misspelt)
+        daemon.deploy_all(sink("shop/eu.orders", key="orders"))
+        daemon.cli(*STRICT)
 
     def warned(self):
         daemon = self.job(source() | sink("shop/clicks")).start()

@@ -87,6 +87,9 @@ class EveryPair(Case):
         expected = self.expand(bare)
         self.assertEqual(sluice(*init, "--dir", folder / "job", "--job", "data").returncode, 0)
         self.assertEqual(self.expand(folder / "job/data.toml"), expected)
+        # Only a job file knows all its sinks, and so frees delivered records of every kind.
+        if declaration(source).get("produces") != "changes":
+            del expected[0]["streams"][0]["retention"], expected[0]["streams"][0]["segment_bytes"]
         # The connector files of these sinks keep their released table names.
         if name := {"iceberg_sink": "table", "mongodb_sink": "collection"}.get(sink):
             self.assertEqual(expected[1]["plugin_config"].pop(name), "{plain_name}")

@@ -15,6 +15,7 @@
 #include "runtime/api/http/record_json.hpp"
 #include "runtime/app/daemon/backend_choice.hpp"
 #include "runtime/pipeline/dead_letters/dead_letter_edits.hpp"
+#include "runtime/pipeline/dead_letters/retry_progress.hpp"
 
 namespace sluice::app {
 
@@ -39,9 +40,13 @@ Result<boost::json::value> read_stored_dead_letters(const std::filesystem::path&
   if (std::max(from, state.floor_offset()) < state.prefix().end)
     return fail(Errc::kInvalidArgument, fmt::format("{} is compacted; start the daemon to list it", client::to_string(name)));
 
-  http::RetryProgress progress;
+  pipeline::RetryProgress progress;
   if (const auto* const edits = state.source(pipeline::kEditsSource)) progress.replaced = pipeline::decode_replaced(edits->state);
-  if (const auto* const retried = state.consumer(connector)) progress.retried_below = retried->committed_next;
+  if (const auto* const retried = state.source(pipeline::kRetriedSource))
+    progress.retried = pipeline::RetriedOffsets::decode(retried->state, topic->origin_of(0).incarnation);
+  if (const auto* const retried = state.consumer(connector)) progress.retried.add(Offset(0), retried->committed_next);
+  const client::PartitionInfo extent{
+      .first_offset = state.floor_offset(), .next_offset = state.next_offset(), .gaps = {state.gaps().begin(), state.gaps().end()}};
   boost::json::array rows;
   const auto add_row = [&](const entry::PositionedRecord& found) {
     rows.push_back(http::dead_letter_json({found.offset, found.timestamp, found.record}, progress, /*whole=*/false));
@@ -50,6 +55,7 @@ Result<boost::json::value> read_stored_dead_letters(const std::filesystem::path&
   SLUICE_TRY(const Offset next, backup::read_partition_records(storage::posix_storage(), data_dir.string(), group, state, range, add_row));
   return boost::json::value(boost::json::object{{"connector", connector},
                                                 {"topic", client::to_string(name)},
+                                                {"waiting", progress.settled().count_missing(extent)},
                                                 {"next_offset", next.value()},
                                                 {"high_watermark", state.next_offset().value()},
                                                 {"dead_letters", std::move(rows)}});

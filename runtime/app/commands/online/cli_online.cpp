@@ -286,10 +286,12 @@ void add_dead_letter_commands(CLI::App& app, CommandLine& line) {
   command->add_option("OFFSET", offset, "Dead-letter offset, as shown by `dlq list`")->required();
 
   auto& only = line.make<std::optional<std::uint64_t>>();
-  command = add_remote_command(group, line, "retry", "Send dead letters to their sink again",
-                               [&](const Console& c) { return dead_letter_retry(c, line.server, key, only); });
+  auto& force = line.make<bool>();
+  command = add_remote_command(group, line, "retry", "Send dead letters through their connector again",
+                               [&](const Console& c) { return dead_letter_retry(c, line.server, key, only, force); });
   command->add_option("KEY", key, "The connector's key")->required();
   command->add_option("--offset", only, "Retry only the dead letter at this offset; default all");
+  command->add_flag("--force", force, "For a source, also retry records that could overwrite newer ones");
 
   auto& edit = line.make<DeadLetterEdit>();
   command = add_remote_command(group, line, "edit", "Replace a dead letter with a corrected copy",

@@ -147,6 +147,6 @@ struct DeadLetterList {
 [[nodiscard]] Result<ExitCode> dead_letter_show(const Console& console, const ServerOptions& server, const std::string& connector,
                                                 std::uint64_t offset);
 [[nodiscard]] Result<ExitCode> dead_letter_retry(const Console& console, const ServerOptions& server, const std::string& connector,
-                                                 std::optional<std::uint64_t> only);
+                                                 std::optional<std::uint64_t> only, bool force);
 
 }  // namespace sluice::app

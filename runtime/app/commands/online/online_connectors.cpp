@@ -14,6 +14,7 @@
 #include "runtime/app/commands/online/online.hpp"
 #include "runtime/app/commands/online/online_tables.hpp"
 #include "runtime/app/commands/online/text_input.hpp"
+#include "runtime/app/commands/online/waiting_dead_letters.hpp"
 #include "runtime/app/commands/table.hpp"
 #include "runtime/base/time_format.hpp"
 
@@ -96,6 +97,9 @@ void print_why(const Console& console, const json::value& why) {
   if (number_or_zero(why, "retries") > 0) fields.emplace_back("retries", text_field(why, "retries"));
   if (!value_field(why, "next_retry_at").is_null()) fields.emplace_back("next retry", text_field(why, "next_retry_at"));
   fields.emplace_back("last success", text_field(why, "last_success_at"));
+  const std::uint64_t letters = number_or_zero(why, "waiting_dead_letters");
+  if (letters > 0)
+    fields.emplace_back("dead letters", fmt::format("{} waiting; see `sluice dlq list {}`", letters, text_field(why, "key")));
   console.print(describe(fields));
   Table table({"TOPIC", "PARTITION", "HEAD", "BEHIND", "WAITING", "ATTEMPTS", "NEXT RETRY", "ERROR"});
   for (const json::value& row : array_field(why, "waiting")) {
@@ -105,7 +109,7 @@ void print_why(const Console& console, const json::value& why) {
   }
   if (!table.empty()) console.print("\n" + table.text());
   const bool has_busy_tables = print_tables(console, why);
-  if (!print_conditions(console, why) && !has_busy_tables && table.empty() && text_field(why, "state") == "running")
+  if (!print_conditions(console, why) && !has_busy_tables && table.empty() && letters == 0 && text_field(why, "state") == "running")
     console.print("no records are waiting\n");
   const std::string hint = text_field(why, "hint");
   if (!hint.empty() && hint != "-") console.print("\nwhat to do: " + hint + "\n");
@@ -287,8 +291,9 @@ Result<ExitCode> connector_why(const Console& console, const ServerOptions& serv
   for (const std::string& member : members) {
     SLUICE_TRY(answers.emplace_back(nullptr), remote.get(connector_target(member) + "/why"));
   }
+  for (json::value& answer : answers) add_waiting_dead_letters(remote, answer);
   if (console.json()) {
-    console.print_json(own ? *own : json::object{{"job", key}, {"connectors", answers}});
+    console.print_json(own ? answers.front() : json::object{{"job", key}, {"connectors", answers}});
     return ExitCode::kOk;
   }
   for (const json::value& answer : answers) {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include <chrono>
 #include <cstdio>
 #include <filesystem>
 #include <optional>
@@ -8,6 +9,7 @@
 #include "core/entry/limits.hpp"
 #include "runtime/api/http/errc.hpp"
 #include "runtime/api/http/record_json.hpp"
+#include "runtime/app/commands/offline/stopped_source_retry.hpp"
 #include "runtime/app/commands/offline/stored_dead_letters.hpp"
 #include "runtime/app/commands/online/json_text.hpp"
 #include "runtime/app/commands/online/online.hpp"
@@ -72,6 +74,15 @@ Result<json::value> find_dead_letter_list(const ServerOptions& server, const Dea
                                   options.limit.value_or(kListedDeadLetters));
 }
 
+Result<json::value> request_retry(const ServerOptions& server, const std::string& connector, const pipeline::SourceRetryRequest& request) {
+  constexpr std::chrono::hours kRetryTimeout{1};  // a source responds when it has stored the records
+  SLUICE_TRY(const Remote remote, Remote::find(server));
+  json::object body;
+  if (request.only) body["offset"] = request.only->value();
+  if (request.force) body["force"] = true;
+  return remote.post(connector_target(connector) + "/dead-letters/retry", body, kRetryTimeout);
+}
+
 }  // namespace
 
 Result<ExitCode> dead_letter_list(const Console& console, const ServerOptions& server, const DeadLetterList& options) {
@@ -92,13 +103,26 @@ Result<ExitCode> dead_letter_show(const Console& console, const ServerOptions& s
 }
 
 Result<ExitCode> dead_letter_retry(const Console& console, const ServerOptions& server, const std::string& connector,
-                                   std::optional<std::uint64_t> only) {
-  SLUICE_TRY(const Remote remote, Remote::find(server));
-  json::object body;
-  if (only) body["offset"] = *only;
-  SLUICE_TRY(const auto answer, remote.post(connector_target(connector) + "/dead-letters/retry", body));
-  console.print_result(answer, fmt::format("{} dead letter(s) queued for redelivery to {}\n", text_field(answer, "taken"), connector));
-  return ExitCode::kOk;
+                                   std::optional<std::uint64_t> only, bool force) {
+  const pipeline::SourceRetryRequest request{.only = only ? std::optional(Offset(*only)) : std::nullopt, .force = force};
+  auto response = request_retry(server, connector, request);
+  const bool is_stopped = !response && response.error().is(http::Errc::kNoDaemon) && server.server.empty();
+  if (is_stopped) {
+    SLUICE_TRY(const auto report, retry_stopped_source(server.config, connector, request));
+    if (report) response = json::value(http::source_retry_json(*report));
+  }
+  SLUICE_TRY(const json::value answer, std::move(response));
+  const std::uint64_t taken = number_or_zero(answer, "taken");
+  if (value_field(answer, "left").is_null()) {
+    console.print_result(answer, fmt::format("{} dead letter(s) queued for redelivery to {}\n", taken, connector));
+    return ExitCode::kOk;
+  }
+  std::string text = fmt::format("{} dead letter(s) of {} retried, {} left\n", taken, connector, text_field(answer, "left"));
+  if (taken > 0) text += fmt::format("The sinks get them {}after the newer records.\n", is_stopped ? "in the next run, " : "");
+  for (const json::value& problem : array_field(answer, "problems"))
+    text += fmt::format("dead letter {}: {}\n", text_field(problem, "offset"), text_field(problem, "text"));
+  console.print_result(answer, text);
+  return array_field(answer, "problems").empty() ? ExitCode::kOk : ExitCode::kFailure;
 }
 
 Result<ExitCode> dead_letter_edit(const Console& console, const ServerOptions& server, const DeadLetterEdit& edit) {

@@ -175,8 +175,8 @@ Result<json::value> Remote::get(std::string target, std::chrono::milliseconds ti
   return fetch_json({.target = std::move(target), .timeout = timeout});
 }
 
-Result<json::value> Remote::post(std::string target, const json::value& body) const {
-  return fetch_json({.method = "POST", .target = std::move(target), .body = json::serialize(body)});
+Result<json::value> Remote::post(std::string target, const json::value& body, std::chrono::milliseconds timeout) const {
+  return fetch_json({.method = "POST", .target = std::move(target), .body = json::serialize(body), .timeout = timeout});
 }
 
 Result<json::value> Remote::remove(std::string target) const {

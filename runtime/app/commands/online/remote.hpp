@@ -39,7 +39,8 @@ class Remote {
   // own code, hint and context; http.remote_unavailable if the same request may succeed later.
   [[nodiscard]] Result<http::Response> fetch(const http::Call& call) const;
   [[nodiscard]] Result<boost::json::value> get(std::string target, std::chrono::milliseconds timeout = http::kCallTimeout) const;
-  [[nodiscard]] Result<boost::json::value> post(std::string target, const boost::json::value& body) const;
+  [[nodiscard]] Result<boost::json::value> post(std::string target, const boost::json::value& body,
+                                                std::chrono::milliseconds timeout = http::kCallTimeout) const;
   [[nodiscard]] Result<boost::json::value> remove(std::string target) const;  // DELETE
   [[nodiscard]] Result<boost::json::value> remove(std::string target, const boost::json::value& body) const;
 

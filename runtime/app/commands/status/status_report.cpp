@@ -163,6 +163,11 @@ json::value status_report(const StatusResponses& responses) {
   out["nodes"] = std::move(nodes);
   out["partitions"] = std::move(partitions);
   out["connectors"] = std::move(connectors);
+  json::array& letters = out["dead_letters"].emplace_array();
+  for (const json::value& row : array_field(responses.connectors, "connectors")) {
+    if (const auto waiting = number_or_zero(row, "waiting_dead_letters"); waiting > 0)
+      letters.push_back(json::object{{"key", value_field(row, "key")}, {"waiting", waiting}});
+  }
   out["problems"] = std::move(problems);
   return out;
 }

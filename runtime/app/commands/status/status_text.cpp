@@ -57,6 +57,17 @@ std::string status_counts_text(const json::value& counts, const std::vector<std:
   return text_field(counts, "total") + (parts.empty() ? "" : " (" + parts + ")");
 }
 
+std::string status_dead_letters_text(const json::array& connectors) {
+  std::uint64_t total = 0;
+  std::vector<std::string> keys;
+  for (const json::value& connector : connectors) {
+    total += number_or_zero(connector, "waiting");
+    if (keys.size() < kStatusKeysMax) keys.push_back(text_field(connector, "key"));
+  }
+  const std::string more = keys.size() < connectors.size() ? fmt::format(" and {} more", connectors.size() - keys.size()) : "";
+  return fmt::format("{} waiting in {}{}; see `sluice dlq list {}`", total, fmt::join(keys, ", "), more, keys.front());
+}
+
 std::string status_listener_text(const json::value& listener) {
   std::string out = text_field(listener, "address") + (value_field(listener, "tls") == true ? ", TLS" : ", plaintext");
   if (value_field(listener, "sasl") == true) out += ", SASL";
@@ -137,6 +148,8 @@ std::string status_text(const json::value& report) {
   std::vector<std::pair<std::string, std::string>> fields{
       {"partitions", status_counts_text(value_field(report, "partitions"), {"offline", "under_replicated"})},
       {"connectors", status_counts_text(connectors, healths)}};
+  if (const json::array& letters = array_field(report, "dead_letters"); !letters.empty())
+    fields.emplace_back("dead letters", status_dead_letters_text(letters));
   add_status_listeners(array_field(report, "nodes"), fields);
   return status_headline(report) + "\n" + status_nodes_text(report) + "\n" + describe(fields) +
          status_problems_text(array_field(report, "problems")) + status_connectors_text(array_field(connectors, "need_attention"));

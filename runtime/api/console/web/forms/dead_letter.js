@@ -31,8 +31,8 @@ function bytesEditor(record, name, label, rows) {
 }
 
 /** @param {DeadLetter} letter */
-function whyReadOnly({ source, replaced, retried, cuts }) {
-  if (source?.offset === undefined) return 'Only the dead letters of a sink can be retried.';
+function whyReadOnly({ source, reason, replaced, retried, cuts }) {
+  if (source?.offset === undefined && reason?.code !== 'pipeline.transform_failed') return 'The source rejected this record, so it cannot be retried.';
   if (replaced) return 'An edited copy has replaced this dead letter.';
   if (retried) return 'This dead letter was retried. If it failed again, it is listed under a newer offset.';
   if (cuts?.length) return 'This dead letter was truncated, so it cannot be retried.';
@@ -69,8 +69,9 @@ export async function openDeadLetter(key, offset, onChange) {
       letter = await api.post(`${path}/${letter.offset}/edit`, changes);
       editors.forEach((editor) => editor.markSaved());
     }
-    const { taken } = await api.post(`${path}/retry`, { offset: letter.offset }).catch(explainRefusal);
+    const { taken, problems } = await api.post(`${path}/retry`, { offset: letter.offset }).catch(explainRefusal);
     onChange();
+    if (problems?.length) throw new Error(`Dead letter ${letter.offset}: ${problems[0].text}`);
     return taken ? `Retrying dead letter ${letter.offset}.` : `Dead letter ${letter.offset} was already retried.`;
   });
 }

@@ -28,7 +28,11 @@ function bulkActions(key, canRetry, reload) {
   };
   const purge = { title: 'Delete all dead letters', content: 'This cannot be undone.', verb: 'Delete all', danger: true };
   return [
-    canRetry && button('Retry all…', () => confirmAction(retry, async () => `Retrying ${plural((await post('retry')).taken, 'dead letter')}.`)),
+    canRetry && button('Retry all…', () => confirmAction(retry, async () => {
+      const { taken, left, problems } = await post('retry');
+      if (problems?.length) throw new Error(`${taken} retried, ${left} left. Dead letter ${problems[0].offset}: ${problems[0].text}`);
+      return `Retrying ${plural(taken, 'dead letter')}.`;
+    })),
     button('Delete all…', () => confirmAction(purge, async () => {
       await post('purge');
       return 'Deleted all dead letters.';
@@ -42,7 +46,7 @@ export function deadLettersTab(key, signal) {
   const reload = () => pager.go();
   /** @param {DeadLetter[]} letters @returns {Child} */
   function view(letters) {
-    const canRetry = letters.some(({ source }) => source?.offset !== undefined);
+    const canRetry = letters.some(({ source, reason }) => source?.offset !== undefined || reason?.code === 'pipeline.transform_failed');
     render(actions, session.isAdmin && letters.length > 0 && bulkActions(key, canRetry, reload));
     if (!letters.length) return emptyState('No dead letters', 'Records that fail permanently are kept here, with the reason.');
     return table(letters, [
